@@ -1,0 +1,376 @@
+/* Reads the logs of all partitions from cut to cut (shards/log/archive.h).
+ *
+ *     for (;;) {
+ *         unless they are open: find the nodes, and open a reader on each;
+ *         take a cut;  read up to it;  mark it;
+ *     }
+ *
+ * Only committed entries are read, and a place means the same on every node. So after a failover or
+ * a restart, new readers go on where the old ones have stopped.
+ */
+#include "tools/backup_capture.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "core/alloc.h"
+#include "shards/placement/wire_format.h"
+#include "tools/backup_chunks.h"
+#include "tools/backup_nodes.h"
+#include "tools/progress.h"
+
+#define CUT_EVERY_MS 1000u
+#define SILENCE_S 60 /* then a node drops the reader */
+#define TIMEOUT_S 20 /* for an answer, and for a cut to be committed */
+#define REPORT_TIMEOUT_S 5
+#define PATIENCE_MS 60000u /* with tries that get no further */
+#define RETRY_MS 200u
+#define SHARED_TRIES_MAX 3
+#define POLL_MS_MAX 32u
+#define CHUNK_SIZE (1u << 20) /* bytes that make a chunk worth passing on */
+
+struct capture {
+    struct backup_nodes nodes;
+    struct backup_sink *sink;
+    uint64_t id; /* of its readers */
+    bool are_open;
+    uint64_t failing_since_ms; /* or 0 */
+    struct gf_archive_origin origin;
+    struct gf_log_place *places; /* by partition: how far it has been read; owned */
+    struct gf_log_place *cut;    /* the same: how far it is to be */
+    uint64_t cut_ms;
+    uint64_t shared_version;
+    struct gf_buf chunk;
+};
+
+static void rest(uint64_t time_ms)
+{
+    const struct timespec pause = {.tv_sec = (time_t)(time_ms / 1000),
+                                   .tv_nsec = (long)(time_ms % 1000) * 1000000};
+
+    (void)nanosleep(&pause, NULL); /* a signal: the next cut comes sooner */
+}
+
+/* The next node with logs; NULL gives the first. */
+static struct backup_node *source_next(const struct capture *capture, struct backup_node *node)
+{
+    const struct backup_nodes *nodes = &capture->nodes;
+
+    for (node = node ? node + 1 : nodes->all; node < nodes->all + nodes->count; node++) {
+        if (node->has_logs)
+            return node;
+    }
+    return NULL;
+}
+
+static struct gf_bytes rest_of(const struct gf_loader *loader)
+{
+    return (struct gf_bytes){.data = loader->at, .size = gf_loader_left(loader)};
+}
+
+/* ---- chunks ---------------------------------------------------------------------------------- */
+
+static void chunk_end(struct capture *capture)
+{
+    if (capture->chunk.size > 0)
+        capture->sink->chunk(capture->sink, gf_buf_bytes(&capture->chunk));
+    capture->chunk.size = 0;
+}
+
+static void chunk_begin(struct capture *capture, enum backup_chunk_kind kind)
+{
+    chunk_end(capture);
+    gf_buf_add(&capture->chunk, (struct gf_bytes){.data = &(char){(char)kind}, .size = 1});
+}
+
+static bool fragments_take(struct capture *capture, struct gf_loader *loader)
+{
+    struct gf_bytes fragments = rest_of(loader);
+    struct gf_buf *chunk = &capture->chunk;
+    struct gf_fragment fragment;
+
+    if (fragments.size == 0)
+        return gf_loader_ok(loader);
+    while (gf_loader_left(loader) > 0) {
+        if (!gf_archive_load_fragment(loader, capture->places, capture->origin.partitions_count,
+                                      &fragment))
+            return false;
+    }
+    if (chunk->size == 0 || chunk->data[0] != BACKUP_CHUNK_LOG || chunk->size >= CHUNK_SIZE)
+        chunk_begin(capture, BACKUP_CHUNK_LOG);
+    gf_buf_add(chunk, fragments);
+    capture->failing_since_ms = 0;
+    return chunk->size <= BACKUP_CHUNK_MAX;
+}
+
+/* ---- readers --------------------------------------------------------------------------------- */
+
+/* Those of the partitions that are read on this node. */
+static void places_save(const struct backup_node *node, const struct gf_log_place *places,
+                        struct gf_chain *chain)
+{
+    for (uint32_t id = 0; id < node->nodes->origin.partitions_count; id++) {
+        if (node->nodes->by_partition[id] == node)
+            gf_archive_save_place(&(struct gf_saver){.chain = chain}, (uint16_t)id, places[id]);
+    }
+}
+
+static void origin_take(struct capture *capture)
+{
+    size_t size = capture->nodes.origin.partitions_count * sizeof(struct gf_log_place);
+    struct gf_chain chain = {0};
+
+    capture->origin = capture->nodes.origin;
+    capture->places = gf_alloc_zero(GF_MEMORY_OTHER, size);
+    capture->cut = gf_alloc(GF_MEMORY_OTHER, size);
+    gf_archive_save_origin(&(struct gf_saver){.chain = &chain}, &capture->origin);
+    chunk_begin(capture, BACKUP_CHUNK_ORIGIN);
+    gf_buf_take_chain(&capture->chunk, &chain);
+}
+
+static bool is_same(const struct gf_archive_origin *a, const struct gf_archive_origin *b)
+{
+    return a->id == b->id && a->hash_seed == b->hash_seed && a->is_spread == b->is_spread &&
+           a->partitions_count == b->partitions_count;
+}
+
+static bool readers_open(struct capture *capture)
+{
+    if (!backup_nodes_describe(&capture->nodes))
+        return false;
+    if (!capture->places)
+        origin_take(capture);
+    if (!is_same(&capture->origin, &capture->nodes.origin))
+        return backup_node_refuse(&capture->nodes.contact, "it has other logs than before");
+    for (struct backup_node *node = NULL; (node = source_next(capture, node));) {
+        struct gf_chain places = {0};
+
+        places_save(node, capture->places, &places);
+        if (!backup_node_send(node, &places, "OPEN %" PRIu64 " %d", capture->id, SILENCE_S) ||
+            !backup_node_receive(node, '+'))
+            return false;
+    }
+    capture->are_open = true;
+    return true;
+}
+
+/* Those that miss this are dropped for their silence. */
+static void readers_close(struct capture *capture)
+{
+    for (struct backup_node *node = NULL; (node = source_next(capture, node));) {
+        if (node->is_open && backup_node_send(node, NULL, "CLOSE %" PRIu64, capture->id))
+            (void)backup_node_receive(node, '+');
+    }
+}
+
+static enum gf_tail_state reader_hear(struct capture *capture, struct backup_node *node)
+{
+    enum gf_tail_state state;
+    struct gf_loader loader;
+
+    if (!backup_node_receive(node, '$'))
+        return GF_TAIL_BROKEN;
+    loader = gf_loader_of(node->answer.text);
+    state = (enum gf_tail_state)gf_load_up_to(&loader, GF_TAIL_GONE);
+    if (!fragments_take(capture, &loader))
+        (void)backup_node_refuse(node, BACKUP_NONSENSE);
+    else if (state == GF_TAIL_GONE)
+        (void)backup_node_refuse(node, "its log was rewritten or replaced since the last read");
+    else if (state == GF_TAIL_BROKEN)
+        (void)backup_node_fail(node, "it cannot give its log to the backup; see its own messages");
+    return capture->nodes.is_final ? GF_TAIL_GONE : state;
+}
+
+/* One read on all nodes at once, also on those that are done: that keeps their readers. Returns
+ * the worst state. */
+static enum gf_tail_state readers_step(struct capture *capture, bool has_new_cut)
+{
+    enum gf_tail_state worst = GF_TAIL_REACHED;
+    struct backup_node *node = NULL;
+
+    while (worst < GF_TAIL_BROKEN && (node = source_next(capture, node))) {
+        struct gf_chain goals = {0};
+
+        if (has_new_cut)
+            places_save(node, capture->cut, &goals);
+        if (!backup_node_send(node, &goals, "READ %" PRIu64, capture->id))
+            worst = GF_TAIL_BROKEN;
+    }
+    while (worst < GF_TAIL_BROKEN && (node = source_next(capture, node))) {
+        enum gf_tail_state state = reader_hear(capture, node);
+
+        worst = state > worst ? state : worst;
+    }
+    capture->are_open = worst < GF_TAIL_BROKEN;
+    return worst;
+}
+
+/* ---- cuts ------------------------------------------------------------------------------------ */
+
+static bool shared_take(struct capture *capture, struct backup_node *node)
+{
+    struct gf_loader loader;
+    uint64_t version;
+
+    if (!backup_node_send(node, NULL, "SHARED %" PRIu64, capture->shared_version) ||
+        !backup_node_receive(node, '$'))
+        return false;
+    loader = gf_loader_of(node->answer.text);
+    version = gf_load_u64(&loader);
+    if (version <= capture->shared_version)
+        return true;
+    capture->shared_version = version;
+    chunk_begin(capture, BACKUP_CHUNK_SHARED_ANEW);
+    for (struct gf_bytes entry = rest_of(&loader); entry.size > 0;) {
+        struct gf_bytes piece = gf_text_head(entry, CHUNK_SIZE);
+
+        chunk_begin(capture, BACKUP_CHUNK_SHARED);
+        gf_buf_add(&capture->chunk, piece);
+        entry = gf_text_skip(entry, piece.size);
+    }
+    return true;
+}
+
+/* A cut's time is later than that of any write in front of it. */
+static bool cut_part_take(struct capture *capture, struct backup_node *node)
+{
+    struct gf_loader loader = gf_loader_of(node->answer.text);
+    uint64_t time_ms = gf_load_up_to(&loader, INT64_MAX) + 1;
+
+    capture->cut_ms = time_ms > capture->cut_ms ? time_ms : capture->cut_ms;
+    while (gf_loader_left(&loader) > 0) {
+        struct gf_log_place place;
+        uint16_t id = gf_archive_load_place(&loader, capture->origin.partitions_count, &place);
+
+        if (capture->cut[id].index != 0)
+            return backup_node_fail(node, "a partition has changed its node during a cut");
+        capture->cut[id] = place;
+    }
+    return gf_loader_ok(&loader) || backup_node_refuse(node, BACKUP_NONSENSE);
+}
+
+/* A partition that the cut lacks makes its reader answer GF_TAIL_MISSED. */
+static bool cut_take(struct capture *capture, struct backup_node *node)
+{
+    memset(capture->cut, 0, capture->origin.partitions_count * sizeof(*capture->cut));
+    capture->cut_ms++;
+    if (!backup_node_send(node, NULL, "CUT") || !backup_node_receive(node, '*'))
+        return false;
+    for (int64_t count = node->answer.number; count > 0; count--) {
+        if (!backup_node_receive(node, '$') || !cut_part_take(capture, node))
+            return false;
+    }
+    return true;
+}
+
+/* A cut does not lock a spread cluster's settings and libraries. They belong to it if they are the
+ * same before and after it. Those that keep changing are taken from just after it. */
+static bool cut_take_with_shared(struct capture *capture, struct backup_node *node)
+{
+    for (int tries = 1;; tries++) {
+        uint64_t version = capture->shared_version;
+
+        if (!cut_take(capture, node) || (capture->origin.is_spread && !shared_take(capture, node)))
+            return false;
+        if (capture->shared_version == version || tries == SHARED_TRIES_MAX)
+            return true;
+    }
+}
+
+static bool cut_read(struct capture *capture)
+{
+    enum gf_tail_state state = readers_step(capture, true);
+    uint64_t waited_ms = 0;
+
+    while (state == GF_TAIL_READING || (state == GF_TAIL_WAITING && waited_ms < TIMEOUT_S * 1000)) {
+        uint64_t pause_ms = waited_ms / 4 < POLL_MS_MAX ? waited_ms / 4 + 1 : POLL_MS_MAX;
+
+        waited_ms = state == GF_TAIL_WAITING ? waited_ms + pause_ms : 0;
+        if (state == GF_TAIL_WAITING)
+            rest(pause_ms);
+        state = readers_step(capture, false);
+    }
+    capture->are_open &= state != GF_TAIL_WAITING;
+    if (state == GF_TAIL_WAITING || state == GF_TAIL_MISSED)
+        (void)backup_node_fail(&capture->nodes.contact, "the latest writes are not committed");
+    return state == GF_TAIL_REACHED;
+}
+
+/* All nodes have answered just before a cut. A silent one would keep the others' keys locked. */
+static bool cut_capture(struct capture *capture)
+{
+    if ((!capture->are_open && !readers_open(capture)) ||
+        readers_step(capture, false) >= GF_TAIL_BROKEN)
+        return false;
+    return cut_take_with_shared(capture, capture->nodes.by_partition[0]) && cut_read(capture);
+}
+
+static bool may_retry(struct capture *capture)
+{
+    if (!capture->places && !capture->nodes.is_busy)
+        return false;
+    if (capture->failing_since_ms == 0)
+        capture->failing_since_ms = progress_now_ms();
+    return !capture->nodes.is_final && progress_now_ms() < capture->failing_since_ms + PATIENCE_MS;
+}
+
+static bool capture_run(struct capture *capture)
+{
+    for (;;) {
+        uint64_t next_ms = progress_now_ms() + CUT_EVERY_MS;
+        uint64_t now_ms;
+
+        while (!cut_capture(capture)) {
+            if (!may_retry(capture))
+                return false;
+            rest(RETRY_MS);
+        }
+        capture->failing_since_ms = 0;
+        chunk_end(capture);
+        if (!capture->sink->mark(capture->sink, capture->cut_ms))
+            return true;
+        now_ms = progress_now_ms();
+        rest(next_ms > now_ms ? next_ms - now_ms : 0);
+    }
+}
+
+bool backup_capture(const struct client_options *options, struct backup_sink *sink,
+                    char reason[BACKUP_REASON_MAX])
+{
+    struct capture capture = {.sink = sink};
+    bool has_ended;
+
+    if (getrandom(&capture.id, sizeof(capture.id), 0) != sizeof(capture.id))
+        client_fail(CLIENT_FAILED, "the system gives no random numbers");
+    capture.id = capture.id >> 1 | 1;
+    backup_nodes_init(&capture.nodes, options, TIMEOUT_S);
+    has_ended = capture_run(&capture);
+    if (!capture.places)
+        client_fail(CLIENT_FAILED, "%s", capture.nodes.why);
+    snprintf(reason, BACKUP_REASON_MAX, "%s", capture.nodes.why);
+    readers_close(&capture);
+    backup_nodes_deinit(&capture.nodes);
+    gf_free(GF_MEMORY_OTHER, capture.places);
+    gf_free(GF_MEMORY_OTHER, capture.cut);
+    gf_buf_deinit(&capture.chunk);
+    return has_ended;
+}
+
+void backup_report(const struct client_options *options, uint64_t time_ms)
+{
+    uint64_t end_ms = progress_now_ms() + TIMEOUT_S * 1000;
+    struct backup_nodes nodes;
+
+    backup_nodes_init(&nodes, options, REPORT_TIMEOUT_S);
+    (void)backup_nodes_describe(&nodes);
+    for (uint32_t i = nodes.count; i > 0 && progress_now_ms() < end_ms; i--) {
+        struct backup_node *node = &nodes.all[i - 1];
+
+        if (node->runs && backup_node_send(node, NULL, "STORED %" PRIu64, time_ms))
+            (void)backup_node_receive(node, '+');
+    }
+    backup_nodes_deinit(&nodes);
+}

@@ -1,0 +1,230 @@
+/* Puts fragments together, checks the entries, and numbers them. See backup_chunks.h. */
+#include "tools/backup_chunks.h"
+
+#include "core/alloc.h"
+#include "core/error.h"
+#include "raft/group.h"
+#include "raft/members.h"
+#include "shards/log/hooks.h"
+#include "shards/placement/wire_format.h"
+
+struct backup_partition {
+    struct gf_buf entry; /* its fragments so far */
+    uint64_t old_term;   /* of that entry, in the backup */
+    uint64_t last_index; /* in the new log; 0: it has not begun */
+    uint64_t term;
+    enum { KEYS_ALL, KEYS_NONE, KEYS_SOME } keys; /* as enum gf_replay_state */
+};
+
+/* ---- records --------------------------------------------------------------------------------- */
+
+static void record_give(struct backup_chunks *chunks, uint16_t id, struct gf_record record)
+{
+    record.group = id;
+    record.term = chunks->partitions[id].term;
+    record.index =
+        record.type == GF_RECORD_HARDSTATE ? chunks->node : ++chunks->partitions[id].last_index;
+    chunks->record(chunks, &record);
+}
+
+static void term_begin(struct backup_chunks *chunks, uint16_t id)
+{
+    chunks->partitions[id].term++;
+    record_give(chunks, id, (struct gf_record){.type = GF_RECORD_HARDSTATE});
+}
+
+/* is_cut: the backup begins at a rewrite, and not with the partition's first write. */
+static void partition_begin(struct backup_chunks *chunks, uint16_t id, bool is_cut)
+{
+    struct gf_members members = {0};
+    char payload[GF_MEMBERS_SIZE_MAX];
+
+    chunks->partitions[id].keys = is_cut ? KEYS_NONE : KEYS_ALL;
+    chunks->partitions[id].last_index = is_cut; /* a log that begins at 1 counts as complete */
+    gf_members_put(&members, chunks->node, true);
+    term_begin(chunks, id);
+    record_give(chunks, id,
+                (struct gf_record){.type = is_cut ? GF_RECORD_BEGIN : GF_RECORD_ENTRY,
+                                   .kind = is_cut ? 0 : GF_ENTRY_MEMBERS,
+                                   .payload = gf_members_format(&members, payload)});
+}
+
+/* ---- entries --------------------------------------------------------------------------------- */
+
+/* A step without an effect. In place of a command, it keeps two TIMEs from reading as EXPIRED. */
+static void nothing_add(struct gf_buf *entry)
+{
+    gf_entry_add_epoch(entry, &(struct gf_entry_state){0}, GF_ENTRY_SAFE, 0);
+}
+
+/* A restored node that went on following a Redis would replace its data at once. */
+static bool sets_source(const struct gf_entry_reader *reader)
+{
+    struct gf_bytes name = reader->words_count > 2 ? reader->words[2] : GF_BYTES("");
+
+    return gf_bytes_is(name, "REPLICAOF") || gf_bytes_is(name, "REPLICAOF-STATUS");
+}
+
+/* Of the command that was read last, in the partition of shards/log/hooks.h.
+ *
+ * is_outdated  it is from before CLUSTER SPREAD
+ */
+static bool is_left_out(const struct backup_chunks *chunks, bool is_outdated)
+{
+    const struct gf_bytes *words = chunks->reader.words;
+
+    if (gf_bytes_is(words[0], "CONFIG"))
+        return is_outdated || chunks->without_settings || sets_source(&chunks->reader);
+    return gf_bytes_is(words[0], "CLUSTER") || (is_outdated && gf_bytes_is(words[0], "FUNCTION"));
+}
+
+/* Returns false if the entry does not read. */
+static bool entry_give(struct backup_chunks *chunks, uint16_t id, struct gf_bytes entry,
+                       bool is_outdated)
+{
+    struct backup_partition *partition = &chunks->partitions[id];
+    enum gf_entry_result what;
+    struct gf_limits limits;
+
+    if (entry.size == 0)
+        return true;
+    chunks->sifted.size = 0;
+    gf_entry_read(&chunks->reader, entry, &limits);
+    while ((what = gf_entry_next(&chunks->reader)) != GF_ENTRY_END) {
+        if (what == GF_ENTRY_DAMAGED)
+            return false;
+        if (what == GF_ENTRY_ANEW && partition->keys == KEYS_NONE)
+            partition->keys = KEYS_SOME;
+        if (what == GF_ENTRY_WRITTEN && partition->keys == KEYS_SOME)
+            partition->keys = KEYS_ALL;
+        if (what == GF_ENTRY_RAN && id == GF_LIBRARIES_PARTITION &&
+            is_left_out(chunks, is_outdated)) {
+            struct gf_bytes step = chunks->reader.command;
+            struct gf_bytes front = gf_text_head(entry, (size_t)(step.data - entry.data));
+
+            gf_buf_add(&chunks->sifted, front);
+            nothing_add(&chunks->sifted);
+            entry = gf_text_skip(entry, front.size + step.size);
+        }
+    }
+    if (chunks->sifted.size > 0) {
+        gf_buf_add(&chunks->sifted, entry);
+        entry = gf_buf_bytes(&chunks->sifted);
+    }
+    record_give(
+        chunks, id,
+        (struct gf_record){.type = GF_RECORD_ENTRY, .kind = GF_ENTRY_COMMAND, .payload = entry});
+    return true;
+}
+
+static bool entry_end(struct backup_chunks *chunks, uint16_t id)
+{
+    struct gf_buf *entry = &chunks->partitions[id].entry;
+    bool reads = entry_give(chunks, id, gf_buf_bytes(entry), chunks->origin.is_spread);
+
+    gf_buf_deinit(entry);
+    return reads;
+}
+
+/* A replay tells the runs of a server apart by their terms. */
+static bool fragment_add(struct backup_chunks *chunks, const struct gf_fragment *fragment)
+{
+    struct backup_partition *partition = &chunks->partitions[fragment->group];
+
+    if (partition->last_index == 0)
+        partition_begin(chunks, fragment->group, fragment->place.index > 2);
+    else if (fragment->place.term != partition->old_term)
+        term_begin(chunks, fragment->group);
+    partition->old_term = fragment->place.term;
+    gf_buf_add(&partition->entry, fragment->bytes);
+    return !fragment->ends_entry || entry_end(chunks, fragment->group);
+}
+
+/* ---- chunks ---------------------------------------------------------------------------------- */
+
+static int origin_add(struct backup_chunks *chunks, struct gf_loader loader)
+{
+    int error = gf_archive_load_origin(&loader, &chunks->origin);
+    size_t count = chunks->origin.partitions_count;
+
+    if (error != GF_OK)
+        return error;
+    chunks->places = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*chunks->places));
+    chunks->partitions = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*chunks->partitions));
+    return GF_OK;
+}
+
+static int fragments_add(struct backup_chunks *chunks, struct gf_loader loader)
+{
+    struct gf_fragment fragment;
+
+    while (gf_loader_left(&loader) > 0) {
+        if (!gf_archive_load_fragment(&loader, chunks->places, chunks->origin.partitions_count,
+                                      &fragment) ||
+            !fragment_add(chunks, &fragment))
+            return GF_ECORRUPT;
+    }
+    return GF_OK;
+}
+
+int backup_chunks_add(struct backup_chunks *chunks, struct gf_bytes chunk)
+{
+    if (chunk.size == 0 || (chunk.data[0] == BACKUP_CHUNK_ORIGIN) != (chunks->places == NULL))
+        return GF_ECORRUPT;
+    switch (chunk.data[0]) {
+    case BACKUP_CHUNK_ORIGIN:
+        return origin_add(chunks, gf_loader_of(gf_text_skip(chunk, 1)));
+    case BACKUP_CHUNK_LOG:
+        return fragments_add(chunks, gf_loader_of(gf_text_skip(chunk, 1)));
+    case BACKUP_CHUNK_SHARED_ANEW:
+        chunks->shared.size = 0;
+        return GF_OK;
+    case BACKUP_CHUNK_SHARED:
+        gf_buf_add(&chunks->shared, gf_text_skip(chunk, 1));
+        return GF_OK;
+    default:
+        return GF_ECORRUPT;
+    }
+}
+
+/* A cut may lie within an entry. */
+static bool partition_finish(struct backup_chunks *chunks, uint16_t id)
+{
+    if (chunks->partitions[id].last_index == 0)
+        partition_begin(chunks, id, false);
+    return entry_end(chunks, id) && chunks->partitions[id].keys == KEYS_ALL;
+}
+
+/* A cut may lie within an epoch, which counts all the same. A run that begins without a VOID says
+ * so (shards/log/replay.c). That makes earlier epochs count in all partitions of the core, so it
+ * comes behind their last entries: these may hold the VOID for a crash. */
+static bool epoch_finish(struct backup_chunks *chunks, uint16_t id)
+{
+    term_begin(chunks, id);
+    nothing_add(&chunks->partitions[id].entry);
+    return entry_end(chunks, id);
+}
+
+int backup_chunks_finish(struct backup_chunks *chunks)
+{
+    bool reads = chunks->places != NULL;
+
+    for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
+        reads = partition_finish(chunks, (uint16_t)id);
+    for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
+        reads = epoch_finish(chunks, (uint16_t)id);
+    reads =
+        reads && entry_give(chunks, GF_LIBRARIES_PARTITION, gf_buf_bytes(&chunks->shared), false);
+    return reads ? GF_OK : GF_ECORRUPT;
+}
+
+void backup_chunks_deinit(struct backup_chunks *chunks)
+{
+    for (uint32_t id = 0; id < chunks->origin.partitions_count; id++)
+        gf_buf_deinit(&chunks->partitions[id].entry);
+    gf_free(GF_MEMORY_OTHER, chunks->partitions);
+    gf_free(GF_MEMORY_OTHER, chunks->places);
+    gf_buf_deinit(&chunks->shared);
+    gf_buf_deinit(&chunks->sifted);
+    gf_entry_reader_deinit(&chunks->reader);
+}
