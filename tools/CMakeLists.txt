@@ -19,6 +19,11 @@ add_executable(inspect inspect.c about.c log_check.c log_line.c log_records.c lo
                        print.c)
 target_include_directories(inspect PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(inspect PRIVATE gf_shards ${CMAKE_DL_LIBS})
+find_package(CURL 7.88 REQUIRED)
+add_executable(backup backup.c backup_archive.c backup_catalog.c backup_file.c backup_folder.c
+                      backup_part.c backup_prune.c backup_read.c backup_s3.c backup_target.c
+                      backup_text.c backup_write.c backup_xml.c)
+target_link_libraries(backup PRIVATE tools_backup CURL::libcurl OpenSSL::Crypto)
 if(NOT GF_TESTS)
   return()
 endif()
@@ -45,7 +50,7 @@ tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 
           ^parser_fuzz ^settings_fuzz NEEDS parser_fuzz settings_fuzz)
 tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
-          NEEDS gofish rdb_import rdb_export inspect cluster compare)
+          NEEDS gofish rdb_import rdb_export inspect cluster compare backup)
 tool_test(runner debug test/tools/runner_test.py)
 tool_test(setup quick test/tools/setup_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one

@@ -1,0 +1,37 @@
+/* The actions of gofish-backup. Each returns the exit status, or ends the program as in client.h. */
+#pragma once
+
+#include "tools/backup_store.h"
+#include "tools/client.h"
+
+#define BACKUP_LATEST UINT64_MAX
+
+/* The command line. */
+struct backup_request {
+    struct client_options server;
+    struct backup_location location;
+    const char *dir;              /* to restore into */
+    const char *name;             /* of one backup, or NULL */
+    uint64_t time_ms;             /* or BACKUP_LATEST */
+    uint64_t keep_count, keep_ms; /* 0 = no such rule */
+    uint64_t full_every_ms, sync_every_ms;
+    bool without_settings;
+    bool is_quiet;
+};
+
+/* backup_write.c */
+int backup_take(const struct backup_request *request);
+/* backup_take_and_continue - one full backup and then its changes, until SIGTERM or SIGINT.
+ * full_done   called when the full backup is stored; or NULL */
+int backup_take_and_continue(const struct backup_request *request, void (*full_done)(void));
+
+/* backup_archive.c */
+int backup_archive(const struct backup_request *request);
+
+/* backup_read.c */
+int backup_list(const struct backup_request *request);
+int backup_verify(const struct backup_request *request);
+int backup_restore_dir(const struct backup_request *request);
+
+/* backup_prune.c. Without a rule it does nothing. */
+int backup_prune(const struct backup_request *request);

@@ -1,0 +1,163 @@
+/* Archiving without end: one backup after another, each in a process of its own.
+ *
+ * Happy path: `next` takes a full backup, and says so with SIGUSR1. It then becomes `current`, and
+ * its predecessor is stopped. So the two overlap, and no second is left out.
+ *
+ * Failure: whatever ends a process, a new full backup begins after a pause. Only a failure before
+ * the first full backup ends the program, because that is most likely a wrong option.
+ *
+ * On SIGTERM or SIGINT: `current` stores one more mark. A second signal ends all at once.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tools/backup_actions.h"
+#include "tools/backup_file.h"
+#include "tools/progress.h"
+
+#define PAUSE_MAX_S 64u
+
+struct archive {
+    const struct backup_request *request;
+    pid_t next, current, pruner; /* or 0 */
+    uint64_t due_ms;             /* of the next full backup, by progress_now_ms */
+    unsigned pause_s;            /* after the next failure; 0 before the first full backup */
+    bool wants_prune;
+    bool is_stopping;
+    int status;
+};
+
+static pid_t child_start(const struct archive *archive,
+                         int (*action)(const struct backup_request *))
+{
+    pid_t parent = getpid();
+    pid_t child = fork();
+    sigset_t none;
+
+    if (child < 0)
+        backup_file_fail("start", "a process");
+    if (child > 0)
+        return child;
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
+        exit(CLIENT_FAILED);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    exit(action(archive->request));
+}
+
+static void child_stop(pid_t child)
+{
+    if (child > 0)
+        kill(child, SIGTERM);
+}
+
+static void child_tell_parent(void)
+{
+    kill(getppid(), SIGUSR1);
+}
+
+static int child_write(const struct backup_request *request)
+{
+    return backup_take_and_continue(request, child_tell_parent);
+}
+
+static void archive_start_due(struct archive *archive)
+{
+    if (!archive->next && progress_now_ms() >= archive->due_ms)
+        archive->next = child_start(archive, child_write);
+    if (!archive->pruner && archive->wants_prune) {
+        archive->pruner = child_start(archive, backup_prune);
+        archive->wants_prune = false;
+    }
+}
+
+static void archive_promote(struct archive *archive)
+{
+    child_stop(archive->current);
+    archive->wants_prune |= !archive->current; /* otherwise when the predecessor has ended */
+    archive->current = archive->next;
+    archive->next = 0;
+    archive->due_ms = progress_now_ms() + archive->request->full_every_ms;
+    archive->pause_s = 1;
+}
+
+static void archive_retry(struct archive *archive)
+{
+    if (archive->is_stopping || archive->next)
+        return;
+    fprintf(stderr, "a new full backup begins in %u s\n", archive->pause_s);
+    archive->due_ms = progress_now_ms() + (uint64_t)archive->pause_s * 1000;
+    if (archive->pause_s < PAUSE_MAX_S)
+        archive->pause_s *= 2;
+}
+
+static void archive_child_done(struct archive *archive, pid_t child, int status)
+{
+    if (archive->pause_s == 0)
+        exit(status);
+    if (child == archive->pruner) {
+        archive->pruner = 0;
+    } else if (child == archive->next) {
+        archive->next = 0;
+        archive_retry(archive);
+    } else if (child == archive->current) {
+        archive->current = 0;
+        archive->status = status;
+        archive_retry(archive);
+    } else {
+        archive->wants_prune = true;
+    }
+}
+
+/* Returns whether any child is left. */
+static bool archive_reap(struct archive *archive)
+{
+    pid_t child;
+    int status;
+
+    while ((child = waitpid(-1, &status, WNOHANG)) > 0)
+        archive_child_done(archive, child, WIFEXITED(status) ? WEXITSTATUS(status) : CLIENT_FAILED);
+    return child == 0;
+}
+
+static void archive_stop(struct archive *archive)
+{
+    if (archive->is_stopping)
+        client_fail(CLIENT_FAILED, "stopped without storing the last changes");
+    archive->is_stopping = true;
+    child_stop(archive->next);
+    child_stop(archive->current);
+    child_stop(archive->pruner);
+}
+
+int backup_archive(const struct backup_request *request)
+{
+    struct archive archive = {.request = request};
+    sigset_t signals;
+    siginfo_t sent;
+
+    if (backup_location_is_pipe(&request->location))
+        return backup_take_and_continue(request, NULL);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGUSR1);
+    sigaddset(&signals, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    for (;;) {
+        if (!archive.is_stopping)
+            archive_start_due(&archive);
+
+        int number = sigtimedwait(&signals, &sent, &(struct timespec){.tv_sec = 1});
+
+        if (number == SIGTERM || number == SIGINT)
+            archive_stop(&archive);
+        else if (number == SIGUSR1 && sent.si_pid == archive.next)
+            archive_promote(&archive);
+        else if (!archive_reap(&archive) && archive.is_stopping)
+            return archive.status;
+    }
+}

@@ -1,0 +1,153 @@
+/* Writing one backup: what is captured goes into parts, and those to a store or a pipe. */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "core/list.h"
+#include "core/text.h"
+#include "tools/backup_actions.h"
+#include "tools/backup_capture.h"
+#include "tools/backup_catalog.h"
+#include "tools/backup_file.h"
+#include "tools/progress.h"
+
+#define MARK_JITTER_MS 500 /* marks are only about a second apart */
+
+struct writer {
+    struct backup_sink sink;
+    const struct backup_request *request;
+    struct backup_store *store; /* NULL = standard output */
+    struct backup_text name;
+    struct backup_part part;
+    struct progress progress;
+    uint64_t stored_ms; /* the last mark that is stored, or 0 */
+    bool ends_at_mark;
+    void (*full_done)(void);
+};
+
+static void output_write(struct gf_bytes part)
+{
+    backup_file_write(STDOUT_FILENO, part, "the backup");
+    if (fsync(STDOUT_FILENO) != 0 && errno != EINVAL) /* EINVAL: it is no file */
+        backup_file_fail("write", "the backup");
+}
+
+static void writer_flush(struct writer *writer, bool is_last)
+{
+    struct gf_bytes part = backup_part_seal(&writer->part, is_last);
+    const struct backup_header *header = &writer->part.header;
+    struct backup_store *store = writer->store;
+
+    if (store)
+        store->put(store, writer->name.text, backup_part_name(header->number).text, part);
+    else
+        output_write(part);
+    if (store && header->last_ms > 0)
+        store->put(store, writer->name.text, BACKUP_HEAD, gf_text_head(part, BACKUP_HEADER_SIZE));
+    if (header->last_ms > writer->stored_ms)
+        backup_report(&writer->request->server, header->last_ms);
+    writer->stored_ms = header->last_ms;
+}
+
+static void writer_add(struct writer *writer, struct backup_record record)
+{
+    if (!backup_part_has_room(&writer->part, record))
+        writer_flush(writer, false);
+    backup_part_add(&writer->part, record);
+    progress_tell(&writer->progress, "%s: %s, %s%s", writer->name.text,
+                  backup_size_text(writer->part.header.total_size + writer->part.bytes.size).text,
+                  writer->stored_ms ? "stored up to " : "taking the full backup",
+                  writer->stored_ms ? backup_time_text(writer->stored_ms).text : "");
+}
+
+static void writer_tell(const struct writer *writer, const char *state)
+{
+    progress_end(&writer->progress);
+    if (!writer->request->is_quiet)
+        fprintf(stderr, "%s: %s, stored up to %s; %s\n", writer->name.text,
+                backup_size_text(writer->part.header.total_size).text,
+                backup_time_text(writer->stored_ms).text, state);
+}
+
+/* From the first call on, these signals no longer end the program by themselves. */
+static bool stop_is_asked(void)
+{
+    sigset_t stops;
+
+    sigemptyset(&stops);
+    sigaddset(&stops, SIGTERM);
+    sigaddset(&stops, SIGINT);
+    sigprocmask(SIG_BLOCK, &stops, NULL);
+    return sigtimedwait(&stops, NULL, &(struct timespec){0}) > 0;
+}
+
+static void sink_chunk(struct backup_sink *sink, struct gf_bytes chunk)
+{
+    writer_add(gf_container(sink, struct writer, sink), (struct backup_record){.chunk = chunk});
+}
+
+static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
+{
+    struct writer *writer = gf_container(sink, struct writer, sink);
+    bool is_first = writer->part.header.last_ms == 0;
+
+    writer_add(writer, (struct backup_record){.time_ms = time_ms});
+    if (writer->ends_at_mark)
+        return false;
+    /* One more mark follows, because this cut may be older than the signal. */
+    writer->ends_at_mark = stop_is_asked();
+    if (is_first || time_ms + MARK_JITTER_MS >= writer->stored_ms + writer->request->sync_every_ms)
+        writer_flush(writer, false);
+    if (is_first)
+        writer_tell(writer, "archiving the changes");
+    if (is_first && writer->full_done)
+        writer->full_done();
+    return true;
+}
+
+static void writer_open(struct writer *writer)
+{
+    writer->sink = (struct backup_sink){.chunk = sink_chunk, .mark = sink_mark};
+    writer->store = backup_store_open(&writer->request->location);
+    if (getentropy(&writer->part.header.id, sizeof(writer->part.header.id)) != 0)
+        backup_file_fail("get", "a random id");
+    writer->name = backup_name(backup_now_ms(), writer->part.header.id);
+    progress_start(&writer->progress, writer->request->is_quiet);
+}
+
+static void writer_run(struct writer *writer)
+{
+    char reason[BACKUP_REASON_MAX];
+    bool is_done;
+
+    writer_open(writer);
+    is_done = backup_capture(&writer->request->server, &writer->sink, reason);
+    if (writer->part.header.last_ms > 0) {
+        writer_flush(writer, true);
+        writer_tell(writer, "complete");
+    } else if (writer->store) {
+        backup_remove(writer->store, writer->name.text);
+    }
+    gf_buf_deinit(&writer->part.bytes);
+    backup_store_close(writer->store);
+    if (!is_done)
+        client_fail(CLIENT_FAILED, "%s cannot go on: %s", writer->name.text, reason);
+}
+
+int backup_take(const struct backup_request *request)
+{
+    struct writer writer = {.request = request, .ends_at_mark = true};
+
+    writer_run(&writer);
+    if (!backup_location_is_pipe(&request->location))
+        puts(writer.name.text);
+    return backup_prune(request);
+}
+
+int backup_take_and_continue(const struct backup_request *request, void (*full_done)(void))
+{
+    writer_run(&(struct writer){.request = request, .full_done = full_done});
+    return EXIT_SUCCESS;
+}
