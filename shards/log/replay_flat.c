@@ -24,7 +24,7 @@ static bool value_load(struct gf_worker *worker, struct gf_entry_reader *reader)
     return !is_here(worker, partition) || gf_replay_value(worker, reader, partition);
 }
 
-/* A flat log has two commands: DEL of a key that was evicted meanwhile, and FUNCTION. */
+/* A flat log has three commands: DEL of a key that was evicted meanwhile, FUNCTION and CONFIG. */
 static bool command_load(struct gf_worker *worker, const struct gf_entry_reader *reader)
 {
     uint16_t partition = GF_LIBRARIES_PARTITION;
@@ -32,7 +32,7 @@ static bool command_load(struct gf_worker *worker, const struct gf_entry_reader 
 
     if (reader->words_count == 2 && gf_bytes_equal(reader->words[0], gf_bytes_of("DEL")))
         partition = (uint16_t)gf_router_partition(&worker->server->router, reader->words[1]);
-    else if (!gf_bytes_equal(reader->words[0], gf_bytes_of("FUNCTION")))
+    else if (!gf_bytes_is(reader->words[0], "FUNCTION") && !gf_bytes_is(reader->words[0], "CONFIG"))
         return false;
     if (!is_here(worker, partition))
         return true;
