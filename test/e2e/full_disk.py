@@ -68,6 +68,14 @@ class FullDisk(unittest.TestCase):
         self.delete(server, keys[500:len(keys) // 5], 1, "DEL")
         self.check_writes_go_on(server)
 
+    def test_a_backup_that_does_not_read_gives_way_to_writes(self):
+        server = self.node(cores=1, megabytes=4)
+        with server.client(60) as client:
+            self.assertEqual(client.call("ARCHIVE", "OPEN", 1, 3600, bytes(5)), resp.OK)
+            for _ in range(200):
+                self.assertTrue(eventually(lambda: client.call("SET", "key", os.urandom(30000)) == resp.OK, 30))
+        self.assertTrue(eventually(lambda: "backup: the disk needs the room" in server.stderr(), 30))
+
     def test_tiny_keys_of_two_cores_are_unlinked_together(self):
         server = self.node(cores=2, megabytes=4)
         keys = self.fill(server, 1)
