@@ -68,6 +68,7 @@ gf_library(modules
   streams/stream_group.c
   streams/stream_idle.c
   streams/stream_idmp.c
+  streams/stream_lag.c
   streams/stream_pieces.c
   streams/stream_rdb.c
   streams/stream_refs.c

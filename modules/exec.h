@@ -111,6 +111,10 @@ struct gf_limits {
     uint64_t hll_sparse_max_bytes;
     uint64_t stream_node_max_bytes;
     uint64_t stream_node_max_entries;
+    /* The rest is 0 while an older release must be able to apply the log. */
+    uint64_t stream_idmp_duration; /* seconds */
+    uint64_t stream_idmp_maxsize;
+    uint64_t stream_counts_trimmed; /* 1: a group's entries-read is as in Redis 8, not 7.0 */
 };
 
 /* gf_exec_has_room - a value of `size` bytes would not by itself be more than maxmemory. */

@@ -10,12 +10,13 @@
 #include "modules/exec.h"
 #include "modules/keyspace/type.h"
 
-/* Changes with this header, the number of messages, and the sizes of what is passed by address. */
+/* Changes with this header, the number of messages, and the sizes of what is passed by address.
+ * Modules only read gf_limits, so it may grow at its end. */
 #define GF_MODULE_VERSION 5u
 #define GF_MODULE_ABI                                                                              \
     (GF_MODULE_VERSION << 24 | (uint32_t)GF_MESSAGES_COUNT << 12 |                                 \
-     (uint32_t)(sizeof(struct gf_exec) + sizeof(struct gf_limits) + sizeof(struct gf_type) +       \
-                sizeof(struct gf_command)))
+     (uint32_t)(sizeof(struct gf_exec) + offsetof(struct gf_limits, stream_idmp_duration) +        \
+                sizeof(struct gf_type) + sizeof(struct gf_command)))
 
 #define GF_COMMAND_FLAGS(X) /* flag, bit, name in COMMAND INFO ("" = not shown) */                 \
     X(GF_WRITE, 0, "write")                                                                        \

@@ -53,6 +53,11 @@ struct gf_stream_group {
     struct gf_id unsaved_id;               /* ... which has saved what is pending below this id */
     bool is_saved;                         /* ... or all of it */
     bool idle_has_all;                     /* false: `idle` has only what is released */
+    struct {
+        struct gf_id next;  /* the first pending entry that it has not seen */
+        uint64_t oldest_ms; /* none before that one was delivered earlier */
+        bool is_running;
+    } search; /* of gf_stream_idle_search; never saved */
     uint32_t consumers_count;
     uint32_t name_size;
     char name[];

@@ -49,10 +49,19 @@ uint64_t gf_stream_idle_memory(const struct gf_stream_group *group)
            count * sizeof(struct gf_id);
 }
 
+static void search_note(struct gf_stream_group *group, const struct gf_stream_pending *pending)
+{
+    uint64_t time_ms = gf_stream_pending_time(group, pending);
+
+    if (time_ms < group->search.oldest_ms)
+        group->search.oldest_ms = time_ms;
+}
+
 void gf_stream_idle_add(struct gf_stream_group *group, const struct gf_stream_pending *pending)
 {
     struct bucket *bucket;
 
+    search_note(group, pending);
     if (!is_indexed(group, pending))
         return;
     bucket = gf_id_tree_find(&group->idle, key_of(group, pending));
@@ -113,7 +122,8 @@ const struct gf_stream_pending *gf_stream_idle_next(struct gf_stream_idle_walk *
     return gf_stream_pending_find(walk->group, *id);
 }
 
-static uint64_t oldest_by_scan(const struct gf_stream *stream, const struct gf_stream_group *group)
+static uint64_t oldest_by_scan(const struct gf_stream *stream, const struct gf_stream_group *group,
+                               struct gf_pace *pace)
 {
     struct gf_id_cursor cursor = gf_id_tree_seek(&group->pending, gf_stream_first_id(stream));
     const struct gf_stream_pending *pending;
@@ -125,17 +135,20 @@ static uint64_t oldest_by_scan(const struct gf_stream *stream, const struct gf_s
 
         if (time_ms < oldest_ms && gf_stream_find(stream, pending->id, &entry))
             oldest_ms = time_ms;
+        gf_pace_step(pace, 1);
     }
     return oldest_ms;
 }
 
-uint64_t gf_stream_idle_oldest(const struct gf_stream *stream, const struct gf_stream_group *group)
+uint64_t gf_stream_idle_oldest(const struct gf_stream *stream, const struct gf_stream_group *group,
+                               struct gf_pace *pace)
 {
     struct gf_id id;
-    struct gf_stream_idle_query query = {.until_ms = UINT64_MAX, .count_max = 1, .ids = &id};
+    struct gf_stream_idle_query query = {
+        .until_ms = UINT64_MAX, .count_max = 1, .ids = &id, .pace = pace};
 
     if (!group->idle_has_all)
-        return oldest_by_scan(stream, group);
+        return oldest_by_scan(stream, group, pace);
     if (gf_stream_idle_find(stream, group, &query) == 0)
         return UINT64_MAX;
     return gf_stream_pending_time(group, gf_stream_pending_find(group, id));
@@ -161,4 +174,64 @@ uint64_t gf_stream_idle_find(const struct gf_stream *stream, const struct gf_str
         count++;
     }
     return count;
+}
+
+uint64_t gf_stream_idle_steps(const struct gf_stream *stream, const struct gf_stream_group *group,
+                              const struct gf_stream_idle_query *query, uint64_t max)
+{
+    struct gf_stream_idle_walk walk = gf_stream_idle_walk(group);
+    const struct gf_stream_pending *pending;
+    struct gf_stream_entry entry;
+    uint64_t steps = 0, count = 0;
+
+    if (!group->idle_has_all || group->pending.count <= max)
+        return group->pending.count;
+    while (steps <= max && count < query->count_max && (pending = gf_stream_idle_next(&walk))) {
+        steps++;
+        count += gf_stream_find(stream, pending->id, &entry);
+        if (count > 0 && gf_stream_pending_time(group, pending) > query->until_ms)
+            break;
+    }
+    return steps;
+}
+
+/* Returns whether it has found one. */
+static bool search_step(const struct gf_stream *stream, struct gf_stream_group *group,
+                        uint64_t until_ms)
+{
+    struct gf_id_cursor cursor = gf_id_tree_seek(&group->pending, group->search.next);
+    const struct gf_stream_pending *pending;
+    struct gf_stream_entry entry;
+
+    for (uint32_t steps = 0; (pending = gf_id_cursor_at(&group->pending, cursor)); steps++) {
+        uint64_t time_ms = gf_stream_pending_time(group, pending);
+
+        group->search.next = pending->id;
+        if (steps == GF_STREAM_SEARCH_STEPS)
+            return false;
+        if ((time_ms <= until_ms || time_ms < group->search.oldest_ms) &&
+            gf_stream_find(stream, pending->id, &entry)) {
+            if (time_ms <= until_ms)
+                return true;
+            search_note(group, pending);
+        }
+        gf_id_cursor_next(&cursor);
+    }
+    group->search.is_running = false;
+    return false;
+}
+
+uint64_t gf_stream_idle_search(const struct gf_stream *stream, struct gf_stream_group *group,
+                               uint64_t until_ms)
+{
+    if (!group->search.is_running && group->search.oldest_ms <= until_ms) {
+        group->search.next = gf_stream_first_id(stream);
+        group->search.oldest_ms = UINT64_MAX;
+        group->search.is_running = true;
+    }
+    if (group->search.is_running && search_step(stream, group, until_ms))
+        return 0;
+    if (group->search.is_running || group->search.oldest_ms <= until_ms)
+        return 1;
+    return group->search.oldest_ms - until_ms;
 }

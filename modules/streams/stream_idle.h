@@ -32,11 +32,12 @@ struct gf_stream_idle_walk gf_stream_idle_walk(const struct gf_stream_group *gro
 /* gf_stream_idle_next - NULL at the end. */
 const struct gf_stream_pending *gf_stream_idle_next(struct gf_stream_idle_walk *walk);
 
-/* The next two pass over pending entries that are no longer in the stream. */
+/* The rest passes over pending entries that are no longer in the stream. */
 
 /* gf_stream_idle_oldest - the earliest time of delivery; UINT64_MAX if there is none. O(N) while
- * the index is not complete. */
-uint64_t gf_stream_idle_oldest(const struct gf_stream *stream, const struct gf_stream_group *group);
+ * the index is not complete. May pause. */
+uint64_t gf_stream_idle_oldest(const struct gf_stream *stream, const struct gf_stream_group *group,
+                               struct gf_pace *pace);
 
 struct gf_stream_idle_query {
     uint64_t until_ms; /* the latest time of delivery */
@@ -48,3 +49,18 @@ struct gf_stream_idle_query {
 /* gf_stream_idle_find - returns how many there are. The index must be complete. */
 uint64_t gf_stream_idle_find(const struct gf_stream *stream, const struct gf_stream_group *group,
                              const struct gf_stream_idle_query *query);
+
+/* gf_stream_idle_steps - how many pending entries either of the two would look at. It stops
+ * counting above `max`. */
+uint64_t gf_stream_idle_steps(const struct gf_stream *stream, const struct gf_stream_group *group,
+                              const struct gf_stream_idle_query *query, uint64_t max);
+
+#define GF_STREAM_SEARCH_STEPS 512
+
+/* gf_stream_idle_search - for a caller that cannot pause: looks at the next GF_STREAM_SEARCH_STEPS
+ * pending entries, for one that was delivered up to `until_ms`.
+ *
+ * Returns    0 if it has found one. Otherwise in how many milliseconds to call again.
+ */
+uint64_t gf_stream_idle_search(const struct gf_stream *stream, struct gf_stream_group *group,
+                               uint64_t until_ms);

@@ -152,12 +152,3 @@ void gf_streams_reply_id(struct gf_reply *reply, struct gf_id id);
 void gf_streams_reply_entry(struct gf_reply *reply, struct gf_stream_entry *entry);
 /* gf_streams_reply_fields - only the fields and values. */
 void gf_streams_reply_fields(struct gf_reply *reply, struct gf_stream_entry *entry);
-
-/* Counters of groups: how many entries were read, as far as that is known. */
-
-/* gf_streams_read_count - the number of the entry with this id among all ever added; unknown when
- * entries were removed in between. */
-int64_t gf_streams_read_count(const struct gf_stream *stream, struct gf_id id);
-
-/* gf_streams_has_gaps - entries behind `id` were removed, or may have been. */
-bool gf_streams_has_gaps(const struct gf_stream *stream, struct gf_id id);

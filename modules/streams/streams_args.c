@@ -1,4 +1,5 @@
 /* Ids, intervals and trimming options as clients write them, and ids and entries as answers. */
+#include "modules/streams/stream_idmp.h"
 #include "modules/streams/streams.h"
 
 #include <ctype.h>
@@ -269,7 +270,10 @@ struct gf_stream *gf_streams_add(struct gf_exec *x, const struct gf_place *place
 {
     struct gf_stream *stream = gf_stream_create();
     struct gf_value value = {.type = GF_TYPE_STREAM, .pointer = stream};
+    struct gf_stream_idmp_head idmp = {.duration_s = x->limits->stream_idmp_duration,
+                                       .maxsize = x->limits->stream_idmp_maxsize};
 
+    (void)gf_stream_idmp_set_head(stream, idmp); /* limits of 0 leave the defaults */
     if (gf_keyspace_put(place->keyspace, place->hash, place->key, &value, 0, x->now_ms))
         return stream;
     gf_stream_destroy(stream);
@@ -305,34 +309,4 @@ struct gf_stream_consumer *gf_streams_consumer(struct gf_exec *x, const struct g
                 gf_stream_group_name(group), name);
     gf_streams_changed(x, place, "xgroup-createconsumer");
     return consumer;
-}
-
-/* Counters. */
-
-bool gf_streams_has_gaps(const struct gf_stream *stream, struct gf_id id)
-{
-    return stream->length > 0 && gf_id_compare(id, stream->max_deleted) <= 0 &&
-           gf_id_compare(gf_stream_first_id(stream), stream->max_deleted) <= 0;
-}
-
-int64_t gf_streams_read_count(const struct gf_stream *stream, struct gf_id id)
-{
-    struct gf_id first = gf_stream_first_id(stream);
-    int last_order = gf_id_compare(id, stream->last_id);
-
-    if (stream->entries_added == 0)
-        return 0;
-    if (stream->length == 0 && last_order < 1)
-        return (int64_t)stream->entries_added;
-    if (last_order == 0)
-        return (int64_t)stream->entries_added;
-    if (last_order > 0)
-        return GF_STREAM_READ_UNKNOWN;
-    if (gf_id_is_zero(stream->max_deleted) || gf_id_compare(stream->max_deleted, first) < 0) {
-        int first_order = gf_id_compare(id, first);
-
-        if (first_order <= 0)
-            return (int64_t)(stream->entries_added - stream->length + (first_order == 0));
-    }
-    return GF_STREAM_READ_UNKNOWN;
 }

@@ -1,5 +1,6 @@
 /* XGROUP: creating, changing and deleting groups and consumers. */
 #include "modules/command/command.h"
+#include "modules/streams/stream_lag.h"
 #include "modules/streams/streams.h"
 
 /* What CREATE and SETID are told behind the group's name. */
@@ -120,7 +121,7 @@ static void group_create_run(struct gf_exec *x)
         return;
     }
     group->last_id = id;
-    group->entries_read = options.entries_read;
+    gf_stream_group_set_read(stream, group, options.entries_read, x->limits);
     if (made)
         gf_streams_grew(x, &place, "xgroup-create");
     else
@@ -149,7 +150,7 @@ static void group_setid_run(struct gf_exec *x)
     if (!read_id(x, stream, options.id, true, &id))
         return;
     group->last_id = id;
-    group->entries_read = options.entries_read;
+    gf_stream_group_set_read(stream, group, options.entries_read, x->limits);
     gf_streams_changed(x, &place, "xgroup-setid");
     gf_reply_ok(x->reply);
 }

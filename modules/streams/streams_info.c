@@ -1,6 +1,7 @@
 /* XINFO: a stream, its groups, the consumers of one. */
 #include "modules/command/command.h"
 #include "modules/streams/stream_idmp.h"
+#include "modules/streams/stream_lag.h"
 #include "modules/streams/streams.h"
 
 #define FULL_COUNT 10   /* of entries and of what is pending, unless COUNT says so */
@@ -51,17 +52,13 @@ static void reply_known(struct gf_reply *reply, const char *name, int64_t value)
 static void reply_lag(struct gf_reply *reply, const struct gf_stream *stream,
                       const struct gf_stream_group *group)
 {
-    int64_t read = group->entries_read;
+    int64_t lag;
 
     gf_reply_bulk_text(reply, "lag");
-    if (stream->entries_added == 0)
-        read = 0;
-    else if (read == GF_STREAM_READ_UNKNOWN || gf_streams_has_gaps(stream, group->last_id))
-        read = gf_streams_read_count(stream, group->last_id);
-    if (read == GF_STREAM_READ_UNKNOWN)
-        gf_reply_null(reply);
+    if (gf_stream_lag(stream, group, &lag))
+        gf_reply_int(reply, lag);
     else
-        gf_reply_int(reply, (int64_t)(stream->entries_added - (uint64_t)read));
+        gf_reply_null(reply);
 }
 
 /* XINFO STREAM. */

@@ -9,6 +9,7 @@
  */
 #include "core/alloc.h"
 #include "modules/streams/stream_idle.h"
+#include "modules/streams/stream_lag.h"
 #include "modules/streams/streams.h"
 
 #define ID_TEXT_SIZE (2 * GF_I64_TEXT_MAX + 1)
@@ -30,6 +31,7 @@ struct reading {
     bool no_ack;
     bool claims;
     uint64_t idle_min_ms; /* of CLAIM */
+    struct gf_pace *pace;
     uint64_t now_ms;
     uint64_t timeout_ms;
     uint64_t count; /* entries of each stream; 0 = all */
@@ -238,10 +240,17 @@ static bool read_sources(struct gf_exec *x, struct reading *r)
 static uint64_t claim_due_ms(const struct reading *r, const struct source *source)
 {
     uint64_t oldest_ms = r->claims && source->news
-                             ? gf_stream_idle_oldest(source->stream, source->group)
+                             ? gf_stream_idle_oldest(source->stream, source->group, r->pace)
                              : UINT64_MAX;
 
     return oldest_ms > INT64_MAX ? UINT64_MAX : oldest_ms + r->idle_min_ms;
+}
+
+static bool source_has_unread(const struct source *source)
+{
+    return source->stream->length > 0 &&
+           gf_id_compare(gf_stream_edge_id(source->stream),
+                         source->news ? source->group->last_id : source->after) > 0;
 }
 
 /* source_serves - there is something to answer: an entry, or the history of a consumer. */
@@ -253,9 +262,7 @@ static bool source_serves(const struct reading *r, const struct source *source)
         return true;
     if (source->stream->length == 0)
         return false;
-    return gf_id_compare(gf_stream_edge_id(source->stream),
-                         source->news ? source->group->last_id : source->after) > 0 ||
-           claim_due_ms(r, source) <= r->now_ms;
+    return source_has_unread(source) || claim_due_ms(r, source) <= r->now_ms;
 }
 
 /* Answering. */
@@ -266,14 +273,8 @@ static void deliver(struct gf_exec *x, const struct reading *r, const struct sou
 {
     struct gf_stream_group *group = source->group;
 
-    if (gf_id_compare(id, group->last_id) > 0) {
-        if (group->entries_read != GF_STREAM_READ_UNKNOWN &&
-            !gf_streams_has_gaps(source->stream, id))
-            group->entries_read += group->entries_read < INT64_MAX;
-        else if (source->stream->entries_added > 0)
-            group->entries_read = gf_streams_read_count(source->stream, id);
-        group->last_id = id;
-    }
+    if (gf_id_compare(id, group->last_id) > 0)
+        gf_stream_group_advance(source->stream, group, id, x->limits);
     if (r->no_ack)
         return;
     gf_stream_pending_put(
@@ -530,25 +531,46 @@ static uint64_t source_steps(const struct reading *r, const struct source *sourc
     return consumer ? consumer->pending.count : 0;
 }
 
-/* The same for what CLAIM takes, or has to index first. */
-static uint64_t claim_steps(const struct reading *r, const struct source *source, uint64_t max)
+/* The same for the pending entries that CLAIM looks at, in all streams. */
+static uint64_t claim_steps(const struct reading *r, uint64_t max)
 {
-    struct gf_stream_idle_query query = {.until_ms = r->now_ms - r->idle_min_ms,
-                                         .count_max = max + 1};
+    struct gf_stream_idle_query query = {
+        .until_ms = r->idle_min_ms < r->now_ms ? r->now_ms - r->idle_min_ms : 0,
+        .count_max = r->count > 0 ? r->count : UINT64_MAX,
+    };
+    uint64_t steps = 0;
 
-    if (!may_claim(r, source))
-        return 0;
-    if (!source->group->idle_has_all)
-        return source->group->pending.count;
-    if (r->count > 0 && r->count <= max)
-        return r->count;
-    return gf_stream_idle_find(source->stream, source->group, &query);
+    for (uint32_t i = 0; r->claims && i < r->sources_count && steps <= max; i++) {
+        if (r->sources[i].news)
+            steps += gf_stream_idle_steps(r->sources[i].stream, r->sources[i].group, &query, max);
+    }
+    return steps;
+}
+
+/* Keeps a long search of CLAIM from holding the core. Returns true if the command is to be run
+ * again. A command in slices cannot wait, so one that may have to searches a piece per retry. */
+static bool claim_is_put_off(struct gf_exec *x, const struct reading *r)
+{
+    const struct source *source = &r->sources[0];
+    uint64_t retry_ms;
+
+    if (!x->may_postpone || claim_steps(r, GF_STREAM_SEARCH_STEPS) <= GF_STREAM_SEARCH_STEPS)
+        return false;
+    if (!r->blocks || !x->wait || x->wait->over || source_has_unread(source))
+        return gf_exec_postpone(x);
+    if (r->sources_count > 1 || !may_claim(r, source))
+        return false;
+    retry_ms = gf_stream_idle_search(source->stream, source->group, r->now_ms - r->idle_min_ms);
+    if (retry_ms == 0 || !gf_exec_wait(x, r->timeout_ms))
+        return gf_exec_postpone(x);
+    x->wait->retry_ms = retry_ms < UINT32_MAX ? (uint32_t)retry_ms : UINT32_MAX;
+    return true;
 }
 
 /* reading_is_long - see gf_exec_is_long. */
 static bool reading_is_long(struct gf_exec *x, const struct reading *r)
 {
-    uint64_t steps = 0;
+    uint64_t steps = claim_steps(r, x->at_once);
 
     if (!r->claims && r->count > 0 && r->count <= x->at_once / r->sources_count)
         return false;
@@ -556,7 +578,6 @@ static bool reading_is_long(struct gf_exec *x, const struct reading *r)
         uint64_t more = source_steps(r, &r->sources[i], x->at_once);
 
         steps += r->count > 0 && r->count < more ? r->count : more;
-        steps += claim_steps(r, &r->sources[i], x->at_once);
     }
     return gf_exec_is_long(x, steps);
 }
@@ -575,6 +596,8 @@ static void reply_sources(struct gf_exec *x, const struct reading *r)
     struct gf_reply_open open;
     uint64_t served = 0;
 
+    if (r->claims && claim_is_put_off(x, r))
+        return;
     if (!any_serves(r)) {
         reply_nothing(x, r);
         return;
@@ -608,7 +631,7 @@ static void xread(struct gf_exec *x)
 
 static void xreadgroup(struct gf_exec *x)
 {
-    read_run(x, (struct reading){.grouped = true, .now_ms = x->now_ms});
+    read_run(x, (struct reading){.grouped = true, .now_ms = x->now_ms, .pace = &x->pace});
 }
 
 /* clang-format off */

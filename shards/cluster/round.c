@@ -11,6 +11,7 @@
 #include "shards/log/promise.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/log/verdicts.h"
+#include "shards/map/release.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -185,6 +186,8 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
 static void view_take(struct gf_worker *worker, const struct gf_view *view)
 {
     worker->view = *view;
+    if (gf_release_set_limits(worker))
+        worker->record.limits++; /* the logs have to say so */
     worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
     if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0 ||
         view->held_writes != 0)

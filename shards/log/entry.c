@@ -16,6 +16,7 @@
 #define MOVE_KEPT 4096u /* bytes at the start of a moved word that stay readable */
 #define WORDS_FIRST 16
 #define LIMITS_COUNT 12
+#define STREAMS_COUNT 3
 #define PIECE_FIRST 1u
 #define PIECE_LAST 2u
 #define GAIN_PART 8 /* a block is smaller by so much, or there is none */
@@ -44,6 +45,7 @@ enum entry_step {
     STEP_PIECE,
     STEP_DRAFT,
     STEP_STORE,
+    STEP_STREAMS,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -217,7 +219,8 @@ static void limits_to_numbers(const struct gf_limits *limits, uint64_t *numbers)
         limits->stream_node_max_bytes,   limits->stream_node_max_entries,
     };
 
-    _Static_assert(sizeof(values) == sizeof(struct gf_limits), "every option is there");
+    _Static_assert(sizeof(values) + STREAMS_COUNT * sizeof(uint64_t) == sizeof(struct gf_limits),
+                   "every option is there");
     _Static_assert(GF_COUNT(values) == LIMITS_COUNT, "as many as are read");
     memcpy(numbers, values, sizeof(values));
 }
@@ -243,13 +246,19 @@ static void limits_from_numbers(const uint64_t *numbers, struct gf_limits *limit
 void gf_entry_add_limits(struct gf_buf *entry, struct gf_entry_state *state,
                          const struct gf_limits *limits)
 {
-    char *at = entry_reserve(entry, HEAD_SIZE_MAX + LIMITS_COUNT * NUMBER_SIZE_MAX);
+    char *at =
+        entry_reserve(entry, HEAD_SIZE_MAX + (LIMITS_COUNT + 1 + STREAMS_COUNT) * NUMBER_SIZE_MAX);
     uint64_t numbers[LIMITS_COUNT];
 
     limits_to_numbers(limits, numbers);
     at = put_byte(put_begin(at, entry, state), STEP_LIMITS);
     for (uint32_t i = 0; i < LIMITS_COUNT; i++)
         at = put_number(at, numbers[i]);
+    if (limits->stream_counts_trimmed) {
+        at = put_number(put_byte(at, STEP_STREAMS), limits->stream_idmp_duration);
+        at = put_number(at, limits->stream_idmp_maxsize);
+        at = put_number(at, limits->stream_counts_trimmed);
+    }
     entry_commit(entry, at);
 }
 
@@ -441,6 +450,20 @@ static void load_limits(struct gf_entry_reader *reader)
         limits_from_numbers(numbers, reader->limits);
 }
 
+static void load_stream_limits(struct gf_entry_reader *reader)
+{
+    reader->limits->stream_idmp_duration = gf_load_u64(&reader->loader);
+    reader->limits->stream_idmp_maxsize = gf_load_u64(&reader->loader);
+    reader->limits->stream_counts_trimmed = gf_load_u64(&reader->loader);
+}
+
+static enum gf_entry_result load_walked(struct gf_entry_reader *reader)
+{
+    reader->walk.db = (uint32_t)gf_load_u64(&reader->loader);
+    reader->walk.cursor = gf_load_u64(&reader->loader);
+    return gf_loader_ok(&reader->loader) ? GF_ENTRY_WALKED : GF_ENTRY_DAMAGED;
+}
+
 static void words_reserve(struct gf_entry_reader *reader, uint32_t count)
 {
     if (count <= reader->words_capacity)
@@ -616,6 +639,9 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
         case STEP_LIMITS:
             load_limits(reader);
             break;
+        case STEP_STREAMS:
+            load_stream_limits(reader);
+            break;
         case STEP_SEED:
             reader->seen.seed = load_fixed(loader);
             break;
@@ -651,9 +677,7 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
         case STEP_ANEW:
             return GF_ENTRY_ANEW;
         case STEP_WALKED:
-            reader->walk.db = (uint32_t)gf_load_u64(loader);
-            reader->walk.cursor = gf_load_u64(loader);
-            return gf_loader_ok(loader) ? GF_ENTRY_WALKED : GF_ENTRY_DAMAGED;
+            return load_walked(reader);
         case STEP_WRITTEN:
             return GF_ENTRY_WRITTEN;
         case STEP_COMPRESSED:

@@ -7,6 +7,8 @@
  *   DATABASE    number              their database; 0 in the beginning
  *   LIMITS      so many numbers     the options that commands obey from here on, in the later
  *                                   entries of the log as well
+ *   STREAMS     three numbers       the last three of those options, which LIMITS sets to 0. Since
+ *                                   log format 4 and cluster version 2
  *   SEED        8 bytes             of the next command; 0 where there is none
  *   COMMAND     number of words;    one that ran
  *               each: size, bytes

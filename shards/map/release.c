@@ -86,6 +86,7 @@ static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
         return gf_bytes_is(value, "allkeys-lrm") || gf_bytes_is(value, "volatile-lrm");
     return gf_bytes_is(name, "second-password") || gf_bytes_is(name, "maxmemory-clients") ||
            gf_bytes_is(name, "acllog-max-len") || gf_bytes_is(name, "acl-pubsub-default") ||
+           gf_bytes_is(name, "stream-idmp-duration") || gf_bytes_is(name, "stream-idmp-maxsize") ||
            (row && strncmp(row->name, "commandlog_", strlen("commandlog_")) == 0);
 }
 
@@ -139,6 +140,20 @@ static const struct gf_release this_release = {.oldest = 1, .newest = 2, .novelt
 const struct gf_release *gf_release_of(const struct gf_settings *settings)
 {
     return settings->release ? settings->release : &this_release;
+}
+
+bool gf_release_set_limits(struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+    bool was_new = worker->limits.stream_counts_trimmed != 0;
+    bool is_new = gf_view_is_cluster(&worker->view)
+                      ? gf_view_has_version(&worker->view, 2)
+                      : settings->log_compression && settings->log_piece_size > 0;
+
+    worker->limits.stream_idmp_duration = is_new ? settings->stream_idmp_duration : 0;
+    worker->limits.stream_idmp_maxsize = is_new ? settings->stream_idmp_maxsize : 0;
+    worker->limits.stream_counts_trimmed = is_new;
+    return is_new != was_new;
 }
 
 /* A follower logs nothing, and may not see a majority. It only tells early what EXEC would. */

@@ -41,6 +41,10 @@ static inline bool gf_release_speaks(const struct gf_release *release, uint8_t v
     return release->oldest <= version && version <= release->newest;
 }
 
+/* gf_release_set_limits - those of worker->limits that an older release does not know: the
+ * settings, or 0 while it must be able to apply the log. Returns whether that has switched. */
+bool gf_release_set_limits(struct gf_worker *worker);
+
 /* gf_release_holds_back - why other nodes could not apply this request, whose arity is right: the
  * cluster's version is too low, or most nodes lack its module. Or GF_MSG_NONE, as always without
  * GF_ATTENTION_VERSION. */

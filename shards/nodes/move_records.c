@@ -14,7 +14,7 @@
 
 #define TIME_MS_MAX (UINT64_C(1) << 48) /* commands rely on the range of the clock */
 
-/* Of the limits, only those of streams decide what a value holds: by trimming with "~". */
+/* Of the limits, only those of streams decide what a value holds, as by trimming with "~". */
 void gf_move_command_save(struct gf_chain *out, const struct gf_exec *x,
                           const struct gf_bytes *words, uint32_t count)
 {
@@ -26,6 +26,7 @@ void gf_move_command_save(struct gf_chain *out, const struct gf_exec *x,
     gf_save_u64(&saver, x->command->flags & GF_SEEDED ? x->seed : 0);
     gf_save_u64(&saver, x->limits->stream_node_max_bytes);
     gf_save_u64(&saver, x->limits->stream_node_max_entries);
+    gf_save_u64(&saver, x->limits->stream_counts_trimmed);
     gf_save_u64(&saver, count);
     for (uint32_t i = 0; i < count; i++)
         gf_save_bytes(&saver, words[i]);
@@ -59,6 +60,7 @@ static bool run_load(struct run *run, struct gf_loader *loader)
     run->limits.bulk_size_max = UINT32_MAX;
     run->limits.stream_node_max_bytes = gf_load_u64(loader);
     run->limits.stream_node_max_entries = gf_load_u64(loader);
+    run->limits.stream_counts_trimmed = gf_load_u64(loader);
     run->words_count = (uint32_t)gf_load_count(loader, 1);
     if (run->words_count == 0)
         return false;

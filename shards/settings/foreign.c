@@ -49,8 +49,6 @@ static const struct foreign {
     {.name = "slot-migration-max-failover-repl-bytes"},
     {.name = "slowlog-entry-max-argc"},
     {.name = "slowlog-entry-max-string-len"},
-    {.name = "stream-idmp-duration"},
-    {.name = "stream-idmp-maxsize"},
     {.name = "use-exit-on-panic"},
     {.name = "vset-force-single-threaded-execution"},
     {.name = "watchdog-period"},

@@ -255,7 +255,8 @@ def _consumer_of_nothing(pair):
 
 
 def _is_read_counter(pair, name):
-    return pair.release[1] > (7, 0) and name in (b"entries-read", b"lag")
+    return (pair.release[0] == "valkey" or pair.release[1] < (8, 8)) \
+        and name in (b"entries-read", b"lag")
 
 
 def _read_counters(pair):
@@ -432,7 +433,7 @@ ACCEPTED = [
              _xsetid_deleted, ends=True),
     Accepted("consumer-of-nothing", "XCLAIM and XAUTOCLAIM make the consumer also when there is "
              "nothing to claim, as since 7.2", _consumer_of_nothing),
-    Accepted("read-counters", "entries-read and lag of a group are counted as in 7.0",
+    Accepted("read-counters", "entries-read and lag of a group are counted as in Redis 8.8",
              _read_counters),
     Accepted("most-deliveries", "a count of deliveries stops at 2^63 - 1, as since 8.8",
              _most_deliveries),

@@ -63,6 +63,22 @@ class Blocking(ServerCase):
                 self.assertEqual(entry[:2], [b"1-0", [b"f", b"v"]])
                 self.assertGreaterEqual(entry[2], day_ms)
 
+    def test_a_reader_searches_many_pending_entries_while_it_waits(self):
+        client, key = self.connect(), KEYS[0]
+        self.client.call("EVAL", "for i = 1, 2000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end", 1, key)
+        self.client.call("XGROUP", "CREATE", key, "g", 0)
+        self.client.call("XREADGROUP", "GROUP", "g", "slow", "STREAMS", key, ">")
+        read = ("XREADGROUP", "GROUP", "g", "c", "CLAIM", 86400000, "BLOCK")
+        self.assertIsNone(resp.plain(client.call(*read, 10, "STREAMS", key, ">")))
+        for entry, cause in ((b"1900-0", ("XCLAIM", key, "g", "slow", 0, 1900, "IDLE", 86400000 - 50)),
+                             (b"2001-0", ("XADD", key, "MAXLEN", 1000, 2001, "f", "v")),
+                             (b"2002-0", ("XADD", key, 2002, "f", "v")),
+                             (b"1800-0", ("XNACK", key, "g", "FAIL", "IDS", 1, 1800))):
+            self.assertTrue(eventually(lambda: self.blocked() == 0))
+            self.wait(client, *read, 0, "STREAMS", key, ">", blocked=1)
+            self.client.call(*cause)
+            self.assertEqual([found[0] for found in resp.plain(client.read())[0][1]], [entry])
+
     def test_the_first_key_with_something_in_it(self):
         client = self.connect()
         self.client.call("RPUSH", KEYS[5], "five")

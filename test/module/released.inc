@@ -44,7 +44,7 @@ VALUE(sizeof(struct gf_wait), 32)
 VALUE(sizeof(struct gf_pace), 16)
 VALUE(sizeof(struct gf_space), 64)
 VALUE(sizeof(struct gf_exec), 144)
-VALUE(sizeof(struct gf_limits), 96)
+VALUE(offsetof(struct gf_limits, stream_idmp_duration), 96) /* where the released struct ends */
 VALUE(sizeof(struct gf_key_spec), 40)
 VALUE(sizeof(struct gf_arg), 48)
 VALUE(sizeof(struct gf_history), 16)

@@ -114,6 +114,7 @@ void exec_fixture_init(struct exec_fixture *fixture)
                 .hll_sparse_max_bytes = 3000,
                 .stream_node_max_bytes = 4096,
                 .stream_node_max_entries = 100,
+                .stream_counts_trimmed = 1,
             },
         .space = whole_space,
     };

@@ -419,3 +419,68 @@ Test(streams, only_new_options_wait_for_the_version_of_the_cluster)
     cr_assert(is_new(gf_streams_restore_is_new, "RESTORE x 0 \x13...gofish:2VVCHECKSUM"));
     cr_assert_not(is_new(gf_streams_restore_is_new, "RESTORE x 0 \x13...........VVCHECKSUM"));
 }
+
+static uint32_t pauses_count;
+
+static void count_pause(struct gf_pace *pace)
+{
+    pauses_count++;
+    pace->left = 10;
+}
+
+/* Runs a CLAIM that finds nothing. Returns whether it asks for slices. */
+static bool claim_in_vain(struct exec_fixture *fixture, bool is_sliced)
+{
+    const struct gf_bytes words[] = {GF_BYTES("XREADGROUP"), GF_BYTES("GROUP"), GF_BYTES("g"),
+                                     GF_BYTES("c"),          GF_BYTES("CLAIM"), GF_BYTES("1000"),
+                                     GF_BYTES("STREAMS"),    GF_BYTES("x"),     GF_BYTES(">")};
+    struct gf_chain chain = {0};
+    struct gf_reply reply;
+    struct gf_args args;
+    struct gf_exec x = {
+        .args = &args,
+        .reply = &reply,
+        .now_ms = fixture->now_ms,
+        .space = &fixture->space,
+        .command = gf_registry_find(fixture->registry, words[0]),
+        .limits = &fixture->limits,
+        .registry = fixture->registry,
+        .events = &fixture->events,
+        .at_once = 10,
+        .may_postpone = !is_sliced,
+        .pace.pause = is_sliced ? count_pause : NULL,
+    };
+    struct gf_place place = gf_place_of(&x, 0, GF_BYTES("x"));
+
+    x.keyspace = place.keyspace;
+    x.key_hash = place.hash;
+    pauses_count = 0;
+    gf_reply_init(&reply, &chain, 2);
+    gf_args_init(&args, words, GF_COUNT(words));
+    x.command->run(&x);
+    gf_chain_clear(&chain);
+    return x.postponed;
+}
+
+/* It is long before there is an index, and when the index begins with entries that are gone. */
+Test(streams, a_long_search_of_claim_is_sliced)
+{
+    struct exec_fixture fixture;
+
+    exec_fixture_init(&fixture);
+    exec_run(&fixture, "XGROUP CREATE x g 0 MKSTREAM");
+    for (int i = 0; i < 600; i++)
+        exec_run(&fixture, "XADD x * a 1");
+    exec_run(&fixture, "XREADGROUP GROUP g c STREAMS x >");
+    cr_expect(claim_in_vain(&fixture, false));
+    cr_expect(not(claim_in_vain(&fixture, true)));
+    cr_expect(gt(u32, pauses_count, 5));
+
+    exec_run(&fixture, "XREADGROUP GROUP g c CLAIM 0 STREAMS x >");
+    cr_expect(not(claim_in_vain(&fixture, false)));
+    exec_run(&fixture, "XTRIM x MAXLEN 1");
+    cr_expect(claim_in_vain(&fixture, false));
+    cr_expect(not(claim_in_vain(&fixture, true)));
+    cr_expect(gt(u32, pauses_count, 5));
+    exec_fixture_deinit(&fixture);
+}

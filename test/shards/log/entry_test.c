@@ -89,7 +89,11 @@ Test(entry, an_appended_entry_does_not_depend_on_the_one_before)
 Test(entry, options_and_joints_come_back)
 {
     const uint16_t partitions[] = {3, 200, 16383};
-    const struct gf_limits written = {.bulk_size_max = 1u << 29, .list_max_listpack_size = -2};
+    const struct gf_limits written = {.bulk_size_max = 1u << 29,
+                                      .list_max_listpack_size = -2,
+                                      .stream_idmp_duration = 86400,
+                                      .stream_idmp_maxsize = 7,
+                                      .stream_counts_trimmed = 1};
     struct gf_entry_joint joint = {.number = 0x0123456789abcdef,
                                    .partitions = partitions,
                                    .partitions_count = 3,
