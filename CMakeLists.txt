@@ -104,7 +104,7 @@ foreach(header IN LISTS GF_MODULE_HEADERS)
 endforeach()
 install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONENT headers)
 install(TARGETS gofish RUNTIME DESTINATION bin COMPONENT program)
-foreach(tool cluster compare inspect rdb_import rdb_export)
+foreach(tool backup cluster compare inspect rdb_import rdb_export)
   install(PROGRAMS $<TARGET_FILE:${tool}> DESTINATION bin RENAME gofish-$<TARGET_FILE_NAME:${tool}>
           COMPONENT program)
 endforeach()

@@ -1,4 +1,4 @@
-/* The actions of gofish-backup. Each returns the exit status, or ends the program as in client.h. */
+/* The actions of gofish-backup. Each returns the exit status, or fails as in client.h. */
 #pragma once
 
 #include "tools/backup_store.h"

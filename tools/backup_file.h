@@ -1,4 +1,4 @@
-/* Calls on files that end the program when they fail, as in client.h. `name` is for that message. */
+/* Calls on files that end the program when they fail, as in client.h. `name` is for messages. */
 #pragma once
 
 #include <limits.h>

@@ -15,7 +15,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 OLD_NAMES = ("inspect", "rdb-import", "rdb-export")
-PROGRAMS = ("gofish", "gofish-cluster", "gofish-compare", *(f"gofish-{name}" for name in OLD_NAMES))
+PROGRAMS = ("gofish", "gofish-backup", "gofish-cluster", "gofish-compare",
+            *(f"gofish-{name}" for name in OLD_NAMES))
 
 # A project that is quick to build, with the targets that the scripts ask for.
 SMALL_PROJECT = """
