@@ -12,7 +12,7 @@ set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis
 set(slow bad_input_2 cluster_busy cluster_commands cluster_followers cluster_forming cluster_guards
          cluster_witness configuration durability_2 monitoring operations_2 rdb_files_2
          server_commands_2 spread_blocking spread_commands spread_copies spread_messages
-         spread_shared spread_undecided tls)
+         spread_shared spread_undecided tls backup_stores)
 set(third_asan 0)
 set(third_tsan 1)
 
@@ -80,6 +80,7 @@ e2e_pair(connection      120 "${sanitizers}")
 e2e_pair(pubsub          120 "${everywhere}")
 e2e_pair(tracking        120 "${everywhere}")
 e2e_pair(server_commands 120 "${sanitizers}")
+e2e_once(stream_options  180 release --cores 2)
 e2e_pair(rdb_files       180 asan ${tools} NEEDS rdb_import rdb_export)
 e2e_once(replicas        400 release NEEDS tally)
 e2e_part(replicas        400 asan Files Refusals.test_bad_requests_and_too_many_replicas Clusters.test_spread_as_a_cache)
@@ -130,6 +131,7 @@ e2e_once(info            180 "${everywhere}" --cores 2)
 e2e_once(admin_commands  180 asan --cores 2 Filters LeastRecentlyModified CommandLog SingleNode)
 e2e_test(admin_commands_clusters admin_commands 300 release Clusters)
 e2e_once(configuration   180 "${everywhere}" --cores 2)
+e2e_once(backup_stores   400 "release;asan" --cores 2 NEEDS backup)
 e2e_once(tls             300 "release;asan" --cores 2 NEEDS cluster rdb_import rdb_export)
 e2e_part(tls             300 tsan -k follow_their_keys -k killed_in -k stops_during -k new_files)
 e2e_once(users           300 release --cores 2)

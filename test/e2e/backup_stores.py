@@ -1,0 +1,316 @@
+#!/usr/bin/python3
+"""gofish-backup with a folder, a pipe and S3: times, retention, and what it refuses.
+
+    test/e2e/backup_stores.py --server build/release/gofish
+
+The class Rclone needs an rclone with `serve s3` in the PATH.
+"""
+
+import os
+import random
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from support import resp, s3                                              # noqa: E402
+from support.certificates import Certificate, Setup                       # noqa: E402
+from support.fixture import binary, eventually, run, shell, start_server  # noqa: E402
+from support.server import PATIENCE, free_port                            # noqa: E402
+
+LIMIT_S = 60
+OPTIONS = ("--partitions", 4, "--durability-segment-size", "1mb")
+HEADER_SIZE = 88
+MAY_LEAK = {"LSAN_OPTIONS": "detect_leaks=0"}   # a tool that fails ends where it is
+
+
+def flipped(data, offset):
+    return data[:offset] + bytes([data[offset] ^ 2]) + data[offset + 1:]
+
+
+def call(server, *words):
+    with server.client(LIMIT_S) as client:
+        reply = client.call(*words)
+    assert not reply.is_error(), reply
+    return resp.plain(reply)
+
+
+class Case(unittest.TestCase):
+    """A server, and a place whose files are in self.files."""
+
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gofish-test-")))
+        self.place = self.files = self.folder / "backups"
+        self.data = self.folder / "data"
+        self.server = self.enterContext(start_server(*OPTIONS))
+        self.program = [Path(binary()).parent / "tools/backup", "--port", self.server.port]
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not name.startswith("AWS_")} | {"no_proxy": "127.0.0.1"}
+
+    def tool(self, *words, status=0, stdin=b""):
+        """Returns its output, or after a failure its errors as text."""
+        environment = self.environment | (MAY_LEAK if status else {})
+        done = subprocess.run([*map(str, (*self.program, *words))], input=stdin, capture_output=True,
+                              env=environment, timeout=LIMIT_S * PATIENCE, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertNotRegex(done.stderr, b"Sanitizer|runtime error")
+        return done.stderr.decode() if status else done.stdout
+
+    def spawn(self, *words, **settings):
+        process = self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, words)],
+                                                     env=self.environment, **settings))
+        self.addCleanup(process.kill)
+        return process
+
+    def stop(self, process):
+        process.terminate()
+        self.assertEqual(process.wait(LIMIT_S * PATIENCE), 0)
+
+    def wait(self, condition):
+        self.assertTrue(eventually(condition, LIMIT_S, pause=0.3))
+
+    def take(self, value, *words):
+        call(self.server, "SET", "key", value)
+        return self.tool("take", self.place, *words).decode().strip()
+
+    def archive(self, *words):
+        process = self.spawn(*self.program, "archive", self.place, "--sync-every", "1s", *words)
+        self.wait(lambda: any(self.files.glob("*/head")))
+        return process
+
+    def rows(self):
+        """Of the backups that can be restored: name, from, to, size, unit, state."""
+        lines = self.tool("list", self.place, "--quiet").decode().splitlines()
+        return [line.split() for line in lines if line.endswith((" open", " complete"))]
+
+    def stored_time(self):
+        """Waits until the archive has what was written so far, and returns a time of that."""
+        seconds, microseconds = map(int, call(self.server, "TIME"))
+        now = seconds + microseconds / 1e6 + 0.1
+        self.wait(lambda: datetime.fromisoformat(self.rows()[-1][2]).timestamp() > now)
+        return self.rows()[-1][2]
+
+    def restored(self, *words, stdin=b""):
+        self.tool("restore", "-" if stdin else self.place, f"{self.data}/", *words, stdin=stdin)
+        with start_server(*OPTIONS, "--dir", self.data) as server:
+            value = call(server, "GET", "key")
+        shutil.rmtree(self.data)
+        return value
+
+    def refused(self, reason, *words, stdin=b""):
+        place = "-" if stdin else self.place
+        self.assertIn(reason, self.tool("verify", place, *words, status=1, stdin=stdin))
+        said = self.tool("restore", place, self.data, *words, status=1, stdin=stdin)
+        self.assertIn(reason, said)
+        self.assertEqual([*self.folder.glob("data*")], [])
+        return said
+
+
+class AnyStore:
+    def test_a_backup_of_several_parts(self):
+        value = random.Random(1).randbytes(17 << 20)
+        name = self.take(value)
+        self.assertIn(b"good", self.tool("verify", self.place))
+        self.assertTrue(self.restored() == value)
+        (self.files / name / "00000002.part").unlink()
+        self.refused("part 2 is missing")
+
+    def test_retention(self):
+        dead, running, foreign = "20200101-000000-00000001", "29990101-000000-00000002", "photos"
+        for name in dead, running, foreign:
+            (self.files / name).mkdir(parents=True)
+            (self.files / name / "00000001.part").write_text("half")
+        names = [self.take(1), self.take(2), self.take(3, "--keep", 2)]
+        self.tool("prune", self.place, "--keep", 1, "--keep-for", "1d")
+        self.assertEqual({path.parent.name for path in self.files.glob("*/*")}, {running, foreign, *names[1:]})
+        self.assertEqual(self.restored("--backup", names[1]), b"2")
+        self.wait(lambda: not self.tool("prune", self.place, "--keep-for", "1s") and len(self.rows()) == 1)
+        self.assertEqual(self.restored(), b"3")
+
+    def test_back_to_before_a_flushall(self):
+        archive = self.archive()
+        call(self.server, "SET", "key", "precious")
+        before = self.stored_time()
+        call(self.server, "FLUSHALL")
+        call(self.server, "APPEND", "key", "last")
+        self.assertEqual(self.restored("--time", before), b"precious")
+        self.stop(archive)
+        self.assertEqual(self.restored(), b"last")
+
+
+class Folder(AnyStore, Case):
+    def test_the_last_mark_up_to_the_time_counts(self):
+        call(self.server, "SET", "key", "first")
+        archive = self.archive("--sync-every", "1h")
+        call(self.server, "SET", "key", "second")
+        self.stop(archive)
+        first = self.rows()[0][1]
+        self.take("third")
+        time = datetime.fromisoformat(first) + timedelta(milliseconds=1)
+        self.assertEqual(self.restored("--time", f"{time.timestamp():.3f}"), b"first")
+        for form in time.replace(tzinfo=None), time.astimezone(timezone(timedelta(hours=-5.5))).isoformat():
+            self.assertIn(first, self.tool("restore", self.place, self.data, "--time", form).decode())
+            shutil.rmtree(self.data)
+        self.assertIn("no backup is as old as", self.tool(
+            "restore", self.place, self.data, "--time", time - timedelta(milliseconds=2), status=1))
+
+    def test_what_is_not_whole_is_refused(self):
+        call(self.server, "SET", "key", "saved")
+        self.stop(self.archive())
+        name = self.rows()[0][0]
+        first, *_, last, head = sorted((self.files / name).iterdir())
+        good, other = first.read_bytes(), self.files / self.take("other")
+        for path, content, reason in (
+                (first, good[:-1], "part 1 is cut short"),
+                (first, good[:20], "part 1 is cut short"),
+                (first, good + b"x", "part 1 is damaged"),
+                (first, flipped(good, HEADER_SIZE + 20), "part 1 is damaged"),
+                (first, flipped(good, 60), "part 1 is damaged"),
+                (first, flipped(good, 8), "part 1 is from a newer version"),
+                (first, b"REDIS0011", "not from a backup of go-fish"),
+                (first, last.read_bytes(), "another part is in its place"),
+                (first, (other / first.name).read_bytes(), "part 1 belongs to another backup"),
+                (head, flipped(head.read_bytes(), 24), "the head is damaged")):
+            before = path.read_bytes()
+            path.write_bytes(content)
+            self.refused(reason, "--backup", name)
+            path.write_bytes(before)
+        last.unlink()
+        advice = self.refused("is missing", "--backup", name).split("--time ")[1].split()[0]
+        self.assertEqual(self.restored("--time", advice), b"saved")
+        (other / "head").write_bytes(flipped((other / "head").read_bytes(), 8))
+        self.refused("the head is from a newer version")
+        head.unlink()
+        self.refused("incomplete", "--backup", name)
+
+    def test_files_are_private_and_nothing_is_overwritten(self):
+        self.take("saved")
+        self.tool("restore", self.place, self.data)
+        self.assertEqual({path.stat().st_mode & 0o77 for path in self.folder.rglob("*")}, {0})
+        self.assertIn("is not empty", self.tool("restore", self.place, self.data, status=1))
+        shutil.rmtree(self.data)
+        for left in "lost+found", ".gofish-restoring/logs-1":   # a volume, after a killed restore
+            (self.data / left).mkdir(parents=True)
+        self.assertEqual(self.restored(), b"saved")
+
+    def test_an_archive_begins_anew_with_another_server(self):
+        archive = self.archive()
+        self.server.kill()
+        self.server.restart(*OPTIONS, "--dir", self.folder / "other")
+        call(self.server, "SET", "key", "later")
+        self.assertEqual(self.restored("--time", self.stored_time()), b"later")
+        self.assertEqual([row[-1] for row in self.rows()], ["complete", "open"])
+        self.stop(archive)
+
+    def test_the_backups_of_an_archive_overlap(self):
+        archive = self.archive("--full-every", "2s")
+        self.wait(lambda: len(self.rows()) >= 2)
+        self.stop(archive)
+        older, newer = sorted(self.rows())[:2]
+        self.assertLessEqual(newer[1], older[2])
+        archive = self.archive("--keep", 1)
+        self.wait(lambda: [row[-1] for row in self.rows()] == ["open"])
+        self.stop(archive)
+
+    def test_tls_and_a_user(self):
+        tls, port = Setup(), free_port()
+        self.server.end()
+        self.server.restart(*OPTIONS, *tls.options, "--tls-port", port)
+        call(self.server, "ACL", "SETUSER", "backup", "on", ">secret", "+archive")
+        words = ("--port", port, *tls.flags, "--user", "backup", "--password")
+        self.assertIn("WRONGPASS", self.tool("archive", self.place, *words, "wrong", status=1))
+        self.take("saved", *words, "secret")
+        self.assertEqual(self.restored(), b"saved")
+
+    def test_wrong_arguments(self):
+        restore = ("restore", self.place, self.data)
+        for words in ((), ("take",), ("take", ""), restore[:2], ("list", "-"), ("prune", self.place),
+                      ("take", "-", "--keep", 1), (*restore, "--keep", 1), (*restore, "--time"),
+                      ("prune", self.place, "--keep", 0), ("prune", self.place, "--keep-for", 7),
+                      (*restore, "--time", "2026-02-30T00:00:00"), (*restore, "--time", 1700000000000)):
+            self.assertEqual(self.tool(*words, status=2).count("\n"), 1, words)
+
+
+class Pipe(Case):
+    def test_a_backup(self):
+        call(self.server, "SET", "key", "saved")
+        stream = self.tool("take", "-")
+        self.assertIn(b"good", self.tool("verify", "-", stdin=stream))
+        self.assertEqual(self.restored(stdin=stream), b"saved")
+        self.refused("cut short", stdin=stream[:-1])
+        self.assertIn("no moment that early",
+                      self.tool("restore", "-", self.data, "--time", 1, status=1, stdin=stream))
+        self.environment |= MAY_LEAK
+        with open("/dev/full", "wb") as full:
+            self.assertEqual(self.spawn(*self.program, "take", "-", stdout=full).wait(), 1)
+
+    def test_an_archive(self):
+        with open(self.files, "wb") as output:
+            archive = self.spawn(*self.program, "archive", "-", stdout=output)
+        self.wait(self.files.read_bytes)
+        call(self.server, "SET", "key", "last")
+        self.stop(archive)
+        stream = self.files.read_bytes()
+        self.assertEqual(self.restored(stdin=stream), b"last")
+        self.refused("cut short", stdin=stream[:stream.rindex(b"GOFISHBK")])
+
+
+class Bucket(Case):
+    def use(self, url):
+        self.place, self.files = "s3://bucket/some/prefix", self.folder / "bucket/some/prefix"
+        self.files.mkdir(parents=True)
+        self.environment |= {"AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": s3.KEY, "AWS_REGION": s3.REGION,
+                             "AWS_SECRET_ACCESS_KEY": s3.SECRET, "AWS_SESSION_TOKEN": s3.TOKEN}
+
+
+class Mock(AnyStore, Bucket):
+    def setUp(self):
+        super().setUp()
+        self.ca = Certificate()
+        self.mock = self.enterContext(s3.Mock(self.folder / "bucket", Certificate(self.ca)))
+        self.use(self.mock.url)
+        self.environment["AWS_CA_BUNDLE"] = self.ca.path
+
+    def test_passing_failures_are_retried(self):
+        self.place = "s3://bucket"
+        self.mock.planned += [s3.error(503, "SlowDown"), (None, b""), s3.error(400, "RequestTimeout")]
+        self.take("saved")
+        self.assertEqual((self.mock.planned, self.restored()), ([], b"saved"))
+
+    def test_lasting_failures_are_told(self):
+        stranger = Certificate()
+        self.assertIn("certificate", self.tool("list", self.place, "--s3-cacert", stranger.path, status=1))
+        self.assertIn("NoSuchBucket", self.tool("list", "s3://other", status=1))
+        self.assertIn("letters, digits", self.tool("list", "s3://bucket/../a", status=2))
+        for body, reason in (b"<html>", "no listing"), (b"<IsTruncated>true<", "does not end"):
+            self.mock.planned.append((200, body))
+            self.assertIn(reason, self.tool("list", self.place, status=1))
+        for secret, status, reason in ("wrong", 1, "SignatureDoesNotMatch"), ("", 2, "AWS_SECRET_ACCESS_KEY"):
+            self.environment["AWS_SECRET_ACCESS_KEY"] = secret
+            self.assertIn(reason, self.tool("take", self.place, status=status))
+        self.assertNotRegex(call(self.server, "INFO", "persistence"), rb"last_backup\w*:[1-9]")
+
+
+@unittest.skipUnless(shutil.which("rclone") and " s3 " in shell(["rclone", "serve", "--help"])[1], "no rclone")
+class Rclone(AnyStore, Bucket):
+    def setUp(self):
+        def listens():
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", port)) == 0
+
+        super().setUp()
+        port = free_port()
+        self.use(f"http://127.0.0.1:{port}")
+        self.spawn("rclone", "serve", "s3", self.folder, "--addr", f"127.0.0.1:{port}", "--config", "",
+                   "--auth-key", f"{s3.KEY},{s3.SECRET}", "--dir-cache-time", "1s", "--quiet")
+        self.wait(listens)
+
+
+if __name__ == "__main__":
+    run()
