@@ -79,3 +79,10 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The certificate of {{ $labels.instance }} expires within a week."}
+
+      # For daily backups. A node forgets the time when it restarts, so this looks back a week.
+      - alert: GofishBackupIsOld
+        expr: time() - (max by (namespace, job) (max_over_time(gofish_last_backup_timestamp_seconds[7d])) > 0) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The last backup of {{ $labels.job }} is older than 26 hours."}

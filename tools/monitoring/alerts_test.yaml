@@ -159,3 +159,16 @@ tests:
         exp_alerts:
           - exp_labels: {instance: ill, severity: warning}
             exp_annotations: {summary: "The certificate of ill expires within a week."}
+
+  - interval: 1h
+    input_series:
+      - {series: 'gofish_last_backup_timestamp_seconds{job="ill"}', values: '1x10 0x17'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="well",instance="a"}', values: '1+3600x27'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="well",instance="b"}', values: '1x27'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="without backups"}', values: '0x27'}
+    alert_rule_test:
+      - alertname: GofishBackupIsOld
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: {job: ill, severity: warning}
+            exp_annotations: {summary: "The last backup of ill is older than 26 hours."}

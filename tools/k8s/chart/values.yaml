@@ -49,6 +49,26 @@ serviceMonitor:
   labels: {} # those by which your Prometheus selects monitors
   endpoint: {} # further fields of its endpoint, such as `interval` or `tlsConfig`
 
+# docs/backup.md has the steps.
+backup:
+  to: "" # s3://BUCKET/PREFIX, or /backups; empty = no backups
+  secretName: "" # for S3: of a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION ...
+  claimName: "" # of your PersistentVolumeClaim, which is mounted at /backups
+  schedule: "0 3 * * *"
+  archive: false # true = instead of the CronJob, a pod that stores all changes
+  keepFor: 7d # empty = for ever
+  tlsSecretName: "" # with `tls.verifyClients`: a client's certificate; empty = that of the pods
+  args: [] # more options of gofish-backup
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+
+# A new release starts with the data of a backup. It uses `backup.secretName` or `backup.claimName`.
+# Empty `from` again when the pods are ready.
+restore:
+  from: "" # like `backup.to`
+  time: "" # such as 2026-01-31T23:59:59Z; empty = the latest
+  withSettings: false # true = also users and CONFIG SET; a password set that way replaces the chart's
+
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.
 options:
   cores: "1"

@@ -14,6 +14,12 @@
   {{- fail "copies needs spread, and must be 1, 3 or 5" }}
 {{- end }}
 {{- $cache := and $spread (eq $copies 1) }}
+{{- if and $cache (.Values.backup).to }}
+  {{- fail "a cache has no log to back up" }}
+{{- end }}
+{{- if and $spread (.Values.restore).from }}
+  {{- fail "restore.from does not go with spread: see docs/backup.md" }}
+{{- end }}
 {{- $least := max $size $copies }}
 {{- $replicas := $least }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
@@ -97,6 +103,31 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         # If the profile forbids io_uring, gofish uses epoll.
         seccompProfile: {{- toYaml .Values.seccompProfile | nindent 10 }}
+      {{- if (.Values.restore).from }}
+      initContainers:
+        - name: restore # the first pod founds the cluster with this data
+          command:
+            - sh
+            - -c
+            - '[ "$POD" != {{ $name }}-0 ] || [ -e /data/gofish ] || exec gofish-backup restore "$@"'
+            - restore
+          args:
+            - {{ quote .Values.restore.from }}
+            - /data
+            {{- with .Values.restore.time }}
+            - --time
+            - {{ quote . }}
+            {{- end }}
+            {{- if not .Values.restore.withSettings }}
+            - --without-settings
+            {{- end }}
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+          {{- include "gofish.backupContainer" . | nindent 10 }}
+            - {name: data, mountPath: /data}
+      {{- end }}
       containers:
         - name: gofish
           image: {{ .Values.image }}
@@ -212,6 +243,9 @@ spec:
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
       volumes:
+        {{- if (.Values.restore).from }}
+        {{- include "gofish.backupVolume" . | nindent 8 }}
+        {{- end }}
         {{- with $tls.secretName }}
         - name: tls
           secret: {secretName: {{ . }}}
