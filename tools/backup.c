@@ -8,6 +8,8 @@
 #include "tools/backup_actions.h"
 #include "tools/backup_text.h"
 
+#define SYNC_EVERY_MAX_MS 3600000 /* retention must not take a running archive for a dead one */
+
 static const char usage[] =
     "ACTION PLACE [DIR] [OPTION]...\n\n"
     "Takes consistent backups of a running go-fish node or cluster, and restores them.\n"
@@ -135,6 +137,8 @@ static void request_check(const struct backup_request *request, const struct opt
         client_fail(CLIENT_USAGE, "%s does not go with a pipe", action->name);
     if (is_pipe && isatty(action->bit & (TAKE | ARCHIVE) ? STDOUT_FILENO : STDIN_FILENO))
         client_fail(CLIENT_USAGE, "- needs a pipe or a file, not a terminal");
+    if (request->sync_every_ms > SYNC_EVERY_MAX_MS)
+        client_fail(CLIENT_USAGE, "--sync-every can be at most 1h");
     if (action->bit == PRUNE && request->keep_count == 0 && request->keep_ms == 0)
         client_fail(CLIENT_USAGE, "prune needs --keep or --keep-for");
 }

@@ -4,9 +4,7 @@
 #include "tools/backup_actions.h"
 #include "tools/backup_catalog.h"
 
-/* After so long, nobody is taken to be still writing it. */
-#define OPEN_MAX_MS UINT64_C(3600000)
-#define INCOMPLETE_MAX_MS UINT64_C(86400000)
+#define ABANDONED_MS UINT64_C(86400000) /* after so long, nobody is still writing it */
 
 /* The readable backups that end later than the one that is judged. */
 struct newer {
@@ -22,8 +20,10 @@ static bool is_kept(const struct backup_request *request, const struct backup_en
     if (newer.count == 0)
         return true;
     if (entry->flaw) /* an unreadable head may be that of a newer version */
-        return entry->has_head || entry->began_ms + INCOMPLETE_MAX_MS > now_ms;
-    if (!entry->head.is_last && entry->head.last_ms + OPEN_MAX_MS > now_ms)
+        return entry->has_head || entry->began_ms + ABANDONED_MS > now_ms;
+    /* After a long full backup, the running archive ends earlier than its predecessor. */
+    if (!entry->head.is_last &&
+        (entry->head.last_ms + ABANDONED_MS > now_ms || entry->head.first_ms > newer.first_ms))
         return true;
     if (newer.count < request->keep_count)
         return true;

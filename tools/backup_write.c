@@ -13,7 +13,8 @@
 #include "tools/backup_file.h"
 #include "tools/progress.h"
 
-#define MARK_JITTER_MS 500 /* marks are only about a second apart */
+#define MARK_JITTER_MS 500    /* marks are only about a second apart */
+#define REPORT_EVERY_MS 60000 /* a silent node delays a report, and so the next mark */
 
 struct writer {
     struct backup_sink sink;
@@ -22,7 +23,8 @@ struct writer {
     struct backup_text name;
     struct backup_part part;
     struct progress progress;
-    uint64_t stored_ms; /* the last mark that is stored, or 0 */
+    uint64_t stored_ms;                  /* the last mark that is stored, or 0 */
+    uint64_t sync_due_ms, report_due_ms; /* by progress_now_ms */
     bool ends_at_mark;
     void (*full_done)(void);
 };
@@ -46,8 +48,11 @@ static void writer_flush(struct writer *writer, bool is_last)
         output_write(part);
     if (store && header->last_ms > 0)
         store->put(store, writer->name.text, BACKUP_HEAD, gf_text_head(part, BACKUP_HEADER_SIZE));
-    if (header->last_ms > writer->stored_ms)
+    if (header->last_ms > writer->stored_ms &&
+        (is_last || progress_now_ms() >= writer->report_due_ms)) {
         backup_report(&writer->request->server, header->last_ms);
+        writer->report_due_ms = progress_now_ms() + REPORT_EVERY_MS;
+    }
     writer->stored_ms = header->last_ms;
 }
 
@@ -98,8 +103,10 @@ static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
         return false;
     /* One more mark follows, because this cut may be older than the signal. */
     writer->ends_at_mark = stop_is_asked();
-    if (is_first || time_ms + MARK_JITTER_MS >= writer->stored_ms + writer->request->sync_every_ms)
+    if (progress_now_ms() >= writer->sync_due_ms) {
+        writer->sync_due_ms = progress_now_ms() + writer->request->sync_every_ms - MARK_JITTER_MS;
         writer_flush(writer, false);
+    }
     if (is_first)
         writer_tell(writer, "archiving the changes");
     if (is_first && writer->full_done)

@@ -214,9 +214,11 @@ class Folder(AnyStore, Case):
         self.stop(archive)
         older, newer = sorted(self.rows())[:2]
         self.assertLessEqual(newer[1], older[2])
-        archive = self.archive("--keep", 1)
+        archive = self.archive("--keep", 1, "--sync-every", "1h")
         self.wait(lambda: [row[-1] for row in self.rows()] == ["open"])
+        self.take("newer", "--keep", 1)
         self.stop(archive)
+        self.assertEqual(self.tool("verify", self.place).count(b"good"), 2)
 
     def test_tls_and_a_user(self):
         tls, port = Setup(), free_port()
