@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "core/text.h"
+#include "protocol/rdb/convert.h"
 #include "shards/caller/bridge.h"
 #include "shards/caller/outbound.h"
 #include "shards/clients/conn_log.h"
@@ -179,13 +180,26 @@ static void greet_start(struct migration *m)
     state_enter(m, GREET);
 }
 
+/* The payload is this server's own, so its checksum needs no look. */
+static bool is_portable(struct gf_bytes payload)
+{
+    const struct gf_rdb_reader reader = {
+        .type = (uint8_t)payload.data[0],
+        .cursor = {.at = payload.data, .end = payload.data + payload.size},
+    };
+
+    return gf_rdb_is_portable(&reader);
+}
+
 static void key_send(struct migration *m, uint32_t index)
 {
     struct gf_chain *out = &m->target.out;
     int64_t ttl_ms = gf_resp_number(gf_resp_next(&m->dumps));
     struct gf_bytes dump = gf_resp_next(&m->dumps);
 
-    if (gf_resp_is_null(dump)) {
+    if (gf_resp_is_null(dump) || !is_portable(gf_resp_body(dump))) {
+        if (!gf_resp_is_null(dump))
+            gf_reply_error(outcome_begin(m), GF_MSG_MIGRATE_ODD_STREAM);
         m->keys[index] = KEY_HERE;
         return;
     }

@@ -12,10 +12,9 @@
 
 /* Commands of Redis and Valkey that a config file may name, and that this server may lack. */
 static const char *const foreign_commands[] = {
-    "ARCOUNT",  "ARDEL",       "ARDELRANGE", "ARGET",     "ARGETRANGE", "ARGREP",  "ARINFO",
-    "ARINSERT", "ARLASTITEMS", "ARLEN",      "ARMGET",    "ARMSET",     "ARNEXT",  "AROP",
-    "ARRING",   "ARSCAN",      "ARSEEK",     "ARSET",     "HOST:",      "MIGRATE", "POST",
-    "SENTINEL", "SFLUSH",      "STRALGO",    "TRIMSLOTS",
+    "ARCOUNT",     "ARDEL", "ARDELRANGE", "ARGET",  "ARGETRANGE", "ARGREP", "ARINFO",  "ARINSERT",
+    "ARLASTITEMS", "ARLEN", "ARMGET",     "ARMSET", "ARNEXT",     "AROP",   "ARRING",  "ARSCAN",
+    "ARSEEK",      "ARSET", "HOST:",      "POST",   "SENTINEL",   "SFLUSH", "STRALGO", "TRIMSLOTS",
 };
 
 static bool is_foreign(struct gf_bytes name)

@@ -38,6 +38,9 @@ class ToRedis(Case):
     def test_all_types_move(self):
         fill(self.client)
         self.client.call("SET", "large", noise(3_000_000))
+        for key in plain(self.client.call("KEYS", "stream:*")):
+            if b"\xf0\xfa\x3f\0\0" in plain(self.client.call("DUMP", key)):   # see the next test
+                self.client.call("DEL", key)
         before = content(self.client)
         for db in {db for db, _ in before}:
             self.client.call("SELECT", db)
@@ -48,6 +51,11 @@ class ToRedis(Case):
         for key, (kind, expiry, value) in before.items():
             self.assertEqual(after[key][::2], (kind, value), key)
             self.assertAlmostEqual(after[key][1], expiry, delta=1000 * SECONDS_MAX if expiry > 0 else 0)
+
+    def test_a_stream_that_would_crash_a_newer_redis_stays(self):
+        self.client.pipeline([("XADD", "odd", 1, "f", noise(16378)), ("XADD", "fine", 1, "f", noise(16379))])
+        self.check_error("ERR a stream has a value", *migrate(self.port, "", "KEYS", "odd", "fine"))
+        self.assertEqual([plain(side.call("KEYS", "*")) for side in (self.client, self.target)], [[b"odd"], [b"fine"]])
 
     def test_replies_and_effects_are_those_of_redis(self):
         redis = self.enterContext(self.enterContext(Server("redis-server")).client(SECONDS_MAX))
