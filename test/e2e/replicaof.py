@@ -32,6 +32,7 @@ LOAD = int(os.environ.get("GF_LOAD", "20000"))
 VALUE_MB = int(os.environ.get("GF_VALUE_MB", "6"))
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 PATIENT = ("--repl-timeout", 100000)   # the mock sends no PING
+ELECTION_MS = 3000   # a failover that the test has not asked for would start another copy
 READONLY = b"READONLY You can't write against a read only replica."
 
 # Keys of all types. A tenth of them lives for a moment, and half of those are then kept.
@@ -425,7 +426,7 @@ class Clusters(Case):
             self.assertIn("send REPLICAOF", cluster[0].stderr())
 
     def test_one_leader(self):
-        with Cluster(*PATIENT, cores=(2, 1, 2)) as cluster:
+        with Cluster(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
             cluster.wait_ready()
             leader = cluster.wait_leader()
             self.revive_expired_keys(leader)
@@ -436,13 +437,13 @@ class Clusters(Case):
             self.through_a_failure(cluster, kills_talker=True)
 
     def test_spread_with_copies(self):
-        with Spread(*PATIENT, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
+        with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
             cluster.wait_settled()
             self.revive_expired_keys(cluster[1])
             self.through_a_failure(cluster, kills_talker=True)
 
     def test_spread_cache(self):
-        with Spread(*PATIENT, partitions=16) as cluster:
+        with Spread(*PATIENT, election_ms=ELECTION_MS, partitions=16) as cluster:
             cluster.wait_settled()
             self.revive_expired_keys(cluster[1], lambda: (cluster.add(), cluster.wait_settled()))
             self.through_a_failure(cluster, kills_talker=False)
