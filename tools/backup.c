@@ -28,6 +28,7 @@ static const char usage[] =
     "  --keep-for SPAN    and what is needed to go back so far: 30s, 15m, 12h, 7d\n"
     "  --full-every SPAN  archive: begin a new full backup so often (1d)\n"
     "  --sync-every SPAN  archive: store the changes so often (5s)\n"
+    "  --rate MB          take, archive: read at most so much a second for a full backup (any)\n"
     "  --quiet            no progress, and no summary\n\n"
     "  --host HOST        of any node (127.0.0.1)\n"
     "  --port PORT        (6379)\n"
@@ -162,6 +163,7 @@ int main(int argc, char **argv)
         {"--full-every", ARCHIVE, .number = &request.full_every_ms, .parse = backup_duration_parse,
          .needs_store = true},
         {"--sync-every", ARCHIVE, .number = &request.sync_every_ms, .parse = backup_duration_parse},
+        {"--rate", TAKE | ARCHIVE, .number = &request.rate, .parse = count_parse},
         {"--quiet", ANY, .flag = &request.is_quiet},
         {"--s3-endpoint", ANY, .text = &request.location.s3_endpoint},
         {"--s3-region", ANY, .text = &request.location.s3_region},

@@ -88,9 +88,14 @@ static bool stop_is_asked(void)
     return sigtimedwait(&stops, NULL, &(struct timespec){0}) > 0;
 }
 
+/* Later changes are never slowed, so that the archive keeps up with them. */
 static void sink_chunk(struct backup_sink *sink, struct gf_bytes chunk)
 {
-    writer_add(gf_container(sink, struct writer, sink), (struct backup_record){.chunk = chunk});
+    struct writer *writer = gf_container(sink, struct writer, sink);
+
+    writer_add(writer, (struct backup_record){.chunk = chunk});
+    if (writer->request->rate > 0 && writer->part.header.last_ms == 0)
+        (void)usleep((useconds_t)(chunk.size / writer->request->rate)); /* a signal: less long */
 }
 
 static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)

@@ -24,7 +24,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import PORTS_PER_NODE, Cluster, Node        # noqa: E402
 from spread_nodes import Convertible, Spread, info, share      # noqa: E402
-from support import certificates, resp                         # noqa: E402
+from support import certificates, following, resp              # noqa: E402
 from support.fixture import binary, eventually, run, shell     # noqa: E402
 from support.resp import OK, plain                             # noqa: E402
 from support.server import PATIENCE, free_port                 # noqa: E402
@@ -255,6 +255,17 @@ class OneNode(Case):
 
     def test_every_second_with_async(self):
         self.check_until_a_flush([self.single("--durability", "async")])
+
+    def test_a_restored_node_does_not_go_on_following(self):
+        node, source = self.single(), self.enterContext(following.start_source("redis-server"))
+        following.call(source, "SET", "theirs", 1, "PXAT", 4000000000000)
+        following.follow(node, source)
+        for _ in range(2):
+            self.take(node)
+            with self.restored() as copy:
+                self.assertEqual(copy.call("INCR", "theirs"), resp.number(2))
+                self.assertEqual(copy.call("PEXPIRETIME", "theirs"), resp.number(4000000000000))
+            self.rewrite(node)
 
     def test_an_archive_goes_on_after_a_crash(self):
         node = self.single("--durability", "async", *NO_REWRITES)

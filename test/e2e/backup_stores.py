@@ -242,7 +242,7 @@ class Folder(AnyStore, Case):
 class Pipe(Case):
     def test_a_backup(self):
         call(self.server, "SET", "key", "saved")
-        stream = self.tool("take", "-")
+        stream = self.tool("take", "-", "--rate", 100)
         self.assertIn(b"good", self.tool("verify", "-", stdin=stream))
         self.assertEqual(self.restored(stdin=stream), b"saved")
         self.refused("cut short", stdin=stream[:-1])
