@@ -16,6 +16,7 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
+#include "shards/users/rights.h"
 #include "shards/worker.h"
 
 struct archive_fanout {
@@ -104,6 +105,18 @@ static bool are_places(struct gf_bytes places, uint32_t partitions_count)
     return gf_loader_is_done(&loader);
 }
 
+/* Whether the client's user may; if not, that is answered. */
+static bool may_read_all(struct gf_exec *x)
+{
+    const struct gf_user *limits = gf_session_of(x)->conn->limits;
+
+    if (!limits || gf_rights_allow_reading_all(limits))
+        return true;
+    gf_reply_error_explain(x->reply, GF_MSG_NOPERM, "a backup's user must be able to read all keys",
+                           "");
+    return false;
+}
+
 /* A word that is left has places. */
 static void archive_start(struct gf_exec *x, const struct gf_fanout_command_kind *kind, uint64_t id,
                           uint64_t number)
@@ -114,7 +127,7 @@ static void archive_start(struct gf_exec *x, const struct gf_fanout_command_kind
 
     if (places.size > 0 && !are_places(places, worker->server->router.partitions_count))
         gf_args_fail(x->args, GF_MSG_SYNTAX);
-    if (!gf_args_finish(x->args, x->reply) || !has_log(x, worker))
+    if (!gf_args_finish(x->args, x->reply) || !may_read_all(x) || !has_log(x, worker))
         return;
     archive = archive_of(gf_fanout_command_create(x, kind));
     archive->id = id;
@@ -189,7 +202,7 @@ static void archive_describe(struct gf_exec *x)
     const struct gf_worker *worker = gf_session_of(x)->worker;
     struct gf_chain description = {0};
 
-    if (!has_log(x, worker))
+    if (!may_read_all(x) || !has_log(x, worker))
         return;
     gf_archive_describe(worker, &description);
     gf_reply_bulk_chain(x->reply, &description);

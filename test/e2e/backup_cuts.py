@@ -240,7 +240,7 @@ class Case(unittest.TestCase):
     def share_something(self, node):
         self.open_accounts(node)
         self.must(node, "FUNCTION", "LOAD", "REPLACE", LIBRARY % ("kept", "kept"))
-        self.must(node, "ACL", "SETUSER", "saver", "on", ">secret", "+archive")
+        self.must(node, "ACL", "SETUSER", "saver", "on", ">secret", "%R~*", "+archive")
         self.must(node, "CONFIG", "SET", "timeout", 7000)
 
     def check_shared(self, node, users=(b"default", b"saver")):

@@ -224,9 +224,13 @@ class Folder(AnyStore, Case):
         tls, port = Setup(), free_port()
         self.server.end()
         self.server.restart(*OPTIONS, *tls.options, "--tls-port", port)
-        call(self.server, "ACL", "SETUSER", "backup", "on", ">secret", "+archive")
+        call(self.server, "ACL", "SETUSER", "backup", "on", ">secret", "~app:*", "+archive")
         words = ("--port", port, *tls.flags, "--user", "backup", "--password")
         self.assertIn("WRONGPASS", self.tool("archive", self.place, *words, "wrong", status=1))
+        self.assertIn("NOPERM", self.tool("take", "-", *words, "secret", status=1))
+        with self.server.client() as client:
+            self.assertIn("NOPERM", str(client.pipeline([("AUTH", "backup", "secret"), ("ARCHIVE", "READ", 1)])))
+        call(self.server, "ACL", "SETUSER", "backup", "%R~*")
         self.take("saved", *words, "secret")
         self.assertEqual(self.restored(), b"saved")
 
