@@ -220,16 +220,26 @@ struct gf_relay *gf_relay_to(struct gf_worker *worker, uint16_t node)
     return *relay;
 }
 
-bool gf_relay_is_resting(const struct gf_relay *relay)
+bool gf_relay_has_rested(const struct gf_relay *relay, uint64_t since_ns)
 {
-    return relay->worker->core->now_ns < relay->rest_end_ns;
+    return since_ns < relay->rest_end_ns;
 }
 
 /* A failure long ago says nothing: the relay has not been used since. */
+bool gf_relay_was_overdue(const struct gf_relay *relay, uint64_t since_ns)
+{
+    return gf_relay_has_rested(relay, since_ns) && relay->failing_ns != 0 &&
+           gf_directory_is_overdue(relay->worker, relay->failing_ns);
+}
+
+bool gf_relay_is_resting(const struct gf_relay *relay)
+{
+    return gf_relay_has_rested(relay, relay->worker->core->now_ns);
+}
+
 bool gf_relay_is_overdue(const struct gf_relay *relay)
 {
-    return gf_relay_is_resting(relay) && relay->failing_ns != 0 &&
-           gf_directory_is_overdue(relay->worker, relay->failing_ns);
+    return gf_relay_was_overdue(relay, relay->worker->core->now_ns);
 }
 
 /* A node that stops politely still answers what it was asked, and closes its relays itself. */

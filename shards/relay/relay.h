@@ -35,6 +35,10 @@ struct gf_relay *gf_relay_to_self(struct gf_worker *worker);
 bool gf_relay_is_resting(const struct gf_relay *relay);
 bool gf_relay_is_overdue(const struct gf_relay *relay);
 
+/* The same two, for a caller that has waited: the rest may lie anywhere after `since_ns`. */
+bool gf_relay_has_rested(const struct gf_relay *relay, uint64_t since_ns);
+bool gf_relay_was_overdue(const struct gf_relay *relay, uint64_t since_ns);
+
 /* ---- to an address, for a node that has no map yet ------------------------------------------- */
 
 /* What the last handshake has brought. */

@@ -51,6 +51,7 @@ void gf_party_adopt(struct gf_party *party, struct gf_circuit *circuit)
 {
     GF_ASSERT(!party->circuit);
     party->circuit = circuit;
+    party->opened_ns = party->round->hold->worker->core->now_ns;
     gf_circuit_own(circuit, &circuit_hooks, party);
 }
 
@@ -62,6 +63,7 @@ void gf_party_open(struct gf_party *party)
 
     GF_ASSERT(!party->circuit);
     party->life = worker->directory->map.nodes[party->node].life;
+    party->opened_ns = worker->core->now_ns;
     round->terms.version = worker->directory->map.version;
     if (!gf_relay_is_resting(relay))
         party->circuit = gf_circuit_open(relay, &round->terms, &circuit_hooks, party);
@@ -182,7 +184,8 @@ bool gf_round_is_hopeless(const struct gf_round_of_nodes *round)
     for (uint32_t i = 0; i < round->count; i++) {
         const struct gf_party *party = round->parties[i];
 
-        if (is_lost_in_map(party) && gf_relay_is_overdue(gf_relay_to(worker, party->node)))
+        if (is_lost_in_map(party) &&
+            gf_relay_was_overdue(gf_relay_to(worker, party->node), party->opened_ns))
             return true;
     }
     return gf_spread_is_down(worker);
@@ -197,8 +200,8 @@ enum gf_txn_verdict gf_round_failure(const struct gf_round_of_nodes *round, stru
     for (uint32_t i = 0; i < round->count; i++) {
         const struct gf_party *party = round->parties[i];
 
-        is_refused |=
-            is_lost_in_map(party) && !gf_relay_is_resting(gf_relay_to(worker, party->node));
+        is_refused |= is_lost_in_map(party) &&
+                      !gf_relay_has_rested(gf_relay_to(worker, party->node), party->opened_ns);
     }
     job->losses_count += is_refused;
     if (job->losses_count > REFUSALS_MAX)

@@ -15,6 +15,7 @@ struct gf_party {
     uint16_t node;
     uint64_t life;              /* of that node */
     struct gf_circuit *circuit; /* NULL: it is lost, or never had one */
+    uint64_t opened_ns;         /* when it has last tried to get one */
     uint32_t unanswered_count;
     struct gf_buf replies;
     size_t taken;            /* bytes of them */

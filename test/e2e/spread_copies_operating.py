@@ -106,6 +106,19 @@ class Stopping(CopiesCase):
 
 
 class Commands(CopiesCase):
+    def test_a_count_outlasts_a_dead_node_beside_a_slow_one(self):
+        """The slow one answers after the relay to the dead one has ended its rest."""
+        cluster = self.settled(*COPIES, "--enable-debug-command", "yes", election_ms=2000)
+        fill(cluster[0])
+        dead = cluster.map_leader()
+        asked, slow = cluster.others(dead)
+        with asked.client(60) as client:
+            dead.kill()
+            client.send("DBSIZE")
+            for _ in range(15):
+                slow.call("DEBUG", "SLEEP", 0.25)
+            self.assertEqual(plain(client.read()), len(KEYS))
+
     def test_waiting_saving_and_the_tools(self):
         cluster = self.filled(size=4, cores=(1, 2, 1, 2))
         with cluster[3].client(60) as client:
