@@ -15,6 +15,12 @@ static bool has_gaps(const struct gf_stream *stream, struct gf_id id)
            !is_before_first(stream, stream->max_deleted);
 }
 
+/* RESTORE can set a stream's counter to any number. */
+static int64_t capped(uint64_t count)
+{
+    return count < INT64_MAX ? (int64_t)count : INT64_MAX;
+}
+
 /* The number of the entry with this id among all that were ever added; or unknown. */
 static int64_t number_of(const struct gf_stream *stream, struct gf_id id)
 {
@@ -22,9 +28,9 @@ static int64_t number_of(const struct gf_stream *stream, struct gf_id id)
     int last_order = gf_id_compare(id, stream->last_id);
 
     if (stream->entries_added == 0 || last_order == 0 || (stream->length == 0 && last_order < 0))
-        return (int64_t)stream->entries_added;
+        return capped(stream->entries_added);
     if (last_order < 0 && first_order <= 0 && is_before_first(stream, stream->max_deleted))
-        return (int64_t)(stream->entries_added - stream->length + (first_order == 0));
+        return capped(stream->entries_added - stream->length + (first_order == 0));
     return GF_STREAM_READ_UNKNOWN;
 }
 
@@ -35,12 +41,12 @@ bool gf_stream_lag(const struct gf_stream *stream, const struct gf_stream_group 
 
     if (stream->length == 0 ||
         (is_before_first(stream, group->last_id) && is_before_first(stream, stream->max_deleted)))
-        read = (int64_t)(stream->entries_added - stream->length);
+        read = capped(stream->entries_added - stream->length);
     else if (read == GF_STREAM_READ_UNKNOWN || has_gaps(stream, group->last_id))
         read = number_of(stream, group->last_id);
     if (read == GF_STREAM_READ_UNKNOWN)
         return false;
-    *ret_lag = (int64_t)(stream->entries_added - (uint64_t)read);
+    *ret_lag = (int64_t)((uint64_t)capped(stream->entries_added) - (uint64_t)read);
     return true;
 }
 
