@@ -91,6 +91,8 @@ class Comparison:
             return
         if name == "hgetex":        # Valkey lets a reader set an expiry with it
             return
+        if name == "migrate" and "KEYS" in words:   # beside a key it is malformed, and Valkey then checks none
+            words[3] = ""
         if name == "pfmerge":       # without a source, Valkey does not check the destination
             words.append("a")
         told = self.admin.call("ACL", "DRYRUN", "u", *words)
