@@ -4,8 +4,7 @@
  *                                                                               no: wait, or null
  *
  * XREAD's $ and + mean ids that are known when the command is first run, so the words it waits with
- * have these ids in their places. A command that waits has changed nothing: the consumer of an
- * XREADGROUP is made when there is an answer.
+ * have these ids in their places. XREADGROUP makes its consumer before it waits.
  */
 #include "core/alloc.h"
 #include "modules/streams/stream_idle.h"
@@ -561,9 +560,10 @@ static bool claim_is_put_off(struct gf_exec *x, const struct reading *r)
     if (r->sources_count > 1 || !may_claim(r, source))
         return false;
     retry_ms = gf_stream_idle_search(source->stream, source->group, r->now_ms - r->idle_min_ms);
-    if (retry_ms == 0 || !gf_exec_wait(x, r->timeout_ms))
+    if (retry_ms == 0)
         return gf_exec_postpone(x);
-    x->wait->retry_ms = retry_ms < UINT32_MAX ? (uint32_t)retry_ms : UINT32_MAX;
+    if ((x->wait->again || make_consumers(x, r)) && gf_exec_wait(x, r->timeout_ms))
+        x->wait->retry_ms = retry_ms < UINT32_MAX ? (uint32_t)retry_ms : UINT32_MAX;
     return true;
 }
 

@@ -79,9 +79,12 @@ void gf_waiter_released(struct gf_waiter *waiter)
 }
 
 /* Redis's commands time out with null. But an XREAD that was woken in time reads its entry: a
- * client that goes on with $ would miss it. */
+ * client that goes on with $ would miss it. And a command that retries each millisecond is still
+ * searching for what may have been there all along. */
 static bool needs_last_run(const struct gf_waiter *waiter)
 {
+    if (atomic_load(&waiter->retry_ms) == 1 && !(waiter->home->attention & GF_ATTENTION_PAUSE))
+        return true;
     if (strcmp(waiter->command->name, "XREAD") == 0)
         return (atomic_load(&waiter->ticket) & GF_TICKET_ALL_KEYS) != 0;
     return !(waiter->command->flags & GF_POPS) && !waiter->needs_key;

@@ -79,6 +79,19 @@ class Blocking(ServerCase):
             self.client.call(*cause)
             self.assertEqual([found[0] for found in resp.plain(client.read())[0][1]], [entry])
 
+    def test_a_timeout_does_not_cut_that_search_short(self):
+        key = KEYS[0]
+        self.client.call("EVAL", "for i = 1, 20000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end", 1, key)
+        for group in "g", "h":
+            self.client.call("XGROUP", "CREATE", key, group, 0)
+            self.client.call("XREADGROUP", "GROUP", group, "slow", "STREAMS", key, ">")
+        self.client.call("XCLAIM", key, "g", "slow", 0, 20000, "IDLE", 86400000)
+        read = ("c", "CLAIM", 86400000, "BLOCK")
+        found = resp.plain(self.client.call("XREADGROUP", "GROUP", "g", *read, 2, "STREAMS", key, ">"))
+        self.assertEqual(found and found[0][1][0][0], b"20000-0")
+        self.wait(self.connect(), "XREADGROUP", "GROUP", "h", *read, 0, "STREAMS", key, ">", blocked=1)
+        self.assertEqual(len(resp.plain(self.client.call("XINFO", "CONSUMERS", key, "h"))), 2)
+
     def test_the_first_key_with_something_in_it(self):
         client = self.connect()
         self.client.call("RPUSH", KEYS[5], "five")
