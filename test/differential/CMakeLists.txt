@@ -79,7 +79,7 @@ set(newest $ENV{GF_NEWEST}) # see test/README.md
 seeded_test(differential_valkey 180 differential.py 1 100 401 --reference valkey-server)
 foreach(reference IN LISTS newest)
   get_filename_component(name ${reference} NAME)
-  seeded_test(differential_newest_${name} 180 differential.py 2 ${GF_DIFFERENTIAL_STREAMS} 411
+  seeded_test(differential_newest_${name} 180 differential.py 1 ${GF_DIFFERENTIAL_STREAMS} 411
               --reference ${reference})
 endforeach()
 gf_add_test(command_list BUILDS release LIMIT 60 LABELS differential
