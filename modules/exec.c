@@ -39,5 +39,6 @@ void gf_exec_emit(struct gf_exec *x, uint32_t classes, const char *name, uint32_
 bool gf_exec_postpone(struct gf_exec *x)
 {
     x->postponed = x->may_postpone;
+    x->changed &= !x->postponed; /* only its second run is logged */
     return x->postponed;
 }

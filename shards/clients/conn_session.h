@@ -21,6 +21,7 @@ struct gf_session {
     bool is_provisional; /* it may have come in by an outdated password (access.h) */
     bool no_evict;
     bool no_touch;
+    bool imports;   /* CLIENT IMPORT-SOURCE */
     bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */
     bool was_hasty; /* at any time since `failover` was set */
     bool monitor;

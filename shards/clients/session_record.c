@@ -21,6 +21,8 @@ enum {
     HAS_USER = 128, /* the same; an older node refuses the record, and so runs nothing unchecked */
 };
 
+#define IMPORTS 128 /* in the byte of the reply mode; since version 2 */
+
 struct __attribute__((packed)) head {
     uint64_t id;
     uint32_t db;
@@ -42,7 +44,7 @@ void gf_session_record_write(const struct gf_session *session, struct gf_buf *ou
         .id = htole64(session->id),
         .db = htole32(session->db),
         .resp = session->resp,
-        .reply_mode = (uint8_t)session->reply_mode,
+        .reply_mode = (uint8_t)(session->reply_mode | session->imports * IMPORTS),
         .flags = (uint8_t)(session->no_evict * NO_EVICT | session->no_touch * NO_TOUCH |
                            session->hasty * HASTY | session->read_only * READ_ONLY |
                            session->tunnel.is_local * IS_LOCAL | session->was_hasty * WAS_HASTY |
@@ -100,9 +102,9 @@ static bool read_user(struct gf_bytes *rest, uint64_t *ret_user)
 static bool head_is_valid(const struct head *head, uint32_t databases)
 {
     return (int64_t)le64toh(head->id) > 0 && le32toh(head->db) < databases &&
-           (head->resp == 2 || head->resp == 3) && head->reply_mode <= GF_REPLY_SKIP_NEXT &&
-           head->origin < GF_SEATS_MAX && head->via < GF_SEATS_MAX && head->hops > 0 &&
-           head->hops <= GF_TUNNEL_HOPS_MAX;
+           (head->resp == 2 || head->resp == 3) &&
+           (head->reply_mode & ~IMPORTS) <= GF_REPLY_SKIP_NEXT && head->origin < GF_SEATS_MAX &&
+           head->via < GF_SEATS_MAX && head->hops > 0 && head->hops <= GF_TUNNEL_HOPS_MAX;
 }
 
 bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
@@ -120,7 +122,8 @@ bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
         .user = GF_USER_DEFAULT,
         .db = le32toh(head.db),
         .resp = head.resp,
-        .reply_mode = (enum gf_reply_mode)head.reply_mode,
+        .reply_mode = (enum gf_reply_mode)(head.reply_mode & ~IMPORTS),
+        .imports = head.reply_mode & IMPORTS,
         .no_evict = head.flags & NO_EVICT,
         .no_touch = head.flags & NO_TOUCH,
         .hasty = head.flags & HASTY,

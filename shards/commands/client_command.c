@@ -65,6 +65,8 @@ void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAG
         *p++ = 'e';
     if (conn->session.no_touch)
         *p++ = 'T';
+    if (conn->session.imports)
+        *p++ = 'I';
     if (conn->blocked || conn->in_waitaof || (state & GF_STATE_BLOCKED))
         *p++ = 'b';
     if (conn->transaction)
@@ -203,6 +205,16 @@ static void client_no_evict(struct gf_exec *x)
         gf_reply_ok(x->reply);
 }
 
+static void client_import_source(struct gf_exec *x)
+{
+    struct gf_conn *conn = gf_session_of(x)->conn;
+
+    if (!conn->worker->settings.import_mode && !gf_bytes_is(x->args->words[2], "OFF"))
+        gf_reply_error_explain(x->reply, GF_MSG_PROTOCOL, "Server is not in import mode", "");
+    else if (parse_switch(x, &conn->session.imports))
+        gf_reply_ok(x->reply);
+}
+
 static void client_no_touch(struct gf_exec *x)
 {
     struct gf_conn *conn = gf_session_of(x)->conn;
@@ -314,6 +326,12 @@ static const struct gf_command client_subcommands[] = {
         .name = "NO-TOUCH", .run = client_no_touch, .flags = CLIENT_FLAGS, .arity = 3,
         .since = "7.2.0", .group = "connection", .complexity = "O(1)",
         .summary = "Whether the connection's commands leave access times and counts alone.",
+        GF_ARGS(CLIENT_ON_OFF("enabled")),
+    },
+    {
+        .name = "IMPORT-SOURCE", .run = client_import_source, .flags = CLIENT_FLAGS, .arity = 3,
+        .since = "8.1.0", .group = "connection", .complexity = "O(1)",
+        .summary = "Whether the connection sees the keys that have expired during import-mode.",
         GF_ARGS(CLIENT_ON_OFF("enabled")),
     },
     {

@@ -8,6 +8,7 @@
 #include "shards/commands/config_log.h"
 #include "shards/figures/usage.h"
 #include "shards/map/release.h"
+#include "shards/memory/eviction.h"
 #include "shards/memory/footprint.h"
 #include "shards/messages/notify.h"
 #include "shards/requests/request.h"
@@ -16,17 +17,6 @@
 
 /* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
 #define WORD_SIZE_MAX UINT32_MAX
-
-/* How accesses are noted follows from the eviction policy. */
-static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace_context *context)
-{
-    int policy = worker->settings.maxmemory_policy;
-
-    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
-    context->lrm = gf_eviction_is_lrm((enum gf_eviction_policy)policy);
-    context->lfu_log_factor = (uint32_t)worker->settings.lfu_log_factor;
-    context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
-}
 
 void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
                           struct gf_bytes value, uint64_t version)
@@ -77,7 +67,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     if (slow_us >= 0 && slow_us < 1000)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
-        worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
+        gf_eviction_set_access(settings, &worker->partitions[worker->owned[i]]->context);
     gf_events_stamp(&worker->events,
                     gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy));
     gf_acl_apply_settings(worker);
@@ -85,6 +75,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_catalog_apply_settings(worker);
     gf_usage_apply_settings(worker);
     gf_source_apply_settings(worker);
+    gf_source_clock_apply_settings(worker);
     gf_notify_apply(worker);
     gf_slow_event_settings(worker);
     gf_requests_trim(worker, gf_footprint_requests_size(worker));

@@ -56,6 +56,7 @@ void gf_connection_reset(struct gf_conn *conn)
     conn->session.db = 0;
     conn->session.no_evict = false;
     conn->session.no_touch = false;
+    conn->session.imports = false;
     conn->session.hasty = false;
     conn->session.read_only = false;
     conn->attention &= ~(uint32_t)GF_ATTENTION_NO_TOUCH;

@@ -44,6 +44,7 @@ static void take_choices(struct gf_conn *conn, struct gf_session *other)
     own->db = other->db;
     own->no_evict = other->no_evict;
     own->no_touch = other->no_touch;
+    own->imports = other->imports;
     own->hasty = other->hasty;
     own->was_hasty = other->was_hasty;
     own->read_only = other->read_only;

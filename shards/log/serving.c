@@ -7,6 +7,7 @@
 #include "shards/log/open_joints.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/memory/eviction.h"
 #include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -51,7 +52,8 @@ bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
  * to that time, and the new one none of those. */
 static bool announces_expiry(const struct gf_worker *worker)
 {
-    return worker->settings.notify_keyspace_events[0] != '\0' && worker->source_clock.lag_ms == 0 &&
+    return worker->settings.notify_keyspace_events[0] != '\0' &&
+           !gf_source_clock_is_on(&worker->source_clock) &&
            (worker->events.events.wanted & (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_GENERIC));
 }
 
@@ -115,11 +117,7 @@ bool gf_serving_look(struct gf_worker *worker)
         struct gf_serving_partition *it = serving_of(worker, id);
         struct gf_keyspace_context *context = &worker->replay.partitions[id]->context;
 
-        context->lfu = settings->maxmemory_policy == GF_ALLKEYS_LFU ||
-                       settings->maxmemory_policy == GF_VOLATILE_LFU;
-        context->lrm = gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy);
-        context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
-        context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
+        gf_eviction_set_access(settings, context);
         if (it->state == GF_SERVING_ENDING && it->position <= worker->durable.settled &&
             gf_groups_are_steady(worker->durable.replicas)) {
             it->state = GF_SERVING_FOLLOWED;

@@ -29,7 +29,7 @@ void gf_upkeep_limit_log(struct gf_worker *worker, size_t size)
 /* A leader frees only what it can tell its successor about, whose clock may be behind. */
 bool gf_upkeep_keeps_expired(const struct gf_worker *worker)
 {
-    if (worker->source_clock.lag_ms != 0)
+    if (gf_source_clock_is_on(&worker->source_clock))
         return true;
     return gf_record_is_replicated(&worker->record) &&
            (gf_journal_room(worker->durable.journal) != SIZE_MAX ||

@@ -25,6 +25,7 @@ struct gf_run {
     uint64_t client;           /* CLIENT ID of who asked for it            */
     bool in_script;            /* only with a slice */
     bool no_touch;             /* CLIENT NO-TOUCH: keys' access times and counts stay */
+    bool imports;              /* CLIENT IMPORT-SOURCE */
     uint32_t tracker;          /* 1 + core of a client that caches what it reads; 0 = not     */
     bool one_core;             /* a walk over all keys goes through this core's only          */
     bool admitted;             /* of a transaction: memory was checked for               */

@@ -82,6 +82,8 @@ static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
     if (row && (strstr(row->name, "replicaof") || strcmp(row->name, "masterauth") == 0 ||
                 strcmp(row->name, "masteruser") == 0))
         return true;
+    if (gf_bytes_is(name, "import-mode"))
+        return true;
     if (gf_bytes_is(name, "maxmemory-policy"))
         return gf_bytes_is(value, "allkeys-lrm") || gf_bytes_is(value, "volatile-lrm");
     return gf_bytes_is(name, "second-password") || gf_bytes_is(name, "maxmemory-clients") ||
@@ -127,6 +129,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "xnack", .version = 2},
     {.name = "xcfgset", .version = 2},
     {.name = "xidmprecord", .version = 2},
+    {.name = "client|import-source", .version = 2},
     {.name = "replicaof", .version = 2},
     {.name = "slaveof", .version = 2},
     {.name = "acl|setuser", .version = 2},

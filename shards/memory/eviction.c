@@ -172,3 +172,13 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
         gf_eviction_count(worker);
     return count > 0;
 }
+
+void gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspace_context *context)
+{
+    enum gf_eviction_policy policy = (enum gf_eviction_policy)settings->maxmemory_policy;
+
+    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
+    context->lrm = gf_eviction_is_lrm(policy);
+    context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
+    context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
+}

@@ -8,6 +8,8 @@
 #include <stdint.h>
 
 struct gf_keyspace;
+struct gf_keyspace_context;
+struct gf_settings;
 struct gf_worker;
 
 /* gf_eviction_include - keys that are on their way into a partition of this core may go, too.
@@ -33,3 +35,7 @@ bool gf_eviction_is_worth_waiting(const struct gf_worker *worker);
 /* gf_eviction_step - evict about `size` bytes, or fewer: the work is bounded, and ends at a value
  * that is freed in slices. false: no key was found this time. */
 bool gf_eviction_step(struct gf_worker *worker, int64_t size);
+
+/* gf_eviction_set_access - makes a partition note accesses as the policy needs them. */
+void gf_eviction_set_access(const struct gf_settings *settings,
+                            struct gf_keyspace_context *context);

@@ -714,7 +714,7 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     enum gf_eviction_policy policy = (enum gf_eviction_policy)worker->settings.maxmemory_policy;
     uint32_t samples = (uint32_t)worker->settings.maxmemory_samples;
 
-    if (worker->source_clock.lag_ms != 0)
+    if (gf_source_clock_is_on(&worker->source_clock))
         policy = GF_NOEVICTION; /* the source's next INCR of an evicted key would be wrong */
     if (samples > GF_EVICT_SAMPLES_MAX)
         samples = GF_EVICT_SAMPLES_MAX;

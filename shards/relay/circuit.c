@@ -41,6 +41,7 @@ struct gf_circuit_terms gf_circuit_terms_of(const struct gf_conn *conn)
         .db = conn->session.db,
         .flags = (conn->session.resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
                  (conn->session.no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |
+                 (conn->session.imports ? GF_CIRCUIT_IMPORTS : 0) |
                  (conn->tracks ? GF_CIRCUIT_TRACKS : 0),
     };
 }

@@ -25,6 +25,7 @@ enum gf_circuit_flag {
     GF_CIRCUIT_NO_TOUCH = 1u << 1,
     GF_CIRCUIT_TRACKS = 1u << 2,   /* its client caches what it reads */
     GF_CIRCUIT_FORWARDS = 1u << 3, /* the other end passes requests on, and does not bounce them */
+    GF_CIRCUIT_IMPORTS = 1u << 4,
 };
 
 /* For whom the requests run. */

@@ -184,6 +184,7 @@ static void terms_take(struct gf_served *served, const struct gf_circuit_terms *
     conn->session.waited_ms = terms->waited_ms;
     conn->session.waited_since_us = terms->waited_since_us;
     conn->session.no_touch = terms->flags & GF_CIRCUIT_NO_TOUCH;
+    conn->session.imports = terms->flags & GF_CIRCUIT_IMPORTS;
     conn->tracks = terms->flags & GF_CIRCUIT_TRACKS;
     conn->attention &= ~(uint32_t)(GF_ATTENTION_NO_TOUCH | GF_ATTENTION_ROUTE);
     if (conn->session.no_touch)

@@ -64,10 +64,10 @@ static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
 static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const struct gf_run *run,
                                               struct gf_exec *x)
 {
-    if (GF_LIKELY(!(worker->attention &
-                    (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD | GF_ATTENTION_SOURCE))))
+    if (GF_LIKELY(!(worker->attention & (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD |
+                                         GF_ATTENTION_SOURCE | GF_ATTENTION_IMPORT))))
         return GF_MSG_NONE;
-    gf_source_clock_set(worker, x);
+    gf_source_clock_set(worker, run->imports, x);
     if (worker->attention & GF_ATTENTION_REBUILD)
         return gf_command_has_keys(run->command) ? GF_MSG_LOADING : GF_MSG_NONE;
     if ((worker->attention & GF_ATTENTION_DISK) && !run->part && !run->admitted &&
@@ -305,6 +305,7 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         .reply = &conn->reply,
         .client = conn->session.id,
         .no_touch = conn->session.no_touch,
+        .imports = conn->session.imports,
         .tracker = conn->tracks ? worker->core->id + 1u : 0,
         .one_core = gf_conn_sees_one_core(conn),
         .may_postpone = gf_command_may_postpone(ahead->command),

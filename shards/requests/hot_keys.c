@@ -26,8 +26,8 @@ bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan)
 {
     const uint64_t *hashes = gf_plan_hashes(plan);
 
-    if (conn->tracking || conn->session.no_touch || (plan->command->flags & GF_BLOCKING) ||
-        (conn->session.hasty && is_split_read(plan)))
+    if (conn->tracking || conn->session.no_touch || conn->session.imports ||
+        (plan->command->flags & GF_BLOCKING) || (conn->session.hasty && is_split_read(plan)))
         return false;
     for (uint32_t i = 0; i < keys_count_of(plan); i++) {
         const struct gf_hot_slot *slot = slot_of(conn->worker, hashes[i]);

@@ -24,6 +24,7 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
         .reply = &reply,
         .client = request->client,
         .no_touch = request->no_touch || part->has_run,
+        .imports = request->imports,
         .tracker = request->tracks ? participant->outgoing.message.home + 1u : 0,
         .part = true,
         .postponed = part->has_run, /* its hits and misses have been counted */

@@ -39,6 +39,7 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
         .reply = reply,
         .client = request->client,
         .no_touch = request->no_touch,
+        .imports = request->imports,
         .tracker = request->tracks ? client_core(request) + 1u : 0,
         .one_core = request->one_core,
         .part = trip && trip->begun, /* counted at its first stop */

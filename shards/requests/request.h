@@ -85,6 +85,7 @@ struct gf_request {
     uint32_t db;
     uint8_t resp;  /* of the connection: 2 or 3                          */
     bool no_touch; /* CLIENT NO-TOUCH                                    */
+    bool imports;  /* CLIENT IMPORT-SOURCE */
     bool hasty;    /* CLIENT DURABILITY: its answer does not wait        */
     bool tracks;   /* its client caches what it reads                    */
     bool one_core; /* of a client that sees one core's keys              */

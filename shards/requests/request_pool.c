@@ -71,6 +71,7 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
     struct gf_request *request = pool_acquire(worker);
 
     request->no_touch = conn->session.no_touch;
+    request->imports = conn->session.imports;
     request->hasty = conn->session.hasty;
     request->tracks = conn->tracks;
     request->one_core = gf_conn_sees_one_core(conn);
@@ -88,6 +89,7 @@ struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct
     request->db = caller->db;
     request->resp = caller->resp;
     request->no_touch = caller->no_touch;
+    request->imports = caller->imports;
     request->hasty = caller->hasty;
     request->tracks = caller->tracks;
     request->one_core = false;

@@ -59,7 +59,7 @@ void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, stru
     run->slice->inner = run;
     worker->embargo.cause = cause_of(run);
     x->now_ms = run->slice->now_ms;
-    gf_source_clock_set(worker, x);
+    gf_source_clock_set(worker, run->imports, x);
     x->pace.pause = pace_pause;
     gf_slice_wind(worker, &x->pace);
 }

@@ -69,6 +69,7 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
         .core = request->message.home,
         .resp = request->resp,
         .no_touch = request->no_touch,
+        .imports = request->imports,
         .hasty = request->hasty,
         .tracks = request->tracks,
     };

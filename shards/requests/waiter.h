@@ -56,6 +56,7 @@ struct gf_caller {
     uint16_t core; /* of the connection */
     uint8_t resp;
     bool no_touch;
+    bool imports; /* CLIENT IMPORT-SOURCE */
     bool hasty;
     bool tracks;
 };

@@ -137,9 +137,10 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
 {
     const struct gf_worker *worker = batch->hold.worker;
+    const struct gf_job *job = batch->job;
+    bool is_of_source = job && (GF_USER_IS_SOURCE(job->user) || job->request->imports);
 
-    return batch->job && GF_USER_IS_SOURCE(batch->job->user) ? gf_source_clock_now_ms(worker)
-                                                             : gf_core_now_ms(worker->core);
+    return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
 }
 
 /* Afterwards batch->job is the job that has to begin again; or NULL. */

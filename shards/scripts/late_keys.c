@@ -21,7 +21,8 @@ static bool key_locate(const struct gf_hold *hold, struct gf_bytes name, struct 
     struct gf_hold_key place = gf_hold_key_of(hold->worker, name);
     const struct gf_touched_key *touched = gf_touched_find(&hold->touched, place.hash);
     uint64_t since_ms = touched ? touched->since_ms : hold->all_since_ms;
-    bool is_late = since_ms > hold->slice.now_ms && hold->worker->source_clock.lag_ms == 0;
+    bool is_late =
+        since_ms > hold->slice.now_ms && !gf_source_clock_is_on(&hold->worker->source_clock);
 
     *key = (struct late_key){
         .name = name,

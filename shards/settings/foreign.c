@@ -26,7 +26,6 @@ static const struct foreign {
     {.name = "debug-context"},
     {.name = "enable-debug-assert"},
     {.name = "hash-seed"},
-    {.name = "import-mode", .only = "no"},
     {.name = "io-threads-always-active"},
     {.name = "key-load-delay"},
     {.name = "key-memory-histograms"},

@@ -221,6 +221,7 @@ void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
                   .db = request->db,
                   .flags = (request->resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
                            (request->no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |
+                           (request->imports ? GF_CIRCUIT_IMPORTS : 0) |
                            (request->tracks ? GF_CIRCUIT_TRACKS : 0)},
         .patience.fired = patience_fired,
     };

@@ -19,7 +19,8 @@ class Accepted(NamedTuple):
 
 
 def _new_in_7_2(pair):
-    new = {b"client|setinfo", b"client|no-touch", b"client|maint_notifications", b"client|capa",
+    new = {b"client|setinfo", b"client|no-touch", b"client|import-source",
+           b"client|maint_notifications", b"client|capa",
            b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"health",
            b"archive", b"archive|describe", b"archive|open", b"archive|cut", b"archive|read",
            b"archive|shared", b"archive|close", b"archive|stored", b"archive|help",

@@ -156,6 +156,7 @@ e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(memory_cap      180 release --cores 2) # a sanitizer needs its address space
 e2e_once(client_memory   120 "${everywhere}" --cores 2)
+e2e_once(import_mode     300 release --cores 2)
 e2e_once(replicaof       600 release --cores 2 NEEDS compare)
 e2e_part(replicaof       600 asan -k Mocked -k large_values -k waiting_cut NEEDS compare)
 e2e_part(replicaof       600 tsan OneNode.test_clients_only_read)
