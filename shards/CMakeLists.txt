@@ -214,6 +214,7 @@ gf_library(shards
   scripts/batch.c
   scripts/call.c
   scripts/call_reply.c
+  scripts/compound.c
   scripts/eval.c
   scripts/eval_command.c
   scripts/eval_exec.c

@@ -1,15 +1,10 @@
-/* The work of one MIGRATE. It locks nothing, so a slow target holds up no other client.
+/* The work of one MIGRATE, a compound command (scripts/compound.h). Its keys are locked throughout.
  *
- *     do {
- *         here:    WATCH, and PTTL and DUMP of each key        // READ
- *         target:  connect, AUTH, SELECT; the first time only  // GREET
- *         target:  RESTORE each key                            // COPY
- *     } while (here: MULTI, DEL those that arrived, EXEC       // DELETE
- *              finds that a key has changed);
- *
- * A later round replaces what an earlier one has brought. So a key leaves only in the state in
- * which the target has it. One that has gone here meanwhile stays there: another MIGRATE may have
- * moved it.
+ *     target:  connect, AUTH, SELECT
+ *     for each key:
+ *         here:    PTTL and DUMP
+ *         target:  RESTORE
+ *     here:    DEL the keys that the target has confirmed
  *
  * Failure: a key that the target refuses stays here. After any other error the keys may be on both
  * sides, as in Redis.
@@ -34,5 +29,5 @@ struct gf_migration_order {
     bool replaces;
 };
 
-/* gf_migration_start - holds the connection of a session command, and answers it later. */
-void gf_migration_start(struct gf_exec *x, const struct gf_migration_order *order);
+/* gf_migration_run - writes the reply. */
+void gf_migration_run(struct gf_exec *x, const struct gf_migration_order *order);

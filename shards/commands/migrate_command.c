@@ -1,6 +1,7 @@
 /* MIGRATE: its words and its row. caller/migration.h does the work. */
 #include "core/assert.h"
 #include "modules/module.h"
+#include "modules/trait.h"
 #include "shards/caller/migration.h"
 
 #define KEY_WORD 3
@@ -53,12 +54,8 @@ static void migrate(struct gf_exec *x)
     order.target_db = gf_args_next_i64(x->args);
     timeout_ms = gf_args_next_i64(x->args);
     order.timeout_ms = timeout_ms > 0 ? (uint64_t)timeout_ms : TIMEOUT_DEFAULT_MS;
-    if (!gf_args_ok(x->args, x->reply))
-        return;
-    if (order.keys_count == 0)
-        gf_reply_status(x->reply, GF_BYTES("NOKEY"));
-    else
-        gf_migration_start(x, &order);
+    if (gf_args_ok(x->args, x->reply))
+        gf_migration_run(x, &order);
 }
 
 static uint32_t keys_find(const struct gf_bytes *words, uint32_t count, uint32_t *ret_indexes,
@@ -92,7 +89,7 @@ static const struct gf_key_spec key_specs[] = {
 static const struct gf_command commands[] = {
     {
         .name = "MIGRATE", .run = migrate, .arity = -FIRST_OPTION,
-        .flags = GF_WRITE | GF_MOVABLE | GF_DANGEROUS | GF_HOME | GF_NOSCRIPT | GF_NO_MULTI,
+        .flags = GF_WRITE | GF_MOVABLE | GF_DANGEROUS | GF_HOME, .traits = GF_COMPOUND,
         .key_first = KEY_WORD, .key_last = KEY_WORD, .key_step = 1, .key_flags = KEY_FLAGS,
         .find_keys = keys_find, .key_specs = key_specs, .key_specs_count = GF_COUNT(key_specs),
         .since = "2.6.0", .group = "generic", .complexity = "O(N) in the size of the values",

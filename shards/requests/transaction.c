@@ -97,7 +97,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     *queued = (struct gf_queued){
         .command = command, .words = gf_words_copy(words, count), .words_count = count};
     transaction->flags |= command->flags;
-    transaction->has_scripts |= (command->traits & GF_RUNS_SCRIPT) != 0;
+    transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }

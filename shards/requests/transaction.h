@@ -55,10 +55,10 @@ struct gf_transaction {
     struct gf_queued *commands; /* owned                                                  */
     uint32_t commands_count;
     uint32_t commands_capacity;
-    size_t size;       /* bytes of their words                                   */
-    uint32_t flags;    /* enum gf_command_flag of any of them                    */
-    uint32_t queue_db; /* of the next one; kept only for a user with limits */
-    bool has_scripts;
+    size_t size;        /* bytes of their words                                   */
+    uint32_t flags;     /* enum gf_command_flag of any of them                    */
+    uint32_t queue_db;  /* of the next one; kept only for a user with limits */
+    bool has_scripts;   /* or compound commands */
     bool is_over_nodes; /* its EXEC has a coordinator (spread/) */
     bool broken;        /* a command was refused                                  */
     /* From EXEC on: */

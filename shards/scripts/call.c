@@ -14,6 +14,7 @@
 #include "shards/requests/plan.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction_run.h"
+#include "shards/scripts/compound.h"
 #include "shards/scripts/job.h"
 #include "shards/scripts/late_keys.h"
 #include "shards/scripts/over_nodes.h"
@@ -251,6 +252,8 @@ enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call
 {
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
 
+    if (call->command->traits & GF_COMPOUND)
+        return gf_compound_run(batch, call, conn);
     if (hooks && hooks->on_conn(batch, call, conn))
         return GF_TXN_GO;
     return gf_call_on_conn_here(batch, call, conn);

@@ -46,8 +46,7 @@ void gf_call_reply_clear(struct gf_call_reply *reply)
     gf_call_reply_init(reply, reply->lua);
 }
 
-/* Empties the chain. Its bytes are copied to `to`, unless that is NULL. */
-static void chain_drain(struct gf_chain *chain, char *to, struct gf_pace *pace)
+void gf_call_reply_drain(struct gf_chain *chain, char *to, struct gf_pace *pace)
 {
     gf_chain_seal(chain);
     while (!gf_chain_empty(chain)) {
@@ -78,7 +77,7 @@ struct gf_bytes gf_call_reply_finish(struct gf_call_reply *reply, struct gf_pace
         return inside_bytes(chain);
     if (!gf_chain_is_cut(chain) && budget_allows(&reply->budget, size))
         reply->joined = gf_alloc_try(GF_MEMORY_BUFFERS, size);
-    chain_drain(chain, reply->joined, pace);
+    gf_call_reply_drain(chain, reply->joined, pace);
     if (reply->joined) {
         charge_lower(reply, reply->charged_size / 2);
         return (struct gf_bytes){.data = reply->joined, .size = size};

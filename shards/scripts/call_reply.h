@@ -22,3 +22,6 @@ struct gf_bytes gf_call_reply_finish(struct gf_call_reply *reply, struct gf_pace
 
 /* gf_call_reply_clear - free a finished reply. The next command can then write its own. */
 void gf_call_reply_clear(struct gf_call_reply *reply);
+
+/* gf_call_reply_drain - empties a chain. Its bytes are copied to `to`, unless that is NULL. */
+void gf_call_reply_drain(struct gf_chain *chain, char *to, struct gf_pace *pace);

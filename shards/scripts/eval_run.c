@@ -3,6 +3,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/permit.h"
 #include "shards/requests/admission.h"
@@ -184,9 +185,11 @@ static enum gf_txn_verdict call_run(struct gf_eval_run *run, struct gf_call *cal
     struct gf_batch *batch = run->batch;
     struct gf_worker *worker = batch->hold.worker;
     bool at_home = (call->command->flags & GF_HOME) != 0;
-    enum gf_txn_verdict verdict =
-        at_home ? gf_eval_before_call(run, call) : gf_call_on_keys(batch, call);
+    enum gf_txn_verdict verdict;
 
+    if (call->command->traits & GF_COMPOUND) /* it gets its keys before it has an effect */
+        return gf_call_on_conn(batch, call, gf_call_conn(batch, call));
+    verdict = at_home ? gf_eval_before_call(run, call) : gf_call_on_keys(batch, call);
     if (verdict != GF_TXN_GO)
         return verdict;
     if (at_home) {

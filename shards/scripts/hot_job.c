@@ -18,15 +18,7 @@ static bool is_long(const struct gf_worker *worker, const struct gf_job *job)
 static enum gf_txn_verdict hot_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_request *request = job->request;
-    struct gf_call call = {
-        .command = request->command,
-        .words = request->words,
-        .words_count = request->words_count,
-        .db = request->db,
-        .resp = request->resp,
-        .budget = GF_BUDGET_CLIENT,
-        .reply = &request->reply,
-    };
+    struct gf_call call = gf_job_call(job);
 
     if (!gf_list_empty(&batch->ran) && is_long(batch->hold.worker, job))
         return GF_TXN_RESTART; /* the jobs before it need not wait */

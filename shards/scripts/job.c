@@ -4,13 +4,14 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/trait.h"
 #include "shards/map/detached.h"
 #include "shards/messages/monitor.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/transaction.h"
-#include "shards/scripts/batch.h"
+#include "shards/scripts/compound.h"
 #include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
@@ -47,6 +48,21 @@ void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
     job->finished = true;
     if (!job->arriving)
         gf_request_ran(worker, job->request);
+}
+
+struct gf_call gf_job_call(const struct gf_job *job)
+{
+    struct gf_request *request = job->request;
+
+    return (struct gf_call){
+        .command = request->command,
+        .words = request->words,
+        .words_count = request->words_count,
+        .db = request->db,
+        .resp = request->resp,
+        .budget = GF_BUDGET_CLIENT,
+        .reply = &request->reply,
+    };
 }
 
 static enum gf_txn_verdict job_run_script(struct gf_batch *batch, struct gf_job *job)
@@ -222,8 +238,8 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     gf_request_start(worker, request);
 }
 
-bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
-                         const struct gf_bytes *words, uint32_t count)
+static bool script_dispatch(struct gf_conn *conn, const struct gf_command *command,
+                            const struct gf_bytes *words, uint32_t count)
 {
     struct gf_eval script = {.command = command, .words = words, .words_count = count};
     struct gf_reply reply;
@@ -249,5 +265,14 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
     if (conn->worker->attention & GF_ATTENTION_MONITOR)
         gf_monitor_feed(conn, words, count);
     job_start(conn, request, &script, place == GF_SCRIPT_OVER_NODES);
+    return true;
+}
+
+bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t count)
+{
+    if (!(command->traits & GF_COMPOUND))
+        return script_dispatch(conn, command, words, count);
+    gf_compound_start(conn, command, words, count);
     return true;
 }

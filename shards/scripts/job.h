@@ -55,6 +55,9 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
  * write. So two scripts of one tag never come to want each other's keys. */
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);
 
+/* gf_job_call - the job's own command, as a call. */
+struct gf_call gf_job_call(const struct gf_job *job);
+
 /* gf_job_run_exec - the `run` of a job with a transaction. */
 enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job);
 

@@ -53,7 +53,7 @@ struct gf_scripts {
 void gf_scripts_init(struct gf_worker *worker);
 void gf_scripts_deinit(struct gf_worker *worker);
 
-/* gf_scripts_dispatch - start a command with GF_RUNS_SCRIPT. false: try it again later. */
+/* gf_scripts_dispatch - start a script, or a compound command. false: try it again later. */
 bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
 

@@ -251,7 +251,7 @@ static bool is_forsaken(const struct gf_blocked *blocked)
 static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_blocked *blocked = job->owner;
-    struct gf_call call = gf_spread_job_call(job);
+    struct gf_call call = gf_job_call(job);
     struct gf_wait wait = {.again = blocked->end_ns != 0};
     bool is_last = is_over(blocked);
     enum gf_txn_verdict verdict;

@@ -379,7 +379,7 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
         return;
     c->needs_room = false;
     party = c->wait || finds_more(call) ? NULL : party_of_all(c, call, keys);
-    if (party && c->batch->job->transaction && !c->batch->run)
+    if (party && c->batch->job->transaction && !c->batch->run && !call->in_compound)
         run_queued(c, party, call);
     else if (party)
         run_on_party(c, party, call);
@@ -423,8 +423,9 @@ static void run_by_own_name(struct gf_coordinator *c, struct gf_call call,
                             const struct gf_keys *keys, const struct gf_hold_key *places)
 {
     const struct gf_registry *registry = c->batch->hold.worker->plugins->registry;
-    const struct gf_command *named =
-        c->batch->run ? gf_registry_find_public(registry, call.words[0]) : NULL;
+    const struct gf_command *named = c->batch->run && !call.in_compound
+                                         ? gf_registry_find_public(registry, call.words[0])
+                                         : NULL;
     size_t size = call.words_count * sizeof(*call.words);
     struct gf_bytes *words = NULL;
 

@@ -487,7 +487,7 @@ static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job
 enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_coordinator *c = gf_coordinator_begin(batch, false);
-    bool writes = job->transaction || (gf_eval_habits(&job->script) & GF_HABIT_WRITES);
+    bool writes = !job->script.program || (gf_eval_habits(&job->script) & GF_HABIT_WRITES);
     enum gf_txn_verdict verdict = GF_TXN_GO;
 
     if (job->wants_token || (job->roams && writes))

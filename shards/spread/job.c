@@ -46,24 +46,9 @@ struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,
     return job;
 }
 
-struct gf_call gf_spread_job_call(const struct gf_job *job)
-{
-    struct gf_request *request = job->request;
-
-    return (struct gf_call){
-        .command = request->command,
-        .words = request->words,
-        .words_count = request->words_count,
-        .db = request->db,
-        .resp = request->resp,
-        .budget = GF_BUDGET_CLIENT,
-        .reply = &request->reply,
-    };
-}
-
 enum gf_txn_verdict gf_spread_job_command(struct gf_batch *batch, struct gf_job *job)
 {
-    struct gf_call call = gf_spread_job_call(job);
+    struct gf_call call = gf_job_call(job);
 
     gf_coordinator_begin(batch, false);
     return gf_coordinator_end(batch, gf_call_on_keys(batch, &call));

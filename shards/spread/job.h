@@ -18,9 +18,6 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
 struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,
                                    void (*ended)(void *owner), void *owner);
 
-/* gf_spread_job_call - the job's own command, as a call. */
-struct gf_call gf_spread_job_call(const struct gf_job *job);
-
 /* gf_spread_job_command - the `run` of a command whose keys are on several nodes. */
 enum gf_txn_verdict gf_spread_job_command(struct gf_batch *batch, struct gf_job *job);
 

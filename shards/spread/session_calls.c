@@ -473,7 +473,7 @@ static enum gf_txn_verdict shared_change(struct gf_batch *batch, const struct gf
 
 enum gf_txn_verdict gf_session_call_run(struct gf_batch *batch, struct gf_job *job)
 {
-    struct gf_call call = gf_spread_job_call(job);
+    struct gf_call call = gf_job_call(job);
 
     if (call.command->traits & GF_WATCHES)
         return gf_watches_add(batch, &call, job->conn);

@@ -195,7 +195,7 @@ static enum gf_txn_verdict scan_run(struct gf_batch *batch, const struct gf_call
 
 enum gf_txn_verdict gf_walk_run(struct gf_batch *batch, struct gf_job *job)
 {
-    struct gf_call call = gf_spread_job_call(job);
+    struct gf_call call = gf_job_call(job);
 
     if (call.command->flags & GF_CURSOR)
         return scan_run(batch, &call);

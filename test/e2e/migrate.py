@@ -2,8 +2,10 @@
 """MIGRATE: to a real redis-server, and to a target that the test plays itself."""
 
 import os
+import select
 import socket
 import sys
+import tempfile
 import unittest
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", folder)
@@ -18,10 +20,17 @@ from support.resp import OK, Client, Closed, error, plain
 from support.server import Server, free_port
 
 SECONDS_MAX = 60
+CALL = "return redis.pcall(unpack(ARGV))"
 
 
 def migrate(port, key, *options, db=0, timeout_ms=SECONDS_MAX * 1000, host="127.0.0.1"):
     return "MIGRATE", host, port, key, db, timeout_ms, *options
+
+
+def ways(words):
+    """Pipelines that run the command: alone, in a transaction, in a script, and in both."""
+    script = "EVAL", CALL, 0, *words
+    return [words], [("MULTI",), words, ("EXEC",)], [script], [("MULTI",), script, ("EXEC",)]
 
 
 class Case(ServerCase):
@@ -62,14 +71,31 @@ class ToRedis(Case):
         for key, *options in (["a"], ["a", "COPY"], ["b"], ["b", "REPLACE"], ["none"], ["", "KEYS"],
                               ["", "KEYS", "a", "b", "c"], ["", "copy", "replace", "KEYS", "a", "b"],
                               ["a", "KEYS", "c"], ["a", "AUTH"], ["a", "AUTH2", "x"], ["a", "what"]):
-            outcomes = []
-            for source in self.client, redis:
-                source.call("MSET", "a", 1, "b", 2, "c", 3)
-                self.target.pipeline([("FLUSHALL",), ("SET", "b", "old")])
-                words = migrate(self.port, key, *options, host="localhost")
-                outcomes.append([source.call(*words), source.call("COMMAND", "GETKEYS", *words),
-                                 *(side.call("MGET", "a", "b", "c") for side in (source, self.target))])
-            self.assertEqual(*outcomes, options)
+            words = migrate(self.port, key, *options, host="localhost")
+            for way in ways(words):
+                outcomes = []
+                for source in self.client, redis:
+                    source.call("MSET", "a", 1, "b", 2, "c", 3)
+                    self.target.pipeline([("FLUSHALL",), ("SET", "b", "old")])
+                    outcomes.append([source.pipeline(way), source.call("COMMAND", "GETKEYS", *words),
+                                     *(side.call("MGET", "a", "b", "c") for side in (source, self.target))])
+                self.assertEqual(*outcomes, way)
+
+    def test_a_restart_deletes_again_but_does_not_send_again(self):
+        options = "--dir", self.enterContext(tempfile.TemporaryDirectory()), "--durability", "sync"
+        with start_server(*options) as server, server.client(SECONDS_MAX) as client:
+            client.call("SET", "stays", 1)
+            for i in range(4):
+                client.pipeline([("SET", i, 1), *ways(migrate(self.port, i))[i]])
+        self.assertEqual(plain(self.target.call("DEL", *range(4))), 4)
+        with start_server(*options) as server, server.client(SECONDS_MAX) as client:
+            self.assertEqual([plain(side.call("KEYS", "*")) for side in (client, self.target)], [[b"stays"], []])
+
+    def test_it_needs_no_other_command_enabled(self):
+        with start_server("--rename-command", "DUMP", "", "--rename-command", "DEL", "ERASE") as server, \
+                server.client(SECONDS_MAX) as client:
+            self.assertEqual(client.pipeline([("SET", "a", 1), migrate(self.port, "a")]), [OK, OK])
+            self.assertEqual([plain(side.call("GET", "a")) for side in (client, self.target)], [None, b"1"])
 
     def test_nothing_arrives_in_the_wrong_database(self):
         self.client.call("SET", "a", 1)
@@ -87,10 +113,12 @@ class ToRedis(Case):
         self.assertNotIn("sesame", shown)
 
     def test_a_user_moves_only_its_keys(self):
-        self.client.pipeline([("MSET", "a", 1, "b", 2), ("ACL", "SETUSER", "ann", "on", ">x", "~a", "+migrate")])
+        self.client.pipeline([("MSET", "a", 1, "b", 2), ("ACL", "SETUSER", "ann", "on", ">x", "~a", "+migrate", "+eval")])
         ann = self.connect()
         self.check(OK, "AUTH", "ann", "x", client=ann)
         self.check_error("NOPERM", *migrate(self.port, "", "KEYS", "a", "b"), client=ann)
+        self.check_error("ERR", "EVAL", CALL, 0, *migrate(self.port, "b"), client=ann)
+        self.check_error("ERR Write commands", "EVAL_RO", CALL, 0, *migrate(self.port, "b"))
         self.check(OK, *migrate(self.port, "", "KEYS", "a"), client=ann)
 
     def test_a_full_server_can_be_relieved(self):
@@ -124,6 +152,25 @@ class Target(Client):
         self.send_raw(b"+OK\r\n")
 
 
+def check_others_wait(case, mover, other):
+    """A DEL during the move comes after it, and finds only the key that the target has refused."""
+    keys = [b"held%d" % i for i in range(8)]
+    listener = case.enterContext(socket.create_server(("127.0.0.1", 0)))
+    listener.settimeout(SECONDS_MAX)
+    for way in ways(migrate(listener.getsockname()[1], "", "KEYS", *keys)):
+        mover.pipeline([("SET", key, 1) for key in keys])
+        for words in way:
+            mover.send(*words)
+        with Target(listener) as target:
+            case.assertEqual([plain(target.read())[1] for _ in keys], keys)
+            case.assertEqual(other.call("SET", "{held0}free", 1), OK)
+            other.send("DEL", *keys)
+            case.assertEqual(select.select([other.sock], [], [], 0.1)[0], [])
+            target.send_raw(b"-no\r\n" + b"+OK\r\n" * 7)
+            case.assertIn("error: no", str([mover.read() for _ in way]))
+        case.assertEqual(plain(other.read()), 1)
+
+
 class Trouble(Case):
     def setUp(self):
         super().setUp()
@@ -137,35 +184,38 @@ class Trouble(Case):
         self.mover.send(*migrate(self.port, "", "KEYS", *keys))
         return self.enterContext(Target(self.listener))
 
-    def test_writes_meanwhile_reach_the_target(self):
-        target = self.begin("a", "b")
-        self.assertEqual([plain(target.read())[:2] for _ in "ab"], [[b"RESTORE", b"a"], [b"RESTORE", b"b"]])
-        dump = plain(self.client.pipeline([("SET", "a", "new"), ("DEL", "b"), ("DUMP", "a")])[-1])
-        target.send_raw(b"+OK\r\n+OK\r\n")
-        self.assertEqual(plain(target.read()), [b"RESTORE", b"a", b"0", dump, b"REPLACE"])
+    def test_others_wait_for_its_keys_only(self):
+        check_others_wait(self, self.connect(), self.client)
+
+    def test_a_second_move_of_a_key_finds_none(self):
+        target = self.begin("a")
+        self.client.send(*migrate(self.port, "a"))
+        target.read()
         target.send_raw(b"+OK\r\n")
-        self.assertEqual((self.mover.read(), plain(self.client.call("DBSIZE"))), (OK, 0))
+        self.assertRaises(Closed, target.read)
+        self.assertEqual(self.mover.read(), OK)
+        self.assertIn("NOKEY", str(self.client.read()))
 
-    def test_a_second_move_of_a_key_does_not_take_it_from_the_target(self):
-        moves = [(self.begin("a"), self.mover) for _ in range(2)]
-        for target, mover in moves:
-            self.assertEqual(plain(target.read())[0], b"RESTORE")
+    def test_only_confirmed_keys_leave(self):
+        with self.begin("a", "b") as target:
+            self.assertEqual([plain(target.read())[1] for _ in "ab"], [b"a", b"b"])
             target.send_raw(b"+OK\r\n")
-            self.assertRaises(Closed, target.read)
-            self.assertEqual(mover.read(), OK)
+        self.assertIn("IOERR", str(self.mover.read()))
+        self.assertEqual(plain(self.client.call("MGET", "a", "b")), [None, b"old"])
 
-    def test_a_busy_key_does_not_hold_back_the_others(self):
-        target = self.begin("a", "b")
-        with self.assertRaises(Closed):
-            while target.read():
-                self.client.call("APPEND", "a", "x")
-                target.send_raw(b"+OK\r\n")
-        self.assertIn("TRYAGAIN", str(self.mover.read()))
-        self.assertEqual(plain(self.client.call("KEYS", "*")), [b"a"])
+    def test_client_kill_frees_the_keys(self):
+        mover = self.connect()
+        number = plain(mover.call("CLIENT", "ID"))
+        mover.send(*migrate(self.port, "a", timeout_ms=10_000 * SECONDS_MAX))
+        self.enterContext(Target(self.listener)).read()
+        self.client.call("CLIENT", "KILL", "ID", number)
+        self.assertEqual(plain(self.client.call("GET", "a")), b"old")
 
     def test_a_key_that_moves_onto_itself_is_not_lost(self):
-        self.check_error("TRYAGAIN", *migrate(self.server.port, "a", "REPLACE"))
-        self.assertEqual(plain(self.client.call("GET", "a")), b"old")
+        with start_server() as server, server.client(SECONDS_MAX) as client:   # the RESTORE may run late
+            client.call("SET", "a", "old")
+            self.check_error("IOERR", *migrate(server.port, "a", "REPLACE", timeout_ms=200), client=client)
+            self.assertEqual(plain(client.call("GET", "a")), b"old")
 
     def test_the_key_stays_if_the_target_fails(self):
         for answer, expected in (b"", "IOERR"), (b"+O", "IOERR"), (b"\n", "RESP"), (b"-no\r\n", "error: no"):
@@ -194,16 +244,36 @@ class FromClusters(unittest.TestCase):
             self.assertEqual(client.call(*migrate(redis.port, "", "COPY", "KEYS", *keys)), OK)
             self.assertEqual(client.call(*migrate(redis.port, "", "REPLACE", "KEYS", *keys)), OK)
             self.assertEqual((plain(client.call("DBSIZE")), plain(target.call("MGET", *keys))), (0, keys))
+            batch = [words for key in keys[:8] for words in
+                     (("SET", key, "new"), migrate(redis.port, key, "REPLACE"), ("APPEND", key, "x"))]
+            replies = plain(client.pipeline([("MULTI",), *batch, ("EXEC",)])[-1])
+            self.assertEqual((replies[2::3], plain(target.call("MGET", *keys[:8]))), ([1] * 8, [b"new"] * 8))
+        with node.client(SECONDS_MAX) as mover, node.client(SECONDS_MAX) as other:
+            check_others_wait(self, mover, other)
 
     def test_through_a_follower(self):
         cluster = self.enterContext(Cluster())
         cluster.wait_ready()
         self.check_through(cluster.others(cluster.wait_leader())[0])
 
+    def test_a_failover_does_not_wait_for_a_silent_target(self):
+        cluster = self.enterContext(Cluster())
+        cluster.wait_ready()
+        mover, admin = (self.enterContext(cluster.wait_leader().client(SECONDS_MAX)) for _ in range(2))
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(SECONDS_MAX)
+        mover.call("SET", "a", 1)
+        mover.send(*migrate(listener.getsockname()[1], "a", timeout_ms=10_000 * SECONDS_MAX))
+        self.enterContext(Target(listener)).read()
+        self.assertTrue(eventually(lambda: admin.call("FAILOVER") == OK, SECONDS_MAX))
+        self.assertIn("interrupted", str(mover.read()))
+        self.assertEqual(plain(admin.call("GET", "a")), b"1")
+
     def test_in_a_spread_cluster(self):
-        cluster = self.enterContext(Spread(partitions=16))
-        cluster.wait_settled()
-        self.check_through(cluster[0])
+        for copies_count in 1, 3:
+            with Spread(partitions=16, copies_count=copies_count) as cluster:
+                cluster.wait_settled()
+                self.check_through(cluster[0])
 
 
 if __name__ == "__main__":
