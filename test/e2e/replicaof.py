@@ -124,6 +124,17 @@ class Case(unittest.TestCase):
     def mock(self):
         return self.enterContext(contextlib.closing(Mock()))
 
+    def redis_cluster(self):
+        """Three primaries, whose keys have the tags b, c and a."""
+        sources = [self.enterContext(start_source(SOURCE, "--cluster-enabled", "yes",
+                                                  "--cluster-node-timeout", 600000)) for _ in range(3)]
+        self.assertEqual(shell(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{it.port}" for it in sources),
+                                "--cluster-yes"], WAIT_S)[0], 0)
+        for source, tag in zip(sources, "bca"):
+            self.assertTrue(eventually(lambda: b"state:ok" in call(source, "CLUSTER", "INFO").value, WAIT_S))
+            populate(source, f"{{{tag}}}", KEYS // 3)
+        return sources
+
     def cut_over(self, server, source):
         order(server, "NO", "ONE")
         self.assertEqual(differences(server, source), "")
@@ -298,13 +309,7 @@ class OneNode(Case):
             self.assertEqual(info(self.server, "stats")["evicted_keys"], "0")
 
     def test_a_redis_cluster(self):
-        sources = [self.enterContext(start_source(SOURCE, "--cluster-enabled", "yes",
-                                                  "--cluster-node-timeout", 600000)) for _ in range(3)]
-        self.assertEqual(shell(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{it.port}" for it in sources),
-                                "--cluster-yes"], WAIT_S)[0], 0)
-        for source, tag in zip(sources, "bca"):
-            self.assertTrue(eventually(lambda: b"state:ok" in call(source, "CLUSTER", "INFO").value, WAIT_S))
-            populate(source, f"{{{tag}}}", KEYS // 3)
+        sources = self.redis_cluster()
         with load(sources[0], "{b}"), load(sources[2], "{a}"):
             follow(self.server, sources[1])
             call(sources[1], "FLUSHALL")
@@ -395,29 +400,33 @@ class Mocked(Case):
 
 
 class Clusters(Case):
-    def through_a_failure(self, cluster, kills_talker):
+    def through_a_failure(self, cluster, kills_talker, sources=None):
         def talker():
             found = []
             self.assertTrue(eventually(lambda: found.extend(
                 node for node in cluster if node.runs() and "source_links" in info(node)) or found, WAIT_S))
             return found[0]
 
-        with start_source(SOURCE) as source:
-            call(source, "FUNCTION", "LOAD", LIBRARY)
-            call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info".split())
-            populate(source)
-            with load(source):
-                self.assertEqual(call(cluster[2], *"CONFIG SET masteruser copy masterauth sesame".split()), resp.OK)
-                follow(cluster[1], source)
-                for node in cluster:
-                    self.assertEqual(call(node, "SET", "a", 1).value, READONLY)
-                call(source, "CLIENT", "KILL", "TYPE", "replica")
-                wait_for(talker(), state="following", partial_syncs=1)
-                victim = talker() if kills_talker else cluster.others(talker())[0]
-                victim.kill()
-                self.assertTrue(eventually(lambda: int(info(source, "stats")["sync_full"]) > 1, WAIT_S))
-                wait_for(talker(), state="following")
-            self.cut_over(cluster.others(victim, talker())[0], source)
+        prefixes = ["{b}", "{c}", "{a}"] if sources else ["key:"]
+        if not sources:
+            sources = [self.enterContext(start_source(SOURCE))]
+            populate(sources[0])
+        with contextlib.ExitStack() as loads:
+            for source, prefix in zip(sources, prefixes):
+                call(source, "FUNCTION", "LOAD", LIBRARY)
+                call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info +cluster|slots".split())
+                loads.enter_context(load(source, prefix))
+            self.assertEqual(call(cluster[2], *"CONFIG SET masteruser copy masterauth sesame".split()), resp.OK)
+            follow(cluster[1], sources[0])
+            for node in cluster:
+                self.assertEqual(call(node, "SET", "a", 1).value, READONLY)
+            call(sources[-1], "CLIENT", "KILL", "TYPE", "replica")
+            wait_for(talker(), state="following", partial_syncs=1)
+            victim = talker() if kills_talker else cluster.others(talker())[0]
+            victim.kill()
+            self.assertTrue(eventually(lambda: int(info(sources[0], "stats")["sync_full"]) > 1, WAIT_S))
+            wait_for(talker(), state="following", links_up=len(sources))
+        self.cut_over(cluster.others(victim, talker())[0], sources[0])
 
     def test_a_member_refuses_the_option(self):
         with Cluster(start=False) as cluster:
@@ -447,6 +456,16 @@ class Clusters(Case):
             cluster.wait_settled()
             self.revive_expired_keys(cluster[1], lambda: (cluster.add(), cluster.wait_settled()))
             self.through_a_failure(cluster, kills_talker=False)
+
+    def test_a_redis_cluster_into_one_leader(self):
+        with Cluster(election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
+            cluster.wait_ready()
+            self.through_a_failure(cluster, kills_talker=True, sources=self.redis_cluster())
+
+    def test_a_redis_cluster_into_a_spread_one(self):
+        with Spread(election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
+            cluster.wait_settled()
+            self.through_a_failure(cluster, kills_talker=True, sources=self.redis_cluster())
 
 
 if __name__ == "__main__":
