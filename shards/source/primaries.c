@@ -37,11 +37,12 @@ bool gf_primaries_parse(struct gf_bytes reply, const struct gf_source_address *a
         struct gf_source_address address = gf_source_address_of(
             host.size > 0 ? host : gf_bytes_of(asked->host), gf_resp_number(gf_resp_next(&node)));
         struct gf_bytes id = gf_resp_next_text(&node);
+        uint64_t place = gf_hash64(address.host, strlen(address.host), address.port);
 
         if (first > last || last >= GF_SLOTS || !primary_add(ret_primaries, &address))
             return false;
         slots += last - first + 1;
-        ret_primaries->digest += gf_hash64(id.data, id.size, first * GF_SLOTS + last);
+        ret_primaries->digest += gf_hash64(id.data, id.size, place + first * GF_SLOTS + last);
     }
     return slots == GF_SLOTS;
 }

@@ -9,7 +9,7 @@ struct gf_primaries {
     uint32_t count;
     bool is_cluster;
     bool is_guess;   /* the source does not tell whether it is a cluster */
-    uint64_t digest; /* of who has which slots */
+    uint64_t digest; /* of who has which slots, and at which address */
     struct gf_source_address addresses[GF_PRIMARIES_MAX];
 };
 

@@ -32,6 +32,7 @@ LOAD = int(os.environ.get("GF_LOAD", "20000"))
 VALUE_MB = int(os.environ.get("GF_VALUE_MB", "6"))
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 PATIENT = ("--repl-timeout", 100000)   # the mock sends no PING
+CLUSTERED = ("--cluster-enabled", "yes", "--cluster-node-timeout", 600000)
 ELECTION_MS = 3000   # a failover that the test has not asked for would start another copy
 READONLY = b"READONLY You can't write against a read only replica."
 
@@ -126,8 +127,7 @@ class Case(unittest.TestCase):
 
     def redis_cluster(self):
         """Three primaries, whose keys have the tags b, c and a."""
-        sources = [self.enterContext(start_source(SOURCE, "--cluster-enabled", "yes",
-                                                  "--cluster-node-timeout", 600000)) for _ in range(3)]
+        sources = [self.enterContext(start_source(SOURCE, *CLUSTERED)) for _ in range(3)]
         self.assertEqual(shell(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{it.port}" for it in sources),
                                 "--cluster-yes"], WAIT_S)[0], 0)
         for source, tag in zip(sources, "bca"):
@@ -321,6 +321,17 @@ class OneNode(Case):
                     call(source, "FUNCTION", *words)
             wait_for(self.server, state="following", partial_syncs=1)
         self.cut_over(self.server, sources[0])
+
+    def test_a_primary_comes_back_at_another_address(self):
+        first, _, moved = self.redis_cluster()
+        follow(self.server, first)
+        call(moved, "CLUSTER", "SAVECONFIG")
+        moved.kill()
+        moved.port = free_port()
+        moved.restart(*CLUSTERED, "--repl-diskless-sync-delay", 0)
+        self.assertTrue(eventually(lambda: b":%d@" % moved.port in call(first, "CLUSTER", "NODES").value
+                                   and call(moved, "SET", "{a}last", 1) == resp.OK, WAIT_S))
+        self.cut_over(self.server, first)
 
 
 class Mocked(Case):
