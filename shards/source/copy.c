@@ -84,7 +84,8 @@ static bool stream_await(struct gf_attempt *attempt, const struct gf_source_appl
 {
     const struct gf_source_link *link = &applier->link;
     uint64_t goal = 0;
-    enum gf_offset_answer answer = gf_primaries_ask_offset(attempt, &link->address, &goal);
+    enum gf_offset_answer answer =
+        gf_primaries_ask_offset(attempt, &link->address, link->id, &goal);
     uint64_t busy_ns;
 
     if (answer == GF_OFFSET_WITHHELD || (answer == GF_OFFSET_GONE && link->is_up))

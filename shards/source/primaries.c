@@ -101,15 +101,18 @@ bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address
 }
 
 enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
-                                              const struct gf_source_address *asked,
+                                              const struct gf_source_address *asked, const char *id,
                                               uint64_t *ret_offset)
 {
     enum gf_offset_answer answer = GF_OFFSET_TOLD;
     struct gf_dialog dialog;
+    struct gf_bytes reply;
 
     if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
         gf_dialog_send(&dialog, "INFO replication");
-    if (!gf_bytes_parse_u64(field_of(gf_dialog_reply(&dialog), "master_repl_offset:"), ret_offset))
+    reply = gf_dialog_reply(&dialog);
+    if (!gf_bytes_equal(field_of(reply, "master_replid:"), gf_bytes_of(id)) ||
+        !gf_bytes_parse_u64(field_of(reply, "master_repl_offset:"), ret_offset))
         answer = dialog.outbound.was_open ? GF_OFFSET_WITHHELD : GF_OFFSET_GONE;
     gf_dialog_close(&dialog);
     return answer;

@@ -24,11 +24,11 @@ bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address
 
 enum gf_offset_answer {
     GF_OFFSET_TOLD,
-    GF_OFFSET_WITHHELD, /* it takes a connection, but refuses INFO or is silent */
+    GF_OFFSET_WITHHELD, /* it takes a connection, but refuses INFO, is silent, or has another id */
     GF_OFFSET_GONE,
 };
 
-/* gf_primaries_ask_offset - the end of a server's stream. */
+/* gf_primaries_ask_offset - the end of a server's stream with that replication id. */
 enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
-                                              const struct gf_source_address *asked,
+                                              const struct gf_source_address *asked, const char *id,
                                               uint64_t *ret_offset);

@@ -276,6 +276,16 @@ class OneNode(Case):
             order(self.server, "NO", "ONE")
             self.assertEqual(call(self.server, "GET", "last").value, b"1")
 
+    def test_the_offset_of_a_restarted_source_does_not_count(self):
+        with start_source(SOURCE) as source:
+            follow(self.server, source)
+            source.kill()
+            source.restart(*"--repl-diskless-sync-delay 0 --user default on nopass ~* +@all -psync".split())
+            call(source, "SET", "last", 1)
+            self.assertIn(b"have not arrived", call(self.server, "REPLICAOF", "NO", "ONE").value)
+            call(source, "ACL", "SETUSER", "default", "+psync")
+            self.cut_over(self.server, source)
+
     def test_a_waiting_cut_over_loses_its_client_and_is_forced(self):
         with start_source(SOURCE) as source, self.server.client() as client:
             follow(self.server, source)
