@@ -54,6 +54,7 @@ static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
     text = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
     passes = gf_bytes_match(GF_BYTES("*CLUSTERDOWN *"), text, false) ||
              gf_bytes_match(GF_BYTES("*LOADING *"), text, false) ||
+             gf_bytes_match(GF_BYTES("*BUSY *"), text, false) ||
              gf_bytes_match(GF_BYTES("TRYAGAIN *"), text, false);
     (void)gf_attempt_end(writer->attempt, passes ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
                          "'%.*s' has failed here: %.*s", (int)label.size, label.data,

@@ -309,6 +309,15 @@ class OneNode(Case):
             self.assertEqual(call(source, "GET", "key").value, b"1")
             self.assertTrue(eventually(lambda: call(self.server, "GET", "key").value == b"1", WAIT_S))
 
+    def test_a_slow_script_of_a_reader_does_not_stop_it(self):
+        with start_source(SOURCE) as source, self.server.client(WAIT_S) as reader:
+            follow(self.server, source)
+            call(self.server, "CONFIG", "SET", "busy-reply-threshold", 10)
+            reader.send("EVAL", "redis.call('GET', KEYS[1]) while true do end", 1, "key")
+            self.assertTrue(eventually(lambda: call(source, "INCR", "key") and "BUSY" in self.server.stderr(), WAIT_S))
+            self.assertEqual(call(self.server, "SCRIPT", "KILL"), resp.OK)
+            self.cut_over(self.server, source)
+
     def test_it_stops_rather_than_evict(self):
         with start_source(SOURCE) as source:
             call(self.server, *"CONFIG SET maxmemory 20mb maxmemory-policy allkeys-lru".split())
