@@ -9,6 +9,7 @@
 #include "protocol/rdb/crc64.h"
 #include "shards/clients/conn_log.h"
 #include "shards/server.h"
+#include "shards/settings/replicaof.h"
 #include "shards/users/rights.h"
 #include "shards/worker.h"
 
@@ -134,6 +135,18 @@ static void fiber_main(void *context)
 
 /* ---- on the core's stack --------------------------------------------------------------------- */
 
+/* Whether REPLICAOF may have loaded only some of the keys, or is about to flush them. */
+static bool may_lack_keys(const struct gf_worker *worker)
+{
+    struct gf_source_status status;
+
+    if (!worker->settings.replicaof[0])
+        return false;
+    status = gf_source_status_parse(worker->settings.replicaof_status);
+    return status.has_replaced && status.state != GF_SOURCE_FOLLOWING &&
+           status.state != GF_SOURCE_RECONNECTING;
+}
+
 static void replica_look(struct gf_feed *feed)
 {
     struct gf_conn *conn = feed->conn;
@@ -144,6 +157,8 @@ static void replica_look(struct gf_feed *feed)
     conn->session.active_ms = gf_conn_turn_ms(feed->worker); /* `timeout` is not for replicas */
     if (conn->limits && !gf_rights_allow_reading_all(conn->limits))
         gf_feed_fail(feed, "its user may no longer read all keys");
+    if (may_lack_keys(feed->worker))
+        gf_feed_fail(feed, "this server's copy of its source is not complete");
 }
 
 /* A large reply gets its room at once, so that it is not copied while it grows. */

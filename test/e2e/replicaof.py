@@ -413,6 +413,15 @@ class Mocked(Case):
         self.assertEqual(call(self.server, "REPLICAOF", "NO", "WAIT"), resp.OK)
         self.assertEqual(call(self.server, "INCR", "mine").value, 2)
 
+    def test_half_a_copy_is_not_given_out_as_a_file(self):
+        fetch = ["redis-cli", "-p", self.server.port, "--rdb", os.path.join(self.server.directory, "out.rdb")]
+        call(self.server, "CLIENT", "PAUSE", 1000000, "WRITE")
+        self.mock().begin(self.server, snapshot(b"\0\1k\1v"))
+        wait_for(self.server, state="loading")
+        self.assertTrue(eventually(lambda: "not complete" in shell(fetch, WAIT_S)[2], WAIT_S))
+        call(self.server, "CLIENT", "UNPAUSE")
+        self.assertTrue(eventually(lambda: shell(fetch, WAIT_S)[0] == 0, WAIT_S))
+
     def test_bad_commands_stop_it_for_good(self):
         for lines, why in ((["NOSUCH k"], "'NOSUCH'"), (["SHUTDOWN"], "no place"), (["BLPOP l 0"], "no place"),
                            (["EVAL return 0"], "script"), (["LPUSH k a"], "'LPUSH k' has failed here: WRONGTYPE"),
