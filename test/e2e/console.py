@@ -15,6 +15,7 @@ from monitoring import add_http_ports
 from spread_nodes import Spread
 from support import resp
 from support.fixture import eventually, run, start_server
+from support.following import call, order, start_source
 from support.server import free_port
 
 try:
@@ -103,6 +104,18 @@ class OneNode(BrowserCase):
         self.sees("#health", "No figures", "does not answer")
         self.server.restart("--http-port", self.port, "--durability", "none")
         self.sees("#health", "Healthy")
+
+    def test_the_overview_tells_of_a_source(self):
+        self.open(self.port)
+        with start_source("redis-server", "--databases", 17) as source:
+            call(source, "SET", "a", 1)
+            self.call("CLIENT", "PAUSE", 1000000, "WRITE")
+            order(self.server, "127.0.0.1", source.port)
+            self.sees("#health", f"replica of 127.0.0.1:{source.port}: loading, 0 of 1 keys.")
+            self.call("CLIENT", "UNPAUSE")
+            self.sees("#health", "following, 0 B behind.")
+            call(source, "MOVE", "a", 16)
+            self.sees("#health", "stopped, 'MOVE a' has failed here")
 
     def test_the_page_is_small_and_its_own(self):
         self.open(self.port)
