@@ -42,21 +42,28 @@ static void pump_done(struct gf_op *op, int result)
         gf_routines_wake(writer->attempt->routines);
 }
 
+static bool is_transient(struct gf_bytes error)
+{
+    static const char *const patterns[] = {"*CLUSTERDOWN *", "*LOADING *", "TRYAGAIN *", "*BUSY *",
+                                           "*ERR a node * was lost *"};
+
+    for (size_t i = 0; i < GF_COUNT(patterns); i++) {
+        if (gf_bytes_match(gf_bytes_of(patterns[i]), error, false))
+            return true;
+    }
+    return false;
+}
+
 /* Each primary of a cluster passes the same FUNCTION DELETE on. */
 static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
                         struct gf_bytes reply)
 {
     struct gf_bytes text;
-    bool passes;
 
     if (!gf_resp_is(reply, '-') || gf_text_take(&reply, "-ERR Library not found"))
         return;
     text = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
-    passes = gf_bytes_match(GF_BYTES("*CLUSTERDOWN *"), text, false) ||
-             gf_bytes_match(GF_BYTES("*LOADING *"), text, false) ||
-             gf_bytes_match(GF_BYTES("*BUSY *"), text, false) ||
-             gf_bytes_match(GF_BYTES("TRYAGAIN *"), text, false);
-    (void)gf_attempt_end(writer->attempt, passes ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
+    (void)gf_attempt_end(writer->attempt, is_transient(text) ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
                          "'%.*s' has failed here: %.*s", (int)label.size, label.data,
                          (int)text.size, text.data);
 }

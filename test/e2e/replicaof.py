@@ -314,7 +314,8 @@ class OneNode(Case):
             follow(self.server, source)
             call(self.server, "CONFIG", "SET", "busy-reply-threshold", 10)
             reader.send("EVAL", "redis.call('GET', KEYS[1]) while true do end", 1, "key")
-            self.assertTrue(eventually(lambda: call(source, "INCR", "key") and "BUSY" in self.server.stderr(), WAIT_S))
+            self.assertTrue(eventually(lambda: call(source, "INCR", "key")
+                                       and "has failed here: BUSY" in self.server.stderr(), WAIT_S))
             self.assertEqual(call(self.server, "SCRIPT", "KILL"), resp.OK)
             self.cut_over(self.server, source)
 
