@@ -90,7 +90,7 @@ static void look_up_fired(struct gf_timer *timer)
 
 void gf_outbound_open(struct gf_outbound *outbound, struct gf_bytes host, uint16_t port)
 {
-    bool has_tls = outbound->worker->settings.tls_replication;
+    bool has_tls = outbound->needs_tls || outbound->worker->settings.tls_replication;
 
     GF_ASSERT(outbound->state == GF_OUTBOUND_CLOSED && !outbound->host[0]);
     outbound->state = GF_OUTBOUND_LOOKING_UP;

@@ -34,6 +34,7 @@ struct gf_outbound {
     enum gf_outbound_state state;
     struct gf_buf in;
     struct gf_chain out;
+    bool needs_tls; /* whatever the option says; set before the open */
     bool was_open;
     char failure[GF_TLS_WHY_MAX]; /* complete once it is CLOSED; empty after the owner's close */
 

@@ -60,8 +60,8 @@ const char *gf_source_state_name(enum gf_source_state state)
 struct gf_source_status gf_source_status_parse(const char *text)
 {
     struct gf_bytes rest = gf_bytes_of(text);
+    struct gf_source_status status = {.needs_tls = gf_text_take(&rest, "tls ")};
     struct gf_bytes name = gf_text_cut(&rest, ' ');
-    struct gf_source_status status = {0};
 
     for (size_t i = 0; i < GF_COUNT(state_names); i++) {
         if (gf_bytes_is(name, state_names[i]))
@@ -75,6 +75,7 @@ struct gf_source_status gf_source_status_parse(const char *text)
 void gf_source_status_format(const struct gf_source_status *status,
                              char ret_text[GF_SOURCE_STATUS_MAX])
 {
-    snprintf(ret_text, GF_SOURCE_STATUS_MAX, "%s %s%s%s", state_names[status->state],
-             status->has_replaced ? "replaced" : "kept", status->why[0] ? " " : "", status->why);
+    snprintf(ret_text, GF_SOURCE_STATUS_MAX, "%s%s %s%s%s", status->needs_tls ? "tls " : "",
+             state_names[status->state], status->has_replaced ? "replaced" : "kept",
+             status->why[0] ? " " : "", status->why);
 }

@@ -30,6 +30,7 @@ enum gf_source_state {
 struct gf_source_status {
     enum gf_source_state state;
     bool has_replaced;           /* the data from before REPLICAOF is gone */
+    bool needs_tls;              /* tls-replication, which is not stored, has been on */
     char why[GF_SOURCE_WHY_MAX]; /* what is wrong; or empty */
 };
 
@@ -44,7 +45,8 @@ bool gf_source_address_equal(const struct gf_source_address *a, const struct gf_
 
 const char *gf_source_state_name(enum gf_source_state state);
 
-/* The text is the state's name, "kept" or "replaced", and the reason. Any text can be parsed. */
+/* The text is "tls" if so, the state's name, "kept" or "replaced", and the reason.
+ * Any text can be parsed. */
 struct gf_source_status gf_source_status_parse(const char *text);
 void gf_source_status_format(const struct gf_source_status *status,
                              char ret_text[GF_SOURCE_STATUS_MAX]);

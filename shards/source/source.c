@@ -101,6 +101,16 @@ static void state_enter(struct gf_source *source, enum gf_source_state state, co
                 why[0] ? ": " : "", why);
 }
 
+/* A restart or a failover must not send the password in plain text. */
+static void tls_remember(struct gf_source *source)
+{
+    if (!source->address.host[0] || source->status.needs_tls ||
+        !source->routines.worker->settings.tls_replication)
+        return;
+    source->status.needs_tls = true;
+    source->is_published = false;
+}
+
 /* Returns whether all cores and nodes have the address and the status. */
 static bool state_publish(struct gf_source *source)
 {
@@ -203,6 +213,7 @@ static void copy_watch(struct gf_source *source)
 /* No client may write before all cores have the true clock. So ENDING is a step of its own. */
 static void source_advance(struct gf_source *source)
 {
+    tls_remember(source);
     if (source->is_copying)
         copy_watch(source);
     if (now_ns(source) < source->next_ns)
@@ -240,13 +251,18 @@ static bool source_step(struct gf_source *source)
 /* These return why the order has failed; or NULL. */
 static const char *follow(struct gf_source *source, const struct gf_source_address *address)
 {
-    if (!gf_source_address_equal(&source->address, address) || !source->is_copying) {
+    bool is_same = gf_source_address_equal(&source->address, address);
+
+    if (!is_same || !source->is_copying) {
         copy_stop(source);
         source->address = *address;
-        source->status = (struct gf_source_status){.has_replaced = source->status.has_replaced};
+        source->status =
+            (struct gf_source_status){.has_replaced = source->status.has_replaced,
+                                      .needs_tls = is_same && source->status.needs_tls};
         source->is_published = false;
         source->next_ns = 0;
     }
+    tls_remember(source);
     return state_publish(source) ? NULL : IN_DOUBT;
 }
 

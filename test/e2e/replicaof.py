@@ -255,6 +255,17 @@ class OneNode(Case):
             self.assertEqual(call(self.server, "GETDEL", "key").value, b"theirs")
             self.assertNotIn("sesame", self.server.stderr())
 
+    def test_tls_outlives_a_restart_without_its_option(self):
+        tls, port = certificates.Setup(), free_port()
+        with start_source("redis-server", "--tls-port", port, *tls.options):
+            self.server.end()
+            self.server.restart(*tls.options)
+            call(self.server, "CONFIG", "SET", "tls-replication", "yes")
+            order(self.server, "127.0.0.1", port)
+            self.server.end()
+            self.server.restart(*tls.options)
+            wait_for(self.server, state="following", full_syncs=1)
+
     def test_a_source_that_restarts_is_copied_again(self):
         with start_source(SOURCE) as source:
             call(source, "SET", "before", 1)
