@@ -109,6 +109,10 @@ static void cut_over(struct gf_source_copy *copy)
 {
     for (uint32_t i = 0; i < copy->appliers_count && copy->cuts_over; i++)
         copy->cuts_over = stream_await(&copy->attempt, &copy->appliers[i]);
+    for (uint32_t i = 0; copy->primaries.is_cluster && i < copy->primaries.count && copy->cuts_over;
+         i++)
+        copy->cuts_over =
+            !gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]);
     primaries_watch(copy);
     if (copy->cuts_over)
         (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_DONE, "all is applied");

@@ -117,3 +117,17 @@ enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
     gf_dialog_close(&dialog);
     return answer;
 }
+
+bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked)
+{
+    struct gf_dialog dialog;
+    struct gf_bytes reply;
+    bool is_resharding;
+
+    if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
+        gf_dialog_send(&dialog, "CLUSTER NODES");
+    reply = gf_dialog_reply(&dialog);
+    is_resharding = gf_bytes_match(GF_BYTES("*->-*"), reply, false);
+    gf_dialog_close(&dialog);
+    return is_resharding;
+}

@@ -32,3 +32,6 @@ enum gf_offset_answer {
 enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
                                               const struct gf_source_address *asked, const char *id,
                                               uint64_t *ret_offset);
+
+/* gf_primaries_is_resharding - some keys of that primary's slots may be on another node. */
+bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked);

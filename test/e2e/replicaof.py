@@ -465,7 +465,7 @@ class Clusters(Case):
         with contextlib.ExitStack() as loads:
             for source, prefix in zip(sources, prefixes):
                 call(source, "FUNCTION", "LOAD", LIBRARY)
-                call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info +cluster|slots".split())
+                call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info +cluster|slots +cluster|nodes".split())
                 loads.enter_context(load(source, prefix))
             self.assertEqual(call(cluster[2], *"CONFIG SET masteruser copy masterauth sesame".split()), resp.OK)
             follow(cluster[1], sources[0])
@@ -507,6 +507,15 @@ class Clusters(Case):
             cluster.wait_settled()
             self.revive_expired_keys(cluster[1], lambda: (cluster.add(), cluster.wait_settled()))
             self.through_a_failure(cluster, kills_talker=False)
+
+    def test_no_cut_over_while_a_slot_is_on_its_way(self):
+        """Its keys may be on a node that has no slot yet, and so is not followed."""
+        sources, server = self.redis_cluster(), self.enterContext(start_server())
+        follow(server, sources[0])
+        call(sources[1], "CLUSTER", "SETSLOT", 8000, "MIGRATING", call(sources[2], "CLUSTER", "MYID").value)
+        self.assertIn(b"is moving slots", call(server, "REPLICAOF", "NO", "ONE").value)
+        call(sources[1], "CLUSTER", "SETSLOT", 8000, "STABLE")
+        self.cut_over(server, sources[0])
 
     def test_a_redis_cluster_into_one_leader(self):
         with Cluster(election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
