@@ -142,6 +142,7 @@ struct backup_restore *backup_restore_open(const struct backup_restore_options *
     struct backup_restore *restore =
         gf_alloc_aligned(GF_MEMORY_OTHER, sizeof(*restore), GF_CACHE_LINE);
     const struct gf_driver_options driver_options = {.queue_size = 64};
+    struct gf_driver *driver = options->driver;
     struct gf_core *core = &restore->core;
 
     *restore = (struct backup_restore){
@@ -151,8 +152,9 @@ struct backup_restore *backup_restore_open(const struct backup_restore_options *
         (int)sizeof(restore->dir))
         client_fail(CLIENT_USAGE, "the path of the data directory is too long");
     if (gf_core_init(core, 0, 1, restore->peers) != GF_OK ||
-        gf_driver_epoll_create(&driver_options, &core->driver) != GF_OK)
+        (!driver && gf_driver_epoll_create(&driver_options, &driver) != GF_OK))
         client_fail(CLIENT_FAILED, "the system gives no event queue");
+    core->driver = driver;
     gf_core_enter(core);
     while (restore->chunks.node == 0)
         core->driver->ops->random(core->driver, &restore->chunks.node, sizeof(uint64_t));

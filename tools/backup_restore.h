@@ -10,10 +10,12 @@
 #include "core/bytes.h"
 
 struct backup_restore;
+struct gf_driver;
 
 struct backup_restore_options {
-    const char *dir;       /* exists, and is empty */
-    bool without_settings; /* leave out what CONFIG SET and ACL have stored */
+    const char *dir;          /* exists, and is empty */
+    bool without_settings;    /* leave out what CONFIG SET and ACL have stored */
+    struct gf_driver *driver; /* taken; NULL: the system's */
 };
 
 struct backup_restore *backup_restore_open(const struct backup_restore_options *options);
