@@ -105,6 +105,12 @@ gf_add_test(sim_spread_crowd BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode crowd)
 sim_test(sim_spread_copies_anew 2..4 3..3 --copies --episode lose-founders)
 
+add_subdirectory(outside)
+foreach(episode follow backup)
+  gf_add_test(sim_outside_${episode} BUILDS debug LIMIT 900 LABELS sim
+              COMMAND sim_outside --seeds 1..6 --episode ${episode})
+endforeach()
+
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
   return()

@@ -76,7 +76,7 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     const char *prefix = cluster->has_names ? "node-" : "10.0.0.";
     char spread_options[256] = CACHE_OPTIONS;
     char peers[128] = "";
-    char text[768];
+    char text[1024];
 
     if (cluster->has_copies)
         snprintf(spread_options, sizeof(spread_options), COPIES_OPTIONS, cluster->copies,
@@ -88,10 +88,11 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     snprintf(text, sizeof(text),
              "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
              "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
-             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s",
+             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s%s",
              peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
              cluster->is_async ? "async" : "sync", cluster->maxmemory_mb,
-             cluster->founders > 0 ? spread_options : "");
+             cluster->founders > 0 && !member->is_outsider ? spread_options : "",
+             member->options ? member->options : "");
     SIM_CHECK(disk->world, sim_disk_replace(disk, "/gofish.conf", gf_bytes_of(text)) == GF_OK);
 }
 
@@ -192,7 +193,7 @@ const struct gf_view *sim_member_view(const struct sim_member *member)
 {
     const struct gf_server *server = &member->node.server;
 
-    if (!member->runs || member->node.started < server->cores_count ||
+    if (!member->runs || member->is_outsider || member->node.started < server->cores_count ||
         server->charter.cluster == 0 || atomic_load(&server->has_left))
         return NULL;
     return &server->workers[0].view;

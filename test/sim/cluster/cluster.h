@@ -16,7 +16,9 @@ struct sim_member {
     uint32_t cores; /* at its next start */
     uint32_t peers; /* on its next command line; 1: none */
     uint32_t zone;
-    bool is_witness; /* at its next start */
+    bool is_witness;     /* at its next start */
+    bool is_outsider;    /* a single node beside the cluster */
+    const char *options; /* more lines for its configuration; or NULL */
     bool runs;
     bool is_old_copy; /* of its disk, and it has not noticed that yet */
     uint64_t rest_ns; /* between the end of this process and the start of the next */

@@ -36,10 +36,12 @@ static void request_ended(struct sim_request *request, const struct sim_reply *r
     probe->is_answered =
         reply && reply->kind != SIM_REPLY_ERROR && probe->client.requests_count == 0;
     sim_cluster_say(probe->cluster, "probe gets: %s", reply ? probe->text : "the connection ends");
+    if (probe->is_answered && probe->heard)
+        probe->heard(probe, reply);
     gf_free(GF_MEMORY_OTHER, request);
 }
 
-static void command_send(struct sim_probe *probe, struct sim_command *command)
+void sim_probe_send_command(struct sim_probe *probe, struct sim_command *command)
 {
     probe->is_answered = false;
     if (probe->client.socket) {
@@ -61,7 +63,7 @@ void sim_probe_set(struct sim_probe *probe, const char *key, size_t size)
     sim_command_add(&command, gf_bytes_of(key));
     sim_command_add(&command, (struct gf_bytes){.data = value, .size = size});
     gf_free(GF_MEMORY_OTHER, value);
-    command_send(probe, &command);
+    sim_probe_send_command(probe, &command);
 }
 
 void sim_probe_send(struct sim_probe *probe, const char *format, ...)
@@ -78,7 +80,7 @@ void sim_probe_send(struct sim_probe *probe, const char *format, ...)
 
         for (char *words = strsep(&rest, ";"); words;)
             sim_command_add(&command, gf_bytes_of(strsep(&words, " ")));
-        command_send(probe, &command);
+        sim_probe_send_command(probe, &command);
     }
 }
 

@@ -10,6 +10,7 @@ struct sim_probe {
     uint64_t ticks;
     bool is_answered; /* the last command, and not with an error */
     char text[256];   /* the beginning of the reply, or of its first element */
+    void (*heard)(struct sim_probe *probe, const struct sim_reply *reply); /* the answer; or NULL */
 };
 
 void sim_probe_open(struct sim_probe *probe, struct sim_member *member);
@@ -18,6 +19,9 @@ void sim_probe_close(struct sim_probe *probe);
 /* sim_probe_send - words are separated by spaces, and commands by semicolons. */
 void sim_probe_send(struct sim_probe *probe, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* sim_probe_send_command - takes the command. */
+void sim_probe_send_command(struct sim_probe *probe, struct sim_command *command);
 
 /* sim_probe_set - sends a SET with a value of so many bytes. */
 void sim_probe_set(struct sim_probe *probe, const char *key, size_t size);
