@@ -9,6 +9,7 @@ import glob
 import itertools
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -33,6 +34,7 @@ SECONDS = int(os.environ.get("GF_BACKUP_SECONDS", "2"))
 ACCOUNTS = [f"account:{number}" for number in range(int(os.environ.get("GF_BACKUP_ACCOUNTS", "60")))]
 IS_LONG = "GF_BACKUP_SECONDS" in os.environ
 BALANCE = 1000
+CHART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools/k8s/chart")
 OPTIONS = ("--durability-segment-size", "256kb", "--enable-debug-command", "yes", "--pin-cores", "no")
 FEW = ("--partitions", 8)
 NO_REWRITES = ("--durability-segment-size", "64mb")
@@ -477,6 +479,36 @@ class SpreadOut(Case):
             self.take(cluster[4])
         with self.restored() as copy:
             self.check_shared(copy)
+
+    @unittest.skipUnless(shutil.which("helm"), "no helm")
+    def test_the_chart_restores(self):
+        def render(place):
+            """The number of pods, and their options for the kind of cluster."""
+            values = f"spread=true,copies=3,replicas=4,options.partitions=16,restore.from={place}"
+            text = subprocess.check_output(["helm", "template", CHART, "--kube-version", "1.30.0", "--set", values],
+                                           text=True).replace("$(ZONE)", "")
+            return (int(re.search(r"replicas: (\d+)", text)[1]),
+                    re.findall(r"--(?:cluster-(?:size|leaders|copies|zone)|partitions)=.*", text))
+
+        source = self.single()
+        self.share_something(source)
+        self.take(source)
+        count, options = render("/backups")
+        with Convertible(*OPTIONS, *options, size=count, secret=True, start=False) as cluster:
+            self.restore_into(cluster[0], "--without-settings")
+            cluster.start()
+            cluster.wait_ready()
+            self.spread(cluster)
+            count, options = render("")
+            while len(cluster.nodes) < count:
+                cluster.add(*options)
+            for node in cluster[2::-1]:
+                cluster.wait_settled()
+                node.end()
+                node.start(*options)
+            cluster.wait_settled()
+            self.assertEqual(cluster.partitions, 16)
+            self.check_shared(cluster[3], users=[b"default"])
 
     def spread(self, cluster):
         def has_begun():

@@ -63,7 +63,7 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 # A new release starts with the data of a backup. It uses `backup.secretName` or `backup.claimName`.
-# Empty `from` again when the pods are ready.
+# Empty `from` again when the pods are ready; with `spread`, only after `gofish-cluster spread`.
 restore:
   from: "" # like `backup.to`
   time: "" # such as 2026-01-31T23:59:59Z; empty = the latest

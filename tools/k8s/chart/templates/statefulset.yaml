@@ -17,8 +17,10 @@
 {{- if and $cache (.Values.backup).to }}
   {{- fail "a cache has no log to back up" }}
 {{- end }}
-{{- if and $spread (.Values.restore).from }}
-  {{- fail "restore.from does not go with spread: see docs/backup.md" }}
+{{- /* Restored data founds a cluster with one leader, which CLUSTER SPREAD converts. */}}
+{{- $converts := and $spread (.Values.restore).from }}
+{{- if and $converts (ne $copies $size) }}
+  {{- fail "restore.from with spread needs copies equal to size" }}
 {{- end }}
 {{- $least := max $size $copies }}
 {{- $replicas := $least }}
@@ -27,7 +29,11 @@
   {{- if not (has (printf "--cluster-size=%d" $size) $args) }}
     {{- fail "the size of a cluster cannot change" }}
   {{- end }}
-  {{- if eq (has "--cluster-leaders=spread" $args) (not $spread) }}
+  {{- $wasSpread := has "--cluster-leaders=spread" $args }}
+  {{- if and $converts $wasSpread }}
+    {{- fail "restore.from needs a new release" }}
+  {{- end }}
+  {{- if eq (or $wasSpread (hasKey (.metadata.annotations | default dict) "gofish/converts")) (not $spread) }}
     {{- fail "spread cannot change: install another release" }}
   {{- end }}
   {{- if $spread }}
@@ -47,9 +53,12 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  {{- if $converts }}
+  annotations: {gofish/converts: "true"}
+  {{- end }}
 spec:
   serviceName: {{ $name }}
-  replicas: {{ $replicas }}
+  replicas: {{ if $converts }}{{ $size }}{{ else }}{{ $replicas }}{{ end }}
   podManagementPolicy: Parallel # no pod gets ready alone
   minReadySeconds: 5
   selector:
@@ -146,7 +155,9 @@ spec:
             {{- end }}
             {{- if $spread }}
             - --node-name=$(POD).{{ $name }}.$(NAMESPACE).svc
+            {{- if not $converts }}
             - --cluster-leaders=spread
+            {{- end }}
             - --cluster-copies={{ $copies }}
             {{- if $cache }}
             - --durability=none
