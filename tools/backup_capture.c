@@ -27,6 +27,7 @@
 #define TIMEOUT_S 20 /* for an answer, and for a cut to be committed */
 #define REPORT_TIMEOUT_S 5
 #define PATIENCE_MS 60000u /* with tries that get no further */
+#define RENEWALS_MAX 10 /* of that patience for one cut: other logs get further while one fails */
 #define RETRY_MS 200u
 #define SHARED_TRIES_MAX 3
 #define POLL_MS_MAX 32u
@@ -38,6 +39,7 @@ struct capture {
     uint64_t id; /* of its readers */
     bool are_open;
     uint64_t failing_since_ms; /* or 0 */
+    uint32_t renewals_count;
     struct gf_archive_origin origin;
     struct gf_log_place *places; /* by partition: how far it has been read; owned */
     struct gf_log_place *cut;    /* the same: how far it is to be */
@@ -102,7 +104,8 @@ static bool fragments_take(struct capture *capture, struct gf_loader *loader)
     if (chunk->size == 0 || chunk->data[0] != BACKUP_CHUNK_LOG || chunk->size >= CHUNK_SIZE)
         chunk_begin(capture, BACKUP_CHUNK_LOG);
     gf_buf_add(chunk, fragments);
-    capture->failing_since_ms = 0;
+    if (capture->failing_since_ms != 0 && capture->renewals_count++ < RENEWALS_MAX)
+        capture->failing_since_ms = 0;
     return chunk->size <= BACKUP_CHUNK_MAX;
 }
 
@@ -329,6 +332,7 @@ static bool capture_run(struct capture *capture)
             rest(RETRY_MS);
         }
         capture->failing_since_ms = 0;
+        capture->renewals_count = 0;
         chunk_end(capture);
         if (!capture->sink->mark(capture->sink, capture->cut_ms))
             return true;

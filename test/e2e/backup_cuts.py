@@ -182,6 +182,7 @@ class Case(unittest.TestCase):
 
     def check_seconds(self, end=float("inf"), loses_writes=False):
         """A short run checks at most five seconds of each backup, however slow the machine was."""
+        self.tool("verify", self.folder)
         steps = []
         for first, last in self.spans():
             last = min(last, end)
@@ -371,6 +372,20 @@ class Limits(Case):
             self.rewrite(node)
             return not glob.glob(f"{node.directory}/logs-1/*/{1:016}.log")
         self.wait(first_files_have_gone)
+
+    @in_long_runs
+    def test_many_faults_in_a_row_end_a_backup(self):
+        """One core's log is damaged, while the other core always has news."""
+        node = self.single("--durability", "sync", *NO_REWRITES)
+        node.call("SET", "key", "to be damaged")
+        for path in glob.glob(f"{node.directory}/logs-1/*/{1:016}.log"):
+            with open(path, "r+b") as log:
+                if (offset := log.read(1 << 20).find(b"to be damaged")) >= 0:
+                    os.pwrite(log.fileno(), b"?", offset)
+        with subprocess.Popen(tool_line("take", self.folder, "--port", node.port), stderr=subprocess.PIPE) as take:
+            eventually(lambda: self.open_accounts(node) or take.poll() is not None, 90, pause=0.2)
+            take.kill()
+            self.assertIn(b"cannot give its log", take.stderr.read())
 
     def test_wrong_requests_are_refused(self):
         node = self.single()
