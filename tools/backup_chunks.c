@@ -218,6 +218,12 @@ int backup_chunks_finish(struct backup_chunks *chunks)
     return reads ? GF_OK : GF_ECORRUPT;
 }
 
+const char *backup_chunks_why(int error)
+{
+    return error == GF_EUNSUPPORTED ? "the backup is from a newer version of go-fish"
+                                    : "the backup is damaged: the log in it does not read";
+}
+
 void backup_chunks_deinit(struct backup_chunks *chunks)
 {
     for (uint32_t id = 0; id < chunks->origin.partitions_count; id++)

@@ -34,5 +34,7 @@ struct backup_chunks {
 /* Both return GF_OK; GF_ECORRUPT; or GF_EUNSUPPORTED: a newer version has written the backup. */
 int backup_chunks_add(struct backup_chunks *chunks, struct gf_bytes chunk);
 int backup_chunks_finish(struct backup_chunks *chunks);
+/* backup_chunks_why - one of those errors, for the user. */
+const char *backup_chunks_why(int error);
 
 void backup_chunks_deinit(struct backup_chunks *chunks);

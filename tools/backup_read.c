@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "core/error.h"
 #include "core/text.h"
 #include "tools/backup_actions.h"
 #include "tools/backup_catalog.h"
+#include "tools/backup_chunks.h"
 #include "tools/backup_file.h"
 #include "tools/backup_target.h"
 #include "tools/progress.h"
@@ -16,6 +18,8 @@ struct reader {
     const struct backup_request *request;
     struct backup_store *store;   /* NULL = standard input */
     struct backup_target *target; /* NULL = only verify */
+    struct backup_chunks chunks;  /* without a target */
+    int chunks_error;
     struct backup_entry entry;
     struct backup_header header; /* of the last good part */
     uint64_t reached_ms;         /* the last mark up to the wanted time, or 0 */
@@ -57,6 +61,8 @@ static void reader_use(struct reader *reader, struct gf_bytes part)
             reader->reached_ms = record.time_ms;
         if (reader->target)
             backup_target_add(reader->target, record);
+        else if (record.time_ms == 0 && reader->chunks_error == GF_OK)
+            reader->chunks_error = backup_chunks_add(&reader->chunks, record.chunk);
     }
 }
 
@@ -91,6 +97,9 @@ static bool reader_run(struct reader *reader)
                       reader->store ? backup_size_text(reader->entry.head.total_size).text : "it");
     }
     progress_end(&progress);
+    if (!flaw && !reader->store && reader->header.last_ms < reader->request->time_ms &&
+        input_read(&part))
+        flaw = "follows the end of the backup: a file or a pipe can hold only one";
     gf_buf_deinit(&part);
     if (flaw)
         reader_complain(reader, flaw);
@@ -130,6 +139,26 @@ int backup_list(const struct backup_request *request)
     return EXIT_SUCCESS;
 }
 
+static void record_drop(struct backup_chunks *chunks, const struct gf_record *record)
+{
+    (void)chunks;
+    (void)record;
+}
+
+/* Like reader_run, and it decodes the log as a restore would. */
+static bool reader_verify(struct reader *reader)
+{
+    bool is_whole;
+
+    reader->chunks = (struct backup_chunks){.record = record_drop, .node = 1};
+    is_whole = reader_run(reader);
+    backup_chunks_deinit(&reader->chunks);
+    if (reader->chunks_error != GF_OK)
+        fprintf(stderr, "%s: %s\n", reader->entry.name.text,
+                backup_chunks_why(reader->chunks_error));
+    return is_whole && reader->chunks_error == GF_OK;
+}
+
 static bool entry_verify(const struct backup_request *request, struct backup_store *store,
                          const struct backup_entry *entry)
 {
@@ -137,7 +166,7 @@ static bool entry_verify(const struct backup_request *request, struct backup_sto
 
     if (entry->flaw)
         fprintf(stderr, "%s: the head %s\n", entry->name.text, entry->flaw);
-    if (entry->flaw || !reader_run(&reader))
+    if (entry->flaw || !reader_verify(&reader))
         return false;
     if (!request->is_quiet)
         row_print(entry->name.text, &reader.header, "good");

@@ -131,10 +131,8 @@ static void datadir_write(struct backup_restore *restore)
 
 static void must_read(int error)
 {
-    if (error == GF_EUNSUPPORTED)
-        client_fail(CLIENT_FAILED, "the backup is from a newer version of go-fish");
     if (error != GF_OK)
-        client_fail(CLIENT_FAILED, "the backup is damaged: the log in it does not read");
+        client_fail(CLIENT_FAILED, "%s", backup_chunks_why(error));
 }
 
 struct backup_restore *backup_restore_open(const struct backup_restore_options *options)

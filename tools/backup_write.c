@@ -22,6 +22,7 @@ struct writer {
     struct backup_store *store; /* NULL = standard output */
     struct backup_text name;
     struct backup_part part;
+    struct gf_bytes sealed; /* of `part`, while it is being stored */
     struct progress progress;
     uint64_t stored_ms;                  /* the last mark that is stored, or 0 */
     uint64_t sync_due_ms, report_due_ms; /* by progress_now_ms */
@@ -36,18 +37,46 @@ static void output_write(struct gf_bytes part)
         backup_file_fail("write", "the backup");
 }
 
-static void writer_flush(struct writer *writer, bool is_last)
+static void put_step(void *context)
 {
-    struct gf_bytes part = backup_part_seal(&writer->part, is_last);
+    const struct writer *writer = context;
     const struct backup_header *header = &writer->part.header;
     struct backup_store *store = writer->store;
 
-    if (store)
-        store->put(store, writer->name.text, backup_part_name(header->number).text, part);
+    store->put(store, writer->name.text, backup_part_name(header->number).text, writer->sealed);
+    if (header->last_ms > 0)
+        store->put(store, writer->name.text, BACKUP_HEAD,
+                   gf_text_head(writer->sealed, BACKUP_HEADER_SIZE));
+}
+
+static void remove_step(void *context)
+{
+    const struct writer *writer = context;
+
+    backup_remove(writer->store, writer->name.text);
+}
+
+/* Half a backup that has filled the disk would make all later ones fail. */
+static void writer_put(struct writer *writer)
+{
+    char why[CLIENT_WHY_MAX], ignored[CLIENT_WHY_MAX];
+
+    if (client_try(put_step, writer, why))
+        return;
+    if (writer->stored_ms == 0)
+        (void)client_try(remove_step, writer, ignored); /* or else retention removes it */
+    client_fail(CLIENT_FAILED, "%s", why);
+}
+
+static void writer_flush(struct writer *writer, bool is_last)
+{
+    const struct backup_header *header = &writer->part.header;
+
+    writer->sealed = backup_part_seal(&writer->part, is_last);
+    if (writer->store)
+        writer_put(writer);
     else
-        output_write(part);
-    if (store && header->last_ms > 0)
-        store->put(store, writer->name.text, BACKUP_HEAD, gf_text_head(part, BACKUP_HEADER_SIZE));
+        output_write(writer->sealed);
     if (header->last_ms > writer->stored_ms &&
         (is_last || progress_now_ms() >= writer->report_due_ms)) {
         backup_report(&writer->request->server, header->last_ms);

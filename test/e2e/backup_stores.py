@@ -6,10 +6,12 @@
 The class Rclone needs an rclone with `serve s3` in the PATH.
 """
 
+import ctypes
 import os
 import random
 import shutil
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -32,6 +34,15 @@ MAY_LEAK = {"LSAN_OPTIONS": "detect_leaks=0"}   # a tool that fails ends where i
 
 def flipped(data, offset):
     return data[:offset] + bytes([data[offset] ^ 2]) + data[offset + 1:]
+
+
+def sealed(part):
+    """With the right checksums of tools/backup_part.h."""
+    xxh3 = ctypes.CFUNCTYPE(ctypes.c_uint64, ctypes.c_char_p, ctypes.c_size_t)(
+        ("XXH3_64bits", ctypes.CDLL("libxxhash.so.0")))
+    records = part[HEADER_SIZE:]
+    header = part[:40] + struct.pack("<Q", xxh3(records, len(records))) + part[48:80]
+    return header + struct.pack("<Q", xxh3(header, len(header))) + records
 
 
 def call(server, *words):
@@ -189,6 +200,18 @@ class Folder(AnyStore, Case):
         head.unlink()
         self.refused("incomplete", "--backup", name)
 
+    def test_a_backup_from_a_wrong_clock_displaces_no_other(self):
+        head = self.files / self.take("old") / "head"
+        before, far_ms = head.read_bytes(), 1 << 43
+        head.write_bytes(sealed(before[:56] + struct.pack("<QQ", far_ms, far_ms) + before[72:]))
+        self.assertEqual(self.restored("--backup", self.take("new", "--keep", 1)), b"new")
+
+    def test_a_backup_without_room_leaves_nothing(self):
+        name = self.take("x" * 5000)
+        self.program[:0] = ["env", "--ignore-signal=XFSZ", "prlimit", "--fsize=4096"]
+        self.assertIn("File too large", self.tool("take", self.place, status=1))
+        self.assertEqual(os.listdir(self.files), [name])
+
     def test_files_are_private_and_nothing_is_overwritten(self):
         self.take("saved")
         self.tool("restore", self.place, self.data)
@@ -255,6 +278,14 @@ class Pipe(Case):
         self.environment |= MAY_LEAK
         with open("/dev/full", "wb") as full:
             self.assertEqual(self.spawn(*self.program, "take", "-", stdout=full).wait(), 1)
+
+    def test_two_backups_in_one_file_are_refused(self):
+        self.refused("follows the end", stdin=self.tool("take", "-") + self.tool("take", "-"))
+
+    def test_a_log_that_does_not_read_is_refused(self):
+        stream, kind = self.tool("take", "-"), HEADER_SIZE + 9   # of the first chunk; its format follows
+        self.refused("does not read", stdin=sealed(flipped(stream, kind)))
+        self.refused("newer version", stdin=sealed(flipped(stream, kind + 1)))
 
     def test_an_archive(self):
         with open(self.files, "wb") as output:
