@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/requests/source_mode.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/job.h"
 #include "shards/scripts/over_nodes.h"
@@ -128,6 +129,9 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
     enum gf_txn_verdict verdict;
 
+    /* Another node may have taken over the source while the job has waited. */
+    if (GF_USER_IS_SOURCE(job->user) && job->user != gf_source_mode_user(batch->hold.worker))
+        return GF_TXN_DOWN;
     if (GF_UNLIKELY(job->is_over_nodes))
         return hooks->run(batch, job);
     verdict = job->run(batch, job);

@@ -106,6 +106,8 @@ gf_add_test(sim_spread_crowd BUILDS release LIMIT 900 LABELS sim
 sim_test(sim_spread_copies_anew 2..4 3..3 --copies --episode lose-founders)
 
 add_subdirectory(outside)
+gf_add_test(sim_outside_deposed BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_outside --seed 113 --episode follow)
 foreach(episode follow backup)
   gf_add_test(sim_outside_${episode} BUILDS debug LIMIT 900 LABELS sim
               COMMAND sim_outside --seeds 1..6 --episode ${episode})
