@@ -10,6 +10,11 @@ uint64_t gf_source_mode_user(const struct gf_worker *worker)
     return GF_USER_SOURCE(worker->directory ? worker->directory->map.leader_life : 0);
 }
 
+bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user)
+{
+    return GF_USER_IS_SOURCE(user) && user != gf_source_mode_user(worker);
+}
+
 static bool writes(const struct gf_admission *a)
 {
     const struct gf_transaction *transaction = a->conn ? a->conn->transaction : NULL;

@@ -8,3 +8,7 @@
 uint64_t gf_source_mode_user(const struct gf_worker *worker);
 
 enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a);
+
+/* gf_source_mode_is_stale - that user writes for a source that another node has taken over. A job
+ * asks again after it has waited. */
+bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user);

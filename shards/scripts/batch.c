@@ -129,8 +129,7 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
     enum gf_txn_verdict verdict;
 
-    /* Another node may have taken over the source while the job has waited. */
-    if (GF_USER_IS_SOURCE(job->user) && job->user != gf_source_mode_user(batch->hold.worker))
+    if (gf_source_mode_is_stale(batch->hold.worker, job->user))
         return GF_TXN_DOWN;
     if (GF_UNLIKELY(job->is_over_nodes))
         return hooks->run(batch, job);

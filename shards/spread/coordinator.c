@@ -5,6 +5,7 @@
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
+#include "shards/requests/source_mode.h"
 #include "shards/requests/transaction.h"
 #include "shards/server.h"
 #include "shards/spread/locks.h"
@@ -69,6 +70,8 @@ struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_pa
 {
     struct gf_chain *out;
 
+    if (gf_source_mode_is_stale(c->batch->hold.worker, c->batch->job->user))
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
     if (c->failure != GF_TXN_GO)
         return NULL;
     out = gf_party_request(party);
