@@ -140,7 +140,8 @@ static bool cut_try(struct capture *capture)
     for (int i = 0; i < READS_MAX && ask(capture, "ARCHIVE READ 1", fragments_heard); i++) {
         if (capture->state != GF_TAIL_READING && capture->state != GF_TAIL_WAITING)
             break;
-        sim_cluster_run(capture->probe.cluster, (uint64_t)i * SIM_MS);
+        sim_cluster_run(capture->probe.cluster,
+                        capture->state == GF_TAIL_WAITING ? (uint64_t)i * SIM_MS : 0);
     }
     return capture->state == GF_TAIL_REACHED;
 }
