@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "core/text.h"
+#include "tools/backup_actions.h"
 #include "tools/client.h"
 
 #define NAME_TIME "%Y%m%d-%H%M%S-"
@@ -108,6 +109,11 @@ static void refuse_unreadable(const struct backup_catalog *catalog,
     }
 }
 
+bool backup_is_of_future(const struct backup_entry *entry)
+{
+    return entry->head.last_ms > backup_now_ms() + 60000;
+}
+
 struct backup_entry backup_catalog_choose(const struct backup_catalog *catalog, uint64_t time_ms)
 {
     const struct backup_entry *chosen = NULL;
@@ -121,6 +127,9 @@ struct backup_entry backup_catalog_choose(const struct backup_catalog *catalog, 
         client_fail(CLIENT_FAILED, "there is no backup");
     if (!chosen)
         client_fail(CLIENT_FAILED, "no backup is as old as %s", backup_time_text(time_ms).text);
+    if (time_ms == BACKUP_LATEST && catalog->count > 1 && backup_is_of_future(chosen))
+        client_fail(CLIENT_FAILED, "%s ends in the future; choose with --backup or --time",
+                    chosen->name.text);
     return *chosen;
 }
 

@@ -40,3 +40,6 @@ void backup_catalog_deinit(struct backup_catalog *catalog);
 struct backup_entry backup_catalog_choose(const struct backup_catalog *catalog, uint64_t time_ms);
 
 void backup_remove(struct backup_store *store, const char *name);
+
+/* backup_is_of_future - it ends later than two clocks may differ, so one of them was wrong. */
+bool backup_is_of_future(const struct backup_entry *entry);

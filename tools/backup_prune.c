@@ -5,7 +5,6 @@
 #include "tools/backup_catalog.h"
 
 #define ABANDONED_MS UINT64_C(86400000) /* after so long, nobody is still writing it */
-#define SKEW_MAX_MS 60000               /* by which a server's clock may be ahead */
 
 /* The readable backups that end later than the one that is judged, but not in the future. */
 struct newer {
@@ -49,7 +48,7 @@ int backup_prune(const struct backup_request *request)
             backup_remove(store, entry->name.text);
             if (!request->is_quiet)
                 fprintf(stderr, "%s: removed\n", entry->name.text);
-        } else if (!entry->flaw && entry->head.last_ms <= backup_now_ms() + SKEW_MAX_MS) {
+        } else if (!entry->flaw && !backup_is_of_future(entry)) {
             newer.count++;
             if (entry->head.first_ms < newer.first_ms)
                 newer.first_ms = entry->head.first_ms;

@@ -205,6 +205,7 @@ class Folder(AnyStore, Case):
         before, far_ms = head.read_bytes(), 1 << 43
         head.write_bytes(sealed(before[:56] + struct.pack("<QQ", far_ms, far_ms) + before[72:]))
         self.assertEqual(self.restored("--backup", self.take("new", "--keep", 1)), b"new")
+        self.assertIn("in the future", self.tool("restore", self.place, self.folder / "other", status=1))
 
     def test_a_backup_without_room_leaves_nothing(self):
         name = self.take("x" * 5000)
