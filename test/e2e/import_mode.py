@@ -23,19 +23,22 @@ def ask(client, *lines):
 
 
 class Importing(unittest.TestCase):
+    def until(self, condition):
+        self.assertTrue(eventually(condition, SECONDS_MAX))
+
     def begin(self, node):
         """Returns an ordinary client, and an importing one."""
         other, tool = (self.enterContext(node.client(SECONDS_MAX)) for _ in range(2))
         self.assertEqual(tool.call("CLIENT", "IMPORT-SOURCE", "ON"), error("ERR Server is not in import mode"))
         self.assertEqual(other.call("CONFIG", "SET", "import-mode", "yes"), OK)
-        eventually(lambda: tool.call("CLIENT", "IMPORT-SOURCE", "ON") == OK)
+        self.until(lambda: tool.call("CLIENT", "IMPORT-SOURCE", "ON") == OK)
         self.assertIn(b" flags=I ", plain(tool.call("CLIENT", "INFO")))
         return other, tool
 
     def check_late_commands(self, node):
         other, tool = self.begin(node)
         ask(other, *(f"SET {key} 1 PX 300" for key in [*KEYS, "left"]))
-        eventually(lambda: plain(other.call("EXISTS", *KEYS, "left")) == 0)
+        self.until(lambda: plain(other.call("EXISTS", *KEYS, "left")) == 0)
         self.assertEqual(ask(tool, "GET left", "TTL left"), [b"1", 0])
         self.assertEqual(plain(tool.call("MGET", *KEYS)), [b"1"] * len(KEYS))
         increments = [f"INCR {key}" for key in KEYS]
@@ -46,7 +49,7 @@ class Importing(unittest.TestCase):
         self.assertEqual(plain(other.call("MGET", *KEYS, "left")), [b"4"] * len(KEYS) + [None])
         self.assertEqual(ask(tool, "CLIENT IMPORT-SOURCE OFF", "GET left", "DBSIZE")[1:], [None, len(KEYS) + 1])
         other.call("CONFIG", "SET", "import-mode", "no")
-        eventually(lambda: plain(other.call("DBSIZE")) == len(KEYS))
+        self.until(lambda: plain(other.call("DBSIZE")) == len(KEYS))
 
     def test_one_node(self):
         self.check_late_commands(self.enterContext(start_server()))
@@ -64,7 +67,7 @@ class Importing(unittest.TestCase):
     def test_relative_times_count_from_the_present(self):
         other, tool = self.begin(self.enterContext(start_server()))
         expiry = ask(tool, "SET clock 1 PX 50", "PEXPIRETIME clock")[1]
-        eventually(lambda: ask(other, "EXISTS clock") == [0])
+        self.until(lambda: ask(other, "EXISTS clock") == [0])
         ask(tool, "SET a 1 EX 1000", "SETEX b 1000 1", "MSET c 1 d 1", "EXPIRE c 1000", "GETEX d EX 1000",
             "MSETEX 1 e 1 EX 1000")
         tool.call("RESTORE", "f", 1_000_000, plain(tool.call("DUMP", "a")))
@@ -76,10 +79,10 @@ class Importing(unittest.TestCase):
         options = "--dir", self.enterContext(tempfile.TemporaryDirectory()), "--durability", "sync"
         with start_server(*options) as server, server.client(SECONDS_MAX) as client:
             ask(client, "SET freed 10 PX 1")
-            eventually(lambda: ask(client, "DBSIZE") == [0])
+            self.until(lambda: ask(client, "DBSIZE") == [0])
             other, tool = self.begin(server)
             ask(tool, "SET kept 10 PX 1", "HSET h f 10 g 10", "HPEXPIRE h 1 FIELDS 1 f")
-            eventually(lambda: ask(other, "EXISTS kept", "HLEN h") == [0, 1])
+            self.until(lambda: ask(other, "EXISTS kept", "HLEN h") == [0, 1])
             ask(other, "HDEL h none")
             ask(tool, "INCR freed", "INCR kept", "PERSIST kept", "HINCRBY h f 1", "HPERSIST h FIELDS 1 f")
             before = ask(other, "MGET freed kept", "HGET h f")
