@@ -127,7 +127,8 @@ bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_sour
     if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
         gf_dialog_send(&dialog, "CLUSTER NODES");
     reply = gf_dialog_reply(&dialog);
-    is_resharding = gf_bytes_match(GF_BYTES("*->-*"), reply, false);
+    is_resharding = gf_resp_is(reply, '$') ? gf_bytes_match(GF_BYTES("*->-*"), reply, false)
+                                           : dialog.outbound.was_open;
     gf_dialog_close(&dialog);
     return is_resharding;
 }

@@ -33,5 +33,6 @@ enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
                                               const struct gf_source_address *asked, const char *id,
                                               uint64_t *ret_offset);
 
-/* gf_primaries_is_resharding - some keys of that primary's slots may be on another node. */
+/* gf_primaries_is_resharding - some keys of that primary's slots may be on another node. That is
+ * also assumed of one that runs, but does not tell. */
 bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked);

@@ -293,8 +293,8 @@ static const char *cut_over(struct gf_source *source)
     if (status->state == GF_SOURCE_STOPPED)
         return "Following has stopped, so data is missing: see INFO replication." OR_FORCE;
     if (has_whole_copy(source))
-        return "The source does not answer INFO, is moving slots, or its last writes have not "
-               "arrived." OR_FORCE;
+        return "The source does not answer INFO or CLUSTER NODES, is moving slots, or its last "
+               "writes have not arrived." OR_FORCE;
     return "The copy is not complete. Wait for source_state:following in INFO." OR_FORCE;
 }
 

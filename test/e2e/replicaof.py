@@ -514,6 +514,9 @@ class Clusters(Case):
         follow(server, sources[0])
         call(sources[1], "CLUSTER", "SETSLOT", 8000, "MIGRATING", call(sources[2], "CLUSTER", "MYID").value)
         self.assertIn(b"is moving slots", call(server, "REPLICAOF", "NO", "ONE").value)
+        call(sources[1], "ACL", "SETUSER", "default", "-cluster|nodes")
+        self.assertIn(b"CLUSTER NODES", call(server, "REPLICAOF", "NO", "ONE").value)
+        call(sources[1], "ACL", "SETUSER", "default", "+@all")
         call(sources[1], "CLUSTER", "SETSLOT", 8000, "STABLE")
         self.cut_over(server, sources[0])
 
