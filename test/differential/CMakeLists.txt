@@ -79,8 +79,10 @@ set(newest $ENV{GF_NEWEST}) # see test/README.md
 seeded_test(differential_valkey 180 differential.py 1 100 401 --reference valkey-server)
 foreach(reference IN LISTS newest)
   get_filename_component(name ${reference} NAME)
-  seeded_test(differential_newest_${name} 180 differential.py 1 ${GF_DIFFERENTIAL_STREAMS} 411
-              --reference ${reference})
+  foreach(cores 1 2)
+    seeded_test(differential_newest_${name} 180 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
+                411 --reference ${reference})
+  endforeach()
 endforeach()
 gf_add_test(command_list BUILDS release LIMIT 60 LABELS differential
             COMMAND ${GF_PYTHON} ${here}/command_list.py --server $<TARGET_FILE:gofish>
