@@ -213,3 +213,7 @@ endforeach()
 
 find_library(MD_LIBRARY libmd.a REQUIRED)
 target_link_libraries(gf_modules PRIVATE ${MD_LIBRARY})
+
+find_library(STEMMER_LIBRARY libstemmer.a REQUIRED)
+find_library(UTF8PROC_LIBRARY libutf8proc.a REQUIRED)
+target_link_libraries(gf_modules PRIVATE ${STEMMER_LIBRARY} ${UTF8PROC_LIBRARY})
