@@ -12,7 +12,7 @@
 
 /* Changes with this header, the number of messages, and the sizes of what is passed by address.
  * Modules only read gf_limits, so it may grow at its end. */
-#define GF_MODULE_VERSION 5u
+#define GF_MODULE_VERSION 6u
 #define GF_MODULE_ABI                                                                              \
     (GF_MODULE_VERSION << 24 | (uint32_t)GF_MESSAGES_COUNT << 12 |                                 \
      (uint32_t)(sizeof(struct gf_exec) + offsetof(struct gf_limits, stream_idmp_duration) +        \
@@ -56,6 +56,13 @@ enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),
     GF_COMMAND_FLAGS(GF_COMMAND_FLAG)
 #undef GF_COMMAND_FLAG
+};
+
+/* The second word of flags. Since version 6. */
+enum gf_more_flag {
+    /* A module that is loaded later may bring a command of this name, which then takes its place.
+     * Built-in commands with a dot in their name have this flag without saying so. */
+    GF_REPLACEABLE = 1u << 0,
 };
 
 /* How the answers of a command's parts become one, when its keys live on several cores. A part is
@@ -159,7 +166,8 @@ struct gf_command {
     /* Does this request read keys that only data tells (SORT with BY)? It is given every partition
      * then. Its first key must be where key_first says, and is only read. NULL: none does. */
     bool (*finds_more)(const struct gf_bytes *words, uint32_t count);
-    uint32_t key_flags; /* enum gf_key_flag of all keys, unless key_specs says more */
+    uint32_t key_flags;  /* enum gf_key_flag of all keys, unless key_specs says more */
+    uint32_t more_flags; /* enum gf_more_flag */
     /* key_flags of this request, where they depend on it (GF_KEY_VARIABLE: SET with GET). */
     uint32_t (*find_key_flags)(const struct gf_bytes *words, uint32_t count);
     const struct gf_key_spec *key_specs;
@@ -184,6 +192,7 @@ struct gf_command {
     uint32_t traits;
 };
 
+struct gf_observer;
 struct gf_piece_type;
 
 /* A module: a type, commands, or both. */
@@ -196,4 +205,7 @@ struct gf_module {
     /* How large values of the type go to the log (piece_type.h); NULL: whole. Since version 5, so
      * read it with gf_module_pieces. */
     const struct gf_piece_type *pieces;
+    /* Hears of changed keys, also in replay and on followers (observer.h); or NULL. Since version
+     * 6, so read it with gf_module_observer. */
+    const struct gf_observer *observer;
 };

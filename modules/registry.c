@@ -405,7 +405,7 @@ const struct gf_piece_type *gf_registry_pieces(const struct gf_registry *registr
     const struct gf_registry_rows *shared = registry->shared;
 
     /* Another core may be loading a module. */
-    if (id >= GF_TYPES_MAX || !__atomic_load_n(&shared->types[id], __ATOMIC_ACQUIRE))
+    if (id >= GF_TYPE_IDS || !__atomic_load_n(&shared->types[id], __ATOMIC_ACQUIRE))
         return NULL;
     return shared->pieces[id];
 }

@@ -88,7 +88,7 @@ size_t gf_registry_row_name(const struct gf_registry *registry, uint32_t row_id,
 const struct gf_module *gf_registry_module_of(const struct gf_registry *registry,
                                               const struct gf_command *row);
 
-/* gf_registry_types - GF_TYPES_MAX types by id, for struct gf_keyspace_context; also those of
+/* gf_registry_types - GF_TYPE_IDS types by id, for struct gf_keyspace_context; also those of
  * modules that were unloaded. gf_registry_has_type - its module is loaded. */
 const struct gf_type *const *gf_registry_types(const struct gf_registry *registry);
 bool gf_registry_has_type(const struct gf_registry *registry, uint8_t id);
@@ -102,3 +102,5 @@ bool gf_module_abi_fits(uint32_t abi);
 
 /* gf_module_pieces - gf_module.pieces; NULL for a module of the released version. */
 const struct gf_piece_type *gf_module_pieces(const struct gf_module *module);
+/* gf_module_observer - gf_module.observer; NULL for a module that is older than the field. */
+const struct gf_observer *gf_module_observer(const struct gf_module *module);

@@ -24,7 +24,7 @@ static const char *join_complaint(const struct gf_registry *registry,
     }
     if (module->type == NULL)
         return NULL;
-    if (module->type->id < GF_TYPE_PLUGIN_FIRST)
+    if (!gf_type_is_plugin(module->type->id))
         return "the type's id is one of the server's own";
     if (shared->types[module->type->id] != NULL && shared->types[module->type->id] != module->type)
         return "the type's id was another module's since the server started";

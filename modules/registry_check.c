@@ -11,11 +11,12 @@
 
 #define ABI_VERSION_SHIFT 24u
 #define VERSION_RELEASED 4u /* its gf_module ends before `pieces` */
+#define VERSION_OBSERVER 6u /* the first with `observer` and `more_flags` */
 
 static const char *const groups[] = {
-    "generic", "string", "list",         "set",        "sorted-set", "hash",
-    "pubsub",  "server", "transactions", "connection", "scripting",  "hyperloglog",
-    "cluster", "geo",    "stream",       "bitmap",     "module",     "sentinel",
+    "generic", "string",       "list",       "set",       "sorted-set",  "hash",    "pubsub",
+    "server",  "transactions", "connection", "scripting", "hyperloglog", "cluster", "geo",
+    "stream",  "bitmap",       "module",     "sentinel",  "json",        "search",  "bf",
 };
 
 static bool group_is_known(const char *group)
@@ -192,7 +193,7 @@ static const char *type_complaint(const struct gf_module_list *list, uint32_t mo
 
     if (type == NULL)
         return NULL;
-    if (type->id >= GF_TYPES_MAX)
+    if (type->id >= GF_TYPE_IDS)
         return "the type's id is out of range";
     if (type->name == NULL || type->encoding_name == NULL)
         return "the type's name or encoding_name is missing";
@@ -227,6 +228,11 @@ bool gf_module_abi_fits(uint32_t abi)
 const struct gf_piece_type *gf_module_pieces(const struct gf_module *module)
 {
     return module->abi >> ABI_VERSION_SHIFT > VERSION_RELEASED ? module->pieces : NULL;
+}
+
+const struct gf_observer *gf_module_observer(const struct gf_module *module)
+{
+    return module->abi >> ABI_VERSION_SHIFT >= VERSION_OBSERVER ? module->observer : NULL;
 }
 
 static bool pieces_are_complete(const struct gf_type *type, const struct gf_piece_type *pieces)

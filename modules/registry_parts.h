@@ -38,8 +38,8 @@ struct gf_registry_rows {
     uint32_t *containers;      /* owned; by row: its container's, or GF_ROW_NONE */
     struct gf_rename *renames; /* owned; at most one for each row; NULL: none */
     uint32_t renames_count;
-    const struct gf_type *types[GF_TYPES_MAX]; /* a type stays, too: its values wait to be freed */
-    const struct gf_piece_type *pieces[GF_TYPES_MAX]; /* of each type; or NULL */
+    const struct gf_type *types[GF_TYPE_IDS]; /* a type stays, too: its values wait to be freed */
+    const struct gf_piece_type *pieces[GF_TYPE_IDS]; /* of each type; or NULL */
 };
 
 struct gf_registry {

@@ -631,6 +631,11 @@ void gf_reply_error_explain(struct gf_reply *reply, enum gf_message_id id, const
     error_format(reply, id, (struct gf_bytes[2]){gf_bytes_of(first), gf_bytes_of(second)});
 }
 
+void gf_reply_error_text(struct gf_reply *reply, const char *text)
+{
+    gf_reply_error_explain(reply, GF_MSG_VERBATIM, text, "");
+}
+
 void gf_reply_error_unknown(struct gf_reply *reply, const struct gf_bytes *words, uint32_t count)
 {
     char list[ERROR_ARG_MAX * 2]; /* less than 128 bytes, and one word more with its quotes */

@@ -92,6 +92,10 @@ void gf_reply_error_format(struct gf_reply *reply, enum gf_message_id id, struct
 void gf_reply_error_explain(struct gf_reply *reply, enum gf_message_id id, const char *first,
                             const char *second);
 
+/* gf_reply_error_text - an error of a module's own, with its code if it has one: "ERR not found".
+ * CR and LF become spaces. */
+void gf_reply_error_text(struct gf_reply *reply, const char *text);
+
 /* gf_reply_error_unknown - "unknown command" with the words it came with, quoted and cut as Redis
  * does.
  *

@@ -34,6 +34,9 @@ static const struct category {
     {.name = "@connection", .group = "connection"},
     {.name = "@transaction", .group = "transactions"},
     {.name = "@scripting", .group = "scripting"},
+    {.name = "@json", .group = "json"},
+    {.name = "@search", .group = "search"},
+    {.name = "@bloom", .group = "bf"},
 };
 
 _Static_assert(GF_COUNT(categories) <= GF_CATEGORIES_MAX, "a category is a bit");

@@ -88,7 +88,7 @@ struct gf_object *gf_keyspace_peek(const struct gf_keyspace *keyspace, uint64_t 
 bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct gf_object *object,
                                uint64_t now_ms)
 {
-    const struct gf_type *type = keyspace->context->types[object->type];
+    const struct gf_type *type = keyspace->context->types[gf_object_type(object)];
 
     GF_ASSERT(type->gone != NULL);
     return type->gone(object, now_ms);
@@ -153,7 +153,7 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
     if (object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) {
         tap_lose(keyspace, object);
         if (object->flags & GF_OBJECT_POINTER)
-            gf_keyspace_retire(keyspace, object->type, gf_object_pointer(object));
+            gf_keyspace_retire(keyspace, gf_object_type(object), gf_object_pointer(object));
     }
     gf_object_destroy(&keyspace->heap->slab, object);
 }
@@ -353,8 +353,8 @@ static struct gf_object *object_with_size(struct gf_keyspace *keyspace,
                                     .bytes = {.size = size},
                                     .expire_ms = gf_object_expire_ms(old),
                                     .size_slack = slack,
-                                    .type = old->type,
-                                    .encoding = old->encoding};
+                                    .type = gf_object_type(old),
+                                    .encoding = gf_object_encoding(old)};
     struct gf_object *object = gf_object_create(&keyspace->heap->slab, &draft);
 
     if (!object)
@@ -400,6 +400,13 @@ static struct gf_object *object_resize(struct gf_keyspace *keyspace, uint64_t ha
     return object;
 }
 
+/* An extended id lives where the encoding would (object.h). */
+static void encoding_write(struct gf_object *object, uint8_t encoding)
+{
+    if (object->type != GF_TYPE_STREAM)
+        object->encoding = encoding & 15u;
+}
+
 struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash,
                                      struct gf_object *object, size_t size, uint8_t encoding,
                                      char **ret_data)
@@ -408,7 +415,7 @@ struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash
     tap_lose(keyspace, object);
     object = object_resize(keyspace, hash, object, size, ret_data);
     if (object)
-        object->encoding = encoding & 15u;
+        encoding_write(object, encoding);
     return object;
 }
 
@@ -433,7 +440,7 @@ void gf_keyspace_set_encoding(struct gf_keyspace *keyspace, uint64_t hash, struc
     bool went = gf_object_goes(object);
 
     keyspace->going_count -= went;
-    object->encoding = encoding & 15u;
+    encoding_write(object, encoding);
     keyspace->going_count += gf_object_goes(object);
     if (gf_object_goes(object) && !went) {
         struct gf_table_place place = place_of(keyspace, hash, object);
@@ -498,7 +505,8 @@ void gf_keyspace_take(struct gf_keyspace *keyspace, uint64_t hash, struct gf_obj
                       struct gf_value *ret_value, uint64_t *ret_expire_ms)
 {
     struct gf_table_place place = place_of(keyspace, hash, object);
-    struct gf_value value = {.type = object->type, .encoding = object->encoding};
+    struct gf_value value = {.type = gf_object_type(object),
+                             .encoding = gf_object_encoding(object)};
 
     *ret_expire_ms = gf_object_expire_ms(object);
     tap_lose(keyspace, object);

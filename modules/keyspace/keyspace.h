@@ -29,7 +29,7 @@ struct gf_type;
 
 /* What all keyspaces of a partition, or of a core, share; outlives them. */
 struct gf_keyspace_context {
-    const struct gf_type *const *types; /* GF_TYPES_MAX entries by id, NULL = none (registry's) */
+    const struct gf_type *const *types; /* GF_TYPE_IDS entries by id, NULL = none (registry's) */
     uint64_t hash_seed;      /* of the whole node (later: cluster); fixed when data is created */
     bool lfu;                /* access counts instead of access times (maxmemory-policy *-lfu) */
     bool untouched;          /* accesses leave no trace; while a CLIENT NO-TOUCH command runs */

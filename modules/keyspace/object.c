@@ -105,6 +105,11 @@ static void object_write(struct gf_object *object, const struct gf_object_draft 
 
     object->type = draft->type & 15u;
     object->encoding = draft->encoding & 15u;
+    if (GF_UNLIKELY(draft->type >= GF_TYPES_MAX)) {
+        GF_ASSERT(draft->encoding == 0);
+        object->type = GF_TYPE_STREAM;
+        object->encoding = (draft->type - GF_TYPES_MAX + 1) & 7u;
+    }
     object->key_size = key_size >= GF_OBJECT_KEY_ESCAPE ? GF_OBJECT_KEY_ESCAPE : (uint8_t)key_size;
     object->value_size = (uint16_t)shape->value_size;
     object->flags = shape->flags & 15u;

@@ -87,7 +87,7 @@ void gf_payload_write(const struct gf_type *type, const struct gf_object *object
     char id = (char)type->id;
 
     gf_chain_append(saver->chain, (struct gf_bytes){.data = &id, .size = 1});
-    if (type->id >= GF_TYPE_PLUGIN_FIRST)
+    if (gf_type_is_plugin(type->id))
         gf_save_bytes(saver, gf_bytes_of(type->name));
     type->save(object, saver);
 }
@@ -123,11 +123,11 @@ static const struct gf_type *type_load(const struct gf_keyspace_context *context
 
     const struct gf_type *type;
 
-    if (id >= GF_TYPES_MAX)
+    if (id >= GF_TYPE_IDS)
         return NULL;
     /* Another core may be loading a module. */
     type = __atomic_load_n(&context->types[id], __ATOMIC_ACQUIRE);
-    if (type != NULL && id >= GF_TYPE_PLUGIN_FIRST &&
+    if (type != NULL && gf_type_is_plugin(id) &&
         !gf_bytes_equal(gf_load_bytes(loader), gf_bytes_of(type->name)))
         return NULL;
     return type;
@@ -141,9 +141,9 @@ struct gf_bytes gf_payload_type_name(const struct gf_type *const *types, struct 
     if (bytes.size == 0)
         return (struct gf_bytes){0};
     id = (uint8_t)*loader.at++;
-    if (id >= GF_TYPES_MAX)
+    if (id >= GF_TYPE_IDS)
         return (struct gf_bytes){0};
-    if (id >= GF_TYPE_PLUGIN_FIRST)
+    if (gf_type_is_plugin(id))
         return gf_load_bytes(&loader);
     return types[id] ? gf_bytes_of(types[id]->name) : (struct gf_bytes){0};
 }

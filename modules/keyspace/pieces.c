@@ -29,7 +29,7 @@ void gf_tap_attach(struct gf_keyspace *keyspace, const struct gf_object *object,
     gf_tap_detach(keyspace);
     *tap = (struct gf_tap){
         .type = type,
-        .type_name = gf_keyspace_context_of(keyspace)->types[object->type]->name,
+        .type_name = gf_keyspace_context_of(keyspace)->types[gf_object_type(object)]->name,
         .keyspace = keyspace,
         .value = object->flags & GF_OBJECT_POINTER ? gf_object_pointer(object) : NULL,
         .hash = gf_table_hash(&keyspace->table, object),
@@ -83,7 +83,8 @@ struct gf_saver *gf_tap_patch(struct gf_tap *tap, size_t size)
 
 struct gf_value gf_value_of(const struct gf_object *object)
 {
-    struct gf_value value = {.type = object->type, .encoding = object->encoding};
+    struct gf_value value = {.type = gf_object_type(object),
+                             .encoding = gf_object_encoding(object)};
 
     if (object->flags & GF_OBJECT_POINTER)
         value.pointer = gf_object_pointer(object);
@@ -98,7 +99,7 @@ static bool piece_save(struct gf_tap *tap, const struct gf_value *value, struct 
     struct gf_saver saver = {.chain = chain};
 
     gf_save_u64(&saver, value->type);
-    if (value->type >= GF_TYPE_PLUGIN_FIRST)
+    if (gf_type_is_plugin(value->type))
         gf_save_bytes(&saver, gf_bytes_of(tap->type_name));
     gf_chain_splice(chain, &tap->patches);
     tap->patches_size = 0;
@@ -286,8 +287,7 @@ bool gf_piece_load(const struct gf_piece_type *type, const char *type_name,
     uint64_t operation;
 
     if ((is_begun(value) && id != value->type) ||
-        (id >= GF_TYPE_PLUGIN_FIRST &&
-         !gf_bytes_equal(gf_load_bytes(loader), gf_bytes_of(type_name))))
+        (gf_type_is_plugin(id) && !gf_bytes_equal(gf_load_bytes(loader), gf_bytes_of(type_name))))
         return false;
     value->type = (uint8_t)id;
     if (type->create && !value->pointer)

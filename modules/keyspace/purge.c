@@ -49,7 +49,7 @@ static void purged_tell(const struct gf_purge *purge, bool gone)
 static void gone_remove(struct slice *slice, struct gf_purge *purge)
 {
     struct gf_keyspace *keyspace = slice->keyspace;
-    const struct gf_type *type = keyspace->context->types[purge->object->type];
+    const struct gf_type *type = keyspace->context->types[gf_object_type(purge->object)];
 
     if ((purge->object->flags & GF_OBJECT_POINTER) != 0)
         purge->count = type->length(gf_object_pointer(purge->object));
@@ -64,7 +64,7 @@ static void gone_remove(struct slice *slice, struct gf_purge *purge)
 static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
 {
     struct gf_keyspace *keyspace = slice->keyspace;
-    const struct gf_type *type = keyspace->context->types[entry->object->type];
+    const struct gf_type *type = keyspace->context->types[gf_object_type(entry->object)];
     struct gf_purge purge = {.keyspace = keyspace,
                              .hash = entry->hash,
                              .object = entry->object,

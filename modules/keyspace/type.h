@@ -31,7 +31,7 @@ struct gf_purge {
  * object (strings, packed collections) or a structure behind a pointer. */
 struct gf_type {
     const char *name; /* TYPE's answer: "string" */
-    uint8_t id;       /* 0 .. 15; part of every saved value, never reused */
+    uint8_t id;       /* enum gf_type_id; part of every saved value, never reused */
     /* OBJECT ENCODING's answer for an object of this type. */
     const char *(*encoding_name)(const struct gf_object *object);
     /* Structured values only (NULL for types that are bytes): */

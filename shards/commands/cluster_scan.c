@@ -38,7 +38,7 @@ static bool type_read(struct gf_exec *x, struct scan *scan)
     const struct gf_type *const *types = gf_registry_types(x->registry);
     struct gf_bytes name = gf_args_next(x->args);
 
-    for (scan->type = 0; scan->type < GF_TYPES_MAX; scan->type++) {
+    for (scan->type = 0; scan->type < GF_TYPE_IDS; scan->type++) {
         if (types[scan->type] && gf_bytes_is(name, types[scan->type]->name))
             return true;
     }

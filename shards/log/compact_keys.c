@@ -42,7 +42,8 @@ static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_objec
 static size_t object_memory(const struct visit *visit, const struct gf_object *object)
 {
     const struct gf_worker *worker = visit->worker;
-    const struct gf_type *type = gf_registry_types(worker->plugins->registry)[object->type];
+    const struct gf_type *type =
+        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
     size_t size =
         gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
     uint64_t least = worker->compact.pieces_data;
@@ -100,7 +101,8 @@ static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
     struct gf_compact *compact = &worker->compact;
 
     compact->restarts = is_again ? compact->restarts + (compact->restarts < RESTARTS_MAX) : 0;
-    gf_tap_attach(keyspace, object, gf_registry_pieces(worker->plugins->registry, object->type),
+    gf_tap_attach(keyspace, object,
+                  gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
                   worker->settings.log_piece_size * PATCH_PIECES << compact->restarts);
 }
 

@@ -41,7 +41,7 @@ static bool all_read_pieces(const struct gf_worker *worker, uint8_t type_id)
 {
     return gf_registry_pieces(worker->plugins->registry, type_id) &&
            gf_view_has_version(&worker->view, PIECES_VERSION) &&
-           (type_id < GF_TYPE_PLUGIN_FIRST || !gf_view_other_module(&worker->view));
+           (!gf_type_is_plugin(type_id) || !gf_view_other_module(&worker->view));
 }
 
 const void *gf_draft_address(const struct gf_value *value)

@@ -43,7 +43,7 @@ bool gf_replay_piece(struct gf_worker *worker, uint16_t partition,
                      const struct gf_entry_value *piece)
 {
     const struct gf_registry *registry = worker->plugins->registry;
-    uint8_t id = piece->bytes.size > 0 ? (uint8_t)piece->bytes.data[0] : GF_TYPES_MAX;
+    uint8_t id = piece->bytes.size > 0 ? (uint8_t)piece->bytes.data[0] : GF_TYPE_IDS;
     const struct gf_piece_type *type = gf_registry_pieces(registry, id);
     struct gf_replay_draft **link = draft_find(worker, partition, piece->draft);
     struct gf_loader loader = {.at = piece->bytes.data,

@@ -128,7 +128,7 @@ static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
                         const struct gf_parcel *parcel, const struct gf_parcel_place *place)
 {
     const struct gf_registry *registry = worker->plugins->registry;
-    uint8_t id = parcel->bytes.size > 0 ? (uint8_t)parcel->bytes.data[0] : GF_TYPES_MAX;
+    uint8_t id = parcel->bytes.size > 0 ? (uint8_t)parcel->bytes.data[0] : GF_TYPE_IDS;
     const struct gf_piece_type *type = gf_registry_pieces(registry, id);
     struct gf_loader loader = gf_loader_of(parcel->bytes);
     struct gf_value value;

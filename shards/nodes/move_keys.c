@@ -158,7 +158,7 @@ static struct gf_tap *tap_find(struct gf_move_keys *keys, const struct gf_parcel
     keys->taps_lost += keys->has_pieces && keys->taps_lost < DOUBLINGS_MAX;
     keys->has_pieces = true;
     gf_tap_attach(place->keyspace, object,
-                  gf_registry_pieces(worker->plugins->registry, object->type),
+                  gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
                   worker->settings.log_piece_size * PATCH_PIECES << keys->taps_lost);
     return gf_keyspace_tap(place->keyspace);
 }

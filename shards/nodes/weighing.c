@@ -57,7 +57,8 @@ static bool key_weigh(void *context, struct gf_object *object)
 {
     struct gf_weighing *weighing = context;
     const struct gf_worker *worker = weighing->worker;
-    const struct gf_type *type = gf_registry_types(worker->plugins->registry)[object->type];
+    const struct gf_type *type =
+        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
     uint64_t size = gf_object_memory(object);
 
     if (!(object->flags & GF_OBJECT_POINTER)) {

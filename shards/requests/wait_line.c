@@ -40,7 +40,7 @@ bool gf_wait_place_is_served_by(const struct gf_wait_place *place, const struct 
 {
     uint8_t type = place->waiter->type;
 
-    return value && (type == GF_TYPES_MAX || type == gf_object_type(value));
+    return value && (type == GF_TYPE_IDS || type == gf_object_type(value));
 }
 
 /* ---- lines --------------------------------------------------------------------------------- */

@@ -30,7 +30,7 @@ static uint8_t type_that_serves(const struct gf_command *command)
         if (strcmp(command->group, types[i].group) == 0)
             return types[i].type;
     }
-    return GF_TYPES_MAX;
+    return GF_TYPE_IDS;
 }
 
 static void places_init(struct gf_waiter *waiter, const uint32_t *key_words)

@@ -96,7 +96,7 @@ struct gf_waiter {
     uint64_t since_ns; /* when the command arrived                                   */
     uint64_t since_us; /* the same by the wall clock, which other nodes can compare  */
     bool returns;      /* it has lost its place in a line, as when its key has moved */
-    uint8_t type;      /* enum gf_type_id that can serve it; GF_TYPES_MAX: any       */
+    uint8_t type;      /* enum gf_type_id that can serve it; GF_TYPE_IDS: any       */
     bool pops;         /* GF_POPS, and its words are valid                           */
     bool on_one_key;   /* ... and it has no destination                              */
     bool needs_key;    /* XREADGROUP: it fails when its key goes                     */

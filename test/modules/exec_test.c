@@ -183,7 +183,7 @@ static void record_gone(const struct gf_keyspace_context *context,
 Test(exec, keys_that_go_by_themselves_are_told_by_the_keyspace)
 {
     struct gone_recorder recorder = {
-        .context = {.types = (const struct gf_type *[GF_TYPES_MAX]){NULL}, .gone = record_gone}};
+        .context = {.types = (const struct gf_type *[GF_TYPE_IDS]){NULL}, .gone = record_gone}};
     struct gf_keyspace *keyspace = gf_keyspace_create(&recorder.context);
     struct gf_value value = {.bytes = GF_BYTES("v")};
     struct gf_victim victim;

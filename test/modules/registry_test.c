@@ -377,7 +377,7 @@ Test(registry, refuses_broken_modules)
     module.abi--;
     module.type = &type;
     expect_refused(&module, "try: another type has this id");
-    type.id = GF_TYPES_MAX;
+    type.id = GF_TYPE_IDS;
     expect_refused(&module, "try: the type's id is out of range");
     type.id = GF_TYPE_PLUGIN_FIRST;
     type.name = "string";

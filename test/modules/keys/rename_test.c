@@ -213,7 +213,7 @@ static void counter_put(struct exec_fixture *fixture, const struct gf_type **typ
     struct gf_keyspace *keyspace = fixture->space.find(&fixture->space, fixture->db, bytes);
     uint64_t hash = gf_keyspace_hash(fixture->context.hash_seed, bytes);
 
-    memcpy(types, gf_registry_types(fixture->registry), GF_TYPES_MAX * sizeof(*types));
+    memcpy(types, gf_registry_types(fixture->registry), GF_TYPE_IDS * sizeof(*types));
     types[COUNTER_TYPE] = &counter_type;
     fixture->context.types = types;
     cr_assert_not_null(gf_keyspace_put(keyspace, hash, bytes, &value, 0, fixture->now_ms));
@@ -230,7 +230,7 @@ static int64_t counter_get(struct exec_fixture *fixture, const char *key)
 
 Test(rename, structures_change_hands_and_are_copied)
 {
-    const struct gf_type *types[GF_TYPES_MAX];
+    const struct gf_type *types[GF_TYPE_IDS];
     struct exec_fixture fixture;
 
     exec_fixture_init(&fixture);
@@ -252,7 +252,7 @@ Test(rename, structures_change_hands_and_are_copied)
 
 Test(rename, structures_say_what_they_hold)
 {
-    const struct gf_type *types[GF_TYPES_MAX];
+    const struct gf_type *types[GF_TYPE_IDS];
     struct exec_fixture fixture;
 
     exec_fixture_init(&fixture);

@@ -52,7 +52,7 @@ static struct gf_bytes key_text(uint32_t number, char *text)
 
 static void world_open(struct world *w, uint32_t keys_count, uint64_t seed)
 {
-    static const struct gf_type *const no_types[GF_TYPES_MAX];
+    static const struct gf_type *const no_types[GF_TYPE_IDS];
 
     *w = (struct world){.context = {.types = no_types, .hash_seed = SEED},
                         .keys = calloc(keys_count, sizeof(struct model_key)),
@@ -480,8 +480,8 @@ static const struct gf_type structure_type = {.name = "structure",
                                               .free = structure_free,
                                               .free_slice = structure_free_slice,
                                               .length = structure_length};
-static const struct gf_type *const structure_types[GF_TYPES_MAX] = {[GF_TYPE_LIST] =
-                                                                        &structure_type};
+static const struct gf_type *const structure_types[GF_TYPE_IDS] = {[GF_TYPE_LIST] =
+                                                                       &structure_type};
 
 static struct gf_object *structure_put(struct gf_keyspace *keyspace, struct gf_bytes key,
                                        uint64_t elements)

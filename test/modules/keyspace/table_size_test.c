@@ -16,7 +16,7 @@ struct key {
     uint32_t number;
 };
 
-static const struct gf_type *const no_types[GF_TYPES_MAX];
+static const struct gf_type *const no_types[GF_TYPE_IDS];
 static const struct gf_keyspace_context context = {.types = no_types, .hash_seed = SEED};
 static struct gf_keyspace *keyspace;
 static struct key keys[KEYS];
