@@ -1,0 +1,54 @@
+/* What one core has while it works on a query: a budget, memory, and the first error.
+ *
+ * Memory is freed all at once, so no error path frees anything. An error ends the budget, which
+ * stops every loop. Functions that take a `work` return false or NULL once it has failed.
+ */
+#pragma once
+
+#include "modules/budget.h"
+
+#define GF_WORK_ERROR_MAX 256
+#define GF_WORK_QUOTE_MAX 64
+
+/* GF_WORK_QUOTE - the arguments of "%.*s" for a client's bytes in an error. */
+#define GF_WORK_QUOTE(bytes)                                                                       \
+    (int)((bytes).size < GF_WORK_QUOTE_MAX ? (bytes).size : GF_WORK_QUOTE_MAX),                    \
+        (bytes).size ? (bytes).data : ""
+
+/* Zeroed but for `budget`: ready for use. */
+struct gf_work {
+    struct gf_budget budget;
+    struct gf_work_block *blocks;  /* owned; newest first */
+    char *free;                    /* where the next small allocation goes */
+    size_t free_size;              /* bytes at `free` */
+    char error[GF_WORK_ERROR_MAX]; /* read it with gf_work_error */
+};
+
+/* gf_work_deinit - frees all memory of the work. It pauses if `budget.pace` is still set. */
+void gf_work_deinit(struct gf_work *work);
+
+static inline bool gf_work_ok(const struct gf_work *work)
+{
+    return gf_budget_is_open(&work->budget);
+}
+
+static inline bool gf_work_step(struct gf_work *work, uint64_t count)
+{
+    return gf_budget_step(&work->budget, count);
+}
+
+/* gf_work_fail - ends the work with this error, unless it has failed already. Returns false. */
+bool gf_work_fail(struct gf_work *work, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* gf_work_error - one line for the client, also for a budget that has ended; NULL if all is ok. */
+const char *gf_work_error(const struct gf_work *work);
+
+/* gf_work_alloc - `count` zeroed elements, aligned to 8 bytes; or NULL. */
+void *gf_work_alloc(struct gf_work *work, size_t count, size_t size);
+
+/* gf_work_copy - a copy in the work's memory; empty if that fails. It may pause. */
+struct gf_bytes gf_work_copy(struct gf_work *work, struct gf_bytes bytes);
+
+/* gf_work_append - appends to a buffer of the caller's, and counts the bytes. It may pause. */
+bool gf_work_append(struct gf_work *work, struct gf_buf *buf, struct gf_bytes bytes);
