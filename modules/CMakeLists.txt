@@ -1,6 +1,10 @@
 gf_library(modules
   builtin/builtin.c
 
+  search/wire.c
+
+  query/work.c
+
   lua/api.c
   lua/code.c
   lua/collector.c

@@ -47,6 +47,10 @@ const char *gf_work_error(const struct gf_work *work);
 /* gf_work_alloc - `count` zeroed elements, aligned to 8 bytes; or NULL. */
 void *gf_work_alloc(struct gf_work *work, size_t count, size_t size);
 
+/* gf_work_grow - room for one more element, in an array of `count` that only this function has
+ * allocated. Returns the array, which may have moved; or NULL. */
+void *gf_work_grow(struct gf_work *work, void *array, size_t count, size_t size);
+
 /* gf_work_copy - a copy in the work's memory; empty if that fails. It may pause. */
 struct gf_bytes gf_work_copy(struct gf_work *work, struct gf_bytes bytes);
 

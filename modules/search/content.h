@@ -1,0 +1,36 @@
+/* The fields of a hash or a JSON document, as text for a reply. */
+#pragma once
+
+#include "modules/search/engine.h"
+
+/* Where a value comes from: an attribute of the schema, a field of a hash, or a JSON path. */
+struct gf_content_source;
+
+/* Reads the values of one query, a key at a time. Zeroed but for `plan` and `dialect`: ready. */
+struct gf_content {
+    struct gf_search_plan *plan;
+    uint32_t dialect;                  /* from 3 on, a path gives a JSON array of all its matches */
+    struct gf_content_source *sources; /* owned */
+    struct gf_search_host *host;       /* of the open key */
+    const struct gf_object *object;    /* of the open key */
+    struct gf_buf text;                /* owned; the last JSON value that was formatted */
+};
+
+void gf_content_deinit(struct gf_content *content);
+
+/* gf_content_source - looks a name up, once for all keys. NULL if the work has failed. */
+const struct gf_content_source *gf_content_source(struct gf_content *content, struct gf_bytes name);
+
+/* gf_content_open - false if the key is gone or has another type now; nothing is open then. */
+bool gf_content_open(struct gf_content *content, struct gf_search_host *host, struct gf_bytes key);
+void gf_content_close(struct gf_content *content);
+
+/* Gets one field. Its bytes are valid only during the call. */
+typedef void (*gf_content_visitor)(void *context, struct gf_bytes name, struct gf_bytes value);
+
+/* gf_content_get - a value of the open key, valid until the next call; false if it has none. */
+bool gf_content_get(struct gf_content *content, const struct gf_content_source *source,
+                    struct gf_bytes *ret_value);
+
+/* gf_content_visit - every field of the open hash, or the open JSON document under the name "$". */
+void gf_content_visit(struct gf_content *content, gf_content_visitor visitor, void *context);
