@@ -1,0 +1,50 @@
+/* One core's part of an index, as its writer sees it. Queries use lookup.h.
+ *
+ * A document has a number, which it keeps until it is removed. New ones get the lowest free number.
+ * One change runs at a time. While a change is paused, only gf_index_schema, gf_index_add_statistics
+ * and gf_index_first_expire_ms may be called. Any pace may be NULL.
+ */
+#pragma once
+
+#include "modules/index/docset.h"
+#include "modules/index/extract.h"
+
+struct gf_index;
+
+/* gf_index_create - it holds the schema. `seed` keys its hashes. Returns NULL without memory. */
+struct gf_index *gf_index_create(const struct gf_schema *schema, uint64_t seed);
+
+/* gf_index_destroy - pauses as it frees. NULL is ignored. */
+void gf_index_destroy(struct gf_index *index, struct gf_pace *pace);
+
+const struct gf_schema *gf_index_schema(const struct gf_index *index);
+
+/* gf_index_put - adds or updates a document. An extract with a failure is counted, and removes it.
+ * Returns false without memory: the key is then not in the index, and may be put again. */
+bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partition,
+                  const struct gf_extract *extract, struct gf_pace *pace);
+
+/* gf_index_remove - the key need not be there. It needs no memory. */
+void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace);
+
+/* gf_index_drop_partition - removes up to `count` of its documents. Returns whether none is left. */
+bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
+                             struct gf_pace *pace);
+
+/* gf_index_first_expire_ms - the earliest `expire_ms` of all extracts; or UINT64_MAX. */
+uint64_t gf_index_first_expire_ms(const struct gf_index *index);
+
+/* gf_index_pop_due - a document with expire_ms <= now_ms; or GF_NO_DOC. The index forgets that
+ * expiry, so the caller must see to it that the key is put again or removed. It may be the key of a
+ * failure that ends with the expiry of a field; then it has only a key and a partition. */
+uint32_t gf_index_pop_due(struct gf_index *index, uint64_t now_ms);
+
+/* gf_index_find - the number of a key's document; or GF_NO_DOC. */
+uint32_t gf_index_find(const struct gf_index *index, struct gf_bytes key);
+
+/* gf_index_key - valid until the document is put or removed. */
+struct gf_bytes gf_index_key(const struct gf_index *index, uint32_t doc);
+uint32_t gf_index_partition(const struct gf_index *index, uint32_t doc);
+
+/* gf_index_check - asserts that records, dictionaries and trees agree. */
+void gf_index_check(const struct gf_index *index);
