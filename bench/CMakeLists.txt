@@ -28,6 +28,15 @@ gf_bench(raft)
 gf_bench(raft/journal ${CMAKE_SOURCE_DIR}/test/raft/journal/wal_memory.c)
 gf_bench(modules)
 
+option(GF_HNSWLIB "vectors_bench also runs hnswlib; needs a C++ compiler and libhnswlib-dev" OFF)
+if(GF_HNSWLIB)
+  enable_language(CXX)
+  add_library(hnswlib_peer STATIC modules/vectors/peer.cpp)
+  set_target_properties(hnswlib_peer PROPERTIES COMPILE_OPTIONS "-O3;-march=native;-fno-lto")
+  target_compile_definitions(hnswlib_peer INTERFACE GF_HNSWLIB)
+  target_link_libraries(vectors_bench PRIVATE hnswlib_peer)
+endif()
+
 # Whole servers. bench/compare needs gofish, redis-server and valkey-server; at toy size it is a test.
 add_subdirectory(load)
 

@@ -5,6 +5,16 @@ gf_library(modules
 
   query/work.c
 
+  vectors/array.c
+  vectors/graph.c
+  vectors/nodes.c
+  vectors/scratch.c
+  vectors/search.c
+  vectors/space.c
+  vectors/sums.c
+  vectors/vectors.c
+  vectors/walk.c
+
   lua/api.c
   lua/code.c
   lua/collector.c
@@ -201,6 +211,9 @@ gf_library(modules
   keyspace/type.c
   keyspace/walk.c
 )
+
+# Only -O3 turns these loops into SIMD instructions, and distributions build with -O2.
+set_source_files_properties(vectors/sums.c PROPERTIES COMPILE_OPTIONS -O3)
 
 # Lua is linked statically: calls into it are cheaper, and the linker can wrap its functions.
 find_path(LUA_INCLUDE lua5.1/lua.h REQUIRED)
