@@ -10,7 +10,7 @@
 #include "protocol/reply.h"
 
 /* The values of gf_reply.budgeted. */
-enum gf_budget {
+enum gf_reply_limit {
     GF_BUDGET_NONE,
     GF_BUDGET_CHAIN,      /* the chain is part of a gf_reply_budget, which decides */
     GF_BUDGET_CLIENT,     /* gf_core.may_buffer decides, for a normal client */
@@ -25,7 +25,7 @@ struct gf_reply_budget {
 
 /* gf_reply_init_budgeted - gf_reply_init for a reply whose size a client decides. */
 static inline void gf_reply_init_budgeted(struct gf_reply *reply, struct gf_chain *chain,
-                                          uint8_t resp, enum gf_budget budget)
+                                          uint8_t resp, enum gf_reply_limit budget)
 {
     gf_reply_init(reply, chain, resp);
     reply->budgeted = (uint8_t)budget;

@@ -34,7 +34,8 @@ size_t gf_conn_output_size(const struct gf_conn *conn)
     return gf_chain_size(&conn->out) + gf_chain_size(&conn->leaving) - sent;
 }
 
-static const struct gf_output_limit *limit_of(const struct gf_worker *worker, enum gf_budget budget)
+static const struct gf_output_limit *limit_of(const struct gf_worker *worker,
+                                              enum gf_reply_limit budget)
 {
     return &worker->output_limits[budget == GF_BUDGET_CLIENT ? GF_OUTPUT_NORMAL : GF_OUTPUT_PUBSUB];
 }
@@ -42,7 +43,7 @@ static const struct gf_output_limit *limit_of(const struct gf_worker *worker, en
 bool gf_conn_may_buffer(struct gf_core *core, uint8_t budget, size_t size)
 {
     struct gf_worker *worker = gf_worker_of(core);
-    uint64_t hard_size = limit_of(worker, (enum gf_budget)budget)->hard_size;
+    uint64_t hard_size = limit_of(worker, (enum gf_reply_limit)budget)->hard_size;
 
     return (hard_size == 0 || size <= hard_size) && gf_maxmemory_may_reply(worker, size);
 }

@@ -14,8 +14,8 @@ struct gf_call {
     uint32_t db;
     uint8_t resp;
     bool in_script;
-    bool in_compound;      /* compound.h */
-    enum gf_budget budget; /* of `reply` */
+    bool in_compound;           /* compound.h */
+    enum gf_reply_limit budget; /* of `reply` */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */
 };
