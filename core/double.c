@@ -2,8 +2,8 @@
  *
  * Most scores are short: 3, 0.5, 12.25. For those the digits are found by a multiplication and
  * proved by a division, which is exact enough as long as there are no more than 15 of them and the
- * power of ten is a double itself. All others are left to the C library: the nearest number of 15,
- * 16 and 17 digits, until one reads as the same.
+ * power of ten is a double itself. All others get the nearest number of 15, 16 and 17 digits, until
+ * one reads as the same: from integers of 128 bits where those suffice, or else from the C library.
  */
 #include <float.h>
 #include <math.h>
@@ -13,20 +13,23 @@
 
 #include "core/assert.h"
 #include "core/bytes.h"
+#include "core/decimal.h"
 
 #define INTEGER_MAX 0x1p62 /* integers up to it are written with all their digits */
-#define DIGITS_MAX 17      /* that a double can need */
 #define DIGITS_SURE 15     /* any so long number is a double's of its own */
 #define PLACES_MAX 22      /* 10^22 is the last power that is a double */
 
-/* digits * 10^exponent, without a zero at the end. */
-struct decimal {
-    char digits[DIGITS_MAX + 1];
-    int count;
-    int exponent;
-};
+struct gf_decimal gf_decimal_of(uint64_t digits, int exponent)
+{
+    struct gf_decimal decimal = {.exponent = exponent};
 
-static bool find_short(double value, struct decimal *ret_decimal)
+    for (; digits % 10 == 0; digits /= 10)
+        decimal.exponent++;
+    decimal.count = (int)gf_u64_format(decimal.digits, digits);
+    return decimal;
+}
+
+static bool find_short(double value, struct gf_decimal *ret_decimal)
 {
     double power = 1;
 
@@ -39,11 +42,34 @@ static bool find_short(double value, struct decimal *ret_decimal)
         digits = (uint64_t)(value * power + 0.5);
         if ((double)digits / power != value)
             continue;
-        ret_decimal->count = (int)gf_u64_format(ret_decimal->digits, digits);
-        ret_decimal->exponent = -places;
+        *ret_decimal = gf_decimal_of(digits, -places);
         return true;
     }
     return false;
+}
+
+/* value * 10^places is mantissa * 5^places / 2^shift. In units of 2^-shift, the neighbouring
+ * doubles are 5^places away. A power of two has a nearer neighbour, and is left to find_long. */
+static bool find_medium(double value, struct gf_decimal *ret_decimal)
+{
+    int exponent;
+    uint64_t mantissa = (uint64_t)(frexp(value, &exponent) * 0x1p53);
+    unsigned __int128 gap = 1;
+
+    if (value < 1e-14 || value > 1e12 || mantissa == 1ull << 52)
+        return false;
+    for (int places = 0, shift = 53 - exponent;; places++, shift--, gap *= 5) {
+        unsigned __int128 exact = mantissa * gap;
+        unsigned __int128 unit = (unsigned __int128)1 << shift;
+        unsigned __int128 rest = exact & (unit - 1);
+        uint64_t digits = (uint64_t)(exact >> shift);
+        bool rounds_up = 2 * rest + (digits & 1) > unit;
+
+        if (2 * (rounds_up ? unit - rest : rest) < gap) {
+            *ret_decimal = gf_decimal_of(digits + rounds_up, -places);
+            return true;
+        }
+    }
 }
 
 /* What "%e" wrote behind its e: +05. */
@@ -56,7 +82,7 @@ static int exponent_read(const char *text)
     return *text == '-' ? -exponent : exponent;
 }
 
-static void find_long(double value, struct decimal *ret_decimal)
+static void find_long(double value, struct gf_decimal *ret_decimal)
 {
     int count = value < DBL_MIN ? 1 : DIGITS_SURE; /* the smallest ones have fewer digits */
     char text[GF_DOUBLE_TEXT_MAX];
@@ -67,7 +93,7 @@ static void find_long(double value, struct decimal *ret_decimal)
 
         GF_ASSERT(size > 0);
         GF_ASSERT(size < (int)sizeof(text));
-        if (count == DIGITS_MAX ||
+        if (count == GF_DECIMAL_DIGITS_MAX ||
             (gf_bytes_parse_double((struct gf_bytes){.data = text, .size = (size_t)size}, &read) &&
              read == value))
             break;
@@ -83,6 +109,15 @@ static void find_long(double value, struct decimal *ret_decimal)
     ret_decimal->count = count;
 }
 
+struct gf_decimal gf_decimal_of_double(double value)
+{
+    struct gf_decimal decimal;
+
+    if (!find_short(value, &decimal) && !find_medium(value, &decimal))
+        find_long(value, &decimal);
+    return decimal;
+}
+
 static char *put(char *place, const char *from, int count)
 {
     memcpy(place, from, (size_t)count);
@@ -95,8 +130,7 @@ static char *put_zeros(char *place, int count)
     return place + count;
 }
 
-/* 1.234e-7, 1e+30 */
-static char *put_power(char *place, const struct decimal *decimal)
+char *gf_decimal_put_power(char *place, const struct gf_decimal *decimal, const char *plus)
 {
     int exponent = decimal->exponent + decimal->count - 1;
 
@@ -106,15 +140,16 @@ static char *put_power(char *place, const struct decimal *decimal)
         place = put(place, decimal->digits + 1, decimal->count - 1);
     }
     *place++ = 'e';
-    *place++ = exponent < 0 ? '-' : '+';
+    place = stpcpy(place, exponent < 0 ? "-" : plus);
     return place + gf_u64_format(place, (uint64_t)abs(exponent));
 }
 
-/* 0.001, 12.25 */
-static char *put_point(char *place, const struct decimal *decimal)
+char *gf_decimal_put_plain(char *place, const struct gf_decimal *decimal)
 {
     int whole = decimal->count + decimal->exponent; /* digits before the point */
 
+    if (decimal->exponent >= 0)
+        return put_zeros(put(place, decimal->digits, decimal->count), decimal->exponent);
     if (whole <= 0) {
         place = put_zeros(put(place, "0.", 2), -whole);
         return put(place, decimal->digits, decimal->count);
@@ -126,7 +161,7 @@ static char *put_point(char *place, const struct decimal *decimal)
 
 size_t gf_double_format(char *text, double value)
 {
-    struct decimal decimal;
+    struct gf_decimal decimal;
     char *place = text;
     int power;
 
@@ -141,14 +176,11 @@ size_t gf_double_format(char *text, double value)
     value = fabs(value);
     if (isinf(value))
         return (size_t)(put(place, "inf", 3) - text);
-    if (!find_short(value, &decimal))
-        find_long(value, &decimal);
+    decimal = gf_decimal_of_double(value);
     power = abs(decimal.exponent + decimal.count - 1);
-    if (decimal.exponent >= 0 && power < decimal.count + 7)
-        place = put_zeros(put(place, decimal.digits, decimal.count), decimal.exponent);
-    else if (decimal.exponent < 0 && (decimal.exponent > -7 || power < 4))
-        place = put_point(place, &decimal);
+    if (decimal.exponent >= 0 ? power < decimal.count + 7 : decimal.exponent > -7 || power < 4)
+        place = gf_decimal_put_plain(place, &decimal);
     else
-        place = put_power(place, &decimal);
+        place = gf_decimal_put_power(place, &decimal, "+");
     return (size_t)(place - text);
 }
