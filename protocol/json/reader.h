@@ -33,7 +33,7 @@ enum gf_json_expected {
 struct gf_json_reader {
     struct gf_bytes rest;            /* borrowed; after GF_JSON_INVALID, from the mistake on */
     struct gf_json_dialect *dialect; /* borrowed, or NULL */
-    struct gf_pace *pace;            /* or NULL; stepped only inside long strings and spaces */
+    struct gf_pace *pace;            /* or NULL; stepped only inside long tokens and spaces */
 
     const char *start;    /* of the last token */
     struct gf_bytes text; /* of the last value; of a string, what is between its quotes */

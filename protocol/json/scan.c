@@ -108,28 +108,30 @@ static bool take_byte(struct gf_bytes *rest, char byte)
     return true;
 }
 
-static bool take_digits(struct gf_bytes *rest)
+static bool take_digits(struct gf_bytes *rest, struct gf_pace *pace)
 {
     size_t size = 0;
 
-    while (size < rest->size && rest->data[size] >= '0' && rest->data[size] <= '9')
-        size++;
+    while (size < rest->size && rest->data[size] >= '0' && rest->data[size] <= '9') {
+        if (++size % GF_JSON_PIECE_SIZE == 0)
+            gf_pace_step(pace, GF_JSON_PIECE_STEPS);
+    }
     *rest = gf_text_skip(*rest, size);
     return size > 0;
 }
 
-static bool take_number(struct gf_bytes *rest)
+static bool take_number(struct gf_bytes *rest, struct gf_pace *pace)
 {
     take_byte(rest, '-');
-    if (!take_byte(rest, '0') && !take_digits(rest))
+    if (!take_byte(rest, '0') && !take_digits(rest, pace))
         return false;
-    if (take_byte(rest, '.') && !take_digits(rest))
+    if (take_byte(rest, '.') && !take_digits(rest, pace))
         return false;
     if (!take_byte(rest, 'e') && !take_byte(rest, 'E'))
         return true;
     if (!take_byte(rest, '+'))
         take_byte(rest, '-');
-    return take_digits(rest);
+    return take_digits(rest, pace);
 }
 
 static void literal_take(struct gf_json_reader *reader, size_t size)
@@ -146,7 +148,7 @@ static enum gf_json_token number_scan(struct gf_json_reader *reader)
 
     if (reader->dialect)
         size = reader->dialect->number_scan(reader->dialect, rest);
-    else if (take_number(&rest))
+    else if (take_number(&rest, reader->pace))
         size = reader->rest.size - rest.size;
     literal_take(reader, size);
     return size > 0 ? GF_JSON_NUMBER : GF_JSON_INVALID;

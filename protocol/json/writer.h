@@ -18,8 +18,8 @@ enum gf_json_charset {
 
 struct gf_json_writer {
     struct gf_buf *out; /* borrowed */
-    /* For an `out` that is not on the heap, or else NULL. Makes room for `size` more bytes, or does
-     * not return. Only literals and base64 ask for more than 1 KB at once. */
+    /* For an `out` that is not on the heap, or else NULL. Makes room for `size` more bytes, or sets
+     * `has_failed`, or does not return. Only literals and base64 ask for more than 1 KB at once. */
     void (*make_room)(struct gf_json_writer *json, size_t size);
     struct gf_pace *pace; /* or NULL; stepped only inside long strings */
     enum gf_json_charset charset;
