@@ -70,6 +70,20 @@ gf_library(modules
   keys/sort_items.c
   keys/sort_pattern.c
 
+  document/build.c
+  document/check.c
+  document/compare.c
+  document/edit.c
+  document/floats.c
+  document/merge.c
+  document/names.c
+  document/node.c
+  document/number.c
+  document/output.c
+  document/parse.c
+  document/print.c
+  document/splice.c
+
   geo/geo.c
   geo/geo_query.c
   geo/geo_search.c

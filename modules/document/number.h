@@ -16,3 +16,6 @@ size_t gf_doc_pack_text(char *to, struct gf_bytes text);
 /* gf_doc_number_format - the shortest text, as RedisJSON has it: 1, 1.0, 0.00001, 1e-6, 1e16.
  * Returns its size. */
 size_t gf_doc_number_format(char *text, struct gf_doc_node number);
+
+/* gf_doc_number_check - a number from untrusted bytes is within the range of its form. */
+bool gf_doc_number_check(struct gf_doc_node number);

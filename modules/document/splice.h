@@ -1,0 +1,25 @@
+/* One edit as a change in place: a range of bytes is replaced, and the heads before it are mended.
+ *
+ * The result is that of gf_doc_edit. Most single edits can be made so.
+ */
+#pragma once
+
+#include "modules/document/edit.h"
+
+#define GF_DOC_SPLICE_HEADS_MAX 16
+
+struct gf_doc_splice {
+    size_t offset; /* in the block */
+    size_t old_size;
+    struct gf_bytes bytes; /* borrowed from the edit */
+    uint32_t heads_count;
+    struct gf_doc_head {
+        uint32_t offset;
+        uint8_t size; /* the same as before */
+        char bytes[GF_DOC_HEAD_SIZE_MAX];
+    } heads[GF_DOC_SPLICE_HEADS_MAX];
+};
+
+/* gf_doc_splice_plan - fills `splice`, and changes nothing. False: gf_doc_edit must do it. */
+bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
+                        struct gf_doc_edits edits, struct gf_budget *budget);
