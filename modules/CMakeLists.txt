@@ -216,6 +216,7 @@ gf_library(modules
   keyspace/heap.c
   keyspace/keyspace.c
   keyspace/object.c
+  keyspace/observer.c
   keyspace/payload.c
   keyspace/pieces.c
   keyspace/purge.c

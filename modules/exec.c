@@ -1,6 +1,8 @@
 /* The rarely used halves of exec.h: events for listeners, and postponing a long command. */
 #include "modules/exec.h"
 
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/observer.h"
 #include "modules/place.h"
 
 /* A change that made its key: say so before the change itself. */
@@ -15,12 +17,18 @@ static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
         x->events->emit(x->events, x, GF_EVENT_NEW, "new", db, key);
 }
 
+/* For the observers of modules, and for the policies that evict by the time of the last change. */
 static void change_stamp(struct gf_exec *x, uint32_t db, struct gf_bytes key)
 {
     struct gf_place place = gf_place_of(x, db, key);
     struct gf_object *object = gf_keyspace_peek(place.keyspace, place.hash, key, x->now_ms);
+    const struct gf_keyspace_context *context = gf_keyspace_context_of(place.keyspace);
 
-    if (object && gf_keyspace_context_of(place.keyspace)->lrm)
+    if (!object)
+        return;
+    if (context->heap && context->heap->observers_count > 0)
+        gf_keyspace_changed(place.keyspace, object);
+    if (context->lrm)
         gf_object_set_idle_ms(object, 0, x->now_ms);
 }
 

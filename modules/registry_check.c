@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "modules/keyspace/object.h"
+#include "modules/keyspace/observer.h"
 #include "modules/registry.h"
 #include "modules/keyspace/piece_type.h"
 
@@ -252,6 +253,9 @@ static const char *module_complaint(const struct gf_module_list *list, uint32_t 
         return "the module has no name";
     if (gf_module_pieces(self) && !pieces_are_complete(self->type, self->pieces))
         return "pieces need attach, save, create, load and finish, and a type with free and length";
+    if (gf_module_observer(self) &&
+        !(self->observer->create && self->observer->changed && self->observer->ended))
+        return "an observer needs create, changed and ended";
     return type_complaint(list, module);
 }
 

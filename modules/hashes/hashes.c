@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/keyspace/dump.h"
+#include "modules/keyspace/observer.h"
 #include "modules/shapes/dict_pieces.h"
 
 static const char *hash_encoding_name(const struct gf_object *object)
@@ -130,7 +131,7 @@ static void packed_save(const struct gf_object *object, struct gf_saver *saver)
 
 static void hash_save(const struct gf_object *object, struct gf_saver *saver)
 {
-    gf_save_u64(saver, gf_object_encoding(object));
+    gf_save_u64(saver, gf_object_encoding(object) & ~GF_HASH_OBSERVED);
     if ((object->flags & GF_OBJECT_POINTER) != 0)
         gf_dict_save(gf_hash_dict(object), saver);
     else

@@ -16,7 +16,7 @@
 #include "modules/module.h"
 #include "modules/shapes/dict.h"
 
-/* Bits of a hash's encoding. Four bits is what there is; GF_ENCODING_GOES is the fourth. */
+/* Bits of a hash's encoding. The other two are GF_HASH_OBSERVED and GF_ENCODING_GOES. */
 enum gf_hash_encoding {
     GF_HASH_TABLE = 1u << 0, /* its name is "hashtable" */
     GF_HASH_DICT = 1u << 1,  /* a dict behind a pointer, not bytes */

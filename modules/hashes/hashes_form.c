@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keyspace/freed.h"
+#include "modules/keyspace/observer.h"
 #include "modules/lookups.h"
 
 /* A hash that is no "listpack" any more still is one block up to here: most are small, but have a
@@ -109,6 +110,7 @@ void gf_hash_purge(struct gf_hash *hash)
     if (purge.count == 0)
         return;
     gf_keyspace_note_freed(x->keyspace, x->now_ms);
+    gf_keyspace_changed(x->keyspace, hash->object);
     if (x->lookups)
         x->lookups->fields_expired += purge.count;
     gf_exec_event(x, x->db, hash->key, GF_EVENT_HASH, "hexpired");
@@ -423,7 +425,8 @@ bool gf_hash_remove(struct gf_hash *hash, struct gf_bytes field)
     return true;
 }
 
-static bool hash_is_empty(const struct gf_hash *hash)
+/* After a change: returns whether no live field is left, and else tells the observers. */
+static bool change_ends_hash(const struct gf_hash *hash)
 {
     if (is_dict(hash) && gf_dict_count(gf_hash_dict(hash->object)) == 0)
         return true;
@@ -433,6 +436,9 @@ static bool hash_is_empty(const struct gf_hash *hash)
         if (gf_hash_packed_count(&packed) == 0)
             return true;
     }
+    if (GF_LIKELY(!(hash->object->encoding & (GF_ENCODING_GOES | GF_HASH_OBSERVED))))
+        return false;
+    gf_keyspace_changed(hash->x->keyspace, hash->object);
     return gf_object_goes(hash->object) && gf_hash_gone(hash->object, hash->x->now_ms);
 }
 
@@ -440,7 +446,7 @@ void gf_hash_changed(struct gf_hash *hash, const char *event)
 {
     struct gf_exec *x = hash->x;
 
-    if (!hash->object || !hash_is_empty(hash)) {
+    if (!hash->object || !change_ends_hash(hash)) {
         gf_exec_changed(x, x->db, hash->key, GF_EVENT_HASH, event);
         return;
     }

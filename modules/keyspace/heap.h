@@ -25,7 +25,10 @@
 
 struct gf_keyspace;
 struct gf_pages;
+struct gf_observer;
 struct gf_type;
+
+#define GF_HEAP_OBSERVERS_MAX 32
 
 /* The keyspaces that may hold `key`: the index-th, NULL behind the last. */
 typedef struct gf_keyspace *gf_heap_route(void *context, struct gf_bytes key, uint32_t index);
@@ -45,6 +48,8 @@ struct gf_heap {
     uint64_t moved_count; /* objects that were moved off sparse pages */
     bool pages_owned;
     bool shares_strings; /* replies may point at long strings (sharing.h) */
+    uint32_t observers_count;
+    const struct gf_observer *observers[GF_HEAP_OBSERVERS_MAX]; /* of all its keyspaces */
 };
 
 /* gf_heap_create - a heap without objects.

@@ -9,6 +9,7 @@
 #include "core/hash.h"
 #include "core/reserve.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/observer.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/sharing.h"
 #include "modules/keyspace/type.h"
@@ -32,6 +33,7 @@ struct gf_keyspace *gf_keyspace_create(const struct gf_keyspace_context *context
     gf_slab_enter(&keyspace->heap->slab);
     gf_list_push_back(&keyspace->heap->keyspaces, &keyspace->heap_link);
     gf_slab_leave(&keyspace->heap->slab);
+    gf_keyspace_begin_observers(keyspace);
     return keyspace;
 }
 
@@ -41,6 +43,7 @@ void gf_keyspace_destroy(struct gf_keyspace *keyspace)
         return;
     while (keyspace->table.count > 0)
         (void)gf_keyspace_clear_slice(keyspace, UINT32_MAX);
+    gf_keyspace_end_observers(keyspace);
     gf_table_deinit(&keyspace->table);
     gf_buf_deinit(&keyspace->uses);
     gf_slab_enter(&keyspace->heap->slab);
@@ -105,25 +108,28 @@ struct gf_share *gf_keyspace_share(const struct gf_keyspace *keyspace, struct gf
     return gf_object_share(object);
 }
 
-/* Accounts of expiries. */
+/* Accounts of expiries, and observers. */
 
-static void volatile_add(struct gf_keyspace *keyspace, const struct gf_object *object)
+static inline void account_add(struct gf_keyspace *keyspace, struct gf_object *object,
+                               enum gf_heed heed)
 {
-    keyspace->going_count += gf_object_goes(object);
     if (object->flags & GF_OBJECT_EXPIRE) {
         keyspace->volatile_count++;
         keyspace->expire_sum_ms += gf_object_expire_ms(object);
     }
+    if (GF_UNLIKELY(keyspace->heeds[gf_object_form(object)] & heed))
+        gf_keyspace_heed(keyspace, object, 1);
 }
 
-static void volatile_remove(struct gf_keyspace *keyspace, const struct gf_object *object)
+static inline void account_remove(struct gf_keyspace *keyspace, struct gf_object *object)
 {
-    keyspace->going_count -= gf_object_goes(object);
     if (object->flags & GF_OBJECT_EXPIRE) {
         GF_ASSERT(keyspace->volatile_count > 0);
         keyspace->volatile_count--;
         keyspace->expire_sum_ms -= gf_object_expire_ms(object);
     }
+    if (GF_UNLIKELY(keyspace->heeds[gf_object_form(object)] & GF_HEED_KNOWN))
+        gf_keyspace_heed(keyspace, object, -1);
 }
 
 /* Structures. */
@@ -162,11 +168,11 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
 
 /* Another object with the same key: into the bucket with it, away with the old one. */
 static void object_swap(struct gf_keyspace *keyspace, const struct gf_table_place *place,
-                        struct gf_object *old, struct gf_object *object)
+                        struct gf_object *old, struct gf_object *object, enum gf_heed heed)
 {
     object->access = old->access;
-    volatile_remove(keyspace, old);
-    volatile_add(keyspace, object);
+    account_remove(keyspace, old);
+    account_add(keyspace, object, heed);
     gf_table_replace(place, object);
     gf_keyspace_object_free(keyspace, old);
 }
@@ -179,7 +185,7 @@ static struct gf_object *put_new(struct gf_keyspace *keyspace, uint64_t hash,
     if (!object)
         return NULL;
     gf_object_access_init(keyspace->context, object, now_ms);
-    volatile_add(keyspace, object);
+    account_add(keyspace, object, GF_HEED_NEW);
     gf_table_insert(&keyspace->table, hash, object);
     return object;
 }
@@ -189,14 +195,15 @@ static bool object_overwrite(struct gf_keyspace *keyspace, const struct gf_table
 {
     bool is_done;
 
-    /* Most values are short and never expire: no account, bucket or tap needs to know. */
-    if (object->flags == 0 && draft->expire_ms == 0 &&
-        !((object->encoding | draft->encoding) & GF_ENCODING_GOES))
+    /* Most values are short strings that never expire: no account, bucket or tap needs to know.
+     * Observers of strings hear of it in gf_exec_changed or gf_keyspace_give. */
+    if (object->flags == 0 && draft->expire_ms == 0 && object->type == GF_TYPE_STRING &&
+        draft->type == GF_TYPE_STRING)
         return gf_object_overwrite(object, draft);
     tap_lose(keyspace, object);
-    volatile_remove(keyspace, object);
+    account_remove(keyspace, object);
     is_done = gf_object_overwrite(object, draft);
-    volatile_add(keyspace, object);
+    account_add(keyspace, object, GF_HEED_NEW);
     if (is_done)
         gf_table_replace(place, object); /* the bucket learns of an expiry */
     return is_done;
@@ -214,7 +221,7 @@ static struct gf_object *object_change(struct gf_keyspace *keyspace,
         return old;
     object = gf_object_create(&keyspace->heap->slab, draft);
     if (object)
-        object_swap(keyspace, place, old, object);
+        object_swap(keyspace, place, old, object, GF_HEED_NEW);
     return object;
 }
 
@@ -291,6 +298,8 @@ struct gf_object *gf_keyspace_give(struct gf_keyspace *keyspace, uint64_t hash, 
 
     if (!object)
         return NULL;
+    if (GF_UNLIKELY(keyspace->heap->observers_count > 0))
+        gf_keyspace_changed(keyspace, object);
     if (block && gf_object_bytes(object).data != block)
         gf_free(GF_MEMORY_DATA, block); /* short: it was copied */
     *value = (struct gf_value){0};
@@ -360,7 +369,7 @@ static struct gf_object *object_with_size(struct gf_keyspace *keyspace,
     if (!object)
         return NULL;
     memcpy((char *)gf_object_bytes(object).data, bytes.data, bytes.size < size ? bytes.size : size);
-    object_swap(keyspace, place, old, object);
+    object_swap(keyspace, place, old, object, GF_HEED_KNOWN);
     return object;
 }
 
@@ -456,17 +465,17 @@ struct gf_object *gf_keyspace_set_expire(struct gf_keyspace *keyspace, uint64_t 
     struct gf_object *moved;
 
     if (expire_ms != 0 && object->flags & GF_OBJECT_EXPIRE) {
-        volatile_remove(keyspace, object);
+        account_remove(keyspace, object);
         memcpy(object + 1, &expire_ms, sizeof(expire_ms));
-        volatile_add(keyspace, object);
+        account_add(keyspace, object, GF_HEED_KNOWN);
         return object;
     }
     if (expire_ms == gf_object_expire_ms(object))
         return object;
     place = place_of(keyspace, hash, object);
-    volatile_remove(keyspace, object);
+    account_remove(keyspace, object);
     moved = gf_object_with_expire(&keyspace->heap->slab, object, expire_ms);
-    volatile_add(keyspace, moved);
+    account_add(keyspace, moved, GF_HEED_KNOWN);
     gf_table_replace(&place, moved);
     return moved;
 }
@@ -479,7 +488,7 @@ static struct gf_object *object_unlink(struct gf_keyspace *keyspace, uint64_t ha
 {
     struct gf_object *object = gf_bucket_object(place->bucket, place->slot);
 
-    volatile_remove(keyspace, object);
+    account_remove(keyspace, object);
     gf_table_remove(&keyspace->table, hash, place);
     return object;
 }

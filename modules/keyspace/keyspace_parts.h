@@ -30,7 +30,30 @@ struct gf_keyspace {
     uint64_t uses_since_ms;                 /* uses.h; 0: none are noted */
     struct gf_buf uses;                     /* ... the notes; owned */
     struct gf_tap *tap;                     /* or NULL; owned (pieces.h) */
+    struct gf_buf observers;                /* with their states (observer.c) */
+    uint8_t heeds[UINT8_MAX + 1];           /* enum gf_heed, by gf_object_form */
 };
+
+/* When an object needs gf_keyspace_heed. One test serves `going_count` and the observers, so other
+ * objects pay nothing for the observers. */
+enum gf_heed {
+    GF_HEED_NEW = 1u << 0,   /* a put has stored it */
+    GF_HEED_KNOWN = 1u << 1, /* it moves, gets another expiry, or goes */
+};
+
+/* gf_object_form - the byte with its type and encoding. */
+static inline uint8_t gf_object_form(const struct gf_object *object)
+{
+    return *(const uint8_t *)object;
+}
+
+/* gf_keyspace_heed - the object comes (count 1) or goes (-1). */
+__attribute__((cold)) void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object,
+                                            int64_t count);
+
+/* For a keyspace that is created, and one that is destroyed. */
+void gf_keyspace_begin_observers(struct gf_keyspace *keyspace);
+void gf_keyspace_end_observers(struct gf_keyspace *keyspace);
 
 /* gf_keyspace_value_is_gone - the slow half of gf_keyspace_is_expired: gf_type.gone. */
 bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct gf_object *object,

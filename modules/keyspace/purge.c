@@ -9,6 +9,7 @@
 #include "modules/keyspace/event_class.h"
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/observer.h"
 #include "modules/keyspace/type.h"
 
 #define PURGE_SHARE 16u /* steps for one value in one slice */
@@ -41,6 +42,7 @@ static void purged_tell(const struct gf_purge *purge, bool gone)
     struct gf_keyspace *keyspace = purge->keyspace;
 
     gf_keyspace_note_freed(keyspace, purge->now_ms);
+    gf_keyspace_changed(keyspace, purge->object);
     if (keyspace->context->purged)
         keyspace->context->purged(keyspace->context, keyspace, purge->object, purge->count, gone);
 }

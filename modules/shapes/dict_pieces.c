@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/pace.h"
+#include "modules/keyspace/observer.h"
 #include "modules/shapes/dict_parts.h"
 
 enum operation {
@@ -198,7 +199,8 @@ bool gf_dict_save_piece(const struct gf_value *value, struct gf_tap *tap, struct
         if (tap->cursor[BUCKETS] == dict->buckets_count) {
             gf_save_u64(saver, GF_PIECE_END);
             gf_save_u64(saver, dict->largest);
-            gf_save_u64(saver, value->encoding);
+            gf_save_u64(saver,
+                        value->encoding & ~(value->type == GF_TYPE_HASH ? GF_HASH_OBSERVED : 0));
             return true;
         }
         gf_save_u64(saver, OP_GROW);

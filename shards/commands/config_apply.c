@@ -1,6 +1,7 @@
 /* Passes the settings on to every room that keeps something derived from them. */
 #include "shards/commands/config_apply.h"
 
+#include "modules/keyspace/heap.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/slow_event.h"
@@ -69,7 +70,8 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     for (uint32_t i = 0; i < worker->owned_count; i++)
         gf_eviction_set_access(settings, &worker->partitions[worker->owned[i]]->context);
     gf_events_stamp(&worker->events,
-                    gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy));
+                    worker->heap->observers_count > 0 ||
+                        gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy));
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);

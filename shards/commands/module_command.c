@@ -221,6 +221,10 @@ static bool load(struct gf_server *server, const char *path, char *ret_why, size
     }
     if (server->open_module(path, &module, ret_why, why_size) != GF_OK)
         return false;
+    if (gf_module_observer(module)) {
+        snprintf(ret_why, why_size, "a module with an observer must be named in --load-module");
+        return false;
+    }
     return gf_plugin_set_add(&server->plugins_newest, module, path, ret_why, why_size) == GF_OK;
 }
 

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/catch_up.h"
+#include "modules/keyspace/observer.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "shards/placement/wire_format.h"
@@ -110,6 +111,8 @@ static bool run_on_key(struct gf_worker *worker, struct run *run)
     has_run = run_execute(run);
     gf_heap_unpin(worker->heap);
     object = gf_keyspace_peek(x->keyspace, x->key_hash, run->key, 0);
+    if (object && x->changed)
+        gf_keyspace_changed(x->keyspace, object);
     if (object && x->changed && gf_keyspace_context_of(x->keyspace)->lrm)
         gf_object_set_idle_ms(object, 0, x->now_ms);
     if (object && x->now_ms > gf_core_now_ms(worker->core))
