@@ -66,7 +66,7 @@ static const struct gf_request_hooks request_hooks = {
 static uint64_t keyless_size(const struct gf_worker *keeper)
 {
     return gf_libraries_size(keeper) + gf_script_record_size(keeper) +
-           strlen(keeper->settings.user);
+           strlen(keeper->settings.user) + strlen(keeper->settings.search_indexes);
 }
 
 static void keyless_rewrite(struct gf_worker *keeper)
@@ -233,6 +233,18 @@ static void fields_gone(const struct gf_keyspace_context *context,
         gf_events_gone(&worker->events, db, key, GF_EVENT_GENERIC, "del");
 }
 
+static void heap_take_observers(struct gf_heap *heap, const struct gf_plugin_set *plugins)
+{
+    _Static_assert(GF_PLUGINS_MAX <= GF_HEAP_OBSERVERS_MAX, "each module may have one");
+
+    for (uint32_t i = 0; i < plugins->count; i++) {
+        const struct gf_observer *observer = gf_module_observer(plugins->plugins[i].module);
+
+        if (observer)
+            heap->observers[heap->observers_count++] = observer;
+    }
+}
+
 static void worker_take_partitions(struct gf_worker *worker)
 {
     struct gf_server *server = worker->server;
@@ -246,6 +258,7 @@ static void worker_take_partitions(struct gf_worker *worker)
     worker->partitions = server->partitions;
     worker->heap = gf_heap_create(server->pages);
     gf_heap_set_route(worker->heap, heap_route, worker);
+    heap_take_observers(worker->heap, server->plugins);
     /* A module from outside may write to a string without telling the keyspace. */
     worker->heap->shares_strings =
         server->plugins->count == 0 && server->settings.enable_module_command == GF_DEBUG_NO;

@@ -188,6 +188,10 @@ struct gf_worker {
     struct gf_catalog *catalog;    /* scripts, functions and the interpreter */
     struct gf_scripts *scripts;    /* EVAL and FCALL under way */
 
+    /* Of indexes/ and search/; both owned. */
+    struct gf_indexes *indexes;
+    struct gf_searches *searches;
+
     /* In a cluster; all owned. */
     struct gf_view view;
     struct gf_apply apply;

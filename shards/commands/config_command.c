@@ -90,8 +90,8 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
     if (!asked_name(x->args, gf_bytes_of(name), &asked))
         return 0;
     gf_reply_bulk(x->reply, asked);
-    if (gf_settings_is_users(row))
-        gf_reply_bulk_text(x->reply, ""); /* it takes the right to ACL LIST to see them */
+    if (gf_settings_is_users(row) || gf_settings_is_indexes(row))
+        gf_reply_bulk_text(x->reply, ""); /* seeing them takes the right to ACL LIST or FT.INFO */
     else if (row->offset == offsetof(struct gf_settings, maxclients))
         gf_reply_bulk_int(x->reply, (int64_t)gf_listener_clients_max(gf_session_of(x)->worker));
     else

@@ -65,7 +65,8 @@ static void record_write(struct gf_worker *keeper, const struct gf_option *row)
 
 static bool is_logged_alone(const struct gf_option *row)
 {
-    return gf_settings_is_users(row) || gf_settings_is_of_source(row);
+    return gf_settings_is_users(row) || gf_settings_is_indexes(row) ||
+           gf_settings_is_of_source(row);
 }
 
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)

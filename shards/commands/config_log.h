@@ -1,5 +1,5 @@
-/* The shared settings of a cluster (settings/scope.h) in its log. A single node logs only users
- * and its source.
+/* The shared settings of a cluster (settings/scope.h) in its log. A single node logs only users,
+ * indexes and its source.
  *
  * Each record is "CONFIG SET name value", in the partition that has the libraries (log/hooks.h).
  * An option with a record has that value on every node. Any other option has the value that the

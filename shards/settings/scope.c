@@ -18,6 +18,11 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, cluster_announce_tls_port),
     offsetof(struct gf_settings, cluster_announce_hostname),
     offsetof(struct gf_settings, cluster_slot_stats_enabled),
+    offsetof(struct gf_settings, search_timeout),
+    offsetof(struct gf_settings, search_max_steps),
+    offsetof(struct gf_settings, search_max_memory),
+    offsetof(struct gf_settings, search_max_queries),
+    offsetof(struct gf_settings, search_max_cursors),
 };
 
 bool gf_settings_is_of_tls(const struct gf_option *row)
@@ -25,10 +30,15 @@ bool gf_settings_is_of_tls(const struct gf_option *row)
     return strncmp(row->name, "tls_", strlen("tls_")) == 0;
 }
 
+bool gf_settings_is_indexes(const struct gf_option *row)
+{
+    return row && row->offset == offsetof(struct gf_settings, search_indexes);
+}
+
 bool gf_settings_is_shared(const struct gf_option *row)
 {
     if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
-        return gf_settings_is_users(row) ||
+        return gf_settings_is_users(row) || gf_settings_is_indexes(row) ||
                gf_settings_is_of_source(row); /* commands change them */
     for (size_t i = 0; i < GF_COUNT(own_offsets); i++) {
         if (row->offset == own_offsets[i])

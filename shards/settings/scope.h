@@ -15,6 +15,9 @@ bool gf_settings_is_shared(const struct gf_option *row);
  * must run it. The caller has made sure that words[0] is CONFIG. */
 bool gf_config_set_is_shared(const struct gf_bytes *words, uint32_t count);
 
+/* gf_settings_is_indexes - it holds the definitions of indexes. `row` may be NULL. */
+bool gf_settings_is_indexes(const struct gf_option *row);
+
 /* gf_settings_is_of_tls - it is a tls-* option. Each node has its own values for those. */
 bool gf_settings_is_of_tls(const struct gf_option *row);
 

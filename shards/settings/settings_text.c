@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "core/buf.h"
 #include "core/text.h"
+#include "shards/settings/scope.h"
 #include "shards/settings/word_list.h"
 
 /* Whether a value is read back as it is when it stands in the file without quotes: it is one word
@@ -137,7 +138,7 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
         else if (gf_word_list_item_words(&rows[i]) > 0)
             append_items(buf, settings, &said, &rows[i]);
         else if (gf_settings_differ(settings, &said, &rows[i]) &&
-                 !gf_settings_follows_durability(&rows[i]))
+                 !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);

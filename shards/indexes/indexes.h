@@ -1,0 +1,27 @@
+/* The indexes of one core: an instance for each definition in the setting `search-indexes`. */
+#pragma once
+
+#include "shards/indexes/instance.h"
+#include "shards/map/key_table.h"
+
+#define GF_INDEX_UNKNOWN "Unknown index name"
+
+struct gf_exec;
+
+struct gf_indexes {
+    struct gf_tasks tasks;
+    struct gf_list instances;  /* gf_instance.link; dropped ones, too, until they are freed */
+    struct gf_key_table names; /* of indexes and aliases */
+    struct gf_buf setting;     /* that they were made from */
+    /* Runs an FT.DROPINDEX or FT.DROP that deletes the documents, too. A room above sets it. */
+    void (*drop_documents)(struct gf_exec *x);
+};
+
+void gf_indexes_init(struct gf_worker *worker);
+void gf_indexes_deinit(struct gf_worker *worker);
+void gf_indexes_apply_settings(struct gf_worker *worker);
+void gf_indexes_tick(struct gf_worker *worker);
+bool gf_indexes_are_quiet(const struct gf_worker *worker);
+
+/* gf_indexes_find - by name or alias; or NULL. Acquire it to keep it over a pause. */
+struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name);
