@@ -10,7 +10,7 @@
 #include "modules/keyspace/observer.h"
 #include "shards/indexes/task.h"
 
-enum gf_entry_result {
+enum gf_instance_entry {
     GF_INSTANCE_ENTERED,
     GF_INSTANCE_CANCELLED, /* the reader's budget has ended */
     GF_INSTANCE_DROPPED, /* or replaced by FT.ALTER, or the server stops: look the name up again */
@@ -55,7 +55,7 @@ void gf_instance_release(struct gf_instance *instance);
 
 /* gf_instance_enter - on the fiber of a task that holds the instance. Waits until the index has all
  * writes and expiries from before this call. It then stays as it is until gf_instance_leave. */
-enum gf_entry_result gf_instance_enter(struct gf_instance *instance, struct gf_task *task);
+enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task);
 void gf_instance_leave(struct gf_instance *instance);
 
 /* gf_instance_progress - the part of the keys that the scans have seen; 1 if none is under way. */
