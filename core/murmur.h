@@ -1,0 +1,29 @@
+/* MurmurHash64A, for values whose bytes must be those of Redis: HyperLogLogs and Bloom filters.
+ * Source: A. Appleby, MurmurHash2, 64-bit, public domain. */
+#pragma once
+
+#include <string.h>
+
+#include "core/bytes.h"
+
+static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
+{
+    const uint64_t m = 0xc6a4a7935bd1e995u;
+    uint64_t hash = seed ^ (bytes.size * m);
+    uint64_t rest = 0;
+    size_t i = 0;
+
+    for (; i + 8 <= bytes.size; i += 8) {
+        uint64_t k;
+
+        memcpy(&k, bytes.data + i, sizeof(k));
+        k *= m;
+        hash = (hash ^ ((k ^ k >> 47) * m)) * m;
+    }
+    for (size_t j = bytes.size; j > i; j--)
+        rest = rest << 8 | (uint8_t)bytes.data[j - 1];
+    if (i < bytes.size)
+        hash = (hash ^ rest) * m;
+    hash = (hash ^ hash >> 47) * m;
+    return hash ^ hash >> 47;
+}
