@@ -70,6 +70,16 @@ gf_library(modules
   keys/sort_items.c
   keys/sort_pattern.c
 
+  jsonpath/functions.c
+  jsonpath/functions_relations.c
+  jsonpath/jsonpath.c
+  jsonpath/parse.c
+  jsonpath/regex.c
+  jsonpath/regex_compile.c
+  jsonpath/run.c
+  jsonpath/run_filter.c
+  jsonpath/tokens.c
+
   document/build.c
   document/check.c
   document/compare.c
