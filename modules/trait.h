@@ -26,6 +26,7 @@ enum gf_trait {
     GF_SCRIPT_OK = 1u << 12,   /* scripts may call it, although COMMAND INFO says noscript */
     GF_COMPOUND = 1u << 13,    /* with GF_HOME: it calls other commands, and runs like a script */
     GF_COUNTS_KEYS = 1u << 14, /* with GF_HOME: it always counts or lists keys */
+    GF_SEARCHES = 1u << 29,    /* with GF_HOME: it queries an index, and may wait for any key */
 
     /* The node and its cluster. */
     GF_PAUSE_OK = 1u << 15,        /* CLIENT PAUSE ALL does not hold it */

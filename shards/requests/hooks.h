@@ -39,6 +39,8 @@ struct gf_request_hooks {
     void (*take_hot)(struct gf_request *request, struct gf_plan *plan);
     /* Whether an EXEC with scripts would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);
+    /* The error for an EXEC whose queries would wait for its own locks; or NULL. */
+    const char *(*why_no_search)(const struct gf_conn *conn);
     /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);
     /* Runs a peer's request that is no command. false: it is unknown. */

@@ -279,6 +279,32 @@ bool gf_rights_allow_reading_all(const struct gf_user *user)
     return false;
 }
 
+static bool prefix_is_readable(const struct gf_rules *keys, struct gf_bytes prefix)
+{
+    for (uint32_t i = 0; i < keys->count; i++) {
+        const struct gf_rules one = {.items = &keys->items[i], .count = 1};
+
+        if (one.items->is_prefix && patterns_grant(&one, prefix, GF_GRANT_READ))
+            return true;
+    }
+    return keys->has_all;
+}
+
+bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *r,
+                             struct gf_bytes key, bool is_prefix)
+{
+    for (uint32_t i = 0; i < user->selectors_count; i++) {
+        struct gf_selector *selector = &user->selectors[i];
+        const struct gf_rules *keys = &selector->rules[GF_RULES_KEYS];
+
+        if ((is_prefix ? prefix_is_readable(keys, key) : patterns_grant(keys, key, GF_GRANT_READ)) &&
+            db_is_allowed(&selector->rules[GF_RULES_DATABASES], r->db) &&
+            command_is_allowed(selector, r))
+            return true;
+    }
+    return false;
+}
+
 /* Any pattern will do, as it does for EXISTS. */
 bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct gf_bytes key)
 {

@@ -56,6 +56,13 @@ bool gf_rights_allow_channel(const struct gf_user *user, struct gf_bytes name, b
  */
 bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct gf_bytes key);
 
+/* gf_rights_allow_finding - a request that names no keys may show this key and its value.
+ *
+ * is_prefix  every key that begins so; false then means only that each key must be checked
+ */
+bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *request,
+                             struct gf_bytes key, bool is_prefix);
+
 /* gf_rights_allow_reading_all - every key of every database. */
 bool gf_rights_allow_reading_all(const struct gf_user *user);
 
