@@ -94,6 +94,11 @@ gf_library(modules
   document/print.c
   document/splice.c
 
+  bloom/bloom.c
+  bloom/bloom_items.c
+  bloom/filter.c
+  bloom/filter_pieces.c
+
   geo/geo.c
   geo/geo_query.c
   geo/geo_search.c

@@ -2,6 +2,7 @@
 #include "tools/compare_digest.h"
 
 #include "core/hash.h"
+#include "modules/document/parse.h"
 #include "modules/strings/hll.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
@@ -40,6 +41,17 @@ static uint64_t hash_of_hll(struct gf_bytes text)
                                          : with_text(0, text);
 }
 
+/* Servers write numbers and escapes differently, and the packed form has one way for each. */
+static uint64_t hash_of_document(struct gf_bytes text)
+{
+    struct gf_budget budget = gf_budget_unlimited(NULL);
+    struct gf_doc_output out = {.budget = &budget};
+    uint64_t hash = with_text(0, gf_doc_parse(&out, text, NULL) ? gf_doc_output_bytes(&out) : text);
+
+    gf_doc_output_deinit(&out);
+    return hash;
+}
+
 static void element_add(void *context, const struct gf_rdb_element *element)
 {
     struct digest *digest = context;
@@ -48,6 +60,10 @@ static void element_add(void *context, const struct gf_rdb_element *element)
 
     if (digest->kind == GF_RDB_KIND_LIST)
         digest->chain = with_number(digest->chain, hash);
+    else if (digest->kind == GF_RDB_KIND_JSON)
+        digest->sum += hash_of_document(element->text);
+    else if (digest->kind == GF_RDB_KIND_BLOOM) /* the header has logarithms, which may differ */
+        digest->chain = with_number(digest->chain, element->iterator > 1 ? hash : 0);
     else if (digest->kind == GF_RDB_KIND_ZSET)
         digest->sum += gf_hash64(&score, sizeof(score), hash);
     else if (digest->kind == GF_RDB_KIND_STRING && gf_hll_valid(element->text))
@@ -103,7 +119,7 @@ uint64_t digest_of_value(struct gf_bytes payload, uint64_t now_ms)
     digest.kind = gf_rdb_value_kind(&reader);
     if (digest.kind == GF_RDB_KIND_STREAM)
         gf_rdb_stream_read(&reader, &stream, &digest);
-    else if (digest.kind >= GF_RDB_KIND_STRING && digest.kind <= GF_RDB_KIND_HASH)
+    else if (digest.kind >= GF_RDB_KIND_STRING && digest.kind <= GF_RDB_KIND_BLOOM)
         gf_rdb_elements_read(&reader, element_add, &digest);
     else
         is_understood = false;

@@ -14,7 +14,9 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "protocol/rdb/bloom.h"
 #include "protocol/rdb/convert.h"
+#include "protocol/rdb/document.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/requests.h"
@@ -42,7 +44,7 @@ static const char usage[] =
     "  --version NUMBER   of the RDB format: 10 for Redis 7.0 and later and all Valkeys "
     "(default),\n"
     "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
-    "  --skip-modules     leave out values of modules, which Redis does not know\n"
+    "  --skip-modules     leave out values of modules, also JSON and Bloom filters\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Each key is as it was at one moment, but not all keys at the same one. Fields of hashes\n"
@@ -117,14 +119,15 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
     rdb_file_write(&export->file);
 }
 
-static bool type_is_of_redis(const char *type)
+static bool type_is_exported(const struct export *export, const char *type)
 {
     static const char *const types[] = {"string", "list", "set", "zset", "hash", "stream"};
 
     for (size_t i = 0; i < GF_COUNT(types); i++)
         if (strcmp(type, types[i]) == 0)
             return true;
-    return false;
+    return !export->skip_modules &&
+           (strcmp(type, GF_RDB_JSON_NAME) == 0 || strcmp(type, GF_RDB_BLOOM_NAME) == 0);
 }
 
 static void module_skip(struct export *export, struct gf_bytes key, const char *type)
@@ -174,7 +177,7 @@ static bool key_read(struct export *export, struct gf_bytes key)
         return false;
     if (dump.number < 0 || strcmp(after.type, "none") == 0)
         return true; /* it is gone */
-    if (!type_is_of_redis(after.type))
+    if (!type_is_exported(export, after.type))
         module_skip(export, key, after.type);
     else if (old_dump_convert(&export->old, &export->payload) != GF_PAYLOAD_EXPIRED)
         key_write(export, key, after.expire_ms);

@@ -40,7 +40,7 @@ static const char usage[] =
     "  --db-map 0:3,1:4   what was in database 0 goes to 3, from 1 to 4; others keep theirs\n"
     "  --replace          into databases that have keys; the keys and function libraries\n"
     "                     of the file replace those of the same name\n"
-    "  --skip-modules     leave out what modules have stored\n"
+    "  --skip-modules     leave out what unknown modules have stored\n"
     "  --check            only look whether the file is good; no server is needed\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
@@ -83,6 +83,7 @@ struct import {
     uint64_t keys; /* in the file */
     uint64_t keys_done;
     uint64_t modules;   /* values and data of modules */
+    bool has_indexes;   /* the file may define some */
     uint64_t functions; /* libraries of them */
     uint64_t functions_done;
     uint64_t expired;
@@ -155,6 +156,17 @@ static void module_found(struct import *import, const char *what)
                     import->path, reader->key_offset, what, reader->module);
 }
 
+/* Redis 8 may write the records of its search module even if it has no index. */
+static void module_data_found(struct import *import)
+{
+    const char *name = import->reader.module;
+
+    if (strcmp(name, "ft_index0") == 0 || strcmp(name, "scdtype00") == 0)
+        import->has_indexes = true;
+    else
+        module_found(import, "data");
+}
+
 static void key_check(struct import *import)
 {
     struct gf_rdb_reader *reader = &import->reader;
@@ -169,7 +181,7 @@ static void key_check(struct import *import)
                     ", which begins at %" PRIu64 ")",
                     import->path, reader->cursor.problem_offset, reader->cursor.problem, key,
                     reader->database, reader->key_offset);
-    if (reader->type == GF_RDB_MODULE_2) {
+    if (gf_rdb_value_kind(reader) == GF_RDB_KIND_MODULE) {
         snprintf(what, sizeof(what), "key '%s' has a value", key);
         module_found(import, what);
         return;
@@ -193,7 +205,7 @@ static void file_check(struct import *import)
         if (found == GF_RDB_FOUND_KEY)
             key_check(import);
         else if (found == GF_RDB_FOUND_MODULE)
-            module_found(import, "data");
+            module_data_found(import);
         else
             import->functions++;
     }
@@ -388,7 +400,7 @@ static void file_load(struct import *import)
         if (found != GF_RDB_FOUND_KEY)
             continue;
         import->expired += has_expired;
-        if (has_expired || reader->type == GF_RDB_MODULE_2)
+        if (has_expired || gf_rdb_value_kind(reader) == GF_RDB_KIND_MODULE)
             key_skip(import);
         else
             key_load(import);
@@ -412,6 +424,8 @@ static void summary_show(const struct import *import, uint64_t took_ms)
         printf("%" PRIu64 " keys had expired\n", import->expired);
     if (import->modules > 0)
         printf("left out: %" PRIu64 " values of modules\n", import->modules);
+    if (import->has_indexes)
+        printf("left out: the definitions of search indexes, if any; send FT.CREATE again\n");
     if (import->functions_done > 0)
         printf("%" PRIu64 " libraries of functions loaded\n", import->functions_done);
     if (import->functions > import->functions_done)

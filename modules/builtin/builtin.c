@@ -22,7 +22,8 @@
     X(geo) X(geo_query)                                                                     \
     X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
-    X(command) X(debug_keys)
+    X(command) X(debug_keys)                                                                \
+    X(bloom) X(bloom_items)
 /* clang-format on */
 
 #define MODULE(name) extern const struct gf_module gf_##name##_module;

@@ -1,14 +1,20 @@
 /* One function per type: each writes the RDB type and the value, and returns the RDB version. */
 #include "modules/keys/rdb_dump.h"
 
+#include "core/reserve.h"
+#include "modules/bloom/filter.h"
+#include "modules/document/print.h"
 #include "modules/hashes/hashes.h"
 #include "modules/lists/lists.h"
 #include "modules/sets/sets.h"
 #include "modules/streams/stream_rdb.h"
 #include "modules/strings/strings.h"
 #include "modules/zsets/zsets.h"
+#include "protocol/rdb/document.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/writer.h"
+
+#define DOCUMENT_STEP_SIZE 4 /* bytes of a small value in a document */
 
 static void collection_begin(struct gf_rdb_collection *out, enum gf_rdb_type type, uint64_t count)
 {
@@ -110,7 +116,32 @@ static uint32_t hash_dump(const struct gf_hash *hash, struct gf_rdb_collection *
     return out->type == GF_RDB_HASH ? GF_RDB_VERSION_DUMP : GF_RDB_VERSION_FIELD_EXPIRY;
 }
 
-/* Returns 0 when no version can hold the value. */
+/* The text may be much longer than the document, so the memory for it is asked for here. */
+static uint32_t document_dump(const struct gf_object *object, struct gf_chain *chain,
+                              struct gf_pace *pace)
+{
+    struct gf_budget budget = gf_budget_unlimited(pace);
+    struct gf_doc_output text = {.budget = &budget};
+    bool has_memory = gf_doc_print(&text, gf_doc_root(gf_object_bytes(object))) &&
+                      (!gf_reserve_is_capped() || gf_reserve_promise(text.buf.size, 0));
+
+    if (has_memory)
+        gf_rdb_document_write(chain, gf_doc_output_bytes(&text), pace);
+    gf_doc_output_deinit(&text);
+    return has_memory ? GF_RDB_VERSION_MODULE : 0;
+}
+
+static uint32_t bloom_dump(const struct gf_bloom *bloom, struct gf_chain *chain,
+                           struct gf_pace *pace)
+{
+    gf_rdb_bloom_write_head(chain, &bloom->head);
+    for (uint32_t i = 0; i < bloom->head.layers; i++)
+        gf_rdb_bloom_write_layer(chain, &bloom->layers[i].shape, bloom->layers[i].bits, pace);
+    gf_rdb_module_write_end(chain);
+    return GF_RDB_VERSION_MODULE;
+}
+
+/* Returns 0 when no version can hold the value, or a document's text finds no room. */
 static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct gf_chain *chain)
 {
     struct gf_rdb_collection out = {.chain = chain, .pace = &x->pace};
@@ -128,6 +159,10 @@ static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct g
         return hash_dump(&(struct gf_hash){.x = x, .object = object}, &out);
     case GF_TYPE_STREAM:
         return gf_stream_rdb_write(gf_object_pointer(object), chain, &x->pace);
+    case GF_TYPE_JSON:
+        return document_dump(object, chain, &x->pace);
+    case GF_TYPE_BLOOM:
+        return bloom_dump(gf_object_pointer(object), chain, &x->pace);
     default:
         return 0;
     }
@@ -141,6 +176,8 @@ uint64_t gf_rdb_dump_steps(const struct gf_type *type, const struct gf_object *o
         steps += ((const struct gf_stream *)gf_object_pointer(object))->length;
     else if (type->id == GF_TYPE_LIST && (object->flags & GF_OBJECT_POINTER))
         steps += ((const struct gf_deque *)gf_object_pointer(object))->count;
+    else if (type->id == GF_TYPE_JSON)
+        steps += gf_object_bytes(object).size / DOCUMENT_STEP_SIZE;
     return steps;
 }
 

@@ -5,6 +5,8 @@
 #include "modules/keys/rdb_restore.h"
 
 #include "core/alloc.h"
+#include "modules/bloom/filter.h"
+#include "modules/document/parse.h"
 #include "modules/hashes/hashes.h"
 #include "modules/lists/lists.h"
 #include "modules/sets/sets.h"
@@ -24,6 +26,7 @@ struct build {
         struct gf_set set;
         struct gf_zset zset;
         struct gf_hash hash;
+        struct gf_bloom *bloom;
     };
 };
 
@@ -103,6 +106,39 @@ static void hash_add(void *context, const struct gf_rdb_element *field)
         element_done(build, field, gf_hash_put(&build->hash, field->text, &draft) == GF_DICT_ADDED);
 }
 
+static void document_add(void *context, const struct gf_rdb_element *element)
+{
+    struct build *build = context;
+    struct gf_budget budget = gf_budget_unlimited(build->reader.cursor.pace);
+    struct gf_doc_output out = {.budget = &budget};
+    struct gf_value value = {.type = GF_TYPE_JSON};
+
+    if (gf_doc_parse(&out, element->text, NULL) && gf_doc_output_take(&out, &value.bytes))
+        build_give(build, &value);
+    gf_doc_output_deinit(&out);
+}
+
+static void bloom_add(void *context, const struct gf_rdb_element *chunk)
+{
+    struct build *build = context;
+
+    if (build->bloom) {
+        build_check(build, gf_bloom_write(build->bloom, chunk->iterator - 1 - chunk->text.size,
+                                          chunk->text, build->reader.cursor.pace));
+    } else {
+        build->bloom = gf_bloom_create_from_header(chunk->text);
+        build_check(build, build->bloom != NULL);
+    }
+}
+
+static void bloom_build(struct build *build)
+{
+    build->bloom = NULL;
+    gf_rdb_elements_read(&build->reader, bloom_add, build);
+    if (build->bloom)
+        build_give(build, &(struct gf_value){.type = GF_TYPE_BLOOM, .pointer = build->bloom});
+}
+
 static void stream_build(struct build *build)
 {
     struct gf_value value = {.type = GF_TYPE_STREAM, .pointer = gf_stream_create()};
@@ -137,6 +173,12 @@ static void value_build(struct build *build)
     case GF_RDB_KIND_HASH:
         build->hash = (struct gf_hash){.x = &build->x, .key = build->place.key};
         gf_rdb_elements_read(reader, hash_add, build);
+        break;
+    case GF_RDB_KIND_JSON:
+        gf_rdb_elements_read(reader, document_add, build);
+        break;
+    case GF_RDB_KIND_BLOOM:
+        bloom_build(build);
         break;
     case GF_RDB_KIND_STREAM:
         stream_build(build);

@@ -100,16 +100,21 @@ void gf_payload_save(const struct gf_type *type, const struct gf_object *object,
     gf_payload_seal(saver);
 }
 
+bool gf_payload_is_own(struct gf_bytes payload)
+{
+    return payload.size > GF_PAYLOAD_FOOTER_SIZE &&
+           integer_read(payload.data + payload.size - GF_PAYLOAD_FOOTER_SIZE, 2) ==
+               GF_PAYLOAD_VERSION;
+}
+
 static bool payload_is_whole(struct gf_bytes payload, struct gf_pace *pace)
 {
     struct checksum checksum;
     const char *footer;
 
-    if (payload.size <= GF_PAYLOAD_FOOTER_SIZE)
+    if (!gf_payload_is_own(payload))
         return false;
     footer = payload.data + payload.size - GF_PAYLOAD_FOOTER_SIZE;
-    if (integer_read(footer, 2) != GF_PAYLOAD_VERSION)
-        return false;
     checksum_init(&checksum, pace);
     checksum_add(&checksum, (struct gf_bytes){.data = payload.data, .size = payload.size - 8});
     return integer_read(footer + 2, 8) == checksum_value(&checksum);

@@ -6,6 +6,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "core/murmur.h"
 
 #define INDEX_BITS 14
 #define RANK_BITS 50 /* of the hash, for the run of zeroes */
@@ -21,38 +22,9 @@
 
 static const double alpha = 0.721347520444481703680; /* 1 / (2 ln 2) */
 
-static uint64_t load8(const char *data)
-{
-    uint64_t value;
-
-    memcpy(&value, data, sizeof(value));
-    return value;
-}
-
-/* MurmurHash64A. Source: A. Appleby, MurmurHash2, 64-bit, public domain. */
-static uint64_t murmur(struct gf_bytes bytes)
-{
-    const uint64_t m = 0xc6a4a7935bd1e995u;
-    uint64_t hash = HASH_SEED ^ (bytes.size * m);
-    uint64_t rest = 0;
-    size_t i = 0;
-
-    for (; i + 8 <= bytes.size; i += 8) {
-        uint64_t k = load8(bytes.data + i) * m;
-
-        hash = (hash ^ ((k ^ k >> 47) * m)) * m;
-    }
-    for (size_t j = bytes.size; j > i; j--)
-        rest = rest << 8 | (uint8_t)bytes.data[j - 1];
-    if (i < bytes.size)
-        hash = (hash ^ rest) * m;
-    hash = (hash ^ hash >> 47) * m;
-    return hash ^ hash >> 47;
-}
-
 struct gf_hll_mark gf_hll_mark(struct gf_bytes element)
 {
-    uint64_t hash = murmur(element);
+    uint64_t hash = gf_murmur64(element, HASH_SEED);
     uint64_t zeroes = hash >> INDEX_BITS | (uint64_t)1 << RANK_BITS;
 
     return (struct gf_hll_mark){.index = hash % GF_HLL_REGISTERS,

@@ -17,6 +17,7 @@
 /* The first version that has ... */
 #define GF_RDB_VERSION_CHECKED 5       /* a checksum */
 #define GF_RDB_VERSION_DUMP 6          /* DUMP and RESTORE: Redis 2.6 */
+#define GF_RDB_VERSION_MODULE 8        /* GF_RDB_MODULE_2: Redis 4.0 */
 #define GF_RDB_VERSION_STREAM 9        /* GF_RDB_STREAM: Redis 5.0 */
 #define GF_RDB_VERSION_STREAM_2 10     /* GF_RDB_STREAM_2: Redis 7.0 */
 #define GF_RDB_VERSION_FUNCTION 10     /* GF_RDB_FUNCTION: Redis 7.0 */

@@ -46,5 +46,6 @@ bool gf_rdb_payload_open(struct gf_rdb_reader *reader, struct gf_bytes payload,
     if (!gf_rdb_payload_verify(reader, payload, pace))
         return false;
     reader->type = (enum gf_rdb_type)gf_rdb_read_number(&reader->cursor, 1);
+    gf_rdb_module_peek(reader);
     return true;
 }

@@ -7,16 +7,6 @@
 #include "protocol/rdb/crc64.h"
 #include "protocol/rdb/values.h"
 
-/* What a module wrote, piece by piece. */
-enum piece {
-    PIECE_END,
-    PIECE_SIGNED,
-    PIECE_UNSIGNED,
-    PIECE_FLOAT,
-    PIECE_DOUBLE,
-    PIECE_STRING,
-};
-
 /* The version behind `magic`, if the header begins with that; 0 otherwise. */
 static uint64_t version_read(struct gf_bytes header, struct gf_bytes magic)
 {
@@ -87,47 +77,24 @@ static void end_read(struct gf_rdb_reader *reader)
         gf_rdb_fail(cursor, "something follows its end");
 }
 
-/* The name in a module's number: nine letters of 6 bits, and 10 bits of a version. */
-static void module_name(uint64_t id, char name[GF_RDB_MODULE_NAME_SIZE])
-{
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-    for (uint32_t i = 0; i + 1 < GF_RDB_MODULE_NAME_SIZE; i++)
-        name[i] = letters[id >> (58 - 6 * i) & 0x3f];
-    name[GF_RDB_MODULE_NAME_SIZE - 1] = '\0';
-}
-
-static void pieces_skip(struct gf_rdb_cursor *cursor)
-{
-    uint64_t piece;
-
-    while ((piece = gf_rdb_read_length(cursor)) != PIECE_END) {
-        switch (piece) {
-        case PIECE_SIGNED:
-        case PIECE_UNSIGNED:
-            (void)gf_rdb_read_length(cursor);
-            break;
-        case PIECE_FLOAT:
-            (void)gf_rdb_read_number(cursor, 4);
-            break;
-        case PIECE_DOUBLE:
-            (void)gf_rdb_read_number(cursor, 8);
-            break;
-        case PIECE_STRING:
-            gf_rdb_skip_string(cursor);
-            break;
-        default:
-            gf_rdb_fail(cursor, "a module's data of no kind");
-            break;
-        }
-    }
-}
-
 void gf_rdb_module_skip(struct gf_rdb_reader *reader)
 {
-    module_name(gf_rdb_read_length(&reader->cursor), reader->module);
-    pieces_skip(&reader->cursor);
+    gf_rdb_module_name(gf_rdb_read_length(&reader->cursor), reader->module);
+    gf_rdb_fields_skip(&reader->cursor);
+}
+
+void gf_rdb_module_peek(struct gf_rdb_reader *reader)
+{
+    const char *start = reader->cursor.at;
+    uint64_t id;
+
+    if (reader->type != GF_RDB_MODULE_2)
+        return;
+    id = gf_rdb_read_length(&reader->cursor);
+    gf_rdb_module_name(id, reader->module);
+    reader->module_version = id % GF_RDB_MODULE_VERSIONS;
+    if (gf_rdb_ok(&reader->cursor))
+        reader->cursor.at = start;
 }
 
 /* Each attachment begins with 4 bytes, whose high 24 bits are a name of four letters. */
@@ -138,9 +105,9 @@ static void key_meta_skip(struct gf_rdb_reader *reader)
     if (reader->is_valkey) /* there the number means something else */
         gf_rdb_fail(cursor, "it was saved while slots were being imported");
     for (uint64_t left = gf_rdb_read_count(cursor, 5); left > 0 && gf_rdb_ok(cursor); left--) {
-        module_name(gf_rdb_read_number(cursor, 4) << 32, reader->module);
+        gf_rdb_module_name(gf_rdb_read_number(cursor, 4) << 32, reader->module);
         reader->module[4] = '\0';
-        pieces_skip(cursor);
+        gf_rdb_fields_skip(cursor);
     }
     reader->has_meta = true;
 }
@@ -151,6 +118,7 @@ static void key_read(struct gf_rdb_reader *reader, uint64_t type)
     if (gf_rdb_value_kind(reader) == GF_RDB_KIND_UNKNOWN)
         gf_rdb_fail(&reader->cursor, "a record of a type that is not known");
     reader->key = gf_rdb_read_string(&reader->cursor, &reader->key_room);
+    gf_rdb_module_peek(reader);
 }
 
 /* What is not a key. Returns whether it is worth telling. */

@@ -17,8 +17,7 @@
 #include "core/bytes.h"
 #include "protocol/rdb/cursor.h"
 #include "protocol/rdb/format.h"
-
-#define GF_RDB_MODULE_NAME_SIZE 10 /* nine letters and a zero */
+#include "protocol/rdb/module.h"
 
 enum gf_rdb_found {
     GF_RDB_FOUND_KEY,      /* its value is to be read next */
@@ -44,6 +43,7 @@ struct gf_rdb_reader {
     uint64_t expire_ms;                   /* 0 = never */
     bool has_meta;                        /* GF_RDB_KEY_META was read; its key comes next */
     char module[GF_RDB_MODULE_NAME_SIZE]; /* whose value or data was read last */
+    uint32_t module_version;              /* of that value */
     /* Texts that are not in the file as they are; owned. */
     struct gf_buf key_room;
     struct gf_buf text_room;
@@ -63,3 +63,7 @@ enum gf_rdb_found gf_rdb_reader_next(struct gf_rdb_reader *reader);
 
 /* gf_rdb_module_skip - pass over what a module wrote; its name is in `module` then. */
 void gf_rdb_module_skip(struct gf_rdb_reader *reader);
+
+/* gf_rdb_module_peek - in front of a module's value: notes its name and version, which decide the
+ * value's kind. */
+void gf_rdb_module_peek(struct gf_rdb_reader *reader);

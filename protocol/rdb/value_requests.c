@@ -1,12 +1,14 @@
-/* Elements become SET, RPUSH, SADD, ZADD, HSET and HPEXPIREAT. */
+/* Elements become SET, RPUSH, SADD, ZADD, HSET, HPEXPIREAT, JSON.SET and BF.LOADCHUNK. */
 #include "protocol/rdb/value_requests.h"
 
 #include "protocol/rdb/stream_requests.h"
 #include "protocol/rdb/values.h"
 
 static const char *const commands[] = {
-    [GF_RDB_KIND_STRING] = "SET", [GF_RDB_KIND_LIST] = "RPUSH", [GF_RDB_KIND_SET] = "SADD",
-    [GF_RDB_KIND_ZSET] = "ZADD",  [GF_RDB_KIND_HASH] = "HSET",
+    [GF_RDB_KIND_STRING] = "SET",         [GF_RDB_KIND_LIST] = "RPUSH",
+    [GF_RDB_KIND_SET] = "SADD",           [GF_RDB_KIND_ZSET] = "ZADD",
+    [GF_RDB_KIND_HASH] = "HSET",          [GF_RDB_KIND_JSON] = "JSON.SET",
+    [GF_RDB_KIND_BLOOM] = "BF.LOADCHUNK",
 };
 
 /* A value on its way into requests. */
@@ -45,10 +47,15 @@ static void element_add(void *context, const struct gf_rdb_element *element)
         gf_rdb_request_begin(requests, commands[filling->kind], filling->reader->key);
     if (filling->kind == GF_RDB_KIND_ZSET)
         score_add(requests, element->score);
+    else if (filling->kind == GF_RDB_KIND_JSON)
+        gf_rdb_request_add_text(requests, "$");
+    else if (filling->kind == GF_RDB_KIND_BLOOM)
+        gf_rdb_request_add_number(requests, (int64_t)element->iterator);
     gf_rdb_request_add(requests, element->text);
     if (filling->kind == GF_RDB_KIND_HASH)
         gf_rdb_request_add(requests, element->value);
-    if (element->expire_ms != 0 || gf_rdb_request_is_large(requests))
+    if (element->expire_ms != 0 || filling->kind == GF_RDB_KIND_BLOOM ||
+        gf_rdb_request_is_large(requests))
         gf_rdb_request_end(requests);
     if (element->expire_ms != 0)
         expiry_add(filling, element);

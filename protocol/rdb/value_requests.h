@@ -5,7 +5,7 @@
 #include "protocol/rdb/requests.h"
 
 /* gf_rdb_value_read - the value of the key just found, as requests that make it where no such key
- * is. The key's expiry is left to the caller. A value of a module makes no requests.
+ * is. The key's expiry is left to the caller. A value of an unknown module makes no requests.
  *
  * The reader fails when `requests` is stopped.
  */

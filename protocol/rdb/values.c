@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "protocol/rdb/bloom.h"
+#include "protocol/rdb/document.h"
 #include "protocol/rdb/packed.h"
 
 /* The latest expiry that HPEXPIREAT takes, in the year 4199. Valkey allows later ones. */
@@ -253,11 +255,41 @@ static const struct form forms[] = {
     [GF_RDB_STREAM_5] = {.kind = GF_RDB_KIND_STREAM},
 };
 
+static void module_read(struct reading *reading)
+{
+    (void)gf_rdb_read_length(reading->cursor); /* the id */
+    if (reading->form->kind == GF_RDB_KIND_JSON)
+        gf_rdb_document_read(reading->reader, reading->visit, reading->context);
+    else
+        gf_rdb_bloom_read(reading->reader, reading->visit, reading->context);
+}
+
+static const struct form *module_form_of(const struct gf_rdb_reader *reader)
+{
+    static const struct {
+        const char *name;
+        uint32_t oldest, newest; /* versions */
+        struct form form;
+    } known[] = {
+        {GF_RDB_JSON_NAME, 2, 4, {.kind = GF_RDB_KIND_JSON, .read = module_read}},
+        {GF_RDB_BLOOM_NAME, 2, 4, {.kind = GF_RDB_KIND_BLOOM, .read = module_read}},
+    };
+
+    for (size_t i = 0; i < GF_COUNT(known); i++) {
+        if (strcmp(reader->module, known[i].name) == 0 &&
+            reader->module_version >= known[i].oldest && reader->module_version <= known[i].newest)
+            return &known[i].form;
+    }
+    return &forms[GF_RDB_MODULE_2];
+}
+
 static const struct form *form_of(const struct gf_rdb_reader *reader)
 {
     static const struct form unknown = {.kind = GF_RDB_KIND_UNKNOWN};
     static const struct form valkey_hash = {.kind = GF_RDB_KIND_HASH, .read = fields_read};
 
+    if (reader->type == GF_RDB_MODULE_2)
+        return module_form_of(reader);
     if (reader->is_valkey && reader->type > GF_RDB_STREAM_3)
         return reader->type == GF_RDB_HASH_2 ? &valkey_hash : &unknown;
     return reader->type < GF_COUNT(forms) ? &forms[reader->type] : &unknown;

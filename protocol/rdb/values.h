@@ -14,8 +14,10 @@ enum gf_rdb_kind {
     GF_RDB_KIND_SET,
     GF_RDB_KIND_ZSET,
     GF_RDB_KIND_HASH,
+    GF_RDB_KIND_JSON,   /* document.h */
+    GF_RDB_KIND_BLOOM,  /* bloom.h */
     GF_RDB_KIND_STREAM, /* read by gf_rdb_stream_read */
-    GF_RDB_KIND_MODULE, /* passed over by gf_rdb_module_skip */
+    GF_RDB_KIND_MODULE, /* of any other module: passed over by gf_rdb_module_skip */
 };
 
 struct gf_rdb_element {
@@ -23,6 +25,7 @@ struct gf_rdb_element {
     struct gf_bytes value; /* of a field */
     uint64_t expire_ms;    /* of a field; 0 = never */
     double score;          /* of a sorted set's member; never NaN */
+    uint64_t iterator;     /* of a Bloom filter's chunk, for BF.LOADCHUNK */
 };
 
 /* Takes one element, whose texts are valid during the call. It may end the reading with
@@ -32,6 +35,6 @@ typedef void gf_rdb_visit(void *context, const struct gf_rdb_element *element);
 /* gf_rdb_value_kind - of the value in front of the reader. */
 enum gf_rdb_kind gf_rdb_value_kind(const struct gf_rdb_reader *reader);
 
-/* gf_rdb_elements_read - read that value, whose kind is one from STRING to HASH. Duplicates and
+/* gf_rdb_elements_read - read that value, whose kind is one from STRING to BLOOM. Duplicates and
  * empty collections are for the caller to find. */
 void gf_rdb_elements_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *context);

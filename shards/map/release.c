@@ -1,10 +1,12 @@
 /* What each version of a cluster has added. See release.h. */
 #include "shards/map/release.h"
 
+#include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/streams/streams_version.h"
 #include "modules/strings/strings_options.h"
+#include "protocol/rdb/format.h"
 #include "shards/worker.h"
 
 static bool compares_value(const struct gf_bytes *words, uint32_t count)
@@ -75,6 +77,17 @@ static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+/* A payload begins with its type: one of RDB, or an id if its version is go-fish's own. */
+static bool restores_new_value(const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_bytes payload = words[3];
+
+    if (gf_payload_is_own(payload))
+        return (uint8_t)payload.data[0] >= GF_TYPES_MAX;
+    return (payload.size > 0 && payload.data[0] == GF_RDB_MODULE_2) ||
+           gf_streams_restore_is_new(words, count);
+}
+
 static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
 {
     const struct gf_option *row = gf_settings_find(name);
@@ -104,6 +117,8 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "set", .version = 2, .applies = compares_value},
+    {.name = "json.", .version = 2},
+    {.name = "bf.", .version = 2},
     {.name = "delex", .version = 2},
     {.name = "delifeq", .version = 2},
     {.name = "msetex", .version = 2},
@@ -122,8 +137,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},
-    {.name = "restore", .version = 2, .applies = gf_streams_restore_is_new},
-    {.name = "restore-asking", .version = 2, .applies = gf_streams_restore_is_new},
+    {.name = "restore", .version = 2, .applies = restores_new_value},
+    {.name = "restore-asking", .version = 2, .applies = restores_new_value},
     {.name = "xdelex", .version = 2},
     {.name = "xackdel", .version = 2},
     {.name = "xnack", .version = 2},
@@ -196,6 +211,24 @@ static bool most_nodes_lack(const struct gf_worker *worker, const char *row_name
     return false;
 }
 
+static bool is_about(const struct gf_novelty *row, const struct gf_command *command,
+                     const char *name)
+{
+    size_t size = strlen(row->name);
+
+    return strncmp(row->name, name, size) == 0 &&
+           (name[size] == '\0' || (name[size - 1] == '.' && (command->flags & GF_WRITE)));
+}
+
+/* A loaded module's command has the name of a built-in one. Older nodes can have that module. */
+static bool is_replaced(const struct gf_registry *registry, const char *name)
+{
+    const struct gf_command *top =
+        gf_registry_find(registry, (struct gf_bytes){name, strcspn(name, "|")});
+
+    return top && gf_registry_module_of(registry, top);
+}
+
 enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
                                          const struct gf_command *command,
                                          const struct gf_bytes *words, uint32_t count)
@@ -207,8 +240,8 @@ enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
     gf_registry_row_name(registry, gf_registry_row_id(registry, command), name);
     for (const struct gf_novelty *row = gf_release_of(&worker->settings)->novelties; row->name;
          row++) {
-        if (row->version > version && strcmp(row->name, name) == 0 &&
-            (!row->applies || row->applies(words, count)))
+        if (row->version > version && is_about(row, command, name) &&
+            !is_replaced(registry, name) && (!row->applies || row->applies(words, count)))
             return GF_MSG_CLUSTER_VERSION;
     }
     return most_nodes_lack(worker, name, words) ? GF_MSG_CLUSTER_MODULE : GF_MSG_NONE;

@@ -22,7 +22,8 @@ struct gf_settings;
 struct gf_worker;
 
 struct gf_novelty {
-    const char *name; /* as in COMMAND LIST: "set", "config|set" */
+    const char
+        *name; /* as in COMMAND LIST: "set", "config|set". "bf." is all writes that begin so */
     uint8_t version;
     /* Whether these words use what is new. NULL: the whole command is. */
     bool (*applies)(const struct gf_bytes *words, uint32_t count);

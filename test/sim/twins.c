@@ -140,7 +140,7 @@ static uint64_t twin_digest(const struct gf_server *server, const char *name, un
 
     if (!object)
         return 0;
-    return gf_registry_types(server->plugins->registry)[object->type]->digest(object, 1);
+    return gf_registry_types(server->plugins->registry)[gf_object_type(object)]->digest(object, 1);
 }
 
 void sim_twins_check(const struct sim_node *node)

@@ -96,9 +96,9 @@ static const struct gf_piece_type *attach(size_t patches_size_max)
     draft_drop();
     if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
         return NULL;
-    gf_tap_attach(keyspace(), object, gf_registry_pieces(fixture.registry, object->type),
+    gf_tap_attach(keyspace(), object, gf_registry_pieces(fixture.registry, gf_object_type(object)),
                   patches_size_max);
-    return gf_registry_pieces(fixture.registry, object->type);
+    return gf_registry_pieces(fixture.registry, gf_object_type(object));
 }
 
 /* Into piece_bytes. Returns whether it is the last. */
@@ -220,6 +220,14 @@ Test(pieces, string_is_what_it_was_at_the_last_piece)
         .changes =
             COMMANDS("APPEND k #", "SETRANGE k #?? #", "SETRANGE k #?? @", "SETBIT k #??? 1",
                      "BITFIELD k INCRBY u13 #?? # SET i64 #??? #", "EXPIRE k 9999", "PERSIST k"),
+    });
+}
+
+Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("BF.MADD k ## ## ## ##", "BF.ADD k ##"),
+        .changes = COMMANDS("BF.MADD k ## ## ## ## ## ## ## ##", "BF.LOADCHUNK k # #"),
     });
 }
 

@@ -25,6 +25,7 @@ static uint8_t version_of(const char *line)
 Test(release_data, new_writes_wait)
 {
     cr_expect_eq(version_of("SET a 1 EX 9 ifdne x"), 2);
+    cr_expect_eq(version_of("RESTORE a 0 \007of-a-module-of-Redis"), 2);
     cr_expect_eq(version_of("DELEX a"), 2);
     cr_expect_eq(version_of("DELIFEQ a 1"), 2);
     cr_expect_eq(version_of("MSETEX 1 a 1"), 2);
