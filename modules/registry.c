@@ -176,8 +176,9 @@ void gf_registry_copy_subcommands(struct gf_registry *registry, uint32_t contain
     struct gf_registry_rows *shared = registry->shared;
     struct gf_command *row = &shared->rows[container];
     uint32_t first = shared->count;
+    bool is_loaded = container >= shared->built_in_tops;
 
-    for (uint32_t i = 0; i < registry->modules_count; i++) {
+    for (uint32_t i = is_loaded ? shared->built_in : 0; i < registry->modules_count; i++) {
         for (uint32_t j = 0; j < registry->modules[i]->commands_count; j++) {
             const struct gf_command *part = &registry->modules[i]->commands[j];
 
@@ -194,7 +195,7 @@ void gf_registry_copy_subcommands(struct gf_registry *registry, uint32_t contain
 }
 
 /* A container is spread over several modules: the first one's row stands for it. */
-bool gf_registry_has_row(const struct gf_registry *registry, const char *name)
+static bool has_row(const struct gf_registry *registry, const char *name)
 {
     for (uint32_t i = 0; i < registry->count; i++) {
         if (strcmp(registry->rows[registry->tops[i]].name, name) == 0)
@@ -223,7 +224,7 @@ void gf_registry_copy_rows(struct gf_registry *registry, const struct gf_module 
         __atomic_store_n(&shared->types[module->type->id], module->type, __ATOMIC_RELEASE);
     }
     for (uint32_t i = 0; i < module->commands_count; i++) {
-        if (gf_registry_has_row(registry, module->commands[i].name))
+        if (has_row(registry, module->commands[i].name))
             continue;
         registry->tops[registry->count++] = shared->count;
         shared->containers[shared->count] = GF_ROW_NONE;
@@ -280,6 +281,7 @@ int gf_registry_build(const struct gf_module_list *list, struct gf_registry **re
     registry = gf_registry_begin(rows_create(list), list);
     for (uint32_t i = 0; i < list->count; i++)
         gf_registry_copy_rows(registry, list->modules[i]);
+    registry->shared->built_in_tops = registry->count;
     for (uint32_t i = 0; i < registry->count; i++)
         gf_registry_copy_subcommands(registry, registry->tops[i]);
     GF_ASSERT(registry->shared->count <= registry->shared->capacity);

@@ -5,6 +5,30 @@
 #include "core/error.h"
 #include "modules/registry_parts.h"
 
+static bool module_has_row(const struct gf_module *module, const char *name)
+{
+    for (uint32_t i = 0; i < module->commands_count; i++) {
+        if (strcmp(module->commands[i].name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_replaceable(const struct gf_registry_rows *shared, uint32_t row)
+{
+    return row < shared->built_in_tops && gf_row_is_replaceable(&shared->rows[row]);
+}
+
+/* Copies the top-level rows of `from`, except those with a name that `module` has. */
+static void tops_copy_without(struct gf_registry *to, const struct gf_registry *from,
+                              const struct gf_module *module)
+{
+    for (uint32_t i = 0; i < from->count; i++) {
+        if (!module_has_row(module, from->rows[from->tops[i]].name))
+            to->tops[to->count++] = from->tops[i];
+    }
+}
+
 /* Why a module cannot join, besides what the self-check says; NULL: it can. */
 static const char *join_complaint(const struct gf_registry *registry,
                                   const struct gf_module *module)
@@ -14,12 +38,13 @@ static const char *join_complaint(const struct gf_registry *registry,
     if (registry->modules_count == GF_REGISTRY_MODULES_MAX ||
         gf_module_rows(module) > shared->capacity - shared->count)
         return "too many modules and commands were loaded since the server started";
-    for (uint32_t i = 0; i < registry->modules_count; i++) {
+    for (uint32_t i = shared->built_in; i < registry->modules_count; i++) {
         if (strcmp(registry->modules[i]->name, module->name) == 0)
             return "a module of this name is there already";
     }
-    for (uint32_t i = 0; i < module->commands_count; i++) {
-        if (gf_registry_has_row(registry, module->commands[i].name))
+    for (uint32_t i = 0; i < registry->count; i++) {
+        if (module_has_row(module, registry->rows[registry->tops[i]].name) &&
+            !is_replaceable(shared, registry->tops[i]))
             return "one of its commands is there already";
     }
     if (module->type == NULL)
@@ -36,10 +61,13 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
 {
     const struct gf_module *modules[GF_REGISTRY_MODULES_MAX];
     struct gf_module_list alone = {.modules = &module, .count = 1};
-    struct gf_module_list list = {.modules = modules, .count = registry->modules_count};
+    struct gf_module_list list = {.modules = modules,
+                                  .count = registry->modules_count,
+                                  .built_in = registry->shared->built_in};
     struct gf_registry *more;
     const char *complaint;
     uint32_t first_row = registry->shared->count;
+    uint32_t first_top;
     int error = gf_registry_check_modules(&alone, ret_why, why_size);
 
     if (error != GF_OK)
@@ -56,24 +84,15 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
         return error;
 
     more = gf_registry_begin(registry->shared, &list);
-    more->count = registry->count;
-    memcpy(more->tops, registry->tops, registry->count * sizeof(*more->tops));
+    tops_copy_without(more, registry, module);
+    first_top = more->count;
     gf_registry_copy_rows(more, module);
-    for (uint32_t i = registry->count; i < more->count; i++)
+    for (uint32_t i = first_top; i < more->count; i++)
         gf_registry_copy_subcommands(more, more->tops[i]);
     for (uint32_t i = first_row; i < more->shared->count; i++)
         more->shared->rows[i].traits = 0; /* to a released module, these bytes are padding */
     *ret_registry = gf_registry_finish(more);
     return GF_OK;
-}
-
-static bool module_has_row(const struct gf_module *module, const char *name)
-{
-    for (uint32_t i = 0; i < module->commands_count; i++) {
-        if (strcmp(module->commands[i].name, name) == 0)
-            return true;
-    }
-    return false;
 }
 
 struct gf_registry *gf_registry_remove(const struct gf_registry *registry,
@@ -88,9 +107,10 @@ struct gf_registry *gf_registry_remove(const struct gf_registry *registry,
             modules[list.count++] = registry->modules[i];
     }
     less = gf_registry_begin(registry->shared, &list);
-    for (uint32_t i = 0; i < registry->count; i++) {
-        if (!module_has_row(module, registry->rows[registry->tops[i]].name))
-            less->tops[less->count++] = registry->tops[i];
+    tops_copy_without(less, registry, module);
+    for (uint32_t row = 0; row < less->shared->built_in_tops; row++) {
+        if (module_has_row(module, less->rows[row].name)) /* it had been replaced */
+            less->tops[less->count++] = row;
     }
     return gf_registry_finish(less);
 }

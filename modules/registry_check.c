@@ -167,6 +167,11 @@ static const char *namesakes_complaint(const struct gf_command *row, const struc
     return NULL;
 }
 
+bool gf_row_is_replaceable(const struct gf_command *row)
+{
+    return (row->more_flags & GF_REPLACEABLE) || strchr(row->name, '.');
+}
+
 /* name_complaint - about the rows with the same name in front of a module's index-th: in that
  * module and in those before it. */
 static const char *name_complaint(const struct gf_module_list *list, uint32_t module,
@@ -177,11 +182,13 @@ static const char *name_complaint(const struct gf_module_list *list, uint32_t mo
 
     for (uint32_t i = 0; i <= module && complaint == NULL; i++) {
         uint32_t end = i < module ? list->modules[i]->commands_count : index;
+        bool may_replace = i < list->built_in && module >= list->built_in;
 
         for (uint32_t j = 0; j < end && complaint == NULL; j++) {
             const struct gf_command *other = &list->modules[i]->commands[j];
 
-            if (strcmp(other->name, row->name) == 0)
+            if (strcmp(other->name, row->name) == 0 &&
+                !(may_replace && gf_row_is_replaceable(other)))
                 complaint = namesakes_complaint(row, other);
         }
     }
@@ -203,7 +210,9 @@ static const char *type_complaint(const struct gf_module_list *list, uint32_t mo
 
         if (other != NULL && other->id == type->id)
             return "another type has this id";
-        if (other != NULL && strcmp(other->name, type->name) == 0)
+        /* A released module may have the name of a type that was built in later. */
+        if (other != NULL && strcmp(other->name, type->name) == 0 &&
+            (other->id < GF_TYPES_MAX || gf_type_is_plugin(other->id)))
             return "another type has this name";
     }
     if (type->save == NULL || type->load == NULL)

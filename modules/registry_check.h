@@ -13,6 +13,7 @@
 struct gf_module_list {
     const struct gf_module **modules; /* borrowed */
     uint32_t count;
+    uint32_t built_in; /* so many of them come before the loaded ones; 0 if none is loaded */
 };
 
 /* gf_registry_check_modules - every row of every module keeps the rules of modules/module.h.
@@ -21,3 +22,6 @@ struct gf_module_list {
  * Returns    GF_OK or GF_EINVAL
  */
 int gf_registry_check_modules(const struct gf_module_list *list, char *ret_why, size_t why_size);
+
+/* gf_row_is_replaceable - of a built-in row: see GF_REPLACEABLE. */
+bool gf_row_is_replaceable(const struct gf_command *row);

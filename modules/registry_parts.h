@@ -34,6 +34,7 @@ struct gf_registry_rows {
     uint32_t count; /* in use, with subcommands and with what was removed */
     uint32_t capacity;
     uint32_t built_in;         /* modules: the first ones of every registry */
+    uint32_t built_in_tops;    /* their top-level rows, which are the first */
     struct gf_command *rows;   /* owned */
     uint32_t *containers;      /* owned; by row: its container's, or GF_ROW_NONE */
     struct gf_rename *renames; /* owned; at most one for each row; NULL: none */
@@ -66,6 +67,5 @@ void gf_registry_copy_rows(struct gf_registry *registry, const struct gf_module 
 void gf_registry_copy_subcommands(struct gf_registry *registry, uint32_t container);
 struct gf_registry *gf_registry_finish(struct gf_registry *registry);
 
-bool gf_registry_has_row(const struct gf_registry *registry, const char *name);
 /* gf_module_rows - rows of a module, subcommands included. */
 uint32_t gf_module_rows(const struct gf_module *module);

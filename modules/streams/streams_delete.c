@@ -104,6 +104,7 @@ static void xackdel(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "XDELEX", .run = xdelex, .flags = GF_WRITE | GF_FAST | GF_SLICED, .arity = -5,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_DELETE,
         .since = "8.2.0", .group = "stream", .complexity = "O(log N) for each id and group",
         .summary = "Removes entries, with a choice about those that groups still need.",
@@ -111,6 +112,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "XACKDEL", .run = xackdel,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_WRITE | GF_LOOKS_UP | GF_FAST | GF_SLICED, .arity = -6,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_UPDATE | GF_KEY_DELETE,

@@ -118,6 +118,7 @@ static void xidmprecord(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "XCFGSET", .run = xcfgset, .flags = GF_WRITE | GF_FAST | GF_SLICED, .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
         .since = "8.6.0", .group = "stream", .complexity = "O(N) in the ids that are forgotten",
         .summary = "Sets how many idempotent ids a stream keeps, and for how long.",
@@ -129,6 +130,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "XIDMPRECORD", .run = xidmprecord,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = 5,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
         .since = "8.6.2", .group = "stream", .complexity = "O(log N) in the idempotent ids",

@@ -92,6 +92,7 @@ static void xnack(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "XNACK", .run = xnack, .flags = GF_WRITE | GF_FAST | GF_SLICED, .arity = -7,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
         .since = "8.8.0", .group = "stream",
         .complexity = "O(log N) for each id, N = what is pending",

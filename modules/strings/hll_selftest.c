@@ -72,6 +72,7 @@ static void pfselftest(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "PFSELFTEST", .run = pfselftest, .flags = GF_ADMIN, .arity = 1,
+        .more_flags = GF_REPLACEABLE,
         .since = "2.8.9", .group = "hyperloglog", .complexity = "O(1)",
         .summary = "Checks that HyperLogLogs count correctly on this machine.",
     },

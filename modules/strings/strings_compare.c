@@ -151,6 +151,7 @@ static uint32_t delex_key_flags(const struct gf_bytes *words, uint32_t count)
 static const struct gf_command commands[] = {
     {
         .name = "DIGEST", .run = digest, .flags = GF_READ | GF_FAST | GF_SLICED, .arity = 2,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         .since = "8.4.0", .group = "string", .complexity = "O(N), N = bytes of the value",
         .summary = "The XXH3 hash of a value, for IFDEQ and IFDNE.",
@@ -158,6 +159,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "DELEX", .run = delex, .flags = GF_WRITE | GF_FAST | GF_SLICED, .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_DELETE | GF_KEY_VARIABLE, .find_key_flags = delex_key_flags,
         .since = "8.4.0", .group = "string", .complexity = "O(N), N = bytes compared",
@@ -168,6 +170,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "DELIFEQ", .run = delifeq, .flags = GF_WRITE | GF_FAST | GF_SLICED, .arity = 3,
+        .more_flags = GF_REPLACEABLE,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RM | GF_KEY_DELETE,
         .since = "9.0.0", .group = "string", .complexity = "O(N), N = bytes compared",
         .summary = "Removes a key if it holds this value.",

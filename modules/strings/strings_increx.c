@@ -224,6 +224,7 @@ static void increx(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "INCREX", .run = increx, .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_INEXACT,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,

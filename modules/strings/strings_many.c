@@ -228,6 +228,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "MSETEX", .run = msetex, .flags = GF_WRITE | GF_GROWS | GF_MOVABLE, .arity = -4,
+        .more_flags = GF_REPLACEABLE,
         .find_keys = msetex_keys_find,
         .key_specs = msetex_keys, .key_specs_count = GF_COUNT(msetex_keys),
         .tips = "request_policy:multi_shard|response_policy:all_succeeded",

@@ -310,6 +310,7 @@ static const struct gf_command subcommands[] = {
 static const struct gf_command commands[] = {
     {
         .name = "ARCHIVE", .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .since = "7.2.0", .group = "server", .complexity = "As the subcommand's.",
         .summary = "What gofish-backup asks of a node. The answers are binary.",
         .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),

@@ -198,6 +198,7 @@ static const struct gf_command subcommands[] = {
 static const struct gf_command commands[] = {
     {
         .name = "HOTKEYS", .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .since = "8.6.0", .group = "server", .complexity = "As the subcommand's.",
         .summary = "Finds the keys that cost the most time or traffic.",
         .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),

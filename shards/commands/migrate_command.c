@@ -89,6 +89,7 @@ static const struct gf_key_spec key_specs[] = {
 static const struct gf_command commands[] = {
     {
         .name = "MIGRATE", .run = migrate, .arity = -FIRST_OPTION,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_WRITE | GF_MOVABLE | GF_DANGEROUS | GF_HOME, .traits = GF_COMPOUND,
         .key_first = KEY_WORD, .key_last = KEY_WORD, .key_step = 1, .key_flags = KEY_FLAGS,
         .find_keys = keys_find, .key_specs = key_specs, .key_specs_count = GF_COUNT(key_specs),

@@ -277,6 +277,7 @@ static const struct gf_command commandlog_subcommands[] = {
 static const struct gf_command commands[] = {
     {
         .name = "COMMANDLOG", .arity = -2,
+        .more_flags = GF_REPLACEABLE,
         .since = "8.1.0", .group = "server", .complexity = "As the subcommand's.",
         .summary = "The logs of slow commands, large requests and large replies.",
         .subcommands = commandlog_subcommands,

@@ -245,12 +245,14 @@ static void replconf(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "SYNC", .run = sync_run, .arity = 1,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_NO_ASYNC_LOADING | GF_NO_MULTI,
         .since = "1.0.0", .group = "server", .complexity = "O(N), N = bytes of all keys",
         .summary = "Sends the keys as an RDB file, which is not of one moment; then their changes.",
     },
     {
         .name = "PSYNC", .run = sync_run, .arity = -3,
+        .more_flags = GF_REPLACEABLE,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_NO_ASYNC_LOADING | GF_NO_MULTI,
         .since = "2.8.0", .group = "server", .complexity = "O(N), N = bytes of all keys",
         .summary = "SYNC for a Redis or Valkey that follows this server. It always sends all keys.",
@@ -259,6 +261,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "REPLCONF", .run = replconf, .arity = -1,
+        .more_flags = GF_REPLACEABLE,
         .traits = GF_PAUSE_OK,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_ALLOW_BUSY,
         .since = "3.0.0", .group = "server", .complexity = "O(1)",

@@ -28,6 +28,19 @@ def build(output, source="tally.c"):
                     "-o", output, os.path.join(FOLDER, source)], check=True, cwd=FOLDER)
 
 
+def build_variant(name, changes):
+    """The example, with some of its texts replaced."""
+    with open(SOURCE, encoding="utf-8") as source:
+        text = source.read()
+    for old, new in changes.items():
+        assert old in text, old
+        text = text.replace(old, new)
+    with open(os.path.join(FOLDER, name + ".c"), "w", encoding="utf-8") as changed:
+        changed.write(text)
+    build(os.path.join(FOLDER, name + ".so"), name + ".c")
+    return os.path.join(FOLDER, name + ".so")
+
+
 def rewrite(client):
     client.call("BGREWRITEAOF")
     assert eventually(
@@ -169,6 +182,32 @@ class WhileRunning(ServerCase):
         build(released, "released.c")
         with Server(binary(), "--load-module", released) as server, server.client() as client:
             self.assertEqual(client.call("TALLY.ADD", "t", "apples", 3), number(3))
+
+    def test_a_module_keeps_names_that_were_built_in_later(self):
+        self.check(OK, "MODULE", "LOAD", build_variant("namesake", {
+            '"TALLY.ADD"': '"BF.ADD"', '"TALLY.GET"': '"JSON.DEBUG"', '"TALLY.DEL"': '"DELEX"',
+            '"TALLY.ALL"': '"FT.INFO"', '"tally"': '"bloom"', "TYPE_ID 15": "TYPE_ID 6"}))
+        self.check(number(3), "BF.ADD", "t", "apples", 3)
+        self.check(number(3), "JSON.DEBUG", "t", "apples")
+        self.assertEqual(plain(self.client.call("FT.INFO", "t")), [b"apples", 3])
+        self.check(number(1), "DELEX", "t", "apples")
+        self.check(OK, "MODULE", "UNLOAD", "bloom")
+        self.check(number(1), "BF.ADD", "t", "apples")
+        self.check(number(1), "DELEX", "t")
+        older = build_variant("older", {'"TALLY.GET"': '"HGET"'})
+        self.assertIn("one of its commands is there already", self.message("MODULE", "LOAD", older))
+
+    def test_extended_type_ids(self):
+        reserved = build_variant("reserved", {"TYPE_ID 15": "TYPE_ID 19"})
+        self.assertIn("one of the server's own", self.message("MODULE", "LOAD", reserved))
+        self.check(OK, "MODULE", "LOAD", build_variant("extended", {"TYPE_ID 15": "TYPE_ID 22"}))
+        self.check(number(3), "TALLY.ADD", "t", "apples", 3)
+        self.check(OK, "RESTORE", "u", 9999999, self.client.call("DUMP", "t").value)
+        self.check(OK, "RENAME", "u", "t")
+        self.check(number(3), "TALLY.GET", "t", "apples")
+        self.check_error("WRONGTYPE", "XLEN", "t")
+        self.check(number(1), "DEL", "t")
+        self.check(OK, "MODULE", "UNLOAD", "tally")
 
     def test_what_is_no_module_is_refused(self):
         empty = os.path.join(FOLDER, "empty.so")
