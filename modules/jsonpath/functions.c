@@ -1,4 +1,4 @@
-/* See functions.h. Writes are replayed, so this uses only operations that IEEE 754 fixes exactly. */
+/* See functions.h. Writes are replayed, so this uses only arithmetic that IEEE 754 defines. */
 #include "modules/jsonpath/functions.h"
 
 #include <math.h>
@@ -11,7 +11,10 @@
 
 static struct gf_doc_node from_double(struct gf_jsonpath_call *call, double number)
 {
-    return gf_doc_pack_double(call->number, number) ? gf_doc_at(call->number) : GF_JSONPATH_NOTHING;
+    /* gf_doc_pack_double would search for the shortest form, which takes longer than a step. */
+    call->number[0] = (char)GF_DOC_TAG_FP64;
+    memcpy(call->number + 1, &number, sizeof(number));
+    return isfinite(number) ? gf_doc_at(call->number) : GF_JSONPATH_NOTHING;
 }
 
 static struct gf_doc_node from_integer(struct gf_jsonpath_call *call, __int128 number)

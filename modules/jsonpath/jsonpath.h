@@ -1,6 +1,6 @@
 /* Paths into documents: RFC 9535, and the forms that Redis adds.
  *
- * A compiled path never changes, so any number of cores may run it at once. The struct may be moved.
+ * A compiled path never changes, so several cores may run it at once. The struct may be moved.
  * A short path of plain names and indexes is compiled and run without an allocation.
  */
 #pragma once

@@ -7,14 +7,14 @@
 #include "modules/jsonpath/functions.h"
 #include "modules/jsonpath/tokens.h"
 
-#define PATTERN_STEPS_MAX 100000 /* for checking all patterns of a path */
+#define NODES_MAX 8192 /* a parse never pauses; so many take about a millisecond */
 
 struct parser {
     struct gf_bytes rest;
     struct gf_jsonpath *path;
     struct gf_jsonpath_tree **owned_end;
     struct gf_doc_output literal; /* the one that is being read */
-    struct gf_budget patterns;
+    unsigned nodes_count;
     unsigned nesting;
 };
 
@@ -30,8 +30,11 @@ static struct gf_jsonpath_tree *fail(struct parser *p, const char *mistake)
 static struct gf_jsonpath_tree *node_create(struct parser *p, struct gf_jsonpath_tree fields,
                                             size_t packed_size)
 {
-    struct gf_jsonpath_tree *node = gf_alloc_try(GF_MEMORY_OTHER, sizeof(*node) + packed_size);
+    struct gf_jsonpath_tree *node;
 
+    if (++p->nodes_count > NODES_MAX)
+        return fail(p, "the path has too many parts");
+    node = gf_alloc_try(GF_MEMORY_OTHER, sizeof(*node) + packed_size);
     if (!node)
         return NULL;
     *node = fields;
@@ -313,18 +316,14 @@ static struct gf_jsonpath_tree *sum_parse(struct parser *p)
 /* Redis knows more syntax than regex.h. Such a pattern must not just match nothing. */
 static struct gf_jsonpath_tree *as_pattern(struct parser *p, struct gf_jsonpath_tree *node)
 {
-    struct gf_regex *regex;
+    struct gf_budget budget = gf_budget_unlimited(NULL);
 
-    if (node->kind != GF_JSONPATH_LITERAL || node->literal.kind != GF_DOC_STRING)
+    if (node->kind != GF_JSONPATH_LITERAL || node->literal.kind != GF_DOC_STRING ||
+        gf_regex_check(gf_doc_string(node->literal), GF_REGEX_REDIS, &budget))
         return node;
-    regex = gf_regex_compile(gf_doc_string(node->literal), GF_REGEX_REDIS, &p->patterns);
-    if (regex) {
-        gf_regex_free(regex);
-        return node;
-    }
-    if (gf_budget_is_open(&p->patterns))
+    if (gf_budget_is_open(&budget))
         return fail(p, "invalid or unsupported regular expression");
-    return p->patterns.end == GF_BUDGET_NO_STEPS ? fail(p, "regular expression too large") : NULL;
+    return budget.end == GF_BUDGET_NO_STEPS ? fail(p, "regular expression too large") : NULL;
 }
 
 static struct gf_jsonpath_tree *relation_parse(struct parser *p)
@@ -391,7 +390,6 @@ bool gf_jsonpath_parse(struct gf_jsonpath *path, struct gf_bytes text)
         .path = path,
         .owned_end = &path->tree,
         .literal = gf_doc_output_in(room, sizeof(room), &budget),
-        .patterns = {.steps_left = PATTERN_STEPS_MAX},
     };
     const struct gf_jsonpath_tree *query;
 

@@ -1,4 +1,4 @@
-/* The matcher: it keeps the set of codes that the text has reached, and reads each character once. */
+/* The matcher keeps the codes that the text has reached, and reads each character once. */
 #include "modules/jsonpath/regex.h"
 
 #include "core/alloc.h"

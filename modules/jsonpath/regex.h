@@ -23,5 +23,8 @@ struct gf_regex *gf_regex_compile(struct gf_bytes pattern, enum gf_regex_mode mo
                                   struct gf_budget *budget);
 void gf_regex_free(struct gf_regex *regex);
 
+/* gf_regex_check - whether the syntax is valid. The work is in proportion to the pattern's size. */
+bool gf_regex_check(struct gf_bytes pattern, enum gf_regex_mode mode, struct gf_budget *budget);
+
 /* gf_regex_matches - also false if the budget ends. */
 bool gf_regex_matches(struct gf_regex *regex, struct gf_bytes text, struct gf_budget *budget);

@@ -21,6 +21,7 @@ struct compiler {
     enum gf_regex_mode mode;
     unsigned flags;
     unsigned nesting;
+    bool only_checks; /* repetitions are not written out */
 };
 
 static bool alternatives_parse(struct compiler *c);
@@ -203,7 +204,7 @@ static bool repeat(struct compiler *c, int32_t start, uint64_t min, uint64_t max
     uint64_t copies = max == UNBOUNDED ? min : max;
     int32_t size = count(c) - start;
 
-    if (max == 0 || size == 0) {
+    if (max == 0 || size == 0 || c->only_checks) {
         c->program.size = (size_t)start * sizeof(struct gf_regex_code);
         return true;
     }
@@ -286,6 +287,15 @@ static bool pattern_parse(struct compiler *c)
                                        emit(c, CODE(END, .number = GF_REGEX_NO_CHARACTER))))
         return false;
     return emit(c, CODE(ACCEPT));
+}
+
+bool gf_regex_check(struct gf_bytes pattern, enum gf_regex_mode mode, struct gf_budget *budget)
+{
+    struct compiler c = {.rest = pattern, .budget = budget, .mode = mode, .only_checks = true};
+    bool is_valid = pattern_parse(&c);
+
+    gf_buf_deinit(&c.program);
+    return is_valid;
 }
 
 struct gf_regex *gf_regex_compile(struct gf_bytes pattern, enum gf_regex_mode mode,

@@ -37,7 +37,7 @@ struct gf_jsonpath_sink {
     const struct gf_jsonpath_tree *end; /* the first segment that is left out; or NULL */
 };
 
-/* gf_jsonpath_select - visits the matches. Returns false if the visitor or the budget stopped it. */
+/* gf_jsonpath_select - visits the matches. False if the visitor or the budget stopped it. */
 bool gf_jsonpath_select(const struct gf_jsonpath_sink *to, const struct gf_jsonpath_tree *query,
                         struct gf_doc_node current);
 

@@ -197,7 +197,8 @@ Test(jsonpath, mistakes_are_named)
     check("$[?count(1)==1]", "expected a path");
     check("$[?concat(@)==1]", "unknown function");
     check("$[?@=~'(?=a)']", "invalid or unsupported regular expression");
-    check("$[?@=~'(a{999}){999}']", "regular expression too large");
+    check_long("$[?@=~'`(``)`']", 9999, "regular expression too large");
+    check_long("$`.a`", 9999, "the path has too many parts");
     check_long("$.`a`", GF_JSONPATH_SIZE_MAX, "the path is too long");
     check_long("$[?`(`@`)`]", 9999, "nested too deeply");
     check_long("$[?`!`@]", 9999, "nested too deeply");
@@ -207,9 +208,9 @@ Test(jsonpath, mistakes_are_named)
 
 Test(jsonpath, long_chains_and_deep_documents_are_fine)
 {
-    document = "[9999]";
-    check_long("$[?@==0`+1`]", 9999, "9999");
-    check_long("$[?@`&&@`]", 9999, "9999");
+    document = "[8000]";
+    check_long("$[?@==0`+1`]", 8000, "8000");
+    check_long("$[?@`&&@`]", 8000, "8000");
     document = expand(&texts[0], "`[`1`]`", GF_DOC_DEPTH_MAX);
     check("$..[?@==1]", "1");
     check_long("$`[0]`", GF_DOC_DEPTH_MAX, "1");
