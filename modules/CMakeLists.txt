@@ -1,6 +1,21 @@
 gf_library(modules
   builtin/builtin.c
 
+  aggregate/aggregate.c
+  aggregate/best.c
+  aggregate/datum.c
+  aggregate/distinct.c
+  aggregate/expression.c
+  aggregate/expression_parse.c
+  aggregate/functions.c
+  aggregate/groups.c
+  aggregate/matches.c
+  aggregate/pipeline.c
+  aggregate/plan_bind.c
+  aggregate/plan_parse.c
+  aggregate/reducers.c
+  aggregate/result.c
+
   search/wire.c
 
   query/work.c

@@ -1,0 +1,36 @@
+/* The first rows of a stream by some order, in the memory of a work. It holds no other rows. */
+#pragma once
+
+#include "modules/aggregate/datum.h"
+
+struct gf_best_key {
+    uint32_t column;
+    bool descends; /* rows without a value come last in both directions */
+};
+
+/* Rows with equal keys are ordered by all their columns, in the direction of the last key. So the
+ * result does not depend on the order of arrival. */
+struct gf_best_order {
+    const struct gf_best_key *keys;
+    uint32_t keys_count; /* at least 1 */
+    uint32_t width;      /* of a row */
+    uint64_t limit;      /* rows to keep */
+};
+
+struct gf_best_slot {
+    struct gf_datum *row;
+    size_t capacity; /* bytes at `row`; a row that replaces it uses them again */
+};
+
+/* Zeroed: empty. */
+struct gf_best {
+    struct gf_best_slot *slots; /* a heap with the worst row at its root, until it is sorted */
+    uint64_t count;
+};
+
+/* gf_best_offer - keeps a copy of the row if it is among the first so far. */
+void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
+                   const struct gf_datum *row);
+
+/* gf_best_sort - puts the slots in order. No row may be offered afterwards. */
+void gf_best_sort(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order);
