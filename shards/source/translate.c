@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "core/text.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/trait.h"
@@ -223,6 +224,21 @@ static const char *why_refused(const struct request *r)
     return "has no place in a replication stream";
 }
 
+/* Indexes are left out, as in the snapshot. But a drop may ask the replica to delete documents. */
+static bool is_only_about_indexes(const struct request *r)
+{
+    struct gf_bytes name = r->words[0];
+    struct gf_bytes last = r->words[r->count - 1];
+
+    if (!gf_text_take(&name, "FT.") && !gf_text_take(&name, "_FT."))
+        return false;
+    (void)gf_text_take(&name, "_");
+    if (!gf_text_take(&name, "DROP"))
+        return true;
+    return r->count > 2 ? gf_bytes_match(GF_BYTES("*KEEPDOCS"), last, true)
+                        : gf_text_take(&name, "INDEX");
+}
+
 const char *gf_translate(struct gf_translator *translator, struct gf_bytes *words, uint32_t count)
 {
     struct request r = {.translator = translator, .words = words, .count = count};
@@ -236,6 +252,8 @@ const char *gf_translate(struct gf_translator *translator, struct gf_bytes *word
     if (gf_bytes_is(words[0], "PING") || gf_bytes_is(words[0], "SCRIPT"))
         return NULL; /* Redis 6 passes its cache of scripts on, which is no data */
     r.command = gf_registry_find_words(translator->registry, words, count, &container);
+    if ((!r.command || (r.command->flags & GF_HOME)) && is_only_about_indexes(&r))
+        return NULL;
     why = why_refused(&r);
     if (why)
         return why;

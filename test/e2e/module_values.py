@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The values of RedisJSON and RedisBloom come in and go out: as payloads, in files, by REPLICAOF."""
+"""The values of RedisJSON and RedisBloom come in and go out: as payloads and in files."""
 
 import os
 import random
@@ -10,7 +10,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import rdb_old as old
-from support.fixture import ServerCase, binary, eventually, run, shell, start_server
+from support.fixture import ServerCase, binary, run, shell
 from support.rdb_modules import MODULE, Bloom, module_value
 from support.resp import OK, bulk, number, plain
 
@@ -57,13 +57,12 @@ class Values(ServerCase):
         for key, value in values().items():
             self.check(OK, "RESTORE", key, 0, payload(value))
 
-    def check_all(self, client=None):
+    def check_all(self):
         for key in ("two", "indexed", "three"):
-            self.check(bulk(payload(document(3, TEXT))), "DUMP", key, client=client)
-        self.check(bulk("[%s]" % ",".join(text for _, text in CBOR)), "JSON.GET", "four",
-                   client=client)
-        self.check(bulk(payload(values()[b"bloom"])), "DUMP", "bloom", client=client)
-        self.assertEqual(plain((client or self.client).call("BF.MEXISTS", "bloom", *ITEMS)),
+            self.check(bulk(payload(document(3, TEXT))), "DUMP", key)
+        self.check(bulk("[%s]" % ",".join(text for _, text in CBOR)), "JSON.GET", "four")
+        self.check(bulk(payload(values()[b"bloom"])), "DUMP", "bloom")
+        self.assertEqual(plain(self.client.call("BF.MEXISTS", "bloom", *ITEMS)),
                          [1] * len(ITEMS))
 
     def tool(self, name, *words, status=0):
@@ -117,18 +116,6 @@ class Values(ServerCase):
                          old.record(MODULE, b"bad", document(3, b"[1,")))
         self.assertIn("no JSON", self.tool("rdb-import", path, status=1))
         self.check(number(0), "DBSIZE")
-
-    def test_a_replica(self):
-        self.restore_all()
-        self.client.call("BF.INSERT", "large", "CAPACITY", 5000000, "ITEMS", "a")
-        with start_server() as replica, replica.client() as client:
-            self.check(OK, "REPLICAOF", "127.0.0.1", self.server.port, client=client)
-            self.assertTrue(eventually(
-                lambda: b"master_link_status:up" in client.call("INFO", "replication").value, 30))
-            self.check(OK, "JSON.SET", "later", "$", "[1]")
-            self.assertTrue(eventually(lambda: client.call("JSON.GET", "later") == bulk("[1]"), 30))
-            self.check_all(client)
-            self.check(number(1), "BF.EXISTS", "large", "a", client=client)
 
 
 if __name__ == "__main__":

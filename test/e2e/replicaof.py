@@ -403,6 +403,19 @@ class Mocked(Case):
         order(self.server, "NO", "WAIT")
         self.assertEqual(call(self.server, *"XADD x IDMP p i * f v".split()).value, b"4000000000000-1")
 
+    def test_documents_and_bloom_filters_come_without_indexes(self):
+        bloom = rdb_modules.Bloom(capacity=2000000)
+        bloom.add(b"a")
+        mock = self.mock()
+        mock.begin(self.server, snapshot(b"\7\3doc" + rdb_modules.module_value("ReJSON-RL", 3, b"[1]") +
+                                         b"\7\4seen" + bloom.value()))
+        mock.apply("FT._CREATEIFNX i SCHEMA a TAG", "JSON.ARRAPPEND doc $ 2", "BF.ADD seen b",
+                   "FT.ALIASUPDATE a i", "FT._DROPINDEXIFX i", "FT._DROPIFX i _FORCEKEEPDOCS")
+        self.assertEqual(call(self.server, "JSON.GET", "doc").value, b"[1,2]")
+        self.assertEqual(resp.plain(call(self.server, "BF.MEXISTS", "seen", *"abc")), [1, 1, 0])
+        mock.send(resp.encode(["FT._DROPINDEXIFX", "i", "DD"]))
+        wait_for(self.server, state="stopped", error="does not know")
+
     def test_bad_snapshots_harm_nothing(self):
         for file, why in ((b"no snapshot at all", "does not begin"), (snapshot(b"\0\1k\1v")[:-10], "too early"),
                           (snapshot()[:-1] + b"\1", "checksum"), (snapshot(b"\x63\1k"), "not known"),
