@@ -6,6 +6,7 @@ import { plural, seconds, size } from './format.js';
 
 const PAGE_ITEMS = 100;
 const PAGE_BYTES = 16384;
+const DOCUMENT_BYTES = 262144;
 
 const cell = bytes => code(readable(bytes));
 const inPairs = list => list.flatMap((item, i) => i % 2 ? [] : [[item, list[i + 1]]]);
@@ -66,6 +67,22 @@ export const TYPES = {
       return [table(['ID, newest first', 'Fields'], rows), entries[PAGE_ITEMS]?.[0]];
     },
   },
+  'ReJSON-RL': {
+    length: 'JSON.DEBUG MEMORY',
+    unit: ['byte'],
+    async read(ask, at, length) {
+      if (length > DOCUMENT_BYTES) return [element('p.empty', 'This document is large. Read its paths with JSON.GET.')];
+      const text = await ask('JSON.GET', 'INDENT', '  ', 'NEWLINE', '\n', 'SPACE', ' ');
+      return [element('pre', readable(text, text.length))];
+    },
+  },
+  'MBbloom--': {
+    length: 'BF.CARD',
+    unit: ['item'],
+    async read(ask) {
+      return [table(['Filter', '>Value'], inPairs((await ask('BF.INFO')).map(it => it ?? 'none')))];
+    },
+  },
 };
 
 export function typeBadge(type) {
@@ -74,7 +91,7 @@ export function typeBadge(type) {
 }
 
 async function content(db, key, type, at) {
-  const ask = (command, ...words) => call([command, key, ...words], db);
+  const ask = (command, ...words) => call([...command.split(' '), key, ...words], db);
   const length = await ask(type.length);
   const [page, next] = await type.read(ask, at, length);
   return [page, pager(plural(length, ...type.unit), next && (() => showValue(db, key, next)))];
