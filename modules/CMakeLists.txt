@@ -20,6 +20,29 @@ gf_library(modules
 
   query/work.c
 
+  index/columns.c
+  index/docset.c
+  index/docset_chunk.c
+  index/extract.c
+  index/extract_load.c
+  index/index.c
+  index/index_check.c
+  index/lookup.c
+  index/lookup_terms.c
+  index/number_column.c
+  index/occurrences.c
+  index/roster.c
+  index/schema.c
+  index/schema_field.c
+  index/schema_reader.c
+  index/sections.c
+  index/statistics.c
+  index/stop_words.c
+  index/terms.c
+  index/text_column.c
+  index/tokens.c
+  index/tree.c
+
   vectors/array.c
   vectors/graph.c
   vectors/nodes.c

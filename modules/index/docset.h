@@ -57,6 +57,10 @@ bool gf_docset_intersect(struct gf_docset *set, const struct gf_docset *other,
 bool gf_docset_subtract(struct gf_docset *set, const struct gf_docset *other,
                         struct gf_budget *budget);
 
+/* gf_docset_unite_bits - adds the numbers of the ones among `count` bits, a multiple of 65,536. */
+bool gf_docset_unite_bits(struct gf_docset *set, uint64_t *bits, uint64_t count,
+                          struct gf_budget *budget);
+
 /* gf_docset_count_common - the size of the intersection. Too low if the budget ends. */
 uint32_t gf_docset_count_common(const struct gf_docset *a, const struct gf_docset *b,
                                 struct gf_budget *budget);

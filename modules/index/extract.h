@@ -1,13 +1,17 @@
 /* Reads fields out of a hash or a JSON document: for the index, and for the rows of a reply. */
 #pragma once
 
+#include "modules/geo/geohash.h"
 #include "modules/index/schema.h"
 #include "modules/keyspace/object.h"
 
 /* gf_schema_takes - whether the value has the schema's type. The functions below require that. */
 bool gf_schema_takes(const struct gf_schema *schema, const struct gf_object *object);
 
-/* A copy of all that the index needs of one value. Zeroed at first; it may be used many times. */
+/* A copy of all that the index needs of one value. Zeroed at first; it may be used many times.
+ *
+ * `values` has a section for each field (sections.h), which is empty if the field is missing.
+ * Otherwise it has one byte, and then doubles, vectors, or a section for each string. */
 struct gf_extract {
     struct gf_buf values;
     uint64_t expire_ms; /* the first expiry of the key or of a field that was read; 0: none */
@@ -21,6 +25,9 @@ struct gf_extract {
 bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
                      const struct gf_object *object, uint64_t now_ms, struct gf_pace *pace);
 void gf_extract_deinit(struct gf_extract *extract);
+
+/* gf_index_parse_point - "longitude,latitude", or with a space. False if it is not on the grid. */
+bool gf_index_parse_point(struct gf_bytes text, struct gf_geo_point *ret_point);
 
 /* gf_locator_init - for a name in RETURN or LOAD that is no field. It borrows `identifier`.
  * Returns false if the schema is of JSON and the identifier is no path. */

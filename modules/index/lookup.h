@@ -5,7 +5,6 @@
  */
 #pragma once
 
-#include "modules/geo/geohash.h"
 #include "modules/index/index.h"
 #include "modules/index/tokens.h"
 #include "modules/index/tree.h"
@@ -59,6 +58,9 @@ struct gf_term_pattern {
     uint32_t distance; /* FUZZY: Levenshtein's, in characters; at most 3 */
 };
 
+bool gf_term_matches(const struct gf_term_pattern *pattern, struct gf_bytes term,
+                     struct gf_budget *budget);
+
 /* Returns whether to go on. */
 typedef bool gf_term_visit(void *context, const struct gf_term *term);
 
@@ -75,7 +77,6 @@ bool gf_index_expand(const struct gf_index *index, const struct gf_field *field,
 struct gf_occurrences {
     const char *entries;
     uint32_t count;
-    uint32_t base; /* is added to each position */
     uint8_t entry_size;
     uint8_t position_bits;
 };
@@ -119,9 +120,6 @@ bool gf_index_range(const struct gf_index *index, const struct gf_field *field,
                     struct gf_number_range range, struct gf_docset *set, struct gf_budget *budget);
 bool gf_index_area(const struct gf_index *index, const struct gf_field *field,
                    const struct gf_geo_area *area, struct gf_docset *set, struct gf_budget *budget);
-
-/* gf_index_parse_point - "longitude,latitude", or with a space. False if it is not on the grid. */
-bool gf_index_parse_point(struct gf_bytes text, struct gf_geo_point *ret_point);
 
 /* ---- VECTOR -------------------------------------------------------------------------------- */
 

@@ -8,6 +8,13 @@
 /* A word whose stem differs from it is also indexed as this byte and the stem. No word has it. */
 #define GF_STEM_MARK '\x01'
 
+/* gf_next_character - takes a code point off `rest`, which is not empty. A byte that is not UTF-8
+ * is returned as its negative value. */
+int32_t gf_next_character(struct gf_bytes *rest);
+
+/* gf_fold_some - takes as much off `rest` as fits into `room` in lower case. */
+struct gf_bytes gf_fold_some(struct gf_bytes *rest, char room[GF_TERM_SIZE_MAX]);
+
 /* gf_term_fold - `text` in lower case, and cut. Bytes that are not UTF-8 stay as they are. */
 struct gf_bytes gf_term_fold(struct gf_bytes text, char room[GF_TERM_SIZE_MAX]);
 

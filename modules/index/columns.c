@@ -1,0 +1,194 @@
+/* A document enters all columns, or leaves them.
+ *
+ * An update first adds the new terms, and then removes the old ones that are left over. So no term id
+ * is used again while a record still has it, and to remove a term twice does no harm.
+ */
+#include "modules/index/index_parts.h"
+
+#include <math.h>
+
+#include "modules/index/held.h"
+
+#define COMPARED_SIZE_MAX 65536u
+
+/* The sections of a record after its key. They may end early: the rest counts as empty. */
+struct fields {
+    const char *at;
+    uint32_t left; /* fields */
+};
+
+static struct fields fields_of(const void *record, uint32_t count)
+{
+    struct fields fields = {((const struct gf_index_record *)record)->sections, count};
+
+    gf_section_next(&fields.at);
+    return fields;
+}
+
+static struct fields fields_stored(const struct gf_index_change *change)
+{
+    const struct gf_index *index = change->index;
+    const struct gf_index_record *record = gf_index_doc_at(index, change->doc)->record;
+
+    return fields_of(record, record->digest != 0 ? index->schema->fields_count : 0);
+}
+
+/* Returns the field's first section. */
+static struct gf_bytes fields_next(struct fields *fields, const struct gf_field *field)
+{
+    struct gf_bytes section;
+
+    if (fields->left == 0)
+        return GF_BYTES("");
+    section = gf_section_next(&fields->at);
+    if (--fields->left > 0 && gf_field_has_sort_text(field))
+        gf_section_next(&fields->at);
+    return section;
+}
+
+/* Long sections count as changed: to compare them would not pause. */
+static bool is_unchanged(struct gf_bytes a, struct gf_bytes b)
+{
+    return a.size <= COMPARED_SIZE_MAX && gf_bytes_equal(a, b);
+}
+
+/* ---- leaving ------------------------------------------------------------------------------- */
+
+static void columns_remove(struct gf_index_change *change, struct fields fields)
+{
+    struct gf_index *index = change->index;
+
+    for (uint32_t i = 0; i < index->schema->fields_count; i++) {
+        struct gf_index_column *column = &index->columns[i];
+        struct gf_bytes section = fields_next(&fields, column->field);
+
+        if (column->vectors)
+            gf_vectors_remove(column->vectors, change->doc, change->budget.pace);
+        else if (gf_field_has_terms(column->field))
+            gf_text_column_remove(change, column, section, GF_BYTES(""));
+        else
+            gf_number_column_remove(change, column, section);
+        gf_docset_remove(&column->having, change->doc, &index->columns_size);
+        gf_pace_step(change->budget.pace, 1);
+    }
+}
+
+void gf_columns_erase(struct gf_index_change *change)
+{
+    columns_remove(change, fields_stored(change));
+}
+
+static void old_terms_remove(struct gf_index_change *change, struct fields fresh)
+{
+    struct fields old = fields_stored(change);
+
+    for (struct gf_index_column *column = change->index->columns; old.left > 0; column++) {
+        struct gf_bytes section = fields_next(&old, column->field);
+        struct gf_bytes kept = fields_next(&fresh, column->field);
+
+        if (gf_field_has_terms(column->field) && !is_unchanged(section, kept))
+            gf_text_column_remove(change, column, section, kept);
+    }
+}
+
+/* ---- entering ------------------------------------------------------------------------------ */
+
+/* Returns the values in a section of an extract. */
+static struct gf_bytes presence_note(struct gf_index_change *change, struct gf_index_column *column,
+                                     struct gf_bytes section)
+{
+    size_t *held = &change->index->columns_size;
+
+    if (section.size == 0) {
+        gf_docset_remove(&column->having, change->doc, held);
+        return section;
+    }
+    gf_index_change_require(change, gf_docset_insert(&column->having, change->doc, held));
+    return gf_text_skip(section, 1);
+}
+
+static void vectors_set(struct gf_index_change *change, struct gf_vectors *vectors,
+                        struct gf_bytes values)
+{
+    struct gf_pace *pace = change->budget.pace;
+
+    if (values.size == 0)
+        gf_vectors_remove(vectors, change->doc, pace);
+    else
+        gf_index_change_require(change, gf_vectors_set(vectors, change->doc, values, pace) ==
+                                            GF_VECTORS_OK);
+}
+
+static void column_add(struct gf_index_change *change, struct gf_index_column *column,
+                       struct gf_bytes values, struct gf_bytes old)
+{
+    struct gf_buf *draft = &change->index->draft;
+
+    if (gf_field_has_terms(column->field)) {
+        gf_text_column_add(change, column, values);
+        if (gf_field_has_sort_text(column->field))
+            gf_text_column_add_sort_text(change, column->field, values);
+    } else if (column->vectors) {
+        if (gf_section_add(draft, GF_BYTES(""), &change->budget))
+            vectors_set(change, column->vectors, values);
+    } else if (gf_section_add(draft, values, &change->budget) && !is_unchanged(old, values)) {
+        gf_number_column_remove(change, column, old);
+        gf_number_column_add(change, column, values);
+    }
+}
+
+/* Returns the fields that have reached the draft. */
+static struct fields columns_add(struct gf_index_change *change, const struct gf_extract *extract)
+{
+    struct gf_index *index = change->index;
+    struct fields old = fields_stored(change);
+    const char *at = extract->values.data;
+    uint32_t count = 0;
+
+    while (count < index->schema->fields_count && gf_budget_step(&change->budget, 1)) {
+        struct gf_index_column *column = &index->columns[count];
+        struct gf_bytes values = presence_note(change, column, gf_section_next(&at));
+        size_t before = index->draft.size;
+
+        column_add(change, column, values, fields_next(&old, column->field));
+        count += index->draft.size > before;
+    }
+    return fields_of(index->draft.data, count);
+}
+
+static void record_replace(struct gf_index_change *change, struct gf_index_record *record)
+{
+    struct gf_index *index = change->index;
+    struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
+
+    gf_pace_copy(change->budget.pace, (char *)record, gf_buf_bytes(&index->draft));
+    record->frequency_max = (uint32_t)fmin(change->frequency_max, UINT32_MAX);
+    gf_held_free(&index->docs_size, doc->record);
+    doc->record = record;
+    index->total_length -= doc->length;
+    doc->length = (uint32_t)fmin(change->length, UINT32_MAX);
+    index->total_length += doc->length;
+}
+
+bool gf_columns_write(struct gf_index_change *change, const struct gf_extract *extract)
+{
+    struct gf_index *index = change->index;
+    const char *old = (const char *)gf_index_doc_at(index, change->doc)->record;
+    struct gf_bytes head_and_key = {.data = old, .size = (size_t)(fields_of(old, 0).at - old)};
+    struct gf_index_record *record = NULL;
+    struct fields fresh;
+
+    if (!gf_section_append(&index->draft, head_and_key, &change->budget))
+        return false;
+    fresh = columns_add(change, extract);
+    if (gf_budget_is_open(&change->budget))
+        record = gf_held_resize(&index->docs_size, NULL, index->draft.size);
+    if (record) {
+        old_terms_remove(change, fresh);
+        record_replace(change, record);
+    } else {
+        columns_remove(change, fresh);
+    }
+    gf_sections_reset(&index->draft);
+    return record != NULL;
+}

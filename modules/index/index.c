@@ -1,0 +1,349 @@
+/* The table of documents: their keys, partitions and expiries. */
+#include "modules/index/index.h"
+
+#include "core/hash.h"
+#include "modules/index/held.h"
+#include "modules/index/index_parts.h"
+
+#define HASHED_SIZE 65536u /* bytes between two pauses */
+#define DOC_STEPS 8u
+
+/* ---- the whole index ----------------------------------------------------------------------- */
+
+static bool columns_init(struct gf_index *index)
+{
+    uint32_t section = 1;
+
+    for (uint32_t i = 0; i < index->schema->fields_count; i++) {
+        struct gf_index_column *column = &index->columns[i];
+
+        column->field = &index->schema->fields[i];
+        column->section = section;
+        section += gf_field_has_sort_text(column->field) ? 2 : 1;
+        gf_terms_init(&column->terms);
+        if (column->field->type != GF_FIELD_VECTOR)
+            continue;
+        column->vectors = gf_vectors_create(&column->field->vector, index->seed);
+        if (!column->vectors)
+            return false;
+    }
+    return true;
+}
+
+struct gf_index *gf_index_create(const struct gf_schema *schema, uint64_t seed)
+{
+    size_t columns_size = schema->fields_count * sizeof(struct gf_index_column);
+    struct gf_index *index = gf_alloc_zero_try(GF_MEMORY_DATA, sizeof(*index) + columns_size);
+
+    if (!index)
+        return NULL;
+    index->schema = gf_schema_acquire(schema);
+    index->seed = seed;
+    index->docs.item_size = sizeof(struct gf_index_doc);
+    index->occurrences.size = sizeof(uint64_t);
+    if (columns_init(index))
+        return index;
+    gf_index_destroy(index, NULL);
+    return NULL;
+}
+
+static void set_free(struct gf_docset *set, size_t *held, struct gf_pace *pace)
+{
+    gf_pace_step(pace, set->count > GF_DOCSET_FEW ? set->chunks_count : 1);
+    gf_docset_clear(set, held);
+}
+
+static void column_deinit(struct gf_index_column *column, size_t *held, struct gf_pace *pace)
+{
+    set_free(&column->having, held, pace);
+    set_free(&column->multivalued, held, pace);
+    gf_terms_deinit(&column->terms, held, pace);
+    gf_tree_deinit(&column->numbers, held, pace);
+    gf_vectors_destroy(column->vectors, pace);
+}
+
+static void doc_free(struct gf_index *index, uint32_t doc)
+{
+    gf_held_free(&index->docs_size, gf_index_doc_at(index, doc)->record);
+    gf_roster_remove(&index->docs, doc, &index->docs_size);
+}
+
+static void docs_deinit(struct gf_index *index, struct gf_pace *pace)
+{
+    size_t *held = &index->docs_size;
+
+    for (uint32_t doc = 0; doc < gf_roster_end(&index->docs); doc++) {
+        if (gf_roster_has(&index->docs, doc))
+            doc_free(index, doc);
+        gf_pace_step(pace, 1);
+    }
+    for (uint32_t i = 0; i < index->partitions_count; i++) {
+        set_free(&index->partitions[i].docs, held, pace);
+        set_free(&index->partitions[i].failed, held, pace);
+    }
+    gf_held_free(held, index->partitions);
+    set_free(&index->all, held, pace);
+    gf_tree_deinit(&index->keys, held, pace);
+    gf_tree_deinit(&index->expiries, held, pace);
+}
+
+void gf_index_destroy(struct gf_index *index, struct gf_pace *pace)
+{
+    if (!index)
+        return;
+    for (uint32_t i = 0; i < index->schema->fields_count; i++)
+        column_deinit(&index->columns[i], &index->columns_size, pace);
+    docs_deinit(index, pace);
+    GF_VERIFY(index->docs_size == 0 && index->columns_size == 0);
+    gf_buf_deinit(&index->draft);
+    gf_rows_deinit(&index->occurrences, pace);
+    gf_stemmer_deinit(&index->stemmer);
+    gf_schema_release(index->schema);
+    gf_free(GF_MEMORY_DATA, index);
+}
+
+const struct gf_schema *gf_index_schema(const struct gf_index *index)
+{
+    return index->schema;
+}
+
+/* ---- keys ---------------------------------------------------------------------------------- */
+
+struct gf_bytes gf_index_key(const struct gf_index *index, uint32_t doc)
+{
+    return gf_index_section(index, doc, 0);
+}
+
+uint32_t gf_index_partition(const struct gf_index *index, uint32_t doc)
+{
+    return gf_index_doc_at(index, doc)->partition;
+}
+
+static struct gf_tree_probe key_pair(const struct gf_index *index, struct gf_bytes key,
+                                     uint32_t doc)
+{
+    return (struct gf_tree_probe){.key = gf_hash64(key.data, key.size, index->seed), .id = doc};
+}
+
+/* Also finds a failed document. */
+static uint32_t key_find(const struct gf_index *index, struct gf_bytes key)
+{
+    struct gf_tree_probe pair = key_pair(index, key, 0);
+    struct gf_tree_cursor at = gf_tree_seek(&index->keys, &pair);
+
+    for (; at.leaf && gf_tree_key(at) == pair.key; gf_tree_next(&at)) {
+        if (gf_bytes_equal(gf_index_key(index, gf_tree_id(at)), key))
+            return gf_tree_id(at);
+    }
+    return GF_NO_DOC;
+}
+
+uint32_t gf_index_find(const struct gf_index *index, struct gf_bytes key)
+{
+    uint32_t doc = key_find(index, key);
+
+    return gf_docset_has(&index->all, doc) ? doc : GF_NO_DOC;
+}
+
+/* ---- expiries ------------------------------------------------------------------------------ */
+
+/* Returns false without memory. 0 needs none. */
+static bool expiry_set(struct gf_index *index, uint32_t doc, uint64_t expire_ms)
+{
+    struct gf_index_record *record = gf_index_doc_at(index, doc)->record;
+    struct gf_tree_probe pair = {.key = record->expire_ms, .id = doc};
+
+    if (pair.key == expire_ms)
+        return true;
+    gf_tree_remove(&index->expiries, &pair, &index->docs_size);
+    pair.key = record->expire_ms = expire_ms;
+    return expire_ms == 0 || gf_tree_add(&index->expiries, &pair, &index->docs_size);
+}
+
+uint64_t gf_index_first_expire_ms(const struct gf_index *index)
+{
+    return index->expiries.root ? index->expiries.root->keys[0] : UINT64_MAX;
+}
+
+uint32_t gf_index_pop_due(struct gf_index *index, uint64_t now_ms)
+{
+    struct gf_tree_cursor first = gf_tree_at(&index->expiries, 0);
+    uint32_t doc;
+
+    if (!first.leaf || gf_tree_key(first) > now_ms)
+        return GF_NO_DOC;
+    doc = gf_tree_id(first);
+    expiry_set(index, doc, 0);
+    return doc;
+}
+
+/* ---- removing ------------------------------------------------------------------------------ */
+
+/* The document may be only partly in the index. */
+static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pace)
+{
+    struct gf_index_change change = {
+        .index = index, .budget = gf_budget_unlimited(pace), .doc = doc};
+    struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
+    struct gf_tree_probe pair = key_pair(index, gf_index_key(index, doc), doc);
+
+    gf_columns_erase(&change);
+    expiry_set(index, doc, 0);
+    gf_tree_remove(&index->keys, &pair, &index->docs_size);
+    gf_docset_remove(&index->all, doc, &index->docs_size);
+    gf_docset_remove(&members->docs, doc, &index->docs_size);
+    gf_docset_remove(&members->failed, doc, &index->docs_size);
+    index->total_length -= gf_index_doc_at(index, doc)->length;
+    doc_free(index, doc);
+    gf_pace_step(pace, DOC_STEPS);
+}
+
+void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace)
+{
+    uint32_t doc = key_find(index, key);
+
+    if (doc != GF_NO_DOC)
+        doc_remove(index, doc, pace);
+}
+
+bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
+                             struct gf_pace *pace)
+{
+    const struct gf_index_members *members;
+
+    if (partition >= index->partitions_count)
+        return true;
+    for (members = &index->partitions[partition];
+         members->docs.count + members->failed.count > 0;) {
+        const struct gf_docset *set = members->docs.count > 0 ? &members->docs : &members->failed;
+
+        if (count-- == 0)
+            return false;
+        doc_remove(index, gf_docset_from(set, 0), pace);
+    }
+    return true;
+}
+
+/* ---- putting ------------------------------------------------------------------------------- */
+
+static bool partitions_reach(struct gf_index *index, uint32_t partition)
+{
+    struct gf_index_members *all = index->partitions;
+
+    if (partition < index->partitions_count)
+        return true;
+    all = gf_held_resize(&index->docs_size, all, ((size_t)partition + 1) * sizeof(*all));
+    if (!all)
+        return false;
+    while (index->partitions_count <= partition)
+        all[index->partitions_count++] = (struct gf_index_members){0};
+    index->partitions = all;
+    return true;
+}
+
+/* A record with only a key; or NULL. */
+static struct gf_index_record *record_create(struct gf_index_change *change, struct gf_bytes key)
+{
+    struct gf_index *index = change->index;
+    struct gf_index_record *record = NULL;
+
+    if (gf_section_add(&index->draft, key, &change->budget))
+        record = gf_held_resize(&index->docs_size, NULL, sizeof(*record) + index->draft.size);
+    if (record) {
+        *record = (struct gf_index_record){0};
+        gf_pace_copy(change->budget.pace, record->sections, gf_buf_bytes(&index->draft));
+    }
+    gf_sections_reset(&index->draft);
+    return record;
+}
+
+/* Sets change->doc as soon as there is a document, even if it fails after that. */
+static bool doc_create(struct gf_index_change *change, struct gf_bytes key, uint32_t partition)
+{
+    struct gf_index *index = change->index;
+    struct gf_index_record *record =
+        partitions_reach(index, partition) ? record_create(change, key) : NULL;
+    struct gf_index_doc *doc =
+        record ? gf_roster_add(&index->docs, &index->docs_size, &change->doc) : NULL;
+    struct gf_tree_probe pair = key_pair(index, key, change->doc);
+
+    if (!doc) {
+        gf_held_free(&index->docs_size, record);
+        return false;
+    }
+    *doc = (struct gf_index_doc){.record = record, .partition = partition};
+    return gf_tree_add(&index->keys, &pair, &index->docs_size);
+}
+
+/* Never 0. */
+static uint64_t digest_of(const struct gf_index *index, const struct gf_extract *extract,
+                          struct gf_pace *pace)
+{
+    struct gf_bytes rest = gf_buf_bytes(&extract->values);
+    uint64_t digest = gf_hash64(&extract->language, sizeof(extract->language), index->seed);
+
+    while (rest.size > 0) {
+        size_t size = gf_text_head(rest, HASHED_SIZE).size;
+
+        digest = gf_hash64(rest.data, size, digest);
+        rest = gf_text_skip(rest, size);
+        gf_pace_step(pace, (uint32_t)size / GF_PACE_STEP_SIZE);
+    }
+    return digest != 0 ? digest : 1;
+}
+
+static bool doc_fill(struct gf_index_change *change, const struct gf_extract *extract)
+{
+    struct gf_index *index = change->index;
+    struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
+    struct gf_index_members *members = &index->partitions[doc->partition];
+    uint64_t digest;
+
+    if (extract->failure)
+        return gf_docset_insert(&members->failed, change->doc, &index->docs_size);
+    digest = digest_of(index, extract, change->budget.pace);
+    doc->record->score = extract->score;
+    if (digest == doc->record->digest)
+        return true;
+    if (!gf_columns_write(change, extract))
+        return false;
+    doc->record->digest = digest;
+    gf_docset_remove(&members->failed, change->doc, &index->docs_size);
+    return gf_docset_insert(&members->docs, change->doc, &index->docs_size) &&
+           gf_docset_insert(&index->all, change->doc, &index->docs_size);
+}
+
+static void failure_count(struct gf_index *index, struct gf_bytes key, const char *why)
+{
+    struct gf_index_statistics one = {.figures[GF_INDEX_FAILURES] = 1};
+
+    gf_pace_copy(NULL, one.failure, gf_text_head(gf_bytes_of(why), sizeof(one.failure)));
+    gf_pace_copy(NULL, one.failed_key, gf_text_head(key, sizeof(one.failed_key)));
+    gf_index_statistics_add(&index->failures, &one);
+}
+
+bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partition,
+                  const struct gf_extract *extract, struct gf_pace *pace)
+{
+    struct gf_index_change change = {
+        .index = index,
+        .budget = gf_budget_unlimited(pace),
+        .language = extract->language,
+    };
+
+    gf_pace_step(pace, DOC_STEPS);
+    if (extract->failure) {
+        failure_count(index, key, extract->failure);
+        gf_index_remove(index, key, pace);
+        if (extract->expire_ms == 0)
+            return true;
+    }
+    change.doc = key_find(index, key);
+    GF_ASSERT(change.doc == GF_NO_DOC || gf_index_partition(index, change.doc) == partition);
+    if ((change.doc != GF_NO_DOC || doc_create(&change, key, partition)) &&
+        doc_fill(&change, extract) && expiry_set(index, change.doc, extract->expire_ms))
+        return true;
+    if (change.doc != GF_NO_DOC)
+        doc_remove(index, change.doc, pace);
+    return false;
+}

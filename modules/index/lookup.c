@@ -1,0 +1,55 @@
+/* The look-ups of a query that need no search. */
+#include "modules/index/lookup.h"
+
+#include "modules/index/index_parts.h"
+
+const struct gf_docset *gf_index_all(const struct gf_index *index)
+{
+    return &index->all;
+}
+
+const struct gf_docset *gf_index_partition_docs(const struct gf_index *index, uint32_t partition)
+{
+    static const struct gf_docset none;
+
+    return partition < index->partitions_count ? &index->partitions[partition].docs : &none;
+}
+
+const struct gf_docset *gf_index_having(const struct gf_index *index, const struct gf_field *field)
+{
+    return &index->columns[field->number].having;
+}
+
+struct gf_index_norms gf_index_norms(const struct gf_index *index, uint32_t doc)
+{
+    const struct gf_index_doc *entry = gf_index_doc_at(index, doc);
+
+    return (struct gf_index_norms){
+        .length = entry->length,
+        .frequency_max = entry->record->frequency_max,
+        .score = entry->record->score,
+    };
+}
+
+uint64_t gf_index_total_length(const struct gf_index *index)
+{
+    return index->total_length;
+}
+
+bool gf_index_sort_text(const struct gf_index *index, const struct gf_field *field, uint32_t doc,
+                        struct gf_bytes *ret_text)
+{
+    struct gf_bytes section;
+
+    if (!gf_field_has_sort_text(field))
+        return false;
+    section = gf_index_section(index, doc, index->columns[field->number].section + 1);
+    if (section.size > 0)
+        *ret_text = gf_text_skip(section, 1);
+    return section.size > 0;
+}
+
+struct gf_vectors *gf_index_vectors(const struct gf_index *index, const struct gf_field *field)
+{
+    return index->columns[field->number].vectors;
+}
