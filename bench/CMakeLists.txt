@@ -28,6 +28,7 @@ gf_bench(raft)
 gf_bench(raft/journal ${CMAKE_SOURCE_DIR}/test/raft/journal/wal_memory.c)
 gf_bench(modules)
 
+target_include_directories(vectors_bench PRIVATE ${CMAKE_SOURCE_DIR})
 option(GF_HNSWLIB "vectors_bench also runs hnswlib; needs a C++ compiler and libhnswlib-dev" OFF)
 if(GF_HNSWLIB)
   enable_language(CXX)

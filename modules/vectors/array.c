@@ -3,11 +3,12 @@
 
 #include "core/alloc.h"
 
-static bool grow(struct gf_vectors_array *array, uint32_t count)
+static bool array_grow(struct gf_vectors_array *array, uint32_t count)
 {
     size_t size_before = gf_alloc_size(array->chunks);
-    char **chunks = gf_realloc_zero_try(GF_MEMORY_DATA, array->chunks,
-                                        array->chunks_count * sizeof(char *), count * sizeof(char *));
+    char **chunks =
+        gf_realloc_zero_try(GF_MEMORY_DATA, array->chunks, array->chunks_count * sizeof(char *),
+                            count * sizeof(char *));
 
     if (!chunks)
         return false;
@@ -23,7 +24,7 @@ bool gf_vectors_array_reserve(struct gf_vectors_array *array, uint32_t index)
 
     if (gf_vectors_array_has(array, index))
         return true;
-    if (chunk >= array->chunks_count && !grow(array, 2 * chunk + 1))
+    if (chunk >= array->chunks_count && !array_grow(array, 2 * chunk + 1))
         return false;
     array->chunks[chunk] =
         gf_alloc_zero_try(GF_MEMORY_DATA, (size_t)GF_VECTORS_CHUNK * array->item_size);

@@ -19,7 +19,8 @@ void gf_vectors_array_deinit(struct gf_vectors_array *array, struct gf_pace *pac
 
 static inline bool gf_vectors_array_has(const struct gf_vectors_array *array, uint32_t index)
 {
-    return index / GF_VECTORS_CHUNK < array->chunks_count && array->chunks[index / GF_VECTORS_CHUNK];
+    return index / GF_VECTORS_CHUNK < array->chunks_count &&
+           array->chunks[index / GF_VECTORS_CHUNK];
 }
 
 static inline void *gf_vectors_array_at(const struct gf_vectors_array *array, uint32_t index)

@@ -241,6 +241,27 @@ static void reconnect(const struct layer *layer, const struct gf_vectors_links *
         split_link(layer, nearest[0].node, node);
 }
 
+/* Gives a node with few links a new one, to the nearest of `others`. Without this, many removals
+ * would thin the graph to a tree. */
+static void replenish(const struct layer *layer, uint32_t node,
+                      const struct gf_vectors_links *others)
+{
+    struct gf_vectors_link nearest = {.distance = INFINITY};
+
+    for (uint32_t i = 0; i < others->count; i++) {
+        struct gf_vectors_link link = {.node = others->items[i].node};
+
+        if (link.node == node || room_of(layer, link.node) == 0 ||
+            are_linked(layer, node, link.node))
+            continue;
+        link.distance = between(layer, node, link.node);
+        if (link.distance < nearest.distance)
+            nearest = link;
+    }
+    if (nearest.node)
+        link_add(layer, node, nearest.node);
+}
+
 /* The neighbours become a tree, whose root is the nearest one. Paths that led through the node now
  * lead through the tree. */
 static void remove_from_layer(const struct layer *layer, uint32_t node)
@@ -251,6 +272,9 @@ static void remove_from_layer(const struct layer *layer, uint32_t node)
         links_remove(links_of(layer, orphans->items[i].node), node);
     for (uint32_t i = 1; i < orphans->count; i++)
         reconnect(layer, orphans, i);
+    for (uint32_t i = 0; i < orphans->count; i++)
+        if (links_of(layer, orphans->items[i].node)->count < layer->vectors->options.m * 3 / 4)
+            replenish(layer, orphans->items[i].node, orphans);
 }
 
 /* Who takes over as the start: a neighbour on the highest layer, or else any node. */

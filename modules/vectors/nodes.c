@@ -97,7 +97,8 @@ static bool node_init(struct gf_vectors *vectors, struct gf_vectors_node *node, 
     vectors->nodes_memory += gf_alloc_size(copy);
     if (!vectors->options.hnsw)
         return true;
-    while (node->level < LEVEL_MAX && gf_random_next(&vectors->level_seed) % vectors->options.m == 0)
+    while (node->level < LEVEL_MAX &&
+           gf_random_next(&vectors->level_seed) % vectors->options.m == 0)
         node->level++;
     node->layers =
         gf_alloc_zero_try(GF_MEMORY_DATA, (node->level + 1) * gf_vectors_layer_size(vectors));

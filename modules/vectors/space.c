@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "core/half.h"
 #include "modules/vectors/sums.h"
 
 const char *const gf_vector_type_names[] = {
@@ -24,8 +25,8 @@ static const struct {
 } elements[] = {
     [GF_VECTOR_FLOAT32] = {.size = 4, .exponent = 0x7f80},
     [GF_VECTOR_FLOAT64] = {.size = 8, .exponent = 0x7ff0},
-    [GF_VECTOR_FLOAT16] = {.size = 2, .exponent = 0x7c00},
-    [GF_VECTOR_BFLOAT16] = {.size = 2, .exponent = 0x7f80},
+    [GF_VECTOR_FLOAT16] = {.size = 2, .exponent = GF_FLOAT16},
+    [GF_VECTOR_BFLOAT16] = {.size = 2, .exponent = GF_BFLOAT16},
     [GF_VECTOR_INT8] = {.size = 1},
     [GF_VECTOR_UINT8] = {.size = 1},
 };
@@ -51,18 +52,6 @@ bool gf_vector_is_finite(const struct gf_vector_space *space, const char *data)
         if (!float_is_finite(space->type, data + i * elements[space->type].size))
             return false;
     return true;
-}
-
-/* The nearest 16-bit float whose exponent has this mask. Too large a number becomes infinity. */
-static uint16_t to_half(double number, uint16_t mask)
-{
-    int fraction_bits = __builtin_ctz(mask);
-    int exponent_min = 1 - (mask >> fraction_bits) / 2;
-    int exponent = ilogb(number) > exponent_min ? ilogb(number) : exponent_min;
-    int significand = (int)rint(ldexp(fabs(number), fraction_bits - exponent));
-    int bits = ((exponent - exponent_min) << fraction_bits) + significand;
-
-    return (uint16_t)((bits < mask ? bits : mask) | (signbit(number) ? 0x8000 : 0));
 }
 
 static bool put_byte(char *element, double number, int min, int max)
@@ -93,7 +82,7 @@ bool gf_vector_put(const struct gf_vector_space *space, char *data, uint32_t ind
         break;
     case GF_VECTOR_FLOAT16:
     case GF_VECTOR_BFLOAT16:
-        memcpy(element, &(uint16_t){to_half(number, elements[space->type].exponent)},
+        memcpy(element, &(uint16_t){gf_half_of(elements[space->type].exponent, number)},
                sizeof(uint16_t));
         break;
     }

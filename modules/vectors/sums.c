@@ -1,22 +1,19 @@
 /* Sums in plain C, in a shape that compilers turn into SIMD instructions.
  *
- * Floats are added in independent lanes, and the lanes in a fixed order. So SSE2, AVX2 and NEON give
- * the same bits, and all nodes of a cluster agree on a distance. Inlining makes one loop for each
- * type and term.
+ * Floats are added in independent lanes, and the lanes in a fixed order. So SSE2, AVX2 and NEON
+ * give the same bits, and all nodes of a cluster agree on a distance. Inlining makes one loop for
+ * each type and term.
  */
 #include "modules/vectors/sums.h"
 
 #include <math.h>
 #include <string.h>
 
+#include "core/half.h"
+
 #define INLINE static inline __attribute__((always_inline))
 #define FLOAT_LANES 32u /* four AVX2 registers: they hide the latency of an addition */
 #define DOUBLE_LANES 16u
-
-union float_bits {
-    uint32_t bits;
-    float number;
-};
 
 struct operands {
     const char *a;
@@ -24,18 +21,6 @@ struct operands {
     size_t dim;
     enum gf_vector_term term;
 };
-
-/* Without branches, and without subnormal floats, which are slow. */
-INLINE float from_half(uint32_t half)
-{
-    int32_t magnitude = (int32_t)(half & 0x7fff);
-    uint32_t normal = (uint32_t)(magnitude + ((127 - 15) << 10)) << 13;
-    union float_bits tiny = {.number = (float)magnitude * 0x1p-24f};
-    uint32_t is_tiny = -(uint32_t)(magnitude < 0x400);
-    uint32_t bits = (tiny.bits & is_tiny) | (normal & ~is_tiny);
-
-    return (union float_bits){.bits = bits | (half & 0x8000) << 16}.number;
-}
 
 INLINE float float_at(enum gf_vector_type type, const char *data, size_t i)
 {
@@ -47,9 +32,7 @@ INLINE float float_at(enum gf_vector_type type, const char *data, size_t i)
         return number;
     }
     memcpy(&half, data + i * sizeof(half), sizeof(half));
-    if (type == GF_VECTOR_FLOAT16)
-        return from_half(half);
-    return (union float_bits){.bits = (uint32_t)half << 16}.number;
+    return gf_half_value(type == GF_VECTOR_FLOAT16 ? GF_FLOAT16 : GF_BFLOAT16, half);
 }
 
 INLINE double double_at(enum gf_vector_type type, const char *data, size_t i)
@@ -161,8 +144,9 @@ double gf_vector_sum_portable(const struct gf_vector_space *space, enum gf_vecto
 }
 
 #ifdef __x86_64__
-__attribute__((target("avx2"))) static double
-sum_avx2(const struct gf_vector_space *space, enum gf_vector_term term, const char *a, const char *b)
+__attribute__((target("avx2"))) static double sum_avx2(const struct gf_vector_space *space,
+                                                       enum gf_vector_term term, const char *a,
+                                                       const char *b)
 {
     return sum_by_term(space, term, a, b);
 }
@@ -176,5 +160,6 @@ double gf_vector_sum(const struct gf_vector_space *space, enum gf_vector_term te
 {
     double sum = SUM_FASTEST(space, term, a, b);
 
-    return isfinite(sum) ? sum : sum_doubles(space->type, (struct operands){a, b, space->dim, term});
+    return isfinite(sum) ? sum
+                         : sum_doubles(space->type, (struct operands){a, b, space->dim, term});
 }

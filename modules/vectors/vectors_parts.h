@@ -8,7 +8,7 @@
 #include "modules/vectors/array.h"
 #include "modules/vectors/vectors.h"
 
-#define GF_VECTORS_M_MIN 4u
+#define GF_VECTORS_M_MIN 8u /* with fewer links, removals tear the graph apart */
 #define GF_VECTORS_M_MAX 64u
 #define GF_VECTORS_LINKS_MAX (2 * GF_VECTORS_M_MAX)
 #define GF_VECTORS_EF_MAX 4096u
@@ -99,7 +99,8 @@ static inline size_t gf_vectors_layer_size(const struct gf_vectors *vectors)
 static inline struct gf_vectors_links *gf_vectors_links(const struct gf_vectors *vectors,
                                                         uint32_t node, uint32_t layer)
 {
-    return (void *)(gf_vectors_node(vectors, node)->layers + layer * gf_vectors_layer_size(vectors));
+    return (void *)(gf_vectors_node(vectors, node)->layers +
+                    layer * gf_vectors_layer_size(vectors));
 }
 
 /* gf_vectors_measure - the distance to a node. May pause, and end the budget. */
@@ -107,5 +108,6 @@ static inline double gf_vectors_measure(const struct gf_vectors *vectors, struct
                                         uint32_t node, struct gf_budget *budget)
 {
     gf_budget_step(budget, vectors->vector_steps);
-    return gf_vector_distance(&vectors->options.space, from, gf_vectors_node(vectors, node)->vector);
+    return gf_vector_distance(&vectors->options.space, from,
+                              gf_vectors_node(vectors, node)->vector);
 }

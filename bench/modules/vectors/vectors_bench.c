@@ -14,10 +14,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "bench/modules/vectors/peer.h"
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/random.h"
-#include "peer.h"
 
 #define LATENT 96u
 #define CLUSTERS 200u
@@ -39,6 +39,12 @@ struct bench {
 
 typedef void finder(const struct bench *bench, const float *vector, uint32_t ef,
                     uint32_t *ret_numbers);
+
+struct contender {
+    finder *find;
+    double us;
+    double right; /* answers that are among the nearest K */
+};
 
 static double cpu_us(void)
 {
@@ -84,7 +90,8 @@ static struct gf_bytes bytes_of(const struct bench *bench, const float *vector)
 
 static void own_add(struct bench *bench, uint32_t number, const float *vector)
 {
-    GF_ASSERT(gf_vectors_set(bench->vectors, number, bytes_of(bench, vector), NULL) == GF_VECTORS_OK);
+    GF_ASSERT(gf_vectors_set(bench->vectors, number, bytes_of(bench, vector), NULL) ==
+              GF_VECTORS_OK);
 }
 
 /* ef 0: an exact scan. */
@@ -118,22 +125,35 @@ static double fill(struct bench *bench, void (*add)(struct bench *, uint32_t, co
     return us / count;
 }
 
-static void report(const struct bench *bench, const char *name, finder *find, uint32_t ef)
+static void ask(const struct bench *bench, struct contender *who, uint32_t query, uint32_t ef)
+{
+    uint32_t found[K] = {0};
+
+    who->us -= cpu_us();
+    who->find(bench, bench->queries[query], ef, found);
+    who->us += cpu_us();
+    for (uint32_t pair = 0; pair < K * K; pair++)
+        who->right += found[pair / K] == bench->nearest[query][pair % K];
+}
+
+/* The two take turns query by query, so that other work on the machine slows both alike. */
+static void compare(const struct bench *bench, finder *peer_find, uint32_t ef)
 {
     uint32_t count = ROUNDS * bench->queries_count;
-    uint32_t right = 0;
-    double start = cpu_us();
+    struct contender own = {.find = own_find};
+    struct contender peer = {.find = peer_find};
 
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t query = i % bench->queries_count;
-        uint32_t found[K] = {0};
-
-        find(bench, bench->queries[query], ef, found);
-        for (uint32_t pair = 0; pair < K * K; pair++)
-            right += found[pair / K] == bench->nearest[query][pair % K];
+        ask(bench, &own, i % bench->queries_count, ef);
+        if (peer_find)
+            ask(bench, &peer, i % bench->queries_count, ef);
     }
-    printf("  %-8s ef %3u: recall@%u %.3f, %6.0f µs a query\n", name, ef, K,
-           (double)right / K / count, (cpu_us() - start) / count);
+    printf("  ef %3u: recall@%u %.3f, %5.0f µs a query", ef, K, own.right / K / count,
+           own.us / count);
+    if (peer_find)
+        printf("; hnswlib %.3f, %5.0f µs; CPU/hnswlib %.2f", peer.right / K / count,
+               peer.us / count, own.us / peer.us);
+    printf("\n");
 }
 
 #ifdef GF_HNSWLIB
@@ -158,11 +178,8 @@ static void measure(struct bench *bench, finder *peer_find)
     printf("  exact scan: %.0f µs a query; %zu bytes a vector\n",
            (cpu_us() - start) / bench->queries_count,
            gf_vectors_memory(bench->vectors) / bench->count);
-    for (uint32_t ef = 16; ef <= GF_VECTORS_EF_RUNTIME_DEFAULT; ef *= 2) {
-        report(bench, "gofish", own_find, ef);
-        if (peer_find)
-            report(bench, "hnswlib", peer_find, ef);
-    }
+    for (uint32_t ef = 16; ef <= GF_VECTORS_EF_RUNTIME_DEFAULT; ef *= 2)
+        compare(bench, peer_find, ef);
     fflush(stdout);
 }
 
