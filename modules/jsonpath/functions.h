@@ -1,14 +1,7 @@
 /* The operators and functions of filters. Any operand and any result may be Nothing. */
 #pragma once
 
-#include "modules/document/number.h"
 #include "modules/jsonpath/run.h"
-
-/* A call in progress. A number that it computes lives here, until it computes the next one. */
-struct gf_jsonpath_call {
-    struct gf_jsonpath_run *run;
-    char number[GF_DOC_NUMBER_SIZE_MAX];
-};
 
 /* What a query has found. */
 struct gf_jsonpath_found {

@@ -214,8 +214,10 @@ static struct gf_jsonpath_tree *call_create(struct parser *p,
     struct gf_jsonpath_tree *call =
         parent_create(p, function->holds ? GF_JSONPATH_RELATION : GF_JSONPATH_CALL, first);
 
-    if (call)
-        call->function = function;
+    if (!call)
+        return NULL;
+    call->function = function;
+    call->is_absolute = first->is_absolute && !first->next;
     return call;
 }
 

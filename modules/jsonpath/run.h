@@ -2,12 +2,12 @@
  * When the budget has ended, all results are meaningless, and no further match is visited. */
 #pragma once
 
+#include "modules/document/number.h"
 #include "modules/jsonpath/regex.h"
 #include "modules/jsonpath/tree.h"
 
 #define GF_JSONPATH_NOTHING ((struct gf_doc_node){0})
-#define GF_JSONPATH_CACHED                                                                         \
-    8 /* patterns, and constants; further ones take turns in the last place */
+#define GF_JSONPATH_CACHED 8 /* patterns, and constants; further ones are made again and again */
 
 struct gf_jsonpath_pattern {
     const char *source; /* in the path or in the document */
@@ -15,9 +15,16 @@ struct gf_jsonpath_pattern {
     struct gf_regex *regex; /* owned; NULL if the pattern is invalid */
 };
 
-/* The first match of a query from the root, which a filter needs for each child. */
+/* A call in progress. A number that it computes lives here, until it computes the next one. */
+struct gf_jsonpath_call {
+    struct gf_jsonpath_run *run;
+    char number[GF_DOC_NUMBER_SIZE_MAX];
+};
+
+/* An operand such as $.a or avg($.a), which is the same for each child that a filter tests. */
 struct gf_jsonpath_constant {
-    const struct gf_jsonpath_tree *query;
+    const struct gf_jsonpath_tree *operand;
+    struct gf_jsonpath_call call;
     struct gf_doc_node value;
 };
 

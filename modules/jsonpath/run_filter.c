@@ -24,28 +24,6 @@ static struct gf_doc_node first_find(struct gf_jsonpath_run *run,
     return first;
 }
 
-static struct gf_doc_node constant_find(struct gf_jsonpath_run *run,
-                                        const struct gf_jsonpath_tree *query)
-{
-    struct gf_jsonpath_constant *constant = run->constants;
-
-    while (constant->query && constant->query != query &&
-           constant < &run->constants[GF_JSONPATH_CACHED - 1])
-        constant++;
-    if (constant->query != query) {
-        constant->value = first_find(run, query, run->root);
-        constant->query = query;
-    }
-    return constant->value;
-}
-
-static struct gf_doc_node query_evaluate(struct gf_jsonpath_run *run,
-                                         const struct gf_jsonpath_tree *query,
-                                         struct gf_doc_node current)
-{
-    return query->is_absolute ? constant_find(run, query) : first_find(run, query, current);
-}
-
 static bool found_add(void *context, struct gf_doc_node match)
 {
     struct gf_jsonpath_found *found = context;
@@ -95,21 +73,39 @@ static struct gf_doc_node arithmetic_evaluate(struct gf_jsonpath_call *call,
     return result;
 }
 
-static struct gf_doc_node evaluate(struct gf_jsonpath_call *call,
-                                   const struct gf_jsonpath_tree *node, struct gf_doc_node current)
+static struct gf_doc_node compute(struct gf_jsonpath_call *call,
+                                  const struct gf_jsonpath_tree *node, struct gf_doc_node current)
 {
-    if (!gf_budget_step(call->run->budget, 1))
-        return GF_JSONPATH_NOTHING;
     switch (node->kind) {
     case GF_JSONPATH_LITERAL:
         return node->literal;
     case GF_JSONPATH_QUERY:
-        return query_evaluate(call->run, node, current);
+        return first_find(call->run, node, current);
     case GF_JSONPATH_CALL:
         return call_evaluate(call, node, current);
     default:
         return arithmetic_evaluate(call, node, current);
     }
+}
+
+/* Computes a constant only once. Of a query, it gives the first match. */
+static struct gf_doc_node evaluate(struct gf_jsonpath_call *call,
+                                   const struct gf_jsonpath_tree *node, struct gf_doc_node current)
+{
+    if (!gf_budget_step(call->run->budget, 1))
+        return GF_JSONPATH_NOTHING;
+    for (size_t i = 0; node->is_absolute && i < GF_JSONPATH_CACHED; i++) {
+        struct gf_jsonpath_constant *constant = &call->run->constants[i];
+
+        if (!constant->operand) {
+            constant->operand = node;
+            constant->call.run = call->run;
+            constant->value = compute(&constant->call, node, current);
+        }
+        if (constant->operand == node)
+            return constant->value;
+    }
+    return compute(call, node, current);
 }
 
 /* Visits each value of an operand, or else Nothing. Returns false if a visit did. */
@@ -169,7 +165,7 @@ bool gf_jsonpath_test(struct gf_jsonpath_run *run, const struct gf_jsonpath_tree
         return false;
     switch (test->kind) {
     case GF_JSONPATH_QUERY:
-        return query_evaluate(run, test, current).body != NULL;
+        return evaluate(&(struct gf_jsonpath_call){.run = run}, test, current).body != NULL;
     case GF_JSONPATH_NOT:
         return !gf_jsonpath_test(run, test->first, current);
     case GF_JSONPATH_AND:

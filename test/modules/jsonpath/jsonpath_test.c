@@ -226,7 +226,7 @@ Test(jsonpath, explosions_end_the_budget)
     check("$[?$[*]==2]", ENDED);
     check("$[?2 in $]", ENDED);
     check("$[::-1]", ENDED);
-    check("$[?@!=$[-1]]", "");
+    check("$[?@!=$[-1] || @>avg($)]", "");
     document = expand(&texts[0], "[\"`a`\"]", 9999);
     check("$[?search(@,'a{999}b')]", ENDED);
     check("$[?search(@,'(a{999}){999}')]", ENDED);
