@@ -121,7 +121,7 @@ static bool collect(struct search *search, const struct gf_vectors_hits *nodes)
     if (!query->is_range)
         return search->hits.count == query->k;
     return search->hits.count < GF_VECTORS_SEEN_MAX &&
-           reach > query->radius + fabs(query->radius) * epsilon;
+           reach > search->radius + fabs(search->radius) * epsilon;
 }
 
 /* A walk measures about ef * M nodes, divided by the share that passes the filter. */
@@ -170,6 +170,14 @@ static bool search_graph(struct search *search)
     return false;
 }
 
+/* Rounded like a distance: a distance from a reply, used as the radius, finds its document. */
+static double radius_of(const struct gf_vector_space *space, const struct gf_vectors_query *query)
+{
+    if (!query->is_range)
+        return INFINITY;
+    return space->type == GF_VECTOR_FLOAT64 ? query->radius : (float)query->radius;
+}
+
 enum gf_vectors_result gf_vectors_search(const struct gf_vectors *vectors,
                                          const struct gf_vectors_query *query,
                                          struct gf_budget *budget, struct gf_vectors_hits *ret_hits)
@@ -179,7 +187,7 @@ enum gf_vectors_result gf_vectors_search(const struct gf_vectors *vectors,
         .query = query,
         .budget = budget,
         .limit = query->is_range ? UINT32_MAX : query->k,
-        .radius = query->is_range ? query->radius : INFINITY,
+        .radius = radius_of(&vectors->options.space, query),
     };
 
     *ret_hits = search.hits;

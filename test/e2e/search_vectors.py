@@ -108,6 +108,14 @@ class Vectors(ServerCase):
         self.assertEqual(self.search(query, blob(ORIGIN)), [(0, 0), (1, 1), (2, 4)])
         self.assertEqual(self.search(f"@n:[1 5] {query}", blob(ORIGIN)), [(1, 1), (2, 4)])
 
+    def test_a_distance_from_a_reply_is_within_that_radius(self):
+        self.create(f"SCHEMA v {field(metric='COSINE')}")
+        target = blob(self.fill(range(10))[0])
+        nearest = self.search("*=>[KNN 10 @v $q AS d]", target)
+        for count, (_, distance) in enumerate(nearest, 1):
+            query = f"@v:[VECTOR_RANGE {distance} $q]=>{{$YIELD_DISTANCE_AS: d}}"
+            self.assertEqual(self.search(query, target), nearest[:count])
+
     def test_the_nearest_of_several_vectors_counts(self):
         self.create(f"ON JSON SCHEMA $.chunks[*] AS v {field()}")
         for key, firsts in enumerate(([9, 1, 2], [3], [])):
