@@ -16,8 +16,29 @@ gf_library(modules
   aggregate/reducers.c
   aggregate/result.c
 
+  search/content.c
+  search/explain.c
+  search/find.c
+  search/find_options.c
+  search/find_part.c
+  search/find_reply.c
+  search/highlight.c
+  search/page.c
+  search/selection.c
+  search/selection_match.c
+  search/tagvals.c
   search/wire.c
 
+  query/clause.c
+  query/match.c
+  query/nearest.c
+  query/parse.c
+  query/parse_terms.c
+  query/parse_values.c
+  query/score.c
+  query/subset.c
+  query/syntax.c
+  query/words.c
   query/work.c
 
   index/columns.c

@@ -32,19 +32,14 @@ bool gf_geo_read_point(struct gf_exec *x, struct gf_geo_point *ret_point)
 
 bool gf_geo_parse_unit(struct gf_exec *x, struct gf_bytes word, double *ret_metres)
 {
-    static const struct {
-        const char *name;
-        double metres;
-    } units[] = {{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}};
+    double metres = gf_geo_unit_metres(word);
 
-    for (uint32_t i = 0; i < GF_COUNT(units); i++) {
-        if (gf_bytes_is(word, units[i].name)) {
-            *ret_metres = units[i].metres;
-            return true;
-        }
+    if (metres == 0) {
+        gf_reply_error(x->reply, GF_MSG_GEO_UNIT);
+        return false;
     }
-    gf_reply_error(x->reply, GF_MSG_GEO_UNIT);
-    return false;
+    *ret_metres = metres;
+    return true;
 }
 
 void gf_geo_reply_distance(struct gf_reply *reply, double distance)

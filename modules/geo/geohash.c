@@ -333,3 +333,16 @@ void gf_geo_area_cells(const struct gf_geo_area *area, struct gf_geo_cell cells[
             cells[i].steps = 0;
     }
 }
+
+double gf_geo_unit_metres(struct gf_bytes word)
+{
+    static const struct {
+        const char *name;
+        double metres;
+    } units[] = {{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}};
+
+    for (uint32_t i = 0; i < GF_COUNT(units); i++)
+        if (gf_bytes_is(word, units[i].name))
+            return units[i].metres;
+    return 0;
+}

@@ -15,6 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/bytes.h"
+
 #define GF_GEO_STEPS 26u /* bits of a column or row */
 #define GF_GEO_LON_MAX 180.0
 #define GF_GEO_LAT_MAX 85.05112878
@@ -58,6 +60,9 @@ struct gf_geo_point gf_geo_point_of(double score);
  * characters; the last one has no bits left and is '0'. */
 #define GF_GEO_TEXT_SIZE 11u
 void gf_geo_text(struct gf_geo_point point, char *text);
+
+/* gf_geo_unit_metres - the length of "m", "km", "ft" or "mi"; 0 for any other word. */
+double gf_geo_unit_metres(struct gf_bytes word);
 
 /* gf_geo_distance - metres. */
 double gf_geo_distance(struct gf_geo_point a, struct gf_geo_point b);

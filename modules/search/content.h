@@ -1,6 +1,7 @@
 /* The fields of a hash or a JSON document, as text for a reply. */
 #pragma once
 
+#include "modules/index/extract.h"
 #include "modules/search/engine.h"
 
 /* Where a value comes from: an attribute of the schema, a field of a hash, or a JSON path. */
@@ -9,11 +10,13 @@ struct gf_content_source;
 /* Reads the values of one query, a key at a time. Zeroed but for `plan` and `dialect`: ready. */
 struct gf_content {
     struct gf_search_plan *plan;
-    uint32_t dialect;                  /* from 3 on, a path gives a JSON array of all its matches */
+    uint32_t dialect;                  /* from 3 on, a path gives an array of all its matches */
     struct gf_content_source *sources; /* owned */
     struct gf_search_host *host;       /* of the open key */
     const struct gf_object *object;    /* of the open key */
-    struct gf_buf text;                /* owned; the last JSON value that was formatted */
+    const struct gf_content_source *root; /* the path $, once it has been needed */
+    struct gf_buf text; /* owned; the last value of gf_content_get ... */
+    enum gf_loaded kind; /* ... and what it was in the document */
 };
 
 void gf_content_deinit(struct gf_content *content);

@@ -92,3 +92,4 @@ struct gf_search_engine {
 
 extern const struct gf_search_engine gf_search_engine;  /* FT.SEARCH */
 extern const struct gf_search_engine gf_tagvals_engine; /* FT.TAGVALS */
+extern const struct gf_search_engine gf_explain_engine; /* FT.EXPLAIN */

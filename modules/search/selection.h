@@ -62,8 +62,8 @@ struct gf_selection_hit {
 /* Returns whether it wants more hits. */
 typedef bool (*gf_selection_visitor)(void *context, const struct gf_selection_hit *hit);
 
-/* gf_selection_visit - enters the index, visits the matches that the user may read in the order of
- * their numbers, and leaves.
+/* gf_selection_visit - enters the index, visits the matches that the user may read, and
+ * leaves.
  *
  * statistics  from gf_selection_sum; empty if none are needed
  * ret_total   all matches of this part, also those that were not visited

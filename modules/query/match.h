@@ -1,0 +1,86 @@
+/* The documents of one part of an index that a query matches.
+ *
+ * Each clause narrows a set of candidates, and an AND begins with its rarest child. Documents are
+ * looked at one by one only for the positions of words, and where there are fewer candidates than
+ * numbers in a range. The index must not change between gf_match_init and gf_match_deinit.
+ */
+#pragma once
+
+#include "modules/query/clause.h"
+#include "modules/query/subset.h"
+#include "modules/shapes/rows.h"
+
+/* The terms of one TEXT field that a word or a pattern stands for. */
+struct gf_match_terms {
+    struct gf_match_terms *next;
+    const struct gf_field *field;
+    struct gf_subset ids; /* of terms, not of documents */
+};
+
+/* What is known of one clause in this part. */
+struct gf_match_state {
+    struct gf_subset docs; /* of a TERM; of an AND if `is_alternative` */
+    struct gf_match_terms *terms;
+    uint64_t estimate;          /* of its matches: not fewer than there are */
+    double rarity;              /* of a TERM: its inverse document frequency */
+    struct gf_subset positions; /* of its words in one document */
+    struct gf_match_state *next_placed; /* the next sibling that has positions */
+    uint32_t position;          /* one of `positions` */
+    bool is_alternative;        /* an AND that a match of its parent need not satisfy */
+};
+
+/* A condition on documents. `test` NULL: all pass. */
+struct gf_match_filter {
+    bool (*test)(void *context, uint32_t doc);
+    void *context;
+};
+
+struct gf_match {
+    struct gf_work *work;
+    const struct gf_query_tree *tree;
+    const struct gf_index *index;
+    struct gf_match_state *states; /* by the numbers of the clauses */
+    struct gf_rows *distances;     /* for each of the tree's: gf_vectors_hit, by document */
+    struct gf_subset found;        /* all documents at first; the caller may narrow it */
+    const struct gf_clause *range; /* if set, the matches are not `found` but this range */
+    uint64_t total;
+};
+
+/* gf_match_init - looks up the terms. Call gf_match_deinit even if it fails. */
+bool gf_match_init(struct gf_match *match, const struct gf_query_tree *tree,
+                   const struct gf_index *index);
+void gf_match_deinit(struct gf_match *match);
+
+/* gf_match_run - finds the matches that pass the filter. KNN chooses among those. */
+bool gf_match_run(struct gf_match *match, struct gf_match_filter filter);
+
+/* gf_match_keep - removes the documents that do not pass from a set. */
+void gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter);
+
+bool gf_match_has(const struct gf_match *match, uint32_t doc);
+
+/* A walk over the matches, in an order that is the same while the index is. */
+struct gf_match_walk {
+    const struct gf_match *match;
+    struct gf_docset_walk docs;
+    struct gf_number_walk numbers;
+};
+
+struct gf_match_walk gf_match_walk(const struct gf_match *match);
+/* gf_match_next - counts a step. Returns false at the end, or if the work has failed. */
+bool gf_match_next(struct gf_match_walk *walk, uint32_t *ret_doc);
+
+/* gf_match_bounds - a range outside which no match has its only number in this field. */
+struct gf_number_range gf_match_bounds(const struct gf_match *match, const struct gf_field *field);
+
+static inline struct gf_match_state *gf_match_state(const struct gf_match *match,
+                                                    const struct gf_clause *clause)
+{
+    return &match->states[clause->number];
+}
+
+/* gf_match_is_all - whether a set has every document of the part. */
+static inline bool gf_match_is_all(const struct gf_match *match, const struct gf_subset *set)
+{
+    return set->docs.count == gf_index_all(match->index)->count;
+}

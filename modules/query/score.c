@@ -1,0 +1,144 @@
+/* The scorers. BM25STD is from Robertson and Zaragoza, "The Probabilistic Relevance Framework";
+ * the others follow the manual of RediSearch. */
+#include "modules/query/score.h"
+
+#include <math.h>
+
+#include "modules/query/words.h"
+
+#define BM25_K1 1.2
+#define BM25_B 0.75
+#define BM25_OLD_B 0.5
+#define TANH_STRETCH 4
+
+bool gf_scorer_find(struct gf_bytes name, enum gf_scorer *ret_scorer)
+{
+    static const char *const names[] = {
+        [GF_SCORER_BM25STD] = "bm25std",
+        [GF_SCORER_BM25STD_TANH] = "bm25std.tanh",
+        [GF_SCORER_BM25] = "bm25",
+        [GF_SCORER_TFIDF] = "tfidf",
+        [GF_SCORER_TFIDF_DOCNORM] = "tfidf.docnorm",
+        [GF_SCORER_DISMAX] = "dismax",
+        [GF_SCORER_DOCSCORE] = "docscore",
+    };
+
+    for (uint32_t i = 0; i < GF_COUNT(names); i++) {
+        if (gf_bytes_is(name, names[i])) {
+            *ret_scorer = (enum gf_scorer)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t length_of(const struct gf_match *match, const struct gf_subset *set)
+{
+    struct gf_docset_walk walk = {.set = &set->docs};
+    uint64_t length = 0;
+
+    if (gf_match_is_all(match, set))
+        return gf_index_total_length(match->index);
+    for (uint32_t doc; gf_work_step(match->work, 1) && gf_docset_next(&walk, &doc);)
+        length += gf_index_norms(match->index, doc).length;
+    return length;
+}
+
+void gf_score_count(struct gf_match *match, struct gf_match_filter filter, uint64_t *statistics)
+{
+    struct gf_subset visible = gf_subset_view(gf_index_all(match->index));
+    struct gf_work *work = match->work;
+
+    gf_match_keep(match, &visible, filter);
+    statistics[GF_SCORE_DOCS] = visible.docs.count;
+    statistics[GF_SCORE_LENGTH] = length_of(match, &visible);
+    for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(work, 1); i++) {
+        const struct gf_docset *docs = &match->states[i].docs.docs;
+
+        statistics[GF_SCORE_CLAUSES + i] =
+            filter.test ? gf_docset_count_common(docs, &visible.docs, &work->budget) : docs->count;
+    }
+    gf_subset_deinit(&visible, work);
+}
+
+static bool is_standard(enum gf_scorer scorer)
+{
+    return scorer == GF_SCORER_BM25STD || scorer == GF_SCORER_BM25STD_TANH;
+}
+
+/* A document may have come since the count, so any statistic may be 0. */
+void gf_score_prepare(struct gf_scoring *scoring, const uint64_t *statistics)
+{
+    const struct gf_match *match = scoring->match;
+    double docs = fmax(1, (double)statistics[GF_SCORE_DOCS]);
+
+    scoring->average_length = fmax(1, (double)statistics[GF_SCORE_LENGTH]) / docs;
+    for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(match->work, 1); i++) {
+        double having = fmax(1, (double)statistics[GF_SCORE_CLAUSES + i]);
+
+        match->states[i].rarity = is_standard(scoring->scorer)
+                                      ? log(1 + (docs - having + 0.5) / (having + 0.5))
+                                      : logb(1 + (docs + 1) / having);
+    }
+}
+
+static double term_score(const struct gf_scoring *scoring, const struct gf_clause *clause,
+                         uint32_t doc, double length)
+{
+    double frequency = gf_words_frequency(scoring->match, clause, doc);
+    double rarity = gf_match_state(scoring->match, clause)->rarity;
+    double average = scoring->average_length;
+
+    if (is_standard(scoring->scorer))
+        return rarity * frequency * (BM25_K1 + 1) /
+               (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length / average));
+    if (scoring->scorer == GF_SCORER_BM25)
+        return rarity * frequency / (frequency + BM25_K1 * (1 - BM25_OLD_B + BM25_OLD_B * average));
+    return scoring->scorer == GF_SCORER_DISMAX ? frequency : rarity * frequency;
+}
+
+static double clause_score(const struct gf_scoring *scoring, const struct gf_clause *clause,
+                           uint32_t doc, double length)
+{
+    bool takes_best = scoring->scorer == GF_SCORER_DISMAX && clause->kind == GF_CLAUSE_OR;
+    double total = 0;
+
+    if (!gf_words_apply(scoring->match, clause, doc))
+        return 0;
+    if (clause->kind == GF_CLAUSE_TERM)
+        total = term_score(scoring, clause, doc, length);
+    for (const struct gf_clause *child = clause->first;
+         child && gf_work_step(scoring->match->work, 1); child = child->next) {
+        double score = clause_score(scoring, child, doc, length);
+
+        total = takes_best ? fmax(total, score) : total + score;
+    }
+    return clause->weight * total;
+}
+
+static double document_score(const struct gf_scoring *scoring, uint32_t doc)
+{
+    const struct gf_match *match = scoring->match;
+    struct gf_index_norms norms = gf_index_norms(match->index, doc);
+    enum gf_scorer scorer = scoring->scorer;
+    double score;
+
+    if (scorer == GF_SCORER_DOCSCORE)
+        return norms.score;
+    score = clause_score(scoring, match->tree->root, doc, norms.length);
+    if (scorer == GF_SCORER_DISMAX)
+        return score;
+    score *= norms.score;
+    if (is_standard(scorer))
+        return scorer == GF_SCORER_BM25STD ? score : tanh(score / TANH_STRETCH);
+    if (scorer != GF_SCORER_BM25)
+        score /= fmax(1, scorer == GF_SCORER_TFIDF ? norms.frequency_max : norms.length);
+    return score / gf_words_spread(match, match->tree->root, doc);
+}
+
+double gf_score(const struct gf_scoring *scoring, uint32_t doc)
+{
+    double score = document_score(scoring, doc);
+
+    return isnan(score) ? 0 : score; /* huge weights can give infinity times 0 */
+}

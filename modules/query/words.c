@@ -1,0 +1,219 @@
+/* Terms, their frequencies and their positions. */
+#include "modules/query/words.h"
+
+#include <math.h>
+
+#define NOWHERE GF_NO_DOC /* positions are kept in the same kind of set as documents */
+
+/* ---- dictionaries -------------------------------------------------------------------------- */
+
+struct look_up {
+    struct gf_work *work;
+    struct gf_match_state *state;
+    const struct gf_field *field;
+};
+
+static bool term_add(void *context, const struct gf_term *term)
+{
+    const struct look_up *look_up = context;
+    struct gf_match_state *state = look_up->state;
+
+    gf_subset_unite(&state->docs, gf_subset_view(term->docs), look_up->work);
+    if (look_up->field->type != GF_FIELD_TEXT)
+        return true;
+    if (!state->terms || state->terms->field != look_up->field) {
+        struct gf_match_terms *terms = gf_work_alloc(look_up->work, 1, sizeof(*terms));
+
+        if (!terms)
+            return false;
+        *terms = (struct gf_match_terms){.next = state->terms, .field = look_up->field};
+        state->terms = terms;
+    }
+    gf_subset_add(&state->terms->ids, term->id, look_up->work);
+    return true;
+}
+
+static void field_look_up(const struct gf_match *match, const struct gf_clause *clause,
+                          const struct gf_field *field)
+{
+    struct look_up look_up = {match->work, gf_match_state(match, clause), field};
+    const struct gf_term_pattern *pattern = &clause->term.pattern;
+    struct gf_term term;
+
+    if (clause->term.is_pattern)
+        gf_index_expand(match->index, field, pattern, &match->work->budget, term_add, &look_up);
+    else if (gf_index_term(match->index, field, pattern->text, &term))
+        term_add(&look_up, &term);
+    if (look_up.state->terms)
+        gf_subset_own(&look_up.state->terms->ids, match->work);
+}
+
+void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause)
+{
+    const struct gf_schema *schema = match->tree->options.schema;
+    struct gf_subset *docs = &gf_match_state(match, clause)->docs;
+
+    if (clause->field)
+        field_look_up(match, clause, clause->field);
+    else
+        for (uint32_t i = 0; i < schema->fields_count && gf_work_step(match->work, 1); i++)
+            if (gf_text_fields_has(clause->term.texts, &schema->fields[i]))
+                field_look_up(match, clause, &schema->fields[i]);
+    if (!docs->is_view)
+        gf_subset_own(docs, match->work);
+}
+
+/* ---- occurrences --------------------------------------------------------------------------- */
+
+/* Counts the occurrences of the terms in a document. Adds them to `positions`, unless that is NULL. */
+static uint32_t occurrences_find(const struct gf_match *match, const struct gf_match_terms *terms,
+                                 uint32_t doc, struct gf_subset *positions)
+{
+    struct gf_occurrences all = gf_index_occurrences(match->index, terms->field, doc);
+    const struct gf_docset *ids = &terms->ids.docs;
+    uint32_t count = 0;
+
+    gf_work_step(match->work, 1);
+    if (ids->count == 1) {
+        all = gf_occurrences_of(&all, gf_docset_from(ids, 0));
+        if (!positions)
+            return all.count;
+    }
+    for (uint32_t i = 0; i < all.count && gf_work_step(match->work, 1); i++) {
+        if (!gf_docset_has(ids, gf_occurrences_term_id(&all, i)))
+            continue;
+        count++;
+        if (positions)
+            gf_subset_add(positions, gf_occurrences_position(&all, i), match->work);
+    }
+    return count;
+}
+
+double gf_words_frequency(const struct gf_match *match, const struct gf_clause *clause,
+                          uint32_t doc)
+{
+    const struct gf_match_state *state = gf_match_state(match, clause);
+    double frequency = 0;
+
+    if (clause->field)
+        return gf_docset_has(&state->docs.docs, doc);
+    for (const struct gf_match_terms *terms = state->terms; terms; terms = terms->next)
+        frequency += terms->field->weight * occurrences_find(match, terms, doc, NULL);
+    return frequency;
+}
+
+static void positions_add(const struct gf_match *match, const struct gf_clause *clause,
+                          uint32_t doc, struct gf_subset *positions)
+{
+    const struct gf_match_terms *terms = gf_match_state(match, clause)->terms;
+
+    if (!gf_words_apply(match, clause, doc))
+        return;
+    for (; terms; terms = terms->next)
+        occurrences_find(match, terms, doc, positions);
+    for (clause = clause->first; clause && gf_work_step(match->work, 1); clause = clause->next)
+        positions_add(match, clause, doc, positions);
+}
+
+/* ---- proximity ----------------------------------------------------------------------------- */
+
+/* Moves to the first position that is at least `from`. Returns whether there is one. */
+static bool seek(const struct gf_match *match, struct gf_match_state *state, uint32_t from)
+{
+    state->position = gf_docset_from(&state->positions.docs, from);
+    return state->position != NOWHERE && gf_work_step(match->work, 1);
+}
+
+/* Returns the list of the children that have words in the document, each at its first position. */
+static struct gf_match_state *children_place(const struct gf_match *match,
+                                             const struct gf_clause *clause, uint32_t doc)
+{
+    struct gf_match_state *first = NULL, **end = &first;
+
+    for (clause = clause->first; clause && gf_work_step(match->work, 1); clause = clause->next) {
+        struct gf_match_state *state = gf_match_state(match, clause);
+
+        gf_subset_deinit(&state->positions, match->work);
+        positions_add(match, clause, doc, &state->positions);
+        gf_subset_own(&state->positions, match->work);
+        if (seek(match, state, 0)) {
+            *end = state;
+            end = &state->next_placed;
+        }
+    }
+    *end = NULL;
+    return first;
+}
+
+static bool are_near_in_order(const struct gf_match *match, struct gf_match_state *first,
+                              uint32_t slop)
+{
+    do {
+        uint32_t between = 0;
+
+        for (struct gf_match_state *at = first; between <= slop; at = at->next_placed) {
+            if (!at->next_placed)
+                return true;
+            if (!seek(match, at->next_placed, at->position + 1))
+                return false;
+            between += at->next_placed->position - at->position - 1;
+        }
+    } while (seek(match, first, first->position + 1));
+    return false;
+}
+
+static bool are_near_in_any_order(const struct gf_match *match, struct gf_match_state *first,
+                                  uint32_t slop)
+{
+    for (;;) {
+        struct gf_match_state *lowest = first;
+        uint64_t highest = 0, count = 0;
+
+        for (struct gf_match_state *at = first; at; at = at->next_placed, count++) {
+            lowest = at->position < lowest->position ? at : lowest;
+            highest = at->position > highest ? at->position : highest;
+        }
+        if (highest > lowest->position && highest - lowest->position < count + slop)
+            return true;
+        if (!gf_work_step(match->work, count) || !seek(match, lowest, lowest->position + 1))
+            return false;
+    }
+}
+
+bool gf_words_are_near(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc)
+{
+    struct gf_match_state *first = children_place(match, clause, doc);
+    struct gf_proximity proximity = clause->all_of.proximity;
+
+    if (!first || !first->next_placed)
+        return true;
+    return proximity.in_order ? are_near_in_order(match, first, proximity.slop)
+                              : are_near_in_any_order(match, first, proximity.slop);
+}
+
+static double least_distance(const struct gf_match *match, struct gf_match_state *a,
+                             struct gf_match_state *b)
+{
+    struct gf_match_state *lower;
+    double least = INFINITY;
+
+    seek(match, a, 0);
+    do {
+        lower = a->position < b->position ? a : b;
+        least = fmin(least, fabs((double)a->position - b->position));
+    } while (least > 1 && seek(match, lower, lower->position + 1));
+    return least;
+}
+
+double gf_words_spread(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc)
+{
+    struct gf_match_state *at = children_place(match, clause, doc);
+    double sum = 0;
+
+    for (; at && at->next_placed; at = at->next_placed) {
+        double distance = least_distance(match, at, at->next_placed);
+
+        sum += distance * distance;
+    }
+    return fmax(1, floor(sqrt(sum)));
+}

@@ -1,0 +1,29 @@
+/* The terms of a query in a part: which documents have them, how often, and where. */
+#pragma once
+
+#include "modules/query/match.h"
+
+/* gf_words_look_up - fills `docs` and `terms` in the state of a TERM. */
+void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause);
+
+/* gf_words_apply - whether the words below a clause count for a document that its parent matches. */
+static inline bool gf_words_apply(const struct gf_match *match, const struct gf_clause *clause,
+                                  uint32_t doc)
+{
+    const struct gf_match_state *state = gf_match_state(match, clause);
+
+    return clause->kind != GF_CLAUSE_NOT && state->estimate > 0 &&
+           (!state->is_alternative || gf_docset_has(&state->docs.docs, doc));
+}
+
+/* gf_words_frequency - the occurrences of a TERM, each with its field's weight. A tag has one. */
+double gf_words_frequency(const struct gf_match *match, const struct gf_clause *clause,
+                          uint32_t doc);
+
+/* gf_words_are_near - whether a document has the proximity that an AND asks for. A child is at the
+ * position of any of its words. Children without words in the document are left out. */
+bool gf_words_are_near(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc);
+
+/* gf_words_spread - the root of the summed squares of the least distances between neighbouring
+ * children, rounded down; at least 1. */
+double gf_words_spread(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc);

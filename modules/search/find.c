@@ -1,0 +1,202 @@
+/* FT.SEARCH on the origin: from the answers of the parts to one page of rows. */
+#include "modules/search/find.h"
+
+#include "modules/search/wire.h"
+
+#define ROW_SIZE_MIN 2u
+
+static void content_load(struct gf_work *work, struct gf_loader *loader, struct gf_page_row *row)
+{
+    uint64_t content = gf_load_u64(loader);
+
+    if (content > GF_PAGE_GONE)
+        gf_loader_fail(loader);
+    row->content = (enum gf_page_content)content;
+    row->fields.data = loader->at;
+    while (content == GF_PAGE_LOADED && gf_load_u64(loader) != 0 && gf_work_step(work, 1)) {
+        (void)gf_load_bytes(loader); /* the reply reads them */
+        (void)gf_load_bytes(loader);
+        row->fields_count++;
+    }
+    row->fields.size = (size_t)(loader->at - row->fields.data);
+}
+
+static bool row_load(const struct gf_find *find, struct gf_loader *loader, struct gf_page_row *row)
+{
+    uint32_t count = find->selection->tree.distances_count;
+    struct gf_work *work = find->plan.work;
+
+    row->key = gf_load_bytes(loader);
+    if (find->order != GF_PAGE_UNORDERED) {
+        row->number = gf_load_double(loader);
+        row->text = gf_load_bytes(loader);
+    }
+    if (find->with_scores)
+        row->score = gf_load_double(loader);
+    if (count > 0)
+        row->distances = gf_work_alloc(work, count, sizeof(*row->distances));
+    for (uint32_t i = 0; row->distances && i < count; i++)
+        row->distances[i] = gf_load_double(loader);
+    content_load(work, loader, row);
+    return gf_work_step(work, 1) && gf_loader_ok(loader);
+}
+
+static void part_merge(struct gf_find *find, uint32_t part, struct gf_bytes answer)
+{
+    struct gf_loader loader = gf_search_loader(answer);
+    uint64_t total = gf_load_u64(&loader), count = gf_load_count(&loader, ROW_SIZE_MIN);
+
+    if (total > UINT32_MAX || count > total)
+        gf_loader_fail(&loader);
+    find->total += total;
+    for (; count > 0; count--) {
+        struct gf_page_row row = {.part = part};
+
+        if (!row_load(find, &loader, &row))
+            break;
+        gf_page_offer(&find->page, &row);
+    }
+    gf_search_loaded(find->plan.work, &loader);
+}
+
+static uint64_t rows_count(const struct gf_find *find, const struct gf_bytes *answers)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < find->plan.request.parts_count; i++) {
+        struct gf_loader loader = gf_search_loader(answers[i]);
+
+        (void)gf_load_u64(&loader); /* the total */
+        count += gf_load_count(&loader, ROW_SIZE_MIN);
+    }
+    return count;
+}
+
+static struct gf_page page_reorder(struct gf_page from, enum gf_page_order order)
+{
+    struct gf_page page = gf_page_of(from.work, order, from.count);
+
+    for (uint64_t i = 0; i < from.count && gf_work_ok(from.work); i++)
+        gf_page_offer(&page, &from.rows[i]);
+    return page;
+}
+
+static void page_cut(struct gf_page *page, uint64_t offset, uint64_t limit)
+{
+    if (page->count <= offset) {
+        page->count = 0;
+        return;
+    }
+    page->rows += offset;
+    page->count = page->count - offset < limit ? page->count - offset : limit;
+}
+
+static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
+{
+    uint64_t nearest = gf_selection_nearest(find->selection);
+    bool reorders = gf_find_reorders_nearest(find);
+
+    find->page = gf_page_of(find->plan.work, reorders ? GF_PAGE_NEAREST : find->order,
+                            gf_find_rows_needed(find, rows_count(find, answers)));
+    for (uint32_t i = 0; i < find->plan.request.parts_count; i++)
+        part_merge(find, i, answers[i]);
+    if (reorders)
+        find->page = page_reorder(find->page, find->order);
+    gf_page_sort(&find->page);
+    page_cut(&find->page, find->offset, find->limit);
+    find->total = find->total < nearest ? find->total : nearest;
+}
+
+static bool lacks_contents(const struct gf_page *page)
+{
+    for (uint64_t i = 0; i < page->count && gf_work_step(page->work, 1); i++)
+        if (page->rows[i].content == GF_PAGE_UNLOADED)
+            return true;
+    return false;
+}
+
+/* The rows get copies of their bytes, because the answers do not last through another round. */
+static void contents_ask(struct gf_page *page, struct gf_search_wire *question)
+{
+    for (uint64_t i = 0; i < page->count && gf_work_step(page->work, 1); i++) {
+        struct gf_page_row *row = &page->rows[i];
+
+        row->key = gf_work_copy(page->work, row->key);
+        row->text = gf_work_copy(page->work, row->text);
+        row->fields = gf_work_copy(page->work, row->fields);
+        if (row->content == GF_PAGE_UNLOADED) {
+            gf_search_put_u64(question, row->part);
+            gf_search_put_bytes(question, row->key);
+        }
+    }
+}
+
+static void contents_merge(struct gf_page *page, const struct gf_bytes *answers, uint32_t count)
+{
+    struct gf_loader *loaders = gf_work_alloc(page->work, count, sizeof(*loaders));
+
+    if (!loaders)
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        loaders[i] = gf_search_loader(answers[i]);
+    for (uint64_t i = 0; i < page->count && gf_work_step(page->work, 1); i++)
+        if (page->rows[i].content == GF_PAGE_UNLOADED)
+            content_load(page->work, &loaders[page->rows[i].part], &page->rows[i]);
+    for (uint32_t i = 0; i < count; i++)
+        gf_search_loaded(page->work, &loaders[i]);
+}
+
+static void gone_rows_drop(struct gf_find *find)
+{
+    struct gf_page *page = &find->page;
+    uint64_t kept = 0;
+
+    for (uint64_t i = 0; i < page->count && gf_work_step(page->work, 1); i++)
+        if (page->rows[i].content != GF_PAGE_GONE)
+            page->rows[kept++] = page->rows[i];
+    find->total -= page->count - kept;
+    page->count = kept;
+}
+
+static void round_begin(struct gf_find *find, enum gf_find_round round, struct gf_search_wire *wire)
+{
+    GF_ASSERT(round == find->round + 1);
+    find->round = round;
+    gf_search_put_u64(wire, round);
+}
+
+static enum gf_search_next find_merge(struct gf_search_plan *plan, const struct gf_bytes *answers,
+                                      struct gf_buf *question)
+{
+    struct gf_search_wire wire = {plan->work, question};
+    struct gf_find *find = (struct gf_find *)plan;
+
+    switch (find->round) {
+    case GF_FIND_STATISTICS:
+        round_begin(find, GF_FIND_ROWS, &wire);
+        gf_selection_sum(find->selection, answers, question);
+        break;
+    case GF_FIND_ROWS:
+        rows_merge(find, answers);
+        if (find->loads_keys && lacks_contents(&find->page)) {
+            round_begin(find, GF_FIND_CONTENTS, &wire);
+            contents_ask(&find->page, &wire);
+        }
+        break;
+    case GF_FIND_CONTENTS:
+        contents_merge(&find->page, answers, plan->request.parts_count);
+        break;
+    }
+    gone_rows_drop(find);
+    if (!gf_work_ok(plan->work))
+        return GF_SEARCH_FAILED;
+    return question->size > 0 ? GF_SEARCH_ASK_AGAIN : GF_SEARCH_REPLY;
+}
+
+const struct gf_search_engine gf_search_engine = {
+    .parse = gf_find_parse,
+    .answer = gf_find_answer,
+    .merge = find_merge,
+    .reply = gf_find_reply,
+    .destroy = gf_find_destroy,
+};

@@ -1,0 +1,159 @@
+/* A selection on one part: the statistics of its terms, and its matches. */
+#include "modules/query/nearest.h"
+#include "modules/search/selection_parts.h"
+#include "modules/search/wire.h"
+
+static bool is_readable(void *context, uint32_t doc)
+{
+    const struct gf_matches *matches = context;
+
+    return matches->host->may_read(matches->host, gf_index_key(matches->match.index, doc));
+}
+
+static struct gf_match_filter readable_filter(struct gf_matches *matches)
+{
+    return (struct gf_match_filter){matches->host->may_read ? is_readable : NULL, matches};
+}
+
+bool gf_matches_close(struct gf_matches *matches)
+{
+    gf_match_deinit(&matches->match);
+    matches->host->leave(matches->host);
+    return gf_work_ok(matches->match.work);
+}
+
+static bool matches_enter(struct gf_matches *matches, const struct gf_selection *selection,
+                          struct gf_search_host *host)
+{
+    const struct gf_index *index = gf_work_ok(selection->plan->work) ? host->enter(host) : NULL;
+
+    if (!index)
+        return false;
+    matches->host = host;
+    matches->scoring = (struct gf_scoring){.match = &matches->match, .scorer = selection->scorer};
+    return gf_match_init(&matches->match, &selection->tree, index) || gf_matches_close(matches);
+}
+
+/* ---- statistics ---------------------------------------------------------------------------- */
+
+static bool uses_statistics(const struct gf_selection *selection)
+{
+    return selection->is_scored && selection->scorer != GF_SCORER_DOCSCORE;
+}
+
+bool gf_selection_needs_statistics(const struct gf_selection *selection)
+{
+    return uses_statistics(selection) && selection->plan->request.parts_count > 1;
+}
+
+static uint64_t *statistics_create(const struct gf_query_tree *tree)
+{
+    return gf_work_alloc(tree->work, gf_score_statistics_count(tree), sizeof(uint64_t));
+}
+
+static bool statistics_put(const struct gf_query_tree *tree, const uint64_t *counts,
+                           struct gf_buf *buf)
+{
+    struct gf_search_wire wire = {tree->work, buf};
+
+    for (uint32_t i = 0; i < gf_score_statistics_count(tree) && gf_work_step(tree->work, 1); i++)
+        gf_search_put_u64(&wire, counts[i]);
+    return gf_work_ok(tree->work);
+}
+
+static void statistics_add(const struct gf_query_tree *tree, uint64_t *counts,
+                           struct gf_bytes bytes)
+{
+    struct gf_loader loader = gf_search_loader(bytes);
+
+    for (uint32_t i = 0; i < gf_score_statistics_count(tree) && gf_work_step(tree->work, 1); i++)
+        counts[i] += gf_load_u64(&loader);
+    gf_search_loaded(tree->work, &loader);
+}
+
+bool gf_selection_count(struct gf_selection *selection, struct gf_search_host *host,
+                        struct gf_buf *answer)
+{
+    uint64_t *counts = statistics_create(&selection->tree);
+    struct gf_matches matches;
+
+    if (!matches_enter(&matches, selection, host))
+        return false;
+    gf_score_count(&matches.match, readable_filter(&matches), counts);
+    return gf_matches_close(&matches) && statistics_put(&selection->tree, counts, answer);
+}
+
+bool gf_selection_sum(struct gf_selection *selection, const struct gf_bytes *answers,
+                      struct gf_buf *statistics)
+{
+    uint64_t *counts = statistics_create(&selection->tree);
+
+    for (uint32_t i = 0; i < selection->plan->request.parts_count; i++)
+        statistics_add(&selection->tree, counts, answers[i]);
+    return statistics_put(&selection->tree, counts, statistics);
+}
+
+/* ---- matches ------------------------------------------------------------------------------- */
+
+static void scoring_prepare(struct gf_matches *matches, const struct gf_selection *selection,
+                            struct gf_bytes statistics)
+{
+    uint64_t *counts = statistics_create(&selection->tree);
+
+    if (!counts)
+        return;
+    if (gf_selection_needs_statistics(selection))
+        statistics_add(&selection->tree, counts, statistics);
+    else
+        gf_score_count(&matches->match, readable_filter(matches), counts);
+    gf_score_prepare(&matches->scoring, counts);
+}
+
+static void narrow_to_keys(struct gf_match *match, struct gf_args keys)
+{
+    gf_subset_deinit(&match->found, match->work);
+    while (gf_args_left(&keys) > 0 && gf_work_ok(match->work)) {
+        struct gf_bytes key = gf_args_next(&keys);
+        uint32_t doc = gf_index_find(match->index, key);
+
+        if (doc != GF_NO_DOC && gf_docset_has(gf_index_all(match->index), doc))
+            gf_subset_add(&match->found, doc, match->work);
+        gf_work_step(match->work, 2 + key.size / GF_PACE_STEP_SIZE);
+    }
+}
+
+bool gf_matches_open(struct gf_matches *matches, struct gf_selection *selection,
+                     struct gf_search_host *host, struct gf_bytes statistics)
+{
+    if (!matches_enter(matches, selection, host))
+        return false;
+    if (uses_statistics(selection))
+        scoring_prepare(matches, selection, statistics);
+    if (selection->keys.words)
+        narrow_to_keys(&matches->match, selection->keys);
+    return gf_match_run(&matches->match, readable_filter(matches)) || gf_matches_close(matches);
+}
+
+bool gf_selection_visit(struct gf_selection *selection, struct gf_search_host *host,
+                        struct gf_bytes statistics, gf_selection_visitor visitor, void *context,
+                        uint64_t *ret_total)
+{
+    double distances[GF_QUERY_DISTANCES_MAX];
+    struct gf_selection_hit hit = {.distances = distances};
+    struct gf_match_walk walk;
+    struct gf_matches matches;
+
+    if (!gf_matches_open(&matches, selection, host, statistics))
+        return false;
+    hit.index = matches.match.index;
+    for (walk = gf_match_walk(&matches.match); gf_match_next(&walk, &hit.document);) {
+        hit.key = gf_index_key(hit.index, hit.document);
+        hit.score = selection->is_scored ? gf_score(&matches.scoring, hit.document) : 0;
+        for (uint32_t i = 0; i < selection->tree.distances_count; i++)
+            distances[i] = gf_nearest_distance(&matches.match, i, hit.document);
+        if (!visitor(context, &hit))
+            break;
+    }
+    *ret_total = matches.match.total;
+    return gf_matches_close(&matches);
+}
