@@ -60,6 +60,7 @@ gf_library(shards
   commands/function_list.c
   commands/hotkeys_command.c
   commands/hotkeys_get.c
+  commands/index_command.c
   commands/info_command.c
   commands/info_memory.c
   commands/info_node.c
@@ -103,6 +104,14 @@ gf_library(shards
   source/spool.c
   source/translate.c
   source/writer.c
+
+  indexes/definition.c
+  indexes/edit.c
+  indexes/indexes.c
+  indexes/instance.c
+  indexes/marks.c
+  indexes/pass.c
+  indexes/task.c
 
   caller/bridge.c
   caller/migration.c

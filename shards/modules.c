@@ -23,6 +23,7 @@ extern const struct gf_module gf_script_kill_module;
 extern const struct gf_module gf_function_list_module;
 extern const struct gf_module gf_function_module;
 extern const struct gf_module gf_hotkeys_module;
+extern const struct gf_module gf_index_module;
 extern const struct gf_module gf_info_module;
 extern const struct gf_module gf_latency_module;
 extern const struct gf_module gf_migrate_module;
@@ -68,6 +69,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_disk_module,
     &gf_archive_module,
     &gf_hotkeys_module,
+    &gf_index_module,
     &gf_info_module,
     &gf_latency_module,
     &gf_migrate_module,

@@ -13,6 +13,7 @@
 #include "shards/clients/listener.h"
 #include "shards/cluster/node.h"
 #include "shards/forward/gate.h"
+#include "shards/indexes/indexes.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/publish.h"
 #include "shards/peers/identity.h"
@@ -148,21 +149,25 @@ void gf_shutdown_poll(struct gf_worker *worker)
         shutdown->quiet = true;
         atomic_fetch_add(&server->quiet_count, 1);
     }
+    if (atomic_load(&server->quiet_count) < server->cores_count)
+        return;
+    gf_indexes_leave(worker);
     /* Nobody writes any more: what they wrote last has to count at the next start. */
-    if (atomic_load(&server->quiet_count) == server->cores_count &&
-        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
+    if (gf_indexes_are_quiet(worker) && gf_epochs_are_safe(worker, gf_epochs_last(worker)))
         gf_core_stop(worker->core);
 }
 
 void gf_shutdown_now(struct gf_worker *worker)
 {
     gf_source_leave(worker);
+    gf_indexes_leave(worker);
     gf_spread_leave(worker);
     gf_node_leave(worker);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||
-           !gf_gate_is_quiet(worker) || !gf_source_is_quiet(worker) || !log_is_quiet(worker)) {
+           !gf_gate_is_quiet(worker) || !gf_source_is_quiet(worker) || !log_is_quiet(worker) ||
+           !gf_indexes_are_quiet(worker)) {
         close_clients(worker, false);
         gf_core_turn(worker->core, true);
     }

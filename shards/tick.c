@@ -8,6 +8,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/export/tap.h"
 #include "shards/figures/usage.h"
+#include "shards/indexes/indexes.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
@@ -61,6 +62,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_durable_tick,
     gf_tracking_settle,
     gf_catalog_tick,
+    gf_indexes_tick,
     gf_stats_sample,
     gf_usage_tick,
     gf_balance_tick,

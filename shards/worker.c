@@ -24,6 +24,7 @@
 #include "shards/forward/tunnel_request.h"
 #include "shards/http/client.h"
 #include "shards/inbox.h"
+#include "shards/indexes/indexes.h"
 #include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
 #include "shards/messages/monitor.h"
@@ -332,6 +333,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_balance_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
+    gf_indexes_init(worker);
     gf_waiters_init(worker);
     gf_maxmemory_init(worker);
     worker->background = gf_background_create(worker);
@@ -360,6 +362,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
     gf_source_deinit(worker);
+    gf_indexes_deinit(worker);
     gf_incidents_stop(worker);
     gf_spread_stop(worker);
     gf_node_stop(worker);

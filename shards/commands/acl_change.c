@@ -4,7 +4,7 @@
  * (catalog/change.h). The answer comes when the log has the change, and the followers use it.
  *
  * In a spread cluster they change nothing themselves, and only propose the new value
- * (gf_wishes_send_users). So no node has users that the cluster has not committed.
+ * (gf_wishes_propose). So no node has users that the cluster has not committed.
  */
 #include "core/alloc.h"
 #include "core/text.h"

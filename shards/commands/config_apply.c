@@ -8,6 +8,7 @@
 #include "shards/commands/acl_command.h"
 #include "shards/commands/config_log.h"
 #include "shards/figures/usage.h"
+#include "shards/indexes/indexes.h"
 #include "shards/map/release.h"
 #include "shards/memory/eviction.h"
 #include "shards/memory/footprint.h"
@@ -75,6 +76,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
+    gf_indexes_apply_settings(worker);
     gf_usage_apply_settings(worker);
     gf_source_apply_settings(worker);
     gf_source_clock_apply_settings(worker);

@@ -98,13 +98,20 @@ const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
     return log && log->has_record[row - gf_settings_rows(&count)] ? &log->settings : NULL;
 }
 
+/* Once all indexes are dropped, a rewrite gives a log that a release without indexes can read. */
+static bool is_needless(const struct gf_worker *keeper, const struct gf_option *row)
+{
+    return gf_settings_is_indexes(row) && !keeper->config_log->settings.search_indexes[0] &&
+           !keeper->server->settings.search_indexes[0];
+}
+
 void gf_config_log_rewrite(struct gf_worker *keeper)
 {
     size_t count;
     const struct gf_option *rows = gf_settings_rows(&count);
 
     for (size_t i = 0; i < count; i++) {
-        if (gf_config_log_find(keeper, &rows[i]))
+        if (gf_config_log_find(keeper, &rows[i]) && !is_needless(keeper, &rows[i]))
             record_write(keeper, &rows[i]);
     }
 }

@@ -8,11 +8,18 @@
 
 struct gf_exec;
 
+/* Of indexes and aliases. */
+struct gf_index_names {
+    struct gf_key_table table;
+    struct gf_index_name *newest; /* a list; owned */
+};
+
 struct gf_indexes {
     struct gf_tasks tasks;
-    struct gf_list instances;  /* gf_instance.link; dropped ones, too, until they are freed */
-    struct gf_key_table names; /* of indexes and aliases */
-    struct gf_buf setting;     /* that they were made from */
+    struct gf_list instances; /* gf_instance.link; dropped ones, too, until they are freed */
+    struct gf_index_names names;
+    uint64_t setting_hash; /* of the setting that they were made from */
+    bool has_left;
     /* Runs an FT.DROPINDEX or FT.DROP that deletes the documents, too. A room above sets it. */
     void (*drop_documents)(struct gf_exec *x);
 };
@@ -21,6 +28,9 @@ void gf_indexes_init(struct gf_worker *worker);
 void gf_indexes_deinit(struct gf_worker *worker);
 void gf_indexes_apply_settings(struct gf_worker *worker);
 void gf_indexes_tick(struct gf_worker *worker);
+
+/* gf_indexes_leave - no client is left: all instances are dropped, and their writers end. */
+void gf_indexes_leave(struct gf_worker *worker);
 bool gf_indexes_are_quiet(const struct gf_worker *worker);
 
 /* gf_indexes_find - by name or alias; or NULL. Acquire it to keep it over a pause. */

@@ -17,6 +17,12 @@ enum gf_instance_entry {
     GF_INSTANCE_STARVED, /* there is no memory to bring it up to date */
 };
 
+enum gf_pass_result {
+    GF_PASS_WHOLE,      /* the index has all that happened before the pass */
+    GF_PASS_UNFINISHED, /* a scan goes on */
+    GF_PASS_STARVED,    /* keys were left out for lack of memory */
+};
+
 #define GF_INDEX_STARVED "OOM the index is incomplete, because there is no memory for it"
 
 struct gf_instance {
@@ -29,18 +35,20 @@ struct gf_instance {
     struct gf_observer observer;
     struct gf_marks *marks; /* in the order of gf_worker.owned; owned */
     struct gf_task writer;
-    struct gf_timer delay;  /* from the first mark to the pass */
-    struct gf_list waiting; /* readers, oldest first */
-    uint64_t passes_count;  /* that have begun */
+    struct gf_timer delay;      /* from the first mark to the pass */
+    struct gf_list waiting;     /* readers, oldest first */
+    uint64_t passes_count;      /* that have begun */
+    enum gf_pass_result result; /* of the last pass */
     uint32_t readers_count;
-    uint32_t holders_count;
-    bool is_writing; /* the writer's task is live */
-    bool is_starved; /* the last pass has left keys out */
+    uint32_t holders_count; /* with itself, until it is dismantled */
+    bool is_writing;        /* the writer's task is live */
+    bool is_starved;        /* the last pass has left keys out */
     bool is_dropped;
+    bool is_dismantled; /* only the schema is left */
 };
 
-/* gf_instance_create - takes the schema. gf_instance_drop - frees it in slices, once nobody holds
- * it. gf_instance_destroy - frees it at once, when the core ends. */
+/* gf_instance_create - takes the schema. gf_instance_drop - frees the index in slices, once no
+ * reader is inside. gf_instance_destroy - frees it at once, when the core ends. */
 struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf_schema *schema,
                                        uint64_t id);
 void gf_instance_drop(struct gf_instance *instance);
@@ -48,6 +56,7 @@ void gf_instance_destroy(struct gf_instance *instance);
 
 /* gf_instance_look - starts the writer if it has something to do. */
 void gf_instance_look(struct gf_instance *instance);
+void gf_instance_look_soon(struct gf_instance *instance);
 
 /* On the instance's core only. gf_instance_release ignores NULL. */
 struct gf_instance *gf_instance_acquire(struct gf_instance *instance);

@@ -3,7 +3,7 @@
  * The tasks of a core take turns, and share one slice in each turn of the core. A task pauses in
  * its budget's steps, and in the functions below that wait.
  *
- * On close: a core is not quiet before its tasks have ended.
+ * On close: a core turns until its tasks have ended.
  */
 #pragma once
 

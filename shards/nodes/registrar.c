@@ -641,7 +641,7 @@ static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf
     struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
     struct gf_buf list = {0};
 
-    if (gf_shared_undoes_users(gf_buf_bytes(&registrar->next_shared), &command,
+    if (gf_shared_is_overtaken(gf_buf_bytes(&registrar->next_shared), &command,
                                wish->known_version))
         return GF_WISH_OVERTAKEN;
     gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));

@@ -45,7 +45,7 @@ struct gf_wish {
     enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN, GF_WISH_RECOVER } kind;
     struct gf_bytes subject; /* or the name of the node; or a partition's number, empty for all */
     struct gf_bytes request;
-    uint64_t known_version; /* for gf_shared_undoes_users */
+    uint64_t known_version; /* for gf_shared_is_overtaken */
     uint64_t term;          /* the ticket; 0 at first */
     uint64_t version;
 };

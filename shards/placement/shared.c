@@ -69,19 +69,21 @@ uint64_t gf_shared_version(struct gf_bytes list)
     return version;
 }
 
-static bool sets_users(struct gf_bytes subject)
+static bool sets(struct gf_bytes subject, const char *option)
 {
-    return gf_text_take(&subject, GF_SHARED_USERS);
+    return gf_text_take(&subject, option);
 }
 
 /* A node that asks again, after a change of the leader, may find its own command. */
-bool gf_shared_undoes_users(struct gf_bytes list, const struct gf_shared_command *command,
+bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
                             uint64_t known_version)
 {
+    const char *option =
+        sets(command->subject, GF_SHARED_USERS) ? GF_SHARED_USERS : GF_SHARED_INDEXES;
     struct gf_shared_command old;
 
-    while (sets_users(command->subject) && gf_shared_next(&list, &old)) {
-        if (old.version > known_version && sets_users(old.subject) &&
+    while (sets(command->subject, option) && gf_shared_next(&list, &old)) {
+        if (old.version > known_version && sets(old.subject, option) &&
             !gf_bytes_equal(old.request, command->request))
             return true;
     }

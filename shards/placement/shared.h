@@ -17,6 +17,7 @@
 #define GF_SHARED_SETTINGS "c"
 #define GF_SHARED_LIBRARIES "f"
 #define GF_SHARED_USERS GF_SHARED_SETTINGS "user "
+#define GF_SHARED_INDEXES GF_SHARED_SETTINGS "search_indexes "
 
 struct gf_shared_command {
     uint64_t version; /* of the map that brought it */
@@ -39,7 +40,7 @@ bool gf_shared_is_valid(struct gf_bytes list);
 /* gf_shared_version - of the last command; 0 for an empty list. */
 uint64_t gf_shared_version(struct gf_bytes list);
 
-/* gf_shared_undoes_users - the command replaces all users, but was made by a node that had run the
+/* gf_shared_is_overtaken - the command replaces all users or indexes, but was made by a node that had run the
  * list only up to `known_version`, and another one has changed them since. */
-bool gf_shared_undoes_users(struct gf_bytes list, const struct gf_shared_command *command,
+bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
                             uint64_t known_version);

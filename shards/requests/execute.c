@@ -31,6 +31,11 @@ static inline bool over_memory(const struct gf_worker *worker, size_t size)
            worker->memory_ceiling;
 }
 
+bool gf_may_drop_indexes(const struct gf_worker *worker, const struct gf_command *command)
+{
+    return (command->traits & GF_FLUSHES) && worker->settings.search_indexes[0];
+}
+
 bool gf_worker_has_room(struct gf_worker *worker, size_t size)
 {
     return !over_memory(worker, size) || gf_maxmemory_admits(worker, size);

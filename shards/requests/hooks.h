@@ -30,7 +30,7 @@ struct gf_request_hooks {
     uint32_t (*subscriptions_count)(const struct gf_conn *conn);
     /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
     void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
-    /* Starts a script or compound command outside a transaction. false: try it again later. */
+    /* Starts a script, compound command or flush outside a transaction. false: try it later. */
     bool (*script)(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
     /* Starts an EXEC that has a script among its commands, or needs a script's way of pausing. */

@@ -237,6 +237,18 @@ static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool ha
            !gf_hot_keys_meet(conn, plan);
 }
 
+/* Returns false: not now. */
+static bool start_as_job(struct gf_conn *conn, const struct gf_ahead *ahead,
+                         const struct gf_bytes *words)
+{
+    if (conn->requests_count > 0) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    return conn->worker->request_hooks->script(conn, ahead->command, words,
+                                               ahead->parsed.words_count);
+}
+
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                        const struct gf_bytes *words)
 {
@@ -245,6 +257,8 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     bool started = true;
     bool has_keys;
 
+    if (GF_UNLIKELY(gf_may_drop_indexes(worker, ahead->command)) && !worker->directory)
+        return start_as_job(conn, ahead, words);
     gf_plan_init(&plan, worker, ahead->command);
     plan.one_core = gf_conn_sees_one_core(conn);
     has_keys = gf_plan_keys(&plan, words, ahead->parsed.words_count);

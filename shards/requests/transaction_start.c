@@ -272,6 +272,11 @@ static bool goes_as_script(const struct gf_worker *worker, const struct gf_trans
 
     if (transaction->is_over_nodes)
         return true;
+    for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
+         i++) {
+        if (gf_may_drop_indexes(worker, transaction->commands[i].command))
+            return true;
+    }
     if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))
         return transaction->has_scripts;
     for (uint32_t i = 0; i < transaction->commands_count; i++)

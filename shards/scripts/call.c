@@ -160,7 +160,7 @@ enum gf_txn_verdict gf_call_on_keys_here(struct gf_batch *batch, struct gf_call 
     return verdict;
 }
 
-enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+static enum gf_txn_verdict run_anywhere(struct gf_batch *batch, struct gf_call *call)
 {
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
     enum gf_txn_verdict verdict;
@@ -168,6 +168,40 @@ enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call
     if (GF_UNLIKELY(hooks != NULL) && hooks->on_keys(batch, call, &verdict))
         return verdict;
     return gf_call_on_keys_here(batch, call);
+}
+
+static void indexes_drop(struct gf_batch *batch, const struct gf_call *flush)
+{
+    struct gf_chain unread = {0};
+    struct gf_call call = *flush;
+
+    call.words = &GF_BYTES("FT._DROPALL");
+    call.words_count = 1;
+    call.command = gf_registry_find(batch->hold.worker->plugins->registry, call.words[0]);
+    call.reply = &unread;
+    if (call.command && (call.command->flags & GF_HOME))
+        (void)gf_call_on_conn(batch, &call, gf_call_conn(batch, &call));
+    gf_chain_clear(&unread);
+}
+
+/* A client's flush of database 0 drops the indexes, too. That of REPLICAOF's source does not. */
+static enum gf_txn_verdict run_flush(struct gf_batch *batch, struct gf_call *call)
+{
+    size_t size_if_ok = gf_chain_size(call->reply) + strlen("+OK\r\n");
+    enum gf_txn_verdict verdict = run_anywhere(batch, call);
+
+    if (verdict == GF_TXN_GO && gf_chain_size(call->reply) == size_if_ok &&
+        (call->db == 0 || (call->command->traits & GF_ALL_DATABASES)) &&
+        !GF_USER_IS_SOURCE(batch->job->user))
+        indexes_drop(batch, call);
+    return verdict;
+}
+
+enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+{
+    if (GF_UNLIKELY(gf_may_drop_indexes(batch->hold.worker, call->command)))
+        return run_flush(batch, call);
+    return run_anywhere(batch, call);
 }
 
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn)

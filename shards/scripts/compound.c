@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/map/keys.h"
 #include "shards/scripts/call_reply.h"
 #include "shards/scripts/job.h"
@@ -96,6 +97,8 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_call call = gf_job_call(job);
 
+    if (call.command->traits & GF_FLUSHES)
+        return gf_call_on_keys(batch, &call);
     return gf_compound_run(batch, &call, job->conn);
 }
 

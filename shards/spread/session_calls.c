@@ -233,9 +233,9 @@ static void wish(struct span *span)
     gf_wishes_send(span->batch, span->call, span->own);
 }
 
-static void wish_users(struct span *span)
+static void propose(struct span *span)
 {
-    gf_wishes_send_users(span->batch, span->call, span->own, span->adopted_version);
+    gf_wishes_propose(span->batch, span->call, span->own, span->adopted_version);
 }
 
 /* The answer is an error unless all nodes agree. */
@@ -332,6 +332,14 @@ static bool kills_elsewhere(const struct gf_conn *conn, const struct gf_bytes *w
     return false;
 }
 
+/* A drop that deletes documents does so first, and then sends a plain one. */
+static bool keeps_documents(const struct gf_conn *conn, const struct gf_bytes *words,
+                            uint32_t count)
+{
+    (void)conn;
+    return (count > 2 && words[2].size > 0) == gf_bytes_is(words[0], "FT.DROP");
+}
+
 static const struct row {
     const char *name;
     const char *subcommand; /* or NULL */
@@ -359,9 +367,17 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = adoption_await},
     {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = adoption_await},
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = adoption_await},
-    {.name = "ACL", .subcommand = "SETUSER", .run = wish_users, .check = adoption_await},
-    {.name = "ACL", .subcommand = "DELUSER", .run = wish_users, .check = adoption_await},
-    {.name = "ACL", .subcommand = "LOAD", .run = wish_users, .check = adoption_await},
+    {.name = "ACL", .subcommand = "SETUSER", .run = propose, .check = adoption_await},
+    {.name = "ACL", .subcommand = "DELUSER", .run = propose, .check = adoption_await},
+    {.name = "ACL", .subcommand = "LOAD", .run = propose, .check = adoption_await},
+    {.name = "FT.CREATE", .run = propose, .check = adoption_await},
+    {.name = "FT.ALTER", .run = propose, .check = adoption_await},
+    {.name = "FT.DROPINDEX", .run = propose, .check = adoption_await, .applies = keeps_documents},
+    {.name = "FT.DROP", .run = propose, .check = adoption_await, .applies = keeps_documents},
+    {.name = "FT._DROPALL", .run = propose, .check = adoption_await},
+    {.name = "FT.ALIASADD", .run = propose, .check = adoption_await},
+    {.name = "FT.ALIASUPDATE", .run = propose, .check = adoption_await},
+    {.name = "FT.ALIASDEL", .run = propose, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "REPLICAOF", .run = ask_leader},

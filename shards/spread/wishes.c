@@ -207,8 +207,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         gf_reply_error(&to, refusals[result].error);
 }
 
-void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
-                          uint64_t known_version)
+void gf_wishes_propose(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
+                       uint64_t known_version)
 {
     struct gf_bytes words[8] = {GF_BYTES("CONFIG"), GF_BYTES("SET")};
     struct gf_call set = {.words = words, .words_count = 2};

@@ -11,11 +11,11 @@
  * the reply of the call; or else an error does. */
 void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply);
 
-/* gf_wishes_send_users - the same for a change of users, which this node has not made yet. If there
+/* gf_wishes_propose - the same for a change of users or indexes, which this node has not made yet. If there
  * is anything to change, `reply` is an array: names and values of options, then the client's reply.
  */
-void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
-                          uint64_t known_version);
+void gf_wishes_propose(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
+                       uint64_t known_version);
 
 /* gf_wishes_receive - on any core of any node. */
 void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);

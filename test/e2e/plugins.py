@@ -59,6 +59,28 @@ def tearDownModule():
     shutil.rmtree(FOLDER)
 
 
+class Observer(unittest.TestCase):
+    def test_it_hears_of_commands_expiry_and_replay(self):
+        module, key = os.path.join(FOLDER, "recent.so"), "seen:1"
+        options = ("--durability", "sync", "--load-module", module)
+        build(module, shutil.copy(os.path.join(os.path.dirname(SOURCE), "recent.c"), FOLDER))
+        with Server(binary(), *options, cores=2) as server:
+            with server.client() as client:
+                for name, *rest in (("SET", 1), ("SET", 2), ("INCR",), ("DEL",), ("SADD", 1), ("SADD", 2), ("PEXPIRE", 20)):
+                    replies = client.pipeline([("MULTI",), (name, key, *rest), ("RECENT.TAKE", key), ("EXEC",)])
+                    self.assertEqual(replies[-1].value[-1], bulk(key), name)
+                self.assertTrue(eventually(lambda: client.call("RECENT.TAKE", key) == bulk(key)))
+                client.pipeline([("INCR", name) for name in ("seen:{a}1", "seen:{a}2", "seen:{a}1", "other{a}")])
+            server.kill()
+            server.restart(*options)
+            with server.client() as client:
+                self.assertEqual(client.call("RECENT.TAKE", "{a}"), bulk("seen:{a}1"))
+            server.end()
+            server.restart("--durability", "sync", "--enable-module-command", "yes")
+            with server.client() as client:
+                self.assertTrue(client.call("MODULE", "LOAD", module).is_error())
+
+
 class Loaded(ServerCase):
     """At start."""
     options = ("--load-module", TALLY)

@@ -2,3 +2,6 @@
 add_library(tally MODULE tally.c)
 set_target_properties(tally PROPERTIES PREFIX "")
 target_include_directories(tally PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
+
+add_library(recent MODULE recent.c)
+target_include_directories(recent PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)

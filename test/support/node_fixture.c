@@ -13,6 +13,7 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
+#include "shards/indexes/indexes.h"
 #include "shards/messages/pubsub.h"
 #include "shards/shutdown.h"
 
@@ -105,7 +106,8 @@ static bool node_is_empty(struct node *node)
     for (uint16_t core = 0; core < node->server.cores_count; core++) {
         const struct gf_worker *worker = node_enter(node, core);
 
-        if (!gf_listeners_stopped(worker) || !gf_shutdown_is_quiet(worker))
+        if (!gf_listeners_stopped(worker) || !gf_shutdown_is_quiet(worker) ||
+            !gf_indexes_are_quiet(worker))
             return false;
     }
     return true;

@@ -65,8 +65,8 @@ Test(shared, users_that_were_made_of_older_ones_are_noticed)
 
     put(3, GF_SHARED_USERS "requirepass ");
     put(4, "cx.");
-    cr_expect(gf_shared_undoes_users(gf_buf_bytes(&list), &late, 2));
-    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &late, 3));
-    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &again, 2));
-    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &option, 0));
+    cr_expect(gf_shared_is_overtaken(gf_buf_bytes(&list), &late, 2));
+    cr_expect_not(gf_shared_is_overtaken(gf_buf_bytes(&list), &late, 3));
+    cr_expect_not(gf_shared_is_overtaken(gf_buf_bytes(&list), &again, 2));
+    cr_expect_not(gf_shared_is_overtaken(gf_buf_bytes(&list), &option, 0));
 }

@@ -1,0 +1,29 @@
+/* The text of the setting `search-indexes`, which logs and backups store. It has one line for each
+ * index and alias. A line ends with a semicolon, and an alias stands behind its index.
+ *
+ *     index books PREFIX 1 book: SCHEMA title TEXT;     the words of FT.CREATE
+ *     alias catalog books;
+ *
+ * Each word follows one space. A byte that is no visible ASCII, or is % or ;, is written as %XX.
+ */
+#pragma once
+
+#include "core/buf.h"
+
+#define GF_DEFINITION_INDEX "index"
+#define GF_DEFINITION_ALIAS "alias"
+
+/* Zeroed at first. It can be used for one line after the other. */
+struct gf_definition {
+    struct gf_bytes line; /* without its end */
+    struct gf_bytes kind;
+    struct gf_bytes *words; /* decoded, at least two; the first is the name; owned */
+    uint32_t words_count;
+};
+
+/* gf_definition_next - takes a line off `rest`. At the end it frees the words and returns false. */
+bool gf_definition_next(struct gf_bytes *rest, struct gf_definition *definition);
+
+/* gf_definition_write - appends a line. */
+void gf_definition_write(struct gf_buf *text, const char *kind, const struct gf_bytes *words,
+                         uint32_t count);

@@ -1,0 +1,98 @@
+/* Collects the keys that an index must look at. See marks.h. */
+#include "shards/indexes/marks.h"
+
+#include "shards/indexes/instance.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SPARE_MARKS 4096u
+
+void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, uint16_t partition)
+{
+    uint64_t seed = instance->worker->server->hash_seed;
+
+    *marks = (struct gf_marks){.instance = instance, .partition = partition, .is_void = true};
+    gf_dict_init(&marks->changed, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
+}
+
+void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
+{
+    GF_ASSERT(!marks->keyspace);
+    gf_dict_free_paced(&marks->changed, pace);
+    gf_dict_free_paced(&marks->pending, pace);
+}
+
+static bool key_add(struct gf_dict *keys, struct gf_bytes key)
+{
+    return key.size <= GF_PACKED_SIZE_MAX &&
+           gf_dict_put(keys, key, NULL, NULL) != GF_DICT_NO_MEMORY;
+}
+
+void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key)
+{
+    marks->is_void |= !key_add(&marks->pending, key);
+}
+
+/* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less work.
+ * A core that has borrowed the partition leaves the timer alone: the owner's tick finds the marks. */
+void gf_marks_changed(void *state, struct gf_bytes key)
+{
+    struct gf_marks *marks = state;
+    uint64_t count = gf_dict_count(&marks->changed);
+
+    if (marks->has_overflowed)
+        return;
+    marks->has_overflowed = count > 2 * gf_keyspace_count(marks->keyspace) + SPARE_MARKS ||
+                            !key_add(&marks->changed, key);
+    if (count == 0 && gf_core_here() == marks->instance->worker->core)
+        gf_instance_look_soon(marks->instance);
+}
+
+void gf_marks_ended(void *state)
+{
+    struct gf_marks *marks = state;
+
+    gf_core_assert_here(marks->instance->worker->core->id);
+    marks->keyspace = NULL;
+    marks->is_void = true;
+}
+
+void gf_marks_observe(struct gf_marks *marks, struct gf_keyspace *keyspace)
+{
+    if (marks->keyspace)
+        gf_observer_detach(&marks->instance->observer, marks->keyspace);
+    if (keyspace)
+        gf_observer_attach(&marks->instance->observer, keyspace, marks);
+    marks->keyspace = keyspace;
+    marks->cursor = 0;
+    marks->is_scanning = keyspace && gf_keyspace_count(keyspace) > 0;
+    marks->has_overflowed = false;
+    marks->is_void = false;
+}
+
+bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition)
+{
+    return marks->keyspace == partition->databases[0] && !marks->has_overflowed && !marks->is_void;
+}
+
+bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition)
+{
+    return gf_marks_are_valid(marks, partition) && !marks->is_scanning &&
+           gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
+}
+
+static void scan_visit(void *context, struct gf_object *object)
+{
+    struct gf_marks *marks = context;
+
+    if (gf_observer_adopt(&marks->instance->observer, object))
+        gf_marks_add_pending(marks, gf_object_key(object));
+}
+
+/* With the expired keys: a script or a log whose clock is behind may still prolong them. */
+void gf_marks_scan(struct gf_marks *marks, uint32_t count)
+{
+    marks->cursor = gf_keyspace_scan(marks->keyspace, marks->cursor, count, 0, scan_visit, marks);
+    marks->is_scanning = marks->cursor != 0;
+}

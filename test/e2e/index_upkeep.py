@@ -1,0 +1,277 @@
+#!/usr/bin/python3
+"""Definitions of indexes last, and an index agrees with a plain scan of the keys whatever happens to them."""
+
+import os
+import random
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from cluster_nodes import Cluster                                   # noqa: E402
+from spread_moves import drain, join                                # noqa: E402
+from spread_nodes import Spread                                     # noqa: E402
+from support.fixture import eventually, run, start_server           # noqa: E402
+from support.resp import OK, error, number, plain                   # noqa: E402
+
+OPTIONS = ("--enable-debug-command", "yes", "--search-timeout", 0, "--pin-cores", "no")
+SCHEMA = ("PREFIX", 1, "d:", "SCHEMA", "n", "NUMERIC", "t", "TAG")
+VALUES = range(3)
+HALF_DONE = """for _, key in ipairs(KEYS) do redis.call('HSET', key, 'n', 99) end
+for i = 1, 30000 do end
+for _, key in ipairs(KEYS) do redis.call('HSET', key, 'n', 1) end"""
+
+
+def random_write(chance):
+    a, b = (f"{chance.choice('dddx')}:{chance.randrange(30)}" for _ in range(2))
+    put = ("HSET", a, "n", chance.choice(VALUES))
+    return chance.choice([[put]] * 5 + [
+        [("DEL", a, b)], [("HDEL", a, "n")], [("SET", a, "abcde")], [("RENAME", a, b)], [("MOVE", a, 1)],
+        [("COPY", a, b, "REPLACE")], [("HSET", a, "long", "x" * chance.randrange(9000))], [("EXPIRE", a, 9999)],
+        [("MULTI",), put, ("HSET", b, "n", 0), ("EXEC",)]])
+
+
+class Case(unittest.TestCase):
+    def start(self, *options):
+        self.server = self.enterContext(start_server(*OPTIONS, *options, cores=2))
+        self.use(self.server)
+
+    def use(self, node):
+        self.client = self.enterContext(node.client(60))
+
+    def must(self, *words):
+        reply = self.client.call(*words)
+        self.assertFalse(reply.is_error(), (words, reply))
+        return plain(reply)
+
+    def create(self, name="i"):
+        self.must("FT.CREATE", name, *SCHEMA)
+
+    def fill(self, count=100):
+        self.client.pipeline([("HSET", f"d:{i}", "n", i % len(VALUES)) for i in range(count)])
+
+    def count(self, query="*", name="i"):
+        return self.must("FT.SEARCH", name, query, "LIMIT", 0, 0)[0]
+
+    def info(self, name):
+        return int(self.must("INFO").split(f"\n{name}:".encode())[1].split()[0])
+
+    def check(self, name="i"):
+        found = [self.must("FT.SEARCH", name, f"@n:[{n} {n}]", "NOCONTENT", "LIMIT", 0, 9999)[1:] for n in VALUES]
+        keys = self.must("KEYS", "d:*")
+        replies = self.client.pipeline([("HGET", key, "n") for key in keys])
+        for n in VALUES:
+            self.assertCountEqual(found[n], [key for key, it in zip(keys, replies) if it.value == b"%d" % n])
+        self.assertEqual(self.count(name=name), sum(not it.is_error() for it in replies))
+
+    def churn(self, seed, rounds=3):
+        chance = random.Random(seed)
+        for _ in range(rounds):
+            self.client.pipeline([words for _ in range(12) for words in random_write(chance)])
+            self.check()
+
+
+class Definitions(Case):
+    def test_names_and_errors(self):
+        self.start()
+        self.create()
+        self.create("j")
+        self.must("FT.ALIASADD", "a", "i")
+        for text, *words in (
+                ("Index already exists", "FT.CREATE", "i", *SCHEMA), ("Unknown index name", "FT.DROPINDEX", "k"),
+                ("Unknown index name", "FT.ALTER", "k", "SCHEMA", "ADD", "m", "TAG"),
+                ("Unknown argument", "FT.DROPINDEX", "i", "D"), ("Alias already exists", "FT.ALIASADD", "a", "j"),
+                ("Unknown index name (or name is an alias itself)", "FT.ALIASADD", "b", "a"),
+                ("Alias conflicts with an existing index name", "FT.ALIASUPDATE", "j", "i"),
+                ("Alias does not exist", "FT.ALIASDEL", "i")):
+            self.assertEqual(self.client.call(*words), error(text))
+        self.assertTrue(self.client.call("CONFIG", "SET", "search-indexes", "").is_error())
+        self.must("HSET", "d:1", "m", "x")
+        self.must("FT.ALIASUPDATE", "a", "j")
+        self.must("FT.ALTER", "j", "SCHEMA", "ADD", "m", "TAG")
+        self.assertEqual(self.count("@m:{x}", "a"), 1)
+        self.must("FT.DROP", "a", "KEEPDOCS")
+        self.assertEqual(self.client.call("FT.ALIASDEL", "a"), error("Alias does not exist"))
+        self.assertEqual(self.must("FT._LIST"), [b"i"])
+        self.must("SELECT", 1)
+        self.assertEqual(self.client.call("FT.CREATE", "k", *SCHEMA), error("Cannot create index on db != 0"))
+
+    def test_a_flush_of_database_0_drops_them(self):
+        self.start("--durability", "sync")
+        for flush in ([("FLUSHDB",)], [("SELECT", 1), ("FLUSHALL", "ASYNC"), ("SELECT", 0)],
+                      [("MULTI",), ("FLUSHALL",), ("EXEC",)], [("EVAL", "redis.call('FLUSHDB')", 0)]):
+            self.create()
+            self.fill(10)
+            self.client.pipeline([("FLUSHALL", "WRONG"), ("SELECT", 1), ("FLUSHDB",), ("SELECT", 0)])
+            self.assertEqual(self.count(), 10)
+            replies = self.client.pipeline([*flush, ("FT._LIST",), ("DBSIZE",)])
+            self.assertEqual(list(map(plain, replies[-2:])), [[], 0], flush)
+
+    def test_restarts_and_rewrites(self):
+        options = ("--durability", "sync", "--log-piece-size", "8kb")
+        odd = b"a; %41\n\0\xff"
+        self.start(*options)
+        self.create(odd)
+        self.must("FT.ALIASADD", "i", odd)
+        self.must("HSET", "d:large", "n", 1, *range(9000))
+        for seed in range(2):
+            self.churn(seed)
+            self.server.kill()
+            self.server.restart(*OPTIONS, *options)
+            self.use(self.server)
+            self.assertTrue(eventually(lambda: self.info("loading") == 0, 30))
+            self.check(odd)
+            self.must("BGREWRITEAOF")
+            self.assertTrue(eventually(lambda: self.info("aof_rewrite_in_progress") == 0, 30))
+
+
+class Keys(Case):
+    def test_random_writes(self):
+        self.start("--command-slice-elements", 20)
+        self.fill()
+        self.create()
+        for seed in range(4):
+            self.churn(seed, 8)
+            self.must("SWAPDB", 0, 1)
+            self.check()
+        self.must("HSET", "model", "n", 2)
+        self.must("RESTORE", "d:restored", 0, self.must("DUMP", "model"))
+        self.check()
+
+    def test_json(self):
+        self.start()
+        self.must("FT.CREATE", "i", "ON", "JSON", "SCHEMA", "$.n", "AS", "n", "NUMERIC")
+        for count, *words in ((1, "JSON.SET", "a", "$", '{"n":1}'), (0, "JSON.NUMINCRBY", "a", "$.n", 1),
+                              (1, "JSON.MERGE", "a", "$", '{"n":1}'), (2, "COPY", "a", "b"),
+                              (1, "JSON.DEL", "a", "$.n"), (0, "SET", "b", "abcde")):
+            self.must(*words)
+            self.assertEqual(self.count("@n:[1 1]"), count, words)
+
+    def test_expiry_before_anything_is_freed(self):
+        self.start()
+        self.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        self.create()
+        self.fill(6)
+        self.must("HSET", "d:1", "t", "stays")
+        self.client.pipeline([("PEXPIRE", "d:0", 40), *(("HPEXPIRE", key, 50, "FIELDS", 1, "n") for key in ("d:1", "d:2"))])
+        self.count()
+        self.assertTrue(eventually(lambda: self.must("EXISTS", "d:0", "d:2") + self.must("HLEN", "d:1") == 1))
+        self.check()
+
+    def test_half_done_writes_are_never_found(self):
+        self.start("--command-slice-elements", 20)
+        self.create()
+        scripts = [("EVAL", HALF_DONE, 6, *(f"d:{i}" for i in range(6)))] * 30
+        with ThreadPoolExecutor() as pool, self.server.client(60) as writer:
+            writes = pool.submit(writer.pipeline, scripts)
+            while not writes.done():
+                self.assertEqual(self.count("@n:[99 99]"), 0)
+        self.assertEqual(self.count("@n:[1 1]"), 6)
+
+    def test_more_marks_than_are_kept(self):
+        self.start()
+        self.create()
+        self.must("HSET", "d:{a}1", "n", 0)
+        self.check()
+        self.must("EVAL", "for i = 1, 5000 do redis.call('RENAME', 'd:{a}' .. i, 'd:{a}' .. i + 1) end", 0)
+        self.check()
+
+
+class Memory(Case):
+    COUNT = 600
+
+    def overfill(self, *options):
+        """The keys fit, and their indexes do not. Returns the limit."""
+        self.start("--durability", "sync", *options)
+        self.client.pipeline([("HSET", f"d:{i}", "n", 1, "v", b"%04d" % i * 4096) for i in range(self.COUNT)])
+        limit = self.info("used_memory") + (16 << 20)
+        for name in "ijkl":
+            self.must("FT.CREATE", name, *SCHEMA, *"v VECTOR FLAT 6 TYPE FLOAT32 DIM 4096 DISTANCE_METRIC L2".split())
+        self.server.kill()
+        self.server.restart(*OPTIONS, "--durability", "sync", "--maxmemory", limit, *options)
+        self.use(self.server)
+        self.assertTrue(eventually(lambda: self.info("loading") == 0, 30))
+        return limit
+
+    def totals(self):
+        replies = [self.client.call("FT.SEARCH", name, "*", "LIMIT", 0, 0) for name in "ijkl"]
+        return {it.value[:3] if it.is_error() else plain(it)[0] for it in replies}
+
+    def test_searches_fail_until_there_is_room(self):
+        limit = self.overfill()
+        self.assertEqual(self.totals() - {self.COUNT}, {b"OOM"})
+        self.assertLess(self.info("used_memory"), limit * 1.2)
+        self.assertEqual(self.client.call("DEL", *(f"d:{i}" for i in range(20, self.COUNT))), number(self.COUNT - 20))
+        self.assertTrue(eventually(lambda: self.totals() == {20}, 30))
+
+    def test_a_cache_evicts(self):
+        limit = self.overfill("--maxmemory-policy", "allkeys-lru")
+        self.assertTrue(eventually(lambda: self.totals() == {self.must("DBSIZE")}, 30))
+        self.assertLess(self.must("DBSIZE"), self.COUNT)
+        self.assertLess(self.info("used_memory"), limit * 1.2)
+
+
+class Clusters(Case):
+    def create_everywhere(self, nodes):
+        """At the same time, a name of its own and a common one on each node."""
+        def create(node):
+            own, common = (node.call("FT.CREATE", name, *SCHEMA) for name in (node.name, "i"))
+            self.assertEqual(own, OK)
+            for other in nodes:
+                self.assertIn(node.name.encode(), plain(other.call("FT._LIST")))
+            return common
+
+        with ThreadPoolExecutor() as pool:
+            self.assertEqual(list(pool.map(create, nodes)).count(OK), 1)
+        self.use(nodes[0])
+        self.assertEqual(len(self.must("FT._LIST")), len(nodes) + 1)
+        self.fill()
+        self.churn(1)
+
+    def check_flush(self, nodes):
+        self.must("FLUSHALL")
+        for node in nodes:
+            self.assertEqual(plain(node.call("FT._LIST")), [])
+
+    def test_one_leader(self):
+        cluster = self.enterContext(Cluster(*OPTIONS, "--partitions", 8, "--durability", "sync", cores=(1, 2, 1)))
+        cluster.wait_ready()
+        self.create_everywhere(cluster.nodes)
+        follower, blank = cluster.others(cluster.wait_leader())
+        blank.kill()
+        blank.wipe()
+        blank.start()
+        cluster.wait_ready()
+        for node in (follower, blank):
+            self.assertTrue(eventually(lambda: node.call("CLUSTER", "FAILOVER") and node.leads(), 60))
+            self.use(node)
+            self.churn(2)
+        self.check_flush(cluster.nodes)
+
+    def test_moves_in_a_cache(self):
+        cluster = self.enterContext(Spread(*OPTIONS, partitions=8, cores=(1, 2, 1), copies_count=1))
+        cluster.wait_settled()
+        self.create_everywhere(cluster.nodes)
+        self.use(join(cluster))
+        self.churn(2)
+        drain(cluster, cluster[1])
+        self.churn(3)
+        self.check_flush(cluster.nodes)
+
+    def test_copies_take_over(self):
+        cluster = self.enterContext(Spread(*OPTIONS, partitions=8, cores=(2, 1, 1), copies_count=3))
+        cluster.wait_settled()
+        self.create_everywhere(cluster.nodes)
+        cluster[2].end()
+        self.assertTrue(eventually(lambda: not self.client.call("DBSIZE").is_error(), 60))
+        self.check()
+        cluster[2].start()
+        cluster.wait_settled()
+        self.use(cluster[2])
+        self.churn(2)
+        self.check_flush(cluster.nodes)
+
+
+if __name__ == "__main__":
+    run()
