@@ -5,6 +5,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define SPARE_STACKS 64u
 #define URGENT_NS_MAX 2000000u
 #define URGENT_FACTOR 8u   /* indexing a key takes about so many times as long as writing it */
 #define AWAIT_NS 10000000u /* between two looks at the budget */
@@ -276,6 +277,7 @@ void gf_tasks_init(struct gf_tasks *tasks, struct gf_worker *worker)
 {
     *tasks = (struct gf_tasks){.worker = worker, .turn.done = turn_done};
     gf_fibers_init(&tasks->fibers);
+    tasks->fibers.free_max = SPARE_STACKS;
     gf_list_init(&tasks->ready);
 }
 
