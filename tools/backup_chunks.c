@@ -58,10 +58,13 @@ static void nothing_add(struct gf_buf *entry)
 }
 
 /* A restored node that went on following a Redis would replace its data at once. */
-static bool sets_source(const struct gf_entry_reader *reader)
+static bool is_unwanted_setting(const struct backup_chunks *chunks)
 {
+    const struct gf_entry_reader *reader = &chunks->reader;
     struct gf_bytes name = reader->words_count > 2 ? reader->words[2] : GF_BYTES("");
 
+    if (chunks->without_settings)
+        return !gf_bytes_is(name, "SEARCH-INDEXES"); /* indexes belong to the data */
     return gf_bytes_is(name, "REPLICAOF") || gf_bytes_is(name, "REPLICAOF-STATUS");
 }
 
@@ -74,7 +77,7 @@ static bool is_left_out(const struct backup_chunks *chunks, bool is_outdated)
     const struct gf_bytes *words = chunks->reader.words;
 
     if (gf_bytes_is(words[0], "CONFIG"))
-        return is_outdated || chunks->without_settings || sets_source(&chunks->reader);
+        return is_outdated || is_unwanted_setting(chunks);
     return gf_bytes_is(words[0], "CLUSTER") || (is_outdated && gf_bytes_is(words[0], "FUNCTION"));
 }
 

@@ -245,10 +245,12 @@ class Case(unittest.TestCase):
         self.must(node, "FUNCTION", "LOAD", "REPLACE", LIBRARY % ("kept", "kept"))
         self.must(node, "ACL", "SETUSER", "saver", "on", ">secret", "%R~*", "+archive")
         self.must(node, "CONFIG", "SET", "timeout", 7000)
+        self.wait(lambda: b"already exists" in node.call("FT.CREATE", "kept", "SCHEMA", "n", "TAG").value)
 
     def check_shared(self, node, users=(b"default", b"saver")):
         self.check_bank(node)
         self.assertEqual(node.call("FCALL", "kept", 0), resp.number(42))
+        self.assertEqual(plain(node.call("FT._LIST")), [b"kept"])
         self.assertCountEqual(plain(node.call("ACL", "USERS")), users)
 
 
