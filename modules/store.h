@@ -26,8 +26,8 @@ static inline bool gf_store_ask(struct gf_exec *x, struct gf_bytes key,
                ->may_store(x, key, value, is_moved);
 }
 
-/* gf_exec_may_store - it may pause. Call it at most once, before any change, and store the value as
- * it is.
+/* gf_exec_may_store - it may pause. Call it at most once for a key, before any change, and store
+ * the value as it is.
  *
  * Returns    false: there is no memory for the log's copies
  */

@@ -55,6 +55,8 @@ bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *va
 
     if (whole_size_max == 0 || !all_read_pieces(worker, value->type))
         return false;
+    if (value->type == GF_TYPE_JSON)
+        return memory > whole_size_max;
     if (!value->pointer)
         return value->type == GF_TYPE_STRING && value->encoding == GF_STRING_RAW &&
                memory > whole_size_max;

@@ -32,10 +32,11 @@ struct gf_staged_entry;
 struct gf_value;
 struct gf_worker;
 
-/* A draft of which the log has all pieces. Zeroed: none. */
+/* A draft of which the log has all pieces. Most commands have at most one. */
 struct gf_draft {
-    uint64_t id;
-    const void *value; /* gf_draft_address of what it was made of */
+    struct gf_draft *next; /* of the same command; owned */
+    uint64_t id;           /* 0 once it is stored */
+    const void *value;     /* gf_draft_address of what it was made of */
     uint16_t partition;
 };
 

@@ -250,19 +250,21 @@ void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *pa
     gf_chain_clear(&bytes);
 }
 
-/* Returns false: the object is not what the command's draft was made of. */
+/* Returns false: the object is not what one of the command's drafts was made of. */
 static bool add_draft(struct gf_draft *draft, const struct gf_page *page,
                       const struct gf_entry_seen *seen, const struct gf_object *object)
 {
     const struct gf_value value = gf_value_of(object);
 
-    if (gf_draft_address(&value) != draft->value)
+    while (draft && draft->value != gf_draft_address(&value))
+        draft = draft->next;
+    if (!draft)
         return false;
     gf_entry_add_value(page->entry, page->state, seen,
                        &(struct gf_entry_value){.key = gf_object_key(object),
                                                 .expire_ms = gf_object_expire_ms(object),
                                                 .draft = draft->id});
-    *draft = (struct gf_draft){0};
+    *draft = (struct gf_draft){.next = draft->next};
     return true;
 }
 
@@ -660,17 +662,22 @@ void gf_record_discard(struct gf_worker *worker, uint16_t partition, uint64_t dr
 
 void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
                          const struct gf_exec *x, struct gf_record_notes *notes,
-                         struct gf_draft *draft)
+                         struct gf_draft **drafts)
 {
     notes->limits = 0; /* as if the options had changed: it is logged by its values */
-    worker->record.draft = draft;
+    worker->record.draft = *drafts;
     gf_record_end(worker, run, x, notes);
     worker->record.draft = NULL;
     worker->record.staged = run->staged;
-    if (draft->id != 0)
-        gf_record_discard(worker, draft->partition, draft->id);
+    while (*drafts) {
+        struct gf_draft *draft = *drafts;
+
+        if (draft->id != 0)
+            gf_record_discard(worker, draft->partition, draft->id);
+        *drafts = draft->next;
+        gf_free(GF_MEMORY_LOG, draft);
+    }
     worker->record.staged = NULL;
-    *draft = (struct gf_draft){0};
 }
 
 struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition, uint32_t words_count)

@@ -104,10 +104,10 @@ bool gf_record_takes_words(const struct gf_worker *worker, const struct gf_run *
 void gf_record_pieces(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry);
 void gf_record_discard(struct gf_worker *worker, uint16_t partition, uint64_t draft);
 
-/* gf_record_end_draft - gf_record_end of a command that has logged a draft. Zeroes `draft`. */
+/* gf_record_end_draft - gf_record_end of a command that has logged drafts. Frees the list. */
 void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
                          const struct gf_exec *x, struct gf_record_notes *notes,
-                         struct gf_draft *draft);
+                         struct gf_draft **drafts);
 
 /* gf_record_command - begin a command without keys in the log of a partition that lives here; while
  * `on`. The caller adds the words to the returned entry at once, with gf_entry_add_word. */

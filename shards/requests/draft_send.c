@@ -1,6 +1,7 @@
 /* Makes the pieces of a draft, and sends them to their log. See draft_send.h. */
 #include "shards/requests/draft_send.h"
 
+#include "core/alloc.h"
 #include "core/core.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/log/draft.h"
@@ -58,7 +59,7 @@ static bool batch_fill(struct gf_slice *slice, struct gf_draft_batch *batch, str
                        const struct gf_value *value)
 {
     struct gf_entry_state state = {0};
-    struct gf_entry_value piece = {.draft = slice->draft.id};
+    struct gf_entry_value piece = {.draft = slice->drafts->id};
 
     do {
         struct gf_chain bytes = {0};
@@ -81,12 +82,15 @@ static void draft_write(struct gf_slice *slice, uint16_t partition, const struct
         .outgoing.to = worker->server->router.owners[partition],
         .partition = partition,
     };
+    struct gf_draft *draft = gf_alloc(GF_MEMORY_LOG, sizeof(*draft));
     struct gf_tap tap;
     bool has_more;
 
-    slice->draft = (struct gf_draft){.value = gf_draft_address(value), .partition = partition};
-    while (slice->draft.id == 0)
-        slice->draft.id = gf_worker_seed(worker);
+    *draft = (struct gf_draft){
+        .next = slice->drafts, .value = gf_draft_address(value), .partition = partition};
+    while (draft->id == 0)
+        draft->id = gf_worker_seed(worker);
+    slice->drafts = draft;
     gf_tap_open(&tap, value, gf_registry_pieces(registry, value->type),
                 gf_registry_types(registry)[value->type]->name);
     do {
@@ -104,7 +108,7 @@ bool gf_draft_send(struct gf_exec *x, struct gf_bytes key, const struct gf_value
 
     if (!worker->record.on || (slice && gf_draft_words_suffice(worker, slice->inner)))
         return true;
-    if (!slice || x->changed || slice->draft.id != 0 || !gf_draft_is_possible(worker, value))
+    if (!slice || x->changed || !gf_draft_is_possible(worker, value))
         return gf_draft_fits_whole(worker, value, &x->pace);
     if (is_moved && !gf_draft_fits_twice(worker, value))
         return false;

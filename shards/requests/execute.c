@@ -180,8 +180,8 @@ static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf
     if (writes)
         gf_record_begin(worker, run, x, &notes);
     run_touching(worker, run, x);
-    if (writes && GF_UNLIKELY(run->slice != NULL) && run->slice->draft.id != 0)
-        gf_record_end_draft(worker, run, x, &notes, &run->slice->draft);
+    if (writes && GF_UNLIKELY(run->slice != NULL) && run->slice->drafts)
+        gf_record_end_draft(worker, run, x, &notes, &run->slice->drafts);
     else if (writes)
         gf_record_end(worker, run, x, &notes);
     run->position = worker->durable.sync ? gf_durable_answers(worker, run, x->changed) : 0;

@@ -58,7 +58,7 @@ struct gf_slice {
     struct gf_timing_span span; /* of the slice that runs                           */
     uint64_t end_ns;            /* ... which is over then                           */
     uint64_t duration_ns;       /* of those before                                  */
-    struct gf_draft draft;      /* that the command has logged                      */
+    struct gf_draft *drafts;    /* that the command has logged; owned               */
 };
 
 /* One core's commands in slices. */
