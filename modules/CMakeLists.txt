@@ -129,6 +129,17 @@ gf_library(modules
   keys/sort_items.c
   keys/sort_pattern.c
 
+  json/arrays.c
+  json/call.c
+  json/change.c
+  json/get.c
+  json/inspect.c
+  json/mset.c
+  json/scalars.c
+  json/set.c
+  json/type.c
+  json/verb.c
+
   jsonpath/functions.c
   jsonpath/functions_relations.c
   jsonpath/jsonpath.c

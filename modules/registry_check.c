@@ -248,7 +248,7 @@ const struct gf_observer *gf_module_observer(const struct gf_module *module)
 static bool pieces_are_complete(const struct gf_type *type, const struct gf_piece_type *pieces)
 {
     return type && pieces->save && pieces->load && pieces->finish &&
-           (type->id == GF_TYPE_STRING ||
+           (type->id == GF_TYPE_STRING || type->id == GF_TYPE_JSON ||
             (pieces->attach && pieces->create && type->free && type->length));
 }
 

@@ -35,8 +35,10 @@ static inline void gf_owed_aggregate(struct gf_reply *reply, uint64_t elements)
 {
     GF_VERIFY(reply->owed[reply->depth] > 0);
     reply->owed[reply->depth]--;
-    if (elements > 0) {
-        GF_VERIFY(reply->depth + 1 < GF_REPLY_DEPTH_MAX);
+    if (reply->depth + 1 == GF_REPLY_DEPTH_MAX) { /* all deeper ones share the last count */
+        GF_VERIFY(elements != GF_OWED_OPEN);
+        reply->owed[reply->depth] += elements;
+    } else if (elements > 0) {
         reply->owed[++reply->depth] = elements;
     }
     gf_owed_pay(reply, 0);

@@ -20,6 +20,8 @@
         X(streams_claim) X(streams_group) X(streams_info)                                   \
         X(streams_delete) X(streams_nack) X(streams_idmp)                                   \
     X(geo) X(geo_query)                                                                     \
+    X(json) X(json_get) X(json_set) X(json_mset) X(json_arrays) X(json_scalars)             \
+        X(json_inspect)                                                                     \
     X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
     X(command) X(debug_keys)                                                                \

@@ -6,6 +6,8 @@ struct editor {
     struct gf_doc_edits edits;
     size_t next; /* the first edit that the pass has not reached */
     size_t done_count;
+    uint32_t depth; /* open arrays and objects */
+    bool is_too_deep;
 };
 
 static bool has_edit_before(const struct editor *editor, const char *at)
@@ -19,7 +21,8 @@ static const struct gf_doc_edit *edit_take(struct editor *editor, struct gf_doc_
 {
     const struct gf_doc_edit *own = NULL;
 
-    while (has_edit_before(editor, gf_doc_start(node) + 1) && gf_budget_step(editor->out->budget, 1))
+    while (has_edit_before(editor, gf_doc_start(node) + 1) &&
+           gf_budget_step(editor->out->budget, 1))
         own = &editor->edits.list[editor->next++];
     if (!own || gf_doc_start(own->node) != gf_doc_start(node))
         return NULL;
@@ -32,7 +35,15 @@ static bool edit_is(const struct gf_doc_edit *edit, enum gf_doc_action action)
     return edit && edit->action == action;
 }
 
-static void node_edit(struct editor *editor, struct gf_doc_node node, const struct gf_doc_edit *own);
+static void new_bytes_put(struct editor *editor, const struct gf_doc_edit *edit)
+{
+    if (editor->edits.depth > 0 && editor->depth + editor->edits.depth > GF_DOC_DEPTH_MAX)
+        editor->is_too_deep = true;
+    gf_doc_output_append(editor->out, gf_doc_edit_bytes(&editor->edits, edit));
+}
+
+static void node_edit(struct editor *editor, struct gf_doc_node node,
+                      const struct gf_doc_edit *own);
 
 /* Returns whether the child remains. */
 static bool child_edit(struct editor *editor, const struct gf_doc_walk *walk)
@@ -55,9 +66,10 @@ static void body_edit(struct editor *editor, struct gf_doc_node node, const stru
 
     if (node.kind == GF_DOC_STRING)
         gf_doc_output_append(editor->out, gf_doc_string(node));
+    editor->depth++;
     for (uint32_t index = 0; gf_budget_step(editor->out->budget, 1); index++) {
         if (edit_is(own, GF_DOC_INSERT) && index == own->index) {
-            gf_doc_output_append(editor->out, gf_doc_edit_bytes(&editor->edits, own));
+            new_bytes_put(editor, own);
             count += own->count;
         }
         if (!gf_doc_next(&walk))
@@ -65,13 +77,14 @@ static void body_edit(struct editor *editor, struct gf_doc_node node, const stru
         if (!edit_is(own, GF_DOC_TRIM) || index - own->index < own->count)
             count += child_edit(editor, &walk);
     }
+    editor->depth--;
     gf_doc_close(editor->out, start, gf_doc_kind_of(node), count);
 }
 
 static void node_edit(struct editor *editor, struct gf_doc_node node, const struct gf_doc_edit *own)
 {
     if (edit_is(own, GF_DOC_REPLACE))
-        gf_doc_output_append(editor->out, gf_doc_edit_bytes(&editor->edits, own));
+        new_bytes_put(editor, own);
     else if (own || has_edit_before(editor, gf_doc_end(node)))
         body_edit(editor, node, own);
     else
@@ -83,5 +96,5 @@ size_t gf_doc_edit(struct gf_doc_output *out, struct gf_doc_node root, struct gf
     struct editor editor = {.out = out, .edits = edits};
 
     node_edit(&editor, root, edit_take(&editor, root));
-    return editor.done_count;
+    return editor.is_too_deep ? 0 : editor.done_count;
 }

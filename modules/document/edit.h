@@ -27,6 +27,7 @@ struct gf_doc_edits {
     const struct gf_doc_edit *list; /* in the order of gf_doc_start */
     size_t count;
     const char *bytes;
+    uint32_t depth; /* of the deepest new value */
 };
 
 static inline struct gf_bytes gf_doc_edit_bytes(const struct gf_doc_edits *edits,
@@ -35,5 +36,6 @@ static inline struct gf_bytes gf_doc_edit_bytes(const struct gf_doc_edits *edits
     return (struct gf_bytes){.data = edits->bytes + edit->offset, .size = edit->size};
 }
 
-/* gf_doc_edit - appends the edited document. Returns how many edits had an effect. */
+/* gf_doc_edit - appends the edited document. Returns how many edits had an effect; or 0 if the
+ * result would be too deep. */
 size_t gf_doc_edit(struct gf_doc_output *out, struct gf_doc_node root, struct gf_doc_edits edits);

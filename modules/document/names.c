@@ -31,7 +31,8 @@ static uint32_t *slot_find(struct gf_doc_names *names, struct gf_bytes name)
     for (;; hash++) {
         uint32_t *slot = &names->slots[hash & (names->slots_count - 1)];
 
-        if (*slot == 0 || gf_doc_bytes_equal(gf_doc_string(name_at(names, *slot)), name, &uncounted))
+        if (*slot == 0 ||
+            gf_doc_bytes_equal(gf_doc_string(name_at(names, *slot)), name, &uncounted))
             return slot;
     }
 }
@@ -57,8 +58,10 @@ void gf_doc_names_init(struct gf_doc_names *names, struct gf_doc_node object, ui
 {
     struct gf_doc_walk walk = gf_doc_walk_of(object);
 
-    *names = (struct gf_doc_names){
-        .body = object.body, .budget = budget, .slots = names->room, .slots_count = GF_DOC_NAMES_ROOM};
+    *names = (struct gf_doc_names){.body = object.body,
+                                   .budget = budget,
+                                   .slots = names->room,
+                                   .slots_count = GF_DOC_NAMES_ROOM};
     while (names->slots_count < (size_t)count + count / 2)
         names->slots_count *= 2;
     if (names->slots_count > GF_DOC_NAMES_ROOM)

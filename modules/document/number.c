@@ -33,7 +33,8 @@ static struct decimal decimal_of(struct gf_doc_node number)
 {
     uint64_t bits = bits_of(number);
 
-    return (struct decimal){bits >> EXPONENT_BITS, (int)(bits % (1 << EXPONENT_BITS)) - EXPONENT_MAX};
+    return (struct decimal){bits >> EXPONENT_BITS,
+                            (int)(bits % (1 << EXPONENT_BITS)) - EXPONENT_MAX};
 }
 
 static bool decimal_fits(struct decimal decimal)
@@ -44,9 +45,9 @@ static bool decimal_fits(struct decimal decimal)
 /* value * 10^exponent, rounded once up to EXPONENT_MAX. */
 static double scale(double value, int exponent)
 {
-    static const double powers[EXPONENT_MAX + 1] = {
-        1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11,
-        1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
+    static const double powers[EXPONENT_MAX + 1] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
+                                                    1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
+                                                    1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
 
     for (; exponent > EXPONENT_MAX; exponent -= EXPONENT_MAX)
         value *= powers[EXPONENT_MAX];
@@ -110,6 +111,8 @@ size_t gf_doc_pack_integer(char *to, __int128 value)
 
 static size_t decimal_pack(char *to, struct decimal decimal, bool is_negative)
 {
+    for (; decimal.digits % 10 == 0 && decimal.exponent < EXPONENT_MAX; decimal.digits /= 10)
+        decimal.exponent++;
     return bits_pack(to, is_negative ? GF_DOC_TAG_DECIMAL_NEGATIVE : GF_DOC_TAG_DECIMAL,
                      decimal.digits << EXPONENT_BITS | (uint64_t)(decimal.exponent + EXPONENT_MAX));
 }

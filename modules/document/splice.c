@@ -1,6 +1,8 @@
 /* See splice.h. */
 #include "modules/document/splice.h"
 
+#include "core/text.h"
+
 #define SKIPS_PER_STEP 8u
 
 /* A range of the block, and the nodes whose bodies hold it, from the root down. */
@@ -54,17 +56,20 @@ static bool insertion_find(struct range *range, const struct gf_doc_edit *edit,
     return holder_add(range, edit->node);
 }
 
-static bool range_find(struct range *range, struct gf_doc_node root, const struct gf_doc_edit *edit,
-                       struct gf_budget *budget)
+static bool range_find(struct range *range, struct gf_doc_node root,
+                       const struct gf_doc_edits *edits, struct gf_budget *budget)
 {
+    const struct gf_doc_edit *edit = edits->list;
+
     range->start = gf_doc_start(edit->node);
     range->end = gf_doc_end(edit->node);
     range->added_count = edit->action == GF_DOC_REMOVE ? -1 : 0;
     range->depth = 0;
     if (edit->action == GF_DOC_TRIM || edit->node.head_size == 0)
         return false;
-    if (edit->action == GF_DOC_REPLACE && edit->size == range->end - range->start)
-        return true;
+    if (edit->action == GF_DOC_REPLACE && edit->size == range->end - range->start &&
+        edits->depth == 0)
+        return true; /* no ancestor matters */
     if (!ancestors_add(range, root, edit->node, budget))
         return false;
     if (edit->action == GF_DOC_REPLACE)
@@ -88,7 +93,8 @@ bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
 {
     struct range range;
 
-    if (edits.count != 1 || !range_find(&range, root, edits.list, budget))
+    if (edits.count != 1 || !range_find(&range, root, &edits, budget) ||
+        range.depth + edits.depth > GF_DOC_DEPTH_MAX)
         return false;
     splice->offset = (size_t)(range.start - gf_doc_start(root));
     splice->old_size = (size_t)(range.end - range.start);
@@ -103,4 +109,21 @@ bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
             return false;
     }
     return true;
+}
+
+void gf_doc_splice_mend(const struct gf_doc_splice *splice, char *block)
+{
+    for (uint32_t i = 0; i < splice->heads_count; i++)
+        memcpy(block + splice->heads[i].offset, splice->heads[i].bytes, splice->heads[i].size);
+}
+
+void gf_doc_splice_copy(const struct gf_doc_splice *splice, struct gf_bytes block,
+                        struct gf_doc_output *out)
+{
+    GF_ASSERT(out->buf.size == 0);
+    gf_doc_output_append(out, gf_text_head(block, splice->offset));
+    gf_doc_output_append(out, splice->bytes);
+    gf_doc_output_append(out, gf_text_skip(block, splice->offset + splice->old_size));
+    if (gf_budget_is_open(out->budget))
+        gf_doc_splice_mend(splice, out->buf.data);
 }

@@ -23,3 +23,10 @@ struct gf_doc_splice {
 /* gf_doc_splice_plan - fills `splice`, and changes nothing. False: gf_doc_edit must do it. */
 bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
                         struct gf_doc_edits edits, struct gf_budget *budget);
+
+/* gf_doc_splice_mend - writes the heads. The caller replaces the range. */
+void gf_doc_splice_mend(const struct gf_doc_splice *splice, char *block);
+
+/* gf_doc_splice_copy - writes the changed block to an empty output instead. */
+void gf_doc_splice_copy(const struct gf_doc_splice *splice, struct gf_bytes block,
+                        struct gf_doc_output *out);

@@ -377,7 +377,9 @@ static struct gf_object *object_with_size(struct gf_keyspace *keyspace,
  * blocks grow where they are, and need less. */
 static size_t slack_of(const struct gf_object *object, size_t size)
 {
-    if (object->type != GF_TYPE_STRING || object->encoding != GF_STRING_RAW)
+    bool is_raw = object->type == GF_TYPE_STRING && object->encoding == GF_STRING_RAW;
+
+    if (!is_raw && (gf_object_type(object) != GF_TYPE_JSON || size <= UINT16_MAX))
         return 0;
     return size / 8 > SLACK_MAX && size <= GF_EXTENT_SIZE_MAX ? SLACK_MAX : size / 8;
 }

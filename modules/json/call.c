@@ -1,0 +1,211 @@
+/* See call.h. */
+#include "modules/json/call.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "core/text.h"
+#include "modules/document/edit.h"
+#include "protocol/reply_budget.h"
+
+/* What a command may use: a base, and more for each byte of its documents and values. */
+#define STEPS_BASE 10000000u
+#define STEPS_PER_BYTE 8u
+#define BASE_MIB 64u
+#define BYTES_PER_BYTE 16u
+#define WRITE_COPIES 4u /* of proto-max-bulk-len, at most */
+
+#define EDITS_ROOM 8
+#define PATH_STEP_SIZE 4u    /* bytes that are compiled in a step */
+#define QUOTED_SIZE_MAX 128u /* of a path in an error */
+
+/* A logged command has succeeded once. So it must again, however this release counts steps. */
+static bool is_replayed(const struct gf_exec *x)
+{
+    return x->reply->discard && x->at_once == UINT32_MAX;
+}
+
+static void budget_init(struct gf_json_call *call)
+{
+    struct gf_exec *x = call->x;
+    uint64_t mib = gf_exec_has_room(x, BASE_MIB << 20) ? BASE_MIB : x->space->value_mib_max;
+    uint64_t size_max =
+        x->limits->bulk_size_max < GF_DOC_SIZE_MAX ? x->limits->bulk_size_max : GF_DOC_SIZE_MAX;
+
+    call->budget = (struct gf_budget){
+        .pace = x->pace.pause ? &x->pace : NULL,
+        .steps_left = x->may_postpone ? x->at_once : STEPS_BASE,
+        .bytes_left = mib << 20,
+    };
+    call->bytes_in_reserve = size_max * (x->command->flags & GF_WRITE ? WRITE_COPIES : 1);
+    if (is_replayed(x))
+        call->budget.steps_left = call->budget.bytes_left = INT64_MAX;
+}
+
+void gf_json_allow(struct gf_json_call *call, uint64_t size)
+{
+    uint64_t bytes = size * BYTES_PER_BYTE;
+
+    if (bytes > call->bytes_in_reserve)
+        bytes = call->bytes_in_reserve;
+    call->bytes_in_reserve -= bytes;
+    gf_budget_give(&call->budget, bytes);
+    if (!call->x->may_postpone)
+        call->budget.steps_left += size * STEPS_PER_BYTE;
+}
+
+/* The budget comes first: after its end, a path seems to have no match. */
+static void failure_answer(struct gf_json_call *call)
+{
+    struct gf_exec *x = call->x;
+
+    GF_ASSERT(!gf_json_is_ok(call));
+    if (call->budget.end == GF_BUDGET_NO_STEPS) {
+        if (!gf_exec_postpone(x))
+            gf_reply_error_text(x->reply, "ERR the command takes too much work");
+    } else if (call->budget.end == GF_BUDGET_NO_BYTES) {
+        gf_reply_error_text(x->reply, "ERR the result is too large");
+    } else if (!gf_budget_is_open(&call->budget)) {
+        gf_reply_error(x->reply, GF_MSG_OOM);
+    } else if (gf_args_ok(x->args, x->reply)) {
+        gf_reply_error_text(x->reply, call->error);
+    }
+}
+
+void gf_json_run(struct gf_exec *x, bool (*body)(struct gf_json_call *call))
+{
+    char values[GF_JSON_ROOM_SIZE];
+    char results[GF_JSON_ROOM_SIZE];
+    struct gf_doc_edit edits[EDITS_ROOM];
+    struct gf_json_call call; /* too large to clear for each command */
+
+    call.x = x;
+    call.path.tree = NULL;
+    call.parsing.floats = GF_DOC_EXACT;
+    call.values = gf_doc_output_in(values, sizeof(values), &call.budget);
+    call.values_depth = 0;
+    call.edits = gf_doc_output_in(edits, sizeof(edits), &call.budget);
+    call.results = gf_doc_output_in(results, sizeof(results), &call.budget);
+    call.error[0] = '\0';
+    budget_init(&call);
+    if (!body(&call))
+        failure_answer(&call);
+    gf_jsonpath_deinit(&call.path);
+    gf_doc_output_deinit(&call.values);
+    gf_doc_output_deinit(&call.edits);
+    gf_doc_output_deinit(&call.results);
+}
+
+bool gf_json_fail(struct gf_json_call *call, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(call->error, sizeof(call->error), format, arguments); /* it may be cut */
+    va_end(arguments);
+    return false;
+}
+
+bool gf_json_fail_path(struct gf_json_call *call, const char *more)
+{
+    struct gf_bytes path = gf_text_head(call->path_text, QUOTED_SIZE_MAX);
+
+    return gf_json_fail(call, "ERR Path '%.*s' does not exist%s", (int)path.size, path.data, more);
+}
+
+bool gf_json_open(struct gf_json_call *call, struct gf_place place)
+{
+    call->place = place;
+    call->object = gf_place_find(call->x, &place);
+    call->document = (struct gf_bytes){0};
+    if (!call->object)
+        return true;
+    if (gf_object_type(call->object) != GF_TYPE_JSON)
+        return gf_json_fail(call, "WRONGTYPE Existing key has wrong Redis type");
+    call->document = gf_object_bytes(call->object);
+    gf_json_allow(call, call->document.size);
+    return true;
+}
+
+bool gf_json_use_path(struct gf_json_call *call, struct gf_bytes text)
+{
+    _Static_assert(GF_JSONPATH_ERROR_SIZE <= GF_JSON_ERROR_SIZE, "a path's error is not cut");
+    char error[GF_JSONPATH_ERROR_SIZE];
+
+    gf_jsonpath_deinit(&call->path);
+    call->path_text = text;
+    if (!gf_jsonpath_compile(&call->path, text))
+        return gf_json_fail(call, "%s", gf_jsonpath_error(&call->path, error));
+    return gf_budget_step(&call->budget, 1 + text.size / PATH_STEP_SIZE);
+}
+
+bool gf_json_begin(struct gf_json_call *call)
+{
+    struct gf_args *args = call->x->args;
+
+    return gf_json_open(call, gf_place_next(call->x)) &&
+           gf_json_use_path(call, gf_args_left(args) > 0 ? gf_args_next(args) : GF_BYTES("."));
+}
+
+static bool parse_fail(struct gf_json_call *call, struct gf_bytes text)
+{
+    size_t line = 1;
+    size_t column = 0;
+
+    for (size_t at = 0; at < call->parsing.offset; at++) {
+        line += text.data[at] == '\n';
+        column = text.data[at] == '\n' ? 0 : column + 1;
+        if (at % (GF_PACE_STEP_SIZE / 8) == 0)
+            gf_exec_pause(call->x, 1);
+    }
+    return gf_json_fail(call, "ERR %s at line %zu column %zu", call->parsing.mistake, line, column);
+}
+
+bool gf_json_parse(struct gf_json_call *call, struct gf_bytes text)
+{
+    gf_json_allow(call, text.size);
+    /* One allocation suffices as a rule. The step keeps a trial from making a large one. */
+    if (text.size > GF_JSON_ROOM_SIZE &&
+        gf_budget_step(&call->budget, text.size / GF_PACE_STEP_SIZE))
+        gf_doc_output_reserve(&call->values, text.size + text.size / 32);
+    if (!gf_doc_parse(&call->values, text, &call->parsing))
+        return call->parsing.mistake && parse_fail(call, text);
+    if (call->values_depth < call->parsing.depth)
+        call->values_depth = call->parsing.depth;
+    return true;
+}
+
+bool gf_json_words_end(struct gf_json_call *call)
+{
+    if (gf_json_is_ok(call) && gf_args_left(call->x->args) > 0)
+        gf_args_fail(call->x->args, GF_MSG_SYNTAX);
+    return gf_json_is_ok(call);
+}
+
+bool gf_json_visit(struct gf_json_call *call, gf_jsonpath_visit *visit, void *context)
+{
+    gf_jsonpath_run(&call->path, gf_doc_root(call->document), &call->budget, visit, context);
+    return gf_json_is_ok(call);
+}
+
+bool gf_json_results_fit(struct gf_json_call *call)
+{
+    if (call->results.buf.size > call->x->limits->bulk_size_max && !is_replayed(call->x))
+        gf_budget_close(&call->budget, GF_BUDGET_NO_BYTES);
+    return gf_json_is_ok(call);
+}
+
+bool gf_json_answer_text(struct gf_json_call *call, struct gf_bytes text)
+{
+    if (call->budget.pace && text.size > GF_JSON_ROOM_SIZE)
+        gf_reply_bulk_paced(call->x->reply, text, call->budget.pace);
+    else
+        gf_reply_bulk(call->x->reply, text);
+    return true;
+}
+
+bool gf_json_answer_null(struct gf_json_call *call)
+{
+    gf_reply_null(call->x->reply);
+    return true;
+}

@@ -1,0 +1,273 @@
+/* See change.h.
+ *
+ * One edit that moves little is made in place, without a pause. All others make a new block, which
+ * takes the old one's place at the end. So nobody ever sees half a change.
+ */
+#include "modules/json/change.h"
+
+#include "core/alloc.h"
+#include "modules/document/splice.h"
+#include "modules/keyspace/observer.h"
+#include "modules/keyspace/pieces.h"
+#include "modules/shapes/block.h"
+#include "modules/shapes/rows.h"
+#include "modules/store.h"
+#include "modules/strings/strings.h"
+
+#define MOVE_SIZE_MAX (1u << 20) /* bytes that an edit in place may move: some 50 microseconds */
+
+bool gf_json_edit(struct gf_json_call *call, struct gf_doc_edit edit)
+{
+    struct gf_doc_edit *added = gf_doc_output_extend(&call->edits, sizeof(edit));
+
+    if (added)
+        *added = edit;
+    return gf_budget_step(&call->budget, 1);
+}
+
+bool gf_json_replace(struct gf_json_call *call, struct gf_doc_node node, size_t offset)
+{
+    return gf_json_edit(call,
+                        (struct gf_doc_edit){.node = node,
+                                             .action = GF_DOC_REPLACE,
+                                             .offset = (uint32_t)offset,
+                                             .size = (uint32_t)(call->values.buf.size - offset)});
+}
+
+static struct gf_doc_edit *list_of(const struct gf_json_call *call)
+{
+    return (void *)call->edits.buf.data;
+}
+
+static struct gf_doc_edits edits_of(const struct gf_json_call *call)
+{
+    return (struct gf_doc_edits){.list = list_of(call),
+                                 .count = gf_json_edits_count(call),
+                                 .bytes = call->values.buf.data,
+                                 .depth = call->values_depth};
+}
+
+bool gf_json_size_fits(struct gf_json_call *call, size_t size)
+{
+    if (size <= call->document.size)
+        return true;
+    if (size > call->x->limits->bulk_size_max || size > GF_DOC_SIZE_MAX)
+        return gf_json_fail(call, "ERR the document would be larger than proto-max-bulk-len");
+    return gf_exec_has_room(call->x, size) || gf_json_fail_memory(call);
+}
+
+/* ---- into a new block ------------------------------------------------------------------------ */
+
+static int edit_compare(const void *context, const void *a, const void *b)
+{
+    const char *left = gf_doc_start(((const struct gf_doc_edit *)a)->node);
+    const char *right = gf_doc_start(((const struct gf_doc_edit *)b)->node);
+
+    (void)context;
+    return (left > right) - (left < right);
+}
+
+static void edits_sort(struct gf_json_call *call)
+{
+    struct gf_rows rows = {.size = sizeof(struct gf_doc_edit)};
+    struct gf_doc_edit *list = list_of(call);
+
+    for (size_t i = 0; i < gf_json_edits_count(call) && gf_budget_step(&call->budget, 1); i++) {
+        struct gf_doc_edit *row = gf_rows_add(&rows);
+
+        if (row)
+            *row = list[i];
+        else
+            gf_json_fail_memory(call);
+    }
+    if (gf_json_is_ok(call) && !gf_rows_sort(&rows, edit_compare, NULL, call->budget.pace))
+        gf_json_fail_memory(call);
+    for (size_t i = 0; i < rows.count && gf_budget_step(&call->budget, 1); i++)
+        list[i] = *(struct gf_doc_edit *)gf_rows_at(&rows, i);
+    gf_rows_deinit(&rows, call->budget.pace);
+}
+
+static void edits_order(struct gf_json_call *call)
+{
+    const struct gf_doc_edit *list = list_of(call);
+
+    for (size_t i = 1; i < gf_json_edits_count(call); i++) {
+        if (edit_compare(NULL, &list[i - 1], &list[i]) > 0) {
+            edits_sort(call);
+            return;
+        }
+        gf_exec_pause(call->x, 1);
+    }
+}
+
+/* The size after ordered edits, but for heads, removed names and trimmed elements. */
+static size_t size_estimate(struct gf_json_call *call)
+{
+    const struct gf_doc_edit *edit = list_of(call);
+    const char *reached = call->document.data;
+    size_t size = call->document.size;
+
+    for (size_t left = gf_json_edits_count(call); left > 0; left--, edit++) {
+        bool drops_node = edit->action == GF_DOC_REPLACE || edit->action == GF_DOC_REMOVE;
+
+        gf_exec_pause(call->x, 1);
+        if (gf_doc_start(edit->node) < reached)
+            continue;
+        size = size + edit->size - (drops_node ? edit->node.head_size + edit->node.size : 0);
+        reached = drops_node ? gf_doc_end(edit->node) : gf_doc_start(edit->node) + 1;
+    }
+    return size;
+}
+
+/* `splice` is the plan for the only edit; or NULL. */
+static size_t block_write(struct gf_json_call *call, const struct gf_doc_splice *splice,
+                          struct gf_doc_output *out)
+{
+    size_t done_count = 1;
+    size_t size;
+
+    edits_order(call);
+    size = size_estimate(call);
+    if (!gf_json_size_fits(call, size) || !gf_budget_step(&call->budget, size / GF_PACE_STEP_SIZE))
+        return 0;
+    if (call->budget.bytes_left < 2 * size) /* the document has limits of its own */
+        call->budget.bytes_left = 2 * size;
+    gf_doc_output_reserve(out, size + size / 32);
+    if (splice)
+        gf_doc_splice_copy(splice, call->document, out);
+    else
+        done_count = gf_doc_edit(out, gf_doc_root(call->document), edits_of(call));
+    if (done_count == 0)
+        gf_json_fail(call, "ERR recursion limit exceeded");
+    return gf_json_is_ok(call) ? done_count : 0;
+}
+
+/* Returns `room`, or NULL if the edits are no splice. */
+static struct gf_doc_splice *splice_plan(struct gf_json_call *call, struct gf_doc_splice *room)
+{
+    struct gf_doc_node root = gf_doc_root(call->document);
+
+    return gf_doc_splice_plan(room, root, edits_of(call), &call->budget) ? room : NULL;
+}
+
+size_t gf_json_rebuild(struct gf_json_call *call, struct gf_doc_output *out)
+{
+    struct gf_doc_splice splice;
+
+    return block_write(call, splice_plan(call, &splice), out);
+}
+
+static bool block_store(struct gf_json_call *call, struct gf_doc_output *out)
+{
+    struct gf_value value = {.type = GF_TYPE_JSON, .bytes = gf_doc_output_bytes(out)};
+    const struct gf_place *place = &call->place;
+    struct gf_exec *x = call->x;
+
+    if (!out->is_on_heap)
+        return gf_keyspace_put(place->keyspace, place->hash, place->key, &value, GF_KEEP_EXPIRE,
+                               x->now_ms);
+    if (!gf_doc_output_take(out, &value.bytes))
+        return false;
+    if ((!x->pace.pause || gf_exec_may_store(x, place->key, &value)) &&
+        gf_keyspace_give(place->keyspace, place->hash, place->key, &value, GF_KEEP_EXPIRE,
+                         x->now_ms))
+        return true;
+    gf_free(GF_MEMORY_DATA, (char *)value.bytes.data);
+    return false;
+}
+
+bool gf_json_store(struct gf_json_call *call, struct gf_doc_output *out, const char *event)
+{
+    if (!gf_json_is_ok(call) || !gf_json_size_fits(call, out->buf.size))
+        return false;
+    if (!block_store(call, out))
+        return gf_json_fail_memory(call);
+    gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
+    return true;
+}
+
+/* ---- in place -------------------------------------------------------------------------------- */
+
+static size_t size_after(const struct gf_json_call *call, const struct gf_doc_splice *splice)
+{
+    return call->document.size - splice->old_size + splice->bytes.size;
+}
+
+/* A document that has shrunk much gets a new block, which frees the rest. */
+static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_splice *splice)
+{
+    size_t size = size_after(call, splice);
+
+    if (size == call->document.size)
+        return splice->bytes.size <= MOVE_SIZE_MAX;
+    return size - splice->offset <= MOVE_SIZE_MAX &&
+           (size > call->document.size || 2 * size >= gf_object_memory(call->object));
+}
+
+/* Gives the range its new size, and returns the document's bytes; or NULL. A document that is being
+ * saved in pieces keeps its tap if it only grows at its end. */
+static char *range_resize(struct gf_json_call *call, const struct gf_doc_splice *splice)
+{
+    struct gf_block block = gf_block_of(call->place.keyspace, call->place.hash, call->object);
+
+    if (splice->offset == block.size && gf_tap_of(block.keyspace, block.object))
+        block.object = gf_keyspace_grow_tapped(block.keyspace, block.hash, block.object,
+                                               size_after(call, splice), &block.data);
+    else if (!gf_block_splice(&block, splice->offset, splice->old_size, splice->bytes.size))
+        return NULL;
+    call->object = block.object;
+    return block.object ? block.data : NULL;
+}
+
+static void tap_tell(struct gf_json_call *call, const struct gf_doc_splice *splice,
+                     const char *data)
+{
+    struct gf_bytes key = call->place.key;
+
+    gf_string_edited(call->x, key, data, splice->offset, splice->bytes.size);
+    for (uint32_t i = 0; i < splice->heads_count; i++)
+        gf_string_edited(call->x, key, data, splice->heads[i].offset, splice->heads[i].size);
+}
+
+static bool splice_apply(struct gf_json_call *call, const struct gf_doc_splice *splice,
+                         const char *event)
+{
+    char *data;
+
+    if (!gf_json_size_fits(call, size_after(call, splice)))
+        return false;
+    data = range_resize(call, splice);
+    if (!data)
+        return gf_json_fail_memory(call);
+    memcpy(data + splice->offset, splice->bytes.data, splice->bytes.size);
+    gf_doc_splice_mend(splice, data);
+    tap_tell(call, splice, data);
+    gf_keyspace_changed(call->place.keyspace, call->object);
+    gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
+    return true;
+}
+
+static size_t block_replace(struct gf_json_call *call, const struct gf_doc_splice *splice,
+                            const char *event)
+{
+    char room[GF_JSON_ROOM_SIZE];
+    struct gf_doc_output out = gf_doc_output_in(room, sizeof(room), &call->budget);
+    size_t done_count = block_write(call, splice, &out);
+    bool is_stored = gf_json_store(call, &out, event);
+
+    gf_doc_output_deinit(&out);
+    return is_stored ? done_count : 0;
+}
+
+size_t gf_json_commit(struct gf_json_call *call, const char *event)
+{
+    struct gf_doc_splice room;
+    const struct gf_doc_splice *splice;
+
+    if (gf_json_edits_count(call) == 0 || !gf_json_is_ok(call))
+        return 0;
+    splice = splice_plan(call, &room);
+    if (splice && suits_in_place(call, splice))
+        return splice_apply(call, splice, event);
+    return block_replace(call, splice, event);
+}

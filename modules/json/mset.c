@@ -1,0 +1,197 @@
+/* JSON.MSET: several JSON.SETs, all or none.
+ *
+ * The triples are sorted by key, and keep their order within a key. Each key's new document is made
+ * aside. Only when all of them are ready do the keys change.
+ */
+#include "core/alloc.h"
+#include "modules/json/change.h"
+#include "modules/json/set.h"
+#include "modules/key_counts.h"
+#include "modules/shapes/rows.h"
+#include "modules/store.h"
+#include "modules/json/rows.h"
+
+#define SORT_STEPS 4 /* for a triple */
+
+enum word { KEY, PATH, VALUE, WORDS_COUNT };
+
+struct triple {
+    const struct gf_bytes *words;
+    struct gf_value value; /* owned; only a key's first triple holds its new document */
+};
+
+struct mset {
+    struct gf_json_call *call;
+    struct gf_rows triples;
+    size_t texts_size;
+    size_t documents_size;
+    bool leads_nowhere; /* one of the paths */
+};
+
+static int triple_compare(const void *context, const void *a, const void *b)
+{
+    (void)context;
+    return gf_bytes_compare(((const struct triple *)a)->words[KEY],
+                            ((const struct triple *)b)->words[KEY]);
+}
+
+static bool triples_read(struct mset *mset)
+{
+    const struct gf_args *args = mset->call->x->args;
+    struct gf_budget *budget = &mset->call->budget;
+
+    for (uint32_t i = 1; i < args->count; i += WORDS_COUNT) {
+        struct triple *triple = gf_rows_add(&mset->triples);
+
+        if (!triple)
+            return gf_json_fail_memory(mset->call);
+        *triple = (struct triple){.words = &args->words[i], .value.type = GF_TYPE_JSON};
+        mset->texts_size += triple->words[VALUE].size;
+        if (!gf_budget_step(budget, SORT_STEPS))
+            return false;
+    }
+    return gf_rows_sort(&mset->triples, triple_compare, NULL, budget->pace) ||
+           gf_json_fail_memory(mset->call);
+}
+
+/* The document in `out` takes the place of `value`, and is what the next triple works on. */
+static bool document_keep(struct mset *mset, struct gf_doc_output *out, struct gf_value *value)
+{
+    struct gf_json_call *call = mset->call;
+
+    if (!gf_json_size_fits(call, out->buf.size) || !gf_doc_output_take(out, &call->document))
+        return false;
+    mset->documents_size += call->document.size - value->bytes.size;
+    gf_free(GF_MEMORY_DATA, (char *)value->bytes.data);
+    value->bytes = call->document;
+    if (mset->documents_size > mset->texts_size + call->x->limits->bulk_size_max)
+        return gf_budget_close(&call->budget, GF_BUDGET_NO_BYTES);
+    return gf_exec_has_room(call->x, mset->documents_size) || gf_json_fail_memory(call);
+}
+
+static bool triple_prepare(struct mset *mset, const struct gf_bytes *words, struct gf_value *value)
+{
+    struct gf_json_call *call = mset->call;
+    struct gf_doc_output out = {.budget = &call->budget};
+    bool is_kept;
+
+    call->values.buf.size = call->edits.buf.size = call->results.buf.size = 0;
+    call->values_depth = 0;
+    if (!gf_json_use_path(call, words[PATH]) || !gf_json_parse(call, words[VALUE]))
+        return false;
+    if (gf_jsonpath_is_root(&call->path))
+        return document_keep(mset, &call->values, value);
+    if (!gf_json_set_plan(call))
+        return false;
+    mset->leads_nowhere = gf_json_edits_count(call) == 0;
+    is_kept =
+        !mset->leads_nowhere && gf_json_rebuild(call, &out) > 0 && document_keep(mset, &out, value);
+    gf_doc_output_deinit(&out);
+    return is_kept;
+}
+
+static bool documents_prepare(struct mset *mset)
+{
+    struct gf_exec *x = mset->call->x;
+    struct triple *first = NULL; /* of the current key */
+
+    for (uint64_t i = 0; i < mset->triples.count; i++) {
+        struct triple *triple = gf_rows_at(&mset->triples, i);
+
+        if (!first || !gf_bytes_equal(first->words[KEY], triple->words[KEY])) {
+            first = triple;
+            if (!gf_json_open(mset->call, gf_place_of(x, x->db, first->words[KEY])))
+                return false;
+        }
+        if (!triple_prepare(mset, triple->words, &first->value))
+            return false;
+    }
+    return true;
+}
+
+/* If the keys are in several logs, these get the new documents, or else a JSON.SET for each triple. */
+static bool logs_documents(const struct mset *mset)
+{
+    return mset->documents_size <= 2 * mset->texts_size;
+}
+
+static bool log_ask(struct mset *mset)
+{
+    for (uint64_t i = 0; i < mset->triples.count && logs_documents(mset); i++) {
+        const struct triple *triple = gf_rows_at(&mset->triples, i);
+
+        if (triple->value.bytes.data &&
+            !gf_exec_may_store(mset->call->x, triple->words[KEY], &triple->value))
+            return gf_json_fail_memory(mset->call);
+        gf_exec_pause(mset->call->x, 1);
+    }
+    return true;
+}
+
+static bool triple_store(struct mset *mset, struct triple *triple)
+{
+    static const char event[] = "json.mset";
+    struct gf_exec *x = mset->call->x;
+    struct gf_place place = gf_place_of(x, x->db, triple->words[KEY]);
+    bool is_first = triple->value.bytes.data != NULL;
+
+    if (is_first && !gf_keyspace_give(place.keyspace, place.hash, place.key, &triple->value,
+                                      GF_KEEP_EXPIRE, x->now_ms))
+        return gf_json_fail_memory(mset->call);
+    if (!logs_documents(mset))
+        GF_EXEC_DID(x, GF_BYTES("JSON.SET"), place.key, triple->words[PATH], triple->words[VALUE]);
+    if (is_first || !logs_documents(mset))
+        gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, event);
+    else
+        gf_exec_event(x, x->db, place.key, GF_EVENT_MODULE, event);
+    return true;
+}
+
+static bool mset_body(struct gf_json_call *call)
+{
+    struct mset mset = {.call = call, .triples.size = sizeof(struct triple)};
+    bool is_good = triples_read(&mset) && documents_prepare(&mset) && log_ask(&mset);
+
+    for (uint64_t i = 0; i < mset.triples.count; i++) {
+        struct triple *triple = gf_rows_at(&mset.triples, i);
+
+        is_good = is_good && triple_store(&mset, triple);
+        gf_free(GF_MEMORY_DATA, (char *)triple->value.bytes.data);
+        gf_exec_pause(call->x, 1);
+    }
+    gf_rows_deinit(&mset.triples, call->budget.pace);
+    if (!is_good)
+        return mset.leads_nowhere && gf_json_answer_null(call);
+    gf_exec_count_changes(call->x, call->x->args->count / WORDS_COUNT);
+    gf_reply_ok(call->x->reply);
+    return true;
+}
+
+static void json_mset(struct gf_exec *x)
+{
+    if (gf_args_left(x->args) % WORDS_COUNT == 0)
+        gf_json_run(x, mset_body);
+    else
+        gf_reply_error_format(x->reply, GF_MSG_WRONG_ARITY, GF_BYTES("json.mset"), GF_BYTES(""));
+}
+
+/* clang-format off */
+static const struct gf_command commands[] = {
+    {
+        .name = "JSON.MSET", .run = json_mset,
+        .flags = GF_WRITE | GF_GROWS | GF_SLICED | GF_POSTPONES, .arity = -4,
+        .key_first = 1, .key_last = -1, .key_step = 3, .key_flags = GF_JSON_KEY_WRITTEN,
+        .since = "2.6.0", .group = "json", .complexity = "O(N) in the size of the documents",
+        .summary = "Stores values at paths of several documents, all of them or none.",
+        GF_ARGS({.name = "triplet", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
+                 GF_ARGS(GF_JSON_ARG_KEY, GF_JSON_ARG("path", 0), GF_JSON_ARG("value", 0))}),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_json_mset_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "json_mset",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};
