@@ -154,7 +154,6 @@ gf_library(modules
   document/check.c
   document/compare.c
   document/edit.c
-  document/floats.c
   document/merge.c
   document/names.c
   document/node.c

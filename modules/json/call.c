@@ -16,7 +16,6 @@
 #define WRITE_COPIES 4u /* of proto-max-bulk-len, at most */
 
 #define EDITS_ROOM 8
-#define PATH_STEP_SIZE 4u    /* bytes that are compiled in a step */
 #define QUOTED_SIZE_MAX 128u /* of a path in an error */
 
 /* A logged command has succeeded once. So it must again, however this release counts steps. */
@@ -136,7 +135,7 @@ bool gf_json_use_path(struct gf_json_call *call, struct gf_bytes text)
     call->path_text = text;
     if (!gf_jsonpath_compile(&call->path, text))
         return gf_json_fail(call, "%s", gf_jsonpath_error(&call->path, error));
-    return gf_budget_step(&call->budget, 1 + text.size / PATH_STEP_SIZE);
+    return gf_budget_step(&call->budget, 1 + text.size);
 }
 
 bool gf_json_begin(struct gf_json_call *call)

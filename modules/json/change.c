@@ -157,30 +157,32 @@ size_t gf_json_rebuild(struct gf_json_call *call, struct gf_doc_output *out)
     return block_write(call, splice_plan(call, &splice), out);
 }
 
-static bool block_store(struct gf_json_call *call, struct gf_doc_output *out)
+/* Returns the new object, or NULL. */
+static struct gf_object *block_store(struct gf_json_call *call, struct gf_doc_output *out)
 {
     struct gf_value value = {.type = GF_TYPE_JSON, .bytes = gf_doc_output_bytes(out)};
     const struct gf_place *place = &call->place;
     struct gf_exec *x = call->x;
+    struct gf_object *object = NULL;
 
     if (!out->is_on_heap)
         return gf_keyspace_put(place->keyspace, place->hash, place->key, &value, GF_KEEP_EXPIRE,
                                x->now_ms);
     if (!gf_doc_output_take(out, &value.bytes))
-        return false;
-    if ((!x->pace.pause || gf_exec_may_store(x, place->key, &value)) &&
-        gf_keyspace_give(place->keyspace, place->hash, place->key, &value, GF_KEEP_EXPIRE,
-                         x->now_ms))
-        return true;
-    gf_free(GF_MEMORY_DATA, (char *)value.bytes.data);
-    return false;
+        return NULL;
+    if (!x->pace.pause || gf_exec_may_store(x, place->key, &value))
+        object = gf_keyspace_give(place->keyspace, place->hash, place->key, &value, GF_KEEP_EXPIRE,
+                                  x->now_ms);
+    gf_free(GF_MEMORY_DATA, (char *)value.bytes.data); /* NULL if it was given */
+    return object;
 }
 
 bool gf_json_store(struct gf_json_call *call, struct gf_doc_output *out, const char *event)
 {
     if (!gf_json_is_ok(call) || !gf_json_size_fits(call, out->buf.size))
         return false;
-    if (!block_store(call, out))
+    call->object = block_store(call, out);
+    if (!call->object)
         return gf_json_fail_memory(call);
     gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
     return true;
@@ -205,26 +207,34 @@ static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_
 }
 
 /* Gives the range its new size, and returns the document's bytes; or NULL. A document that is being
- * saved in pieces keeps its tap if it only grows at its end. */
+ * saved in pieces keeps its tap unless it shrinks. */
 static char *range_resize(struct gf_json_call *call, const struct gf_doc_splice *splice)
 {
     struct gf_block block = gf_block_of(call->place.keyspace, call->place.hash, call->object);
+    size_t tail_size = block.size - splice->offset - splice->old_size;
+    size_t size = size_after(call, splice);
 
-    if (splice->offset == block.size && gf_tap_of(block.keyspace, block.object))
-        block.object = gf_keyspace_grow_tapped(block.keyspace, block.hash, block.object,
-                                               size_after(call, splice), &block.data);
-    else if (!gf_block_splice(&block, splice->offset, splice->old_size, splice->bytes.size))
+    if (size > block.size && gf_tap_of(block.keyspace, block.object)) {
+        block.object =
+            gf_keyspace_grow_tapped(block.keyspace, block.hash, block.object, size, &block.data);
+        if (!block.object)
+            return NULL;
+        memmove(block.data + size - tail_size, block.data + block.size - tail_size, tail_size);
+    } else if (!gf_block_splice(&block, splice->offset, splice->old_size, splice->bytes.size)) {
         return NULL;
+    }
     call->object = block.object;
-    return block.object ? block.data : NULL;
+    return block.data;
 }
 
 static void tap_tell(struct gf_json_call *call, const struct gf_doc_splice *splice,
                      const char *data)
 {
     struct gf_bytes key = call->place.key;
+    size_t size = size_after(call, splice);
 
-    gf_string_edited(call->x, key, data, splice->offset, splice->bytes.size);
+    gf_string_edited(call->x, key, data, splice->offset,
+                     size == call->document.size ? splice->bytes.size : size - splice->offset);
     for (uint32_t i = 0; i < splice->heads_count; i++)
         gf_string_edited(call->x, key, data, splice->heads[i].offset, splice->heads[i].size);
 }

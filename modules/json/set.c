@@ -183,18 +183,29 @@ static bool match_remove(void *context, struct gf_doc_node match)
     return gf_json_edit(call, (struct gf_doc_edit){.node = match, .action = GF_DOC_REMOVE});
 }
 
+static void key_remove(struct gf_json_call *call, const char *event)
+{
+    gf_keyspace_remove(call->place.keyspace, call->place.hash, call->object);
+    gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
+}
+
+/* As in Redis 8, the key goes with the root's last child. */
 static bool del_body(struct gf_json_call *call)
 {
     static const char event[] = "json.del";
+    size_t count;
 
     if (!gf_json_begin(call) || !gf_json_words_end(call) || !call->object)
         return count_answer(call, 0);
-    if (!gf_jsonpath_is_root(&call->path))
-        return gf_json_visit(call, match_remove, call) &&
-               count_answer(call, gf_json_commit(call, event));
-    gf_keyspace_remove(call->place.keyspace, call->place.hash, call->object);
-    gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
-    return count_answer(call, 1);
+    if (gf_jsonpath_is_root(&call->path)) {
+        key_remove(call, event);
+        return count_answer(call, 1);
+    }
+    gf_json_visit(call, match_remove, call);
+    count = gf_json_commit(call, event);
+    if (count > 0 && gf_doc_root(gf_object_bytes(call->object)).size == 0)
+        key_remove(call, NULL);
+    return count_answer(call, count);
 }
 
 static bool match_clear(void *context, struct gf_doc_node match)
