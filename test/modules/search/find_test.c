@@ -1,0 +1,113 @@
+/* FT.SEARCH over several parts: what it costs, and what must not influence it. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "core/text.h"
+#include "support/query_fixture.h"
+
+#define SCHEMA "i,SCHEMA,t,TEXT,g,TAG,n,NUMERIC,v,VECTOR,FLAT,6,TYPE,INT8,DIM,3,DISTANCE_METRIC,L2"
+
+static struct query_fixture fixture;
+
+static void setup(void)
+{
+    query_fixture_init(&fixture, 3, SCHEMA);
+}
+
+static void teardown(void)
+{
+    query_fixture_deinit(&fixture);
+}
+
+TestSuite(search_find, .init = setup, .fini = teardown);
+
+static void fill(struct query_fixture *filled, const char *prefix, int count)
+{
+    static const char *const texts[] = {"red", "red fox", "foxes fox dog", "dog and red red fox"};
+    char line[128];
+
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(line, sizeof(line), "%s%d,t,%s,g,%s%d,n,%d,v,%03d", prefix, i, texts[i % 4],
+                       prefix, i % 2, i, i);
+        query_put(filled, line);
+    }
+}
+
+static void expect_reply(const char *line, const char *piece)
+{
+    const char *reply = query_run(&fixture, &gf_search_engine, gf_bytes_of(line));
+
+    cr_expect(strstr(reply, piece), "%s: %s", line, reply);
+}
+
+Test(search_find, neither_parts_nor_hidden_keys_change_a_reply)
+{
+    static const char *const lines[] = {
+        "red | fo*,WITHSCORES",
+        "red fox,WITHSCORES,SCORER,TFIDF,LIMIT,3,4",
+        "-dog,SORTBY,g,DESC,WITHSORTKEYS",
+        "@n:[3 20],SORTBY,n",
+        "*,INKEYS,2,k1,secret1",
+        "fox=>[KNN 3 @v $v],PARAMS,2,v,000,DIALECT,2,SORTBY,n,DESC",
+    };
+    struct query_fixture plain;
+
+    query_fixture_init(&plain, 1, SCHEMA);
+    fill(&plain, "k", 30);
+    fill(&fixture, "secret", 11);
+    fill(&fixture, "k", 30);
+    fixture.hidden = "secret";
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        cr_assert_eq(query_run(&plain, &gf_search_engine, gf_bytes_of(lines[i]))[0], '*');
+        expect_reply(lines[i], plain.reply.data);
+    }
+    cr_expect_str_eq(query_run(&fixture, &gf_tagvals_engine, GF_BYTES("g")),
+                     "*2\r\n$2\r\nk0\r\n$2\r\nk1\r\n");
+    query_fixture_deinit(&plain);
+}
+
+Test(search_find, a_page_costs_little_however_many_match)
+{
+    fill(&fixture, "k", 900);
+    expect_reply("*,SORTBY,n,LIMIT,500,2", "k501");
+    cr_expect(fixture.rounds == 2 && fixture.loads == 2);
+    expect_reply("@g:{k0}", ":450");
+    cr_expect(fixture.rounds == 1 && fixture.loads == 10);
+
+    fixture.budget.steps_left = 120;
+    expect_reply("-@g:{k0},LIMIT,0,1", ":450");
+    expect_reply("@n:[100 inf],LIMIT,0,1", ":800");
+    expect_reply("@n:[0 700],SORTBY,n,DESC,LIMIT,0,1", "k700");
+    expect_reply("red,LIMIT,0,0", ":675");
+    expect_reply("red,LIMIT,0,1", "too much work");
+}
+
+Test(search_find, a_key_that_goes_after_the_match_is_left_out)
+{
+    fill(&fixture, "k", 3);
+    exec_run(&fixture.exec, "DEL k0");
+    exec_run(&fixture.exec, "SET k1 text");
+    expect_reply("*,RETURN,1,n", "*3\r\n:1\r\n$2\r\nk2\r\n*2\r\n$1\r\nn\r\n$1\r\n2\r\n");
+}
+
+Test(search_find, words_are_marked_and_fragments_cut)
+{
+    query_put(&fixture, "k,t,One Fox; two three four five six foxes ran!,g,fox");
+    expect_reply("fox (r* | -six),HIGHLIGHT,TAGS,[,]",
+                 "One [Fox]; two three four five six [foxes] [ran]!\r\n$1\r\ng\r\n$3\r\nfox");
+    expect_reply("fox,SUMMARIZE,LEN,3,HIGHLIGHT",
+                 "\nOne <b>Fox</b>; two... six <b>foxes</b> ran... ");
+    expect_reply("*,SUMMARIZE,FIELDS,1,t,LEN,2", "\nOne Fox\r");
+}
+
+Test(search_find, wrong_options_are_refused)
+{
+    expect_reply("*,LIMIT,0", "LIMIT needs two numeric arguments");
+    expect_reply("*,LIMIT,0,1000001", "LIMIT exceeds maximum of 1000000");
+    expect_reply("*,RETURN,2,n", "Bad arguments for RETURN");
+    expect_reply("*,RETURN,2,n,AS", "must be accompanied with NAME");
+    expect_reply("*,SORTBY,x", "Property `x` not loaded nor in schema");
+    expect_reply("*,PARAMS,4,a,1,a,2", "Duplicate parameter `a`");
+    expect_reply("*,DIALECT,5", "DIALECT requires");
+    expect_reply("*,EXPLAINSCORE", "Unknown argument `EXPLAINSCORE` at position 1");
+}
