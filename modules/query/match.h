@@ -21,12 +21,12 @@ struct gf_match_terms {
 struct gf_match_state {
     struct gf_subset docs; /* of a TERM; of an AND if `is_alternative` */
     struct gf_match_terms *terms;
-    uint64_t estimate;          /* of its matches: not fewer than there are */
-    double rarity;              /* of a TERM: its inverse document frequency */
-    struct gf_subset positions; /* of its words in one document */
+    uint64_t estimate;                  /* of its matches: not fewer than there are */
+    double rarity;                      /* of a TERM: its inverse document frequency */
+    struct gf_subset positions;         /* of its words in one document */
     struct gf_match_state *next_placed; /* the next sibling that has positions */
-    uint32_t position;          /* one of `positions` */
-    bool is_alternative;        /* an AND that a match of its parent need not satisfy */
+    uint32_t position;                  /* one of `positions` */
+    bool is_alternative;                /* an AND that a match of its parent need not satisfy */
 };
 
 /* A condition on documents. `test` NULL: all pass. */

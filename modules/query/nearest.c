@@ -55,7 +55,8 @@ void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
     for (uint32_t i = 0; i < hits.count && gf_work_step(work, 1); i++)
         gf_subset_add(set, hits.items[i].number, work);
     for (uint32_t i = 0; i < match->tree->distances_count; i++)
-        if (match->tree->distances[i] == clause && !distances_keep(work, &match->distances[i], &hits))
+        if (match->tree->distances[i] == clause &&
+            !distances_keep(work, &match->distances[i], &hits))
             gf_budget_close(&work->budget, GF_BUDGET_NO_MEMORY);
     gf_vectors_hits_deinit(&hits, &work->budget);
 }

@@ -39,7 +39,8 @@ static const char *number_end(const struct gf_syntax *s)
 
     if (at == digits)
         return s->at;
-    return byte_at(s, at) == '.' && isdigit((uint8_t)byte_at(s, at + 1)) ? digits_end(s, at + 1) : at;
+    return byte_at(s, at) == '.' && isdigit((uint8_t)byte_at(s, at + 1)) ? digits_end(s, at + 1)
+                                                                         : at;
 }
 
 static const char *stop_find(const struct gf_syntax *s, const char *at, const char *stops)

@@ -35,7 +35,7 @@ struct gf_clause *gf_syntax_fail(struct gf_syntax *s);
 char gf_syntax_peek(struct gf_syntax *s);
 void gf_syntax_pass_blanks(struct gf_syntax *s);
 
-/* gf_syntax_sees, gf_syntax_take - whether the very next bytes are `text`; the latter passes them. */
+/* gf_syntax_sees, gf_syntax_take - whether the very next bytes are `text`. Taking passes it. */
 bool gf_syntax_sees(const struct gf_syntax *s, const char *text);
 bool gf_syntax_take(struct gf_syntax *s, const char *text);
 

@@ -65,7 +65,7 @@ void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clau
 
 /* ---- occurrences --------------------------------------------------------------------------- */
 
-/* Counts the occurrences of the terms in a document. Adds them to `positions`, unless that is NULL. */
+/* Counts the occurrences of the terms in a document, and adds them to any `positions`. */
 static uint32_t occurrences_find(const struct gf_match *match, const struct gf_match_terms *terms,
                                  uint32_t doc, struct gf_subset *positions)
 {

@@ -6,7 +6,7 @@
 /* gf_words_look_up - fills `docs` and `terms` in the state of a TERM. */
 void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause);
 
-/* gf_words_apply - whether the words below a clause count for a document that its parent matches. */
+/* gf_words_apply - whether the words below a clause count for a match of its parent. */
 static inline bool gf_words_apply(const struct gf_match *match, const struct gf_clause *clause,
                                   uint32_t doc)
 {

@@ -10,13 +10,13 @@ struct gf_content_source;
 /* Reads the values of one query, a key at a time. Zeroed but for `plan` and `dialect`: ready. */
 struct gf_content {
     struct gf_search_plan *plan;
-    uint32_t dialect;                  /* from 3 on, a path gives an array of all its matches */
-    struct gf_content_source *sources; /* owned */
-    struct gf_search_host *host;       /* of the open key */
-    const struct gf_object *object;    /* of the open key */
+    uint32_t dialect;                     /* from 3 on, a path gives an array of all its matches */
+    struct gf_content_source *sources;    /* owned */
+    struct gf_search_host *host;          /* of the open key */
+    const struct gf_object *object;       /* of the open key */
     const struct gf_content_source *root; /* the path $, once it has been needed */
-    struct gf_buf text; /* owned; the last value of gf_content_get ... */
-    enum gf_loaded kind; /* ... and what it was in the document */
+    struct gf_buf text;                   /* owned; the last value of gf_content_get ... */
+    enum gf_loaded kind;                  /* ... and what it was in the document */
 };
 
 void gf_content_deinit(struct gf_content *content);

@@ -1,4 +1,4 @@
-/* FT.EXPLAIN: the tree of a query as text, with one clause on each line. The parts answer nothing. */
+/* FT.EXPLAIN: the tree of a query as text, a clause on each line. The parts answer nothing. */
 #include "core/text.h"
 #include "modules/search/find.h"
 #include "protocol/reply_budget.h"
@@ -41,8 +41,9 @@ static void fields_add(struct gf_find *find, const struct gf_clause *clause)
 static void term_add(struct gf_find *find, const struct gf_clause *clause)
 {
     static const char *const matches[] = {
-        [GF_TERM_PREFIX] = " prefix ",     [GF_TERM_SUFFIX] = " suffix ", [GF_TERM_INFIX] = " infix ",
-        [GF_TERM_WILDCARD] = " wildcard ", [GF_TERM_FUZZY] = " fuzzy ",
+        [GF_TERM_PREFIX] = " prefix ", [GF_TERM_SUFFIX] = " suffix ",
+        [GF_TERM_INFIX] = " infix ",   [GF_TERM_WILDCARD] = " wildcard ",
+        [GF_TERM_FUZZY] = " fuzzy ",
     };
     struct gf_bytes text = clause->term.pattern.text;
 

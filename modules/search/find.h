@@ -5,7 +5,7 @@
  *   rows         empty; or ROWS, statistics     total, count, row ...
  *   contents     CONTENTS, (part, key) ...      a content for each key of this part
  *
- *   row       key, number and text if rows are ordered, score if it is asked for, distances, content
+ *   row       key, number and text if rows are ordered, score if asked for, distances, content
  *   content   enum gf_page_content; if LOADED: (1, name, value) ..., 0
  *
  * A part sends contents with its rows if they are few and likely to be needed. The origin asks for

@@ -218,7 +218,8 @@ static bool plan_resolve(struct gf_find *find)
     order_resolve(find);
     if (find->has_content)
         columns_resolve(find);
-    find->round = gf_selection_needs_statistics(find->selection) ? GF_FIND_STATISTICS : GF_FIND_ROWS;
+    find->round =
+        gf_selection_needs_statistics(find->selection) ? GF_FIND_STATISTICS : GF_FIND_ROWS;
     return gf_work_ok(find->plan.work);
 }
 

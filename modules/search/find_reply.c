@@ -42,7 +42,7 @@ static struct gf_loader fields_of(const struct gf_find *find, const struct gf_pa
     return fields;
 }
 
-/* Where RediSearch loads a whole hash, a number that is not SORTABLE turns into the field's text. */
+/* Where RediSearch loads a whole hash, a number that is not SORTABLE becomes the field's text. */
 static bool sort_key_as_loaded(const struct gf_find *find, const struct gf_page_row *row,
                                struct gf_bytes *ret_text)
 {

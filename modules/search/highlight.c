@@ -88,7 +88,8 @@ static bool is_sought(const struct reader *reader, const struct gf_clause *claus
 
         if (clause->kind != GF_CLAUSE_NOT && is_sought(reader, clause->first, term, stem))
             return true;
-        if (clause->kind != GF_CLAUSE_TERM || !gf_text_fields_has(clause->term.texts, reader->field))
+        if (clause->kind != GF_CLAUSE_TERM ||
+            !gf_text_fields_has(clause->term.texts, reader->field))
             continue;
         if (clause->term.is_pattern ? gf_term_matches(pattern, term, &reader->work->budget)
                                     : gf_bytes_equal(pattern->text, term))

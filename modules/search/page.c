@@ -51,8 +51,8 @@ bool gf_page_is_closed_to(const struct gf_page *page, double number)
 
 bool gf_page_wants(const struct gf_page *page, const struct gf_page_row *row)
 {
-    return page->count < page->capacity ||
-           (page->count > 0 && page->order != GF_PAGE_UNORDERED && is_before(page, row, page->rows));
+    return page->count < page->capacity || (page->count > 0 && page->order != GF_PAGE_UNORDERED &&
+                                            is_before(page, row, page->rows));
 }
 
 /* Puts `row` in the place of the top of a heap of `count` rows. */

@@ -1,4 +1,4 @@
-/* FT.TAGVALS: each part answers the tags of a field, and the origin sorts them and drops doubles. */
+/* FT.TAGVALS: each part answers the tags of a field; the origin sorts them and drops repeats. */
 #include "modules/index/lookup.h"
 #include "modules/search/engine.h"
 #include "modules/search/wire.h"

@@ -1,4 +1,4 @@
-/* The rounds of modules/search/engine.h in one thread. The host asserts the rules of the contract. */
+/* The rounds of modules/search/engine.h in one thread. The host asserts its rules. */
 #include "support/query_fixture.h"
 
 #include <stdio.h>
