@@ -1,6 +1,6 @@
 /* The commands that change and list indexes and aliases.
  *
- * Each change replaces the setting `search-indexes`, in the way of a change of users (acl_change.c):
+ * Each change replaces the setting `search-indexes`, like a change of users (acl_change.c):
  * one core decides them in turn, and in a spread cluster it only proposes the new value.
  */
 #include "core/text.h"

@@ -34,8 +34,8 @@ void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key)
     marks->is_void |= !key_add(&marks->pending, key);
 }
 
-/* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less work.
- * A core that has borrowed the partition leaves the timer alone: the owner's tick finds the marks. */
+/* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less
+ * work. The marks that a borrowing core makes are found by the owner's tick. */
 void gf_marks_changed(void *state, struct gf_bytes key)
 {
     struct gf_marks *marks = state;

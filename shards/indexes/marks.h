@@ -1,6 +1,6 @@
 /* What one index has yet to learn of one partition: marked keys, and the rest of a scan.
  *
- * The marks observe the partition's keyspace of database 0. Whatever replaces that keyspace (a flush,
+ * The marks observe the partition's keyspace of database 0. Whatever replaces it (a flush,
  * SWAPDB, a move, a rebuild) needs no call: the writer finds another one there, and begins anew.
  */
 #pragma once

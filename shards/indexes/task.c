@@ -190,12 +190,14 @@ static void key_find(struct gf_task_key *key)
     key->task->open_key = key;
 }
 
-/* The partition may be lent again before the task runs, so the key is looked up now. */
+/* The partition may be lent again before the task runs, so the key is looked up now. A lock keeps
+ * only what had not expired when it was granted. */
 static void key_granted(struct gf_claim *claim)
 {
     struct gf_task_key *key = gf_container(claim, struct gf_task_key, claim);
 
     key->is_locked = true;
+    key->now_ms = gf_core_now_ms(key->task->worker->core);
     gf_heap_pin(key->task->worker->heap);
     key_find(key);
     gf_task_wake(key->task);

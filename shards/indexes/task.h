@@ -21,8 +21,8 @@ struct gf_worker;
 /* A key of database 0 that a task reads. The caller sets the first three fields. */
 struct gf_task_key {
     struct gf_bytes key;
-    uint16_t partition; /* one of this core */
-    uint64_t now_ms;
+    uint16_t partition;                 /* one of this core */
+    uint64_t now_ms;                    /* of this turn; a wait renews it */
     const struct gf_object *object;     /* NULL: there is no such key */
     const struct gf_keyspace *keyspace; /* where it was looked for; only to be compared */
 

@@ -40,7 +40,7 @@ bool gf_shared_is_valid(struct gf_bytes list);
 /* gf_shared_version - of the last command; 0 for an empty list. */
 uint64_t gf_shared_version(struct gf_bytes list);
 
-/* gf_shared_is_overtaken - the command replaces all users or indexes, but was made by a node that had run the
- * list only up to `known_version`, and another one has changed them since. */
+/* gf_shared_is_overtaken - the command replaces all users or indexes, but was made by a node
+ * that had run the list only up to `known_version`, and another one has changed them since. */
 bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
                             uint64_t known_version);

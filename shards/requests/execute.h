@@ -25,8 +25,8 @@ void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bo
 void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);
 
-/* gf_may_drop_indexes - it is a flush, and there are indexes. It must run as a job of scripts/, which
- * can wait until all cores and nodes have dropped them. */
+/* gf_may_drop_indexes - it is a flush, and there are indexes. It must run as a job of scripts/,
+ * which can wait until all cores and nodes have dropped them. */
 bool gf_may_drop_indexes(const struct gf_worker *worker, const struct gf_command *command);
 
 /* gf_worker_has_room - a GROWS command with `size` bytes of words may run; evicts a little when it

@@ -11,9 +11,9 @@
  * the reply of the call; or else an error does. */
 void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply);
 
-/* gf_wishes_propose - the same for a change of users or indexes, which this node has not made yet. If there
- * is anything to change, `reply` is an array: names and values of options, then the client's reply.
- */
+/* gf_wishes_propose - the same for a change of users or indexes, which this node has not made yet.
+ * If there is anything to change, `reply` is an array: names and values of options, then the
+ * client's reply. */
 void gf_wishes_propose(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
                        uint64_t known_version);
 
