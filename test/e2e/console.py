@@ -171,6 +171,15 @@ class OneNode(BrowserCase):
                       "expires in 2 h" if kind == "string" else "no expiry")
         self.check_looks("keys")
 
+    def test_documents_and_bloom_filters(self):
+        self.call("JSON.SET", "document", "$", '{"fish":"魚"}')
+        self.call("BF.MADD", "filter", "a", "b")
+        self.open(self.port, "keys")
+        self.click("#key-list", "document")
+        self.sees("#key pre", '"fish": "魚"')
+        self.click("#key-list", "filter")
+        self.sees("#key", "Capacity", "2 items")
+
     def test_long_values_and_lists_come_in_pages(self):
         self.call("SELECT", 3)
         self.call("MSET", *(word for i in range(1000) for word in (f"key:{i}", i)))

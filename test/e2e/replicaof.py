@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(sys.path[0], "differential"))
 
 from cluster_nodes import Cluster                                            # noqa: E402
 from spread_nodes import Spread                                              # noqa: E402
-from support import certificates, rdb_keys, resp                             # noqa: E402
+from support import certificates, rdb_keys, rdb_modules, resp                             # noqa: E402
 from support.fixture import eventually, run, shell, start_server             # noqa: E402
 from support.following import (WAIT_S, call, catch_up, differences, follow, info, order,   # noqa: E402
                                start_source, wait_for)
