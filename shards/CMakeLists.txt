@@ -6,6 +6,20 @@ gf_library(shards
   tick.c
   worker.c
 
+  search/commands.c
+  search/config_command.c
+  search/cores.c
+  search/cursor.c
+  search/drop_engine.c
+  search/host.c
+  search/info_engine.c
+  search/layout.c
+  search/nodes.c
+  search/origin.c
+  search/rounds.c
+  search/runner.c
+  search/search.c
+
   export/catch_up.c
   export/feed.c
   export/fetch.c

@@ -18,6 +18,7 @@
 #include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
 #include "shards/scripts/scripts.h"
+#include "shards/search/cores.h"
 #include "shards/txn/participant.h"
 #include "shards/worker.h"
 
@@ -50,6 +51,7 @@ ADAPT(change)
 ADAPT(partition_task)
 ADAPT(publish_leg)
 ADAPT(draft_batch)
+ADAPT(search_part)
 
 /* Only its place in the ring has come back. The other core still has the message. */
 static void detached_home(struct gf_worker *worker, struct gf_message *message)
@@ -82,6 +84,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
     [GF_MESSAGE_DRAFT] = {.arrive = draft_batch_arrive, .home = draft_batch_home},
+    [GF_MESSAGE_SEARCH] = {.arrive = search_part_arrive, .home = search_part_home},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},
 };

@@ -32,6 +32,8 @@ extern const struct gf_module gf_node_memory_module;
 extern const struct gf_module gf_plugin_module;
 extern const struct gf_module gf_pubsub_info_module;
 extern const struct gf_module gf_pubsub_module;
+extern const struct gf_module gf_query_module;
+extern const struct gf_module gf_search_config_module;
 extern const struct gf_module gf_script_cache_module;
 extern const struct gf_module gf_office_module;
 extern const struct gf_module gf_role_module;
@@ -79,6 +81,8 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_office_module,
     &gf_sentinel_module,
     &gf_slowlog_module,
+    &gf_query_module,
+    &gf_search_config_module,
     &gf_sync_module,
     &gf_eval_module,
     &gf_script_kill_module,

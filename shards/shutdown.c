@@ -18,6 +18,7 @@
 #include "shards/messages/publish.h"
 #include "shards/peers/identity.h"
 #include "shards/scripts/scripts.h"
+#include "shards/search/search.h"
 #include "shards/server.h"
 #include "shards/source/source.h"
 #include "shards/spread/spread.h"
@@ -90,12 +91,13 @@ static bool log_is_quiet(const struct gf_worker *worker)
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
 {
     return gf_list_empty(&worker->conns) && gf_gate_is_quiet(worker) &&
-           worker->requests_live == 0 && worker->multis_live == 0 &&
-           worker->partition_tasks_live == 0 && worker->reattaches_live == 0 &&
-           worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
-           gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
-           gf_list_empty(&worker->outbox) && gf_catalog_is_quiet(worker) &&
-           gf_locks_idle(&worker->locks) && gf_source_is_quiet(worker) && log_is_quiet(worker);
+           gf_searches_are_quiet(worker) && worker->requests_live == 0 &&
+           worker->multis_live == 0 && worker->partition_tasks_live == 0 &&
+           worker->reattaches_live == 0 && worker->waiting.alive == 0 &&
+           worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
+           gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&
+           gf_catalog_is_quiet(worker) && gf_locks_idle(&worker->locks) &&
+           gf_source_is_quiet(worker) && log_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */

@@ -14,6 +14,7 @@
 #include "shards/memory/reclaim.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/request.h"
+#include "shards/search/cursor.h"
 #include "shards/server.h"
 #include "shards/shutdown.h"
 #include "shards/source/source.h"
@@ -57,6 +58,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_headroom_tick,
     gf_tracking_tick,
     gf_taps_tick,
+    gf_cursors_tick,
     gf_heat_tick,
     gf_stamps_tick,
     gf_durable_tick,

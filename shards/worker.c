@@ -38,6 +38,8 @@
 #include "shards/requests/request.h"
 #include "shards/requests/transaction.h"
 #include "shards/scripts/scripts.h"
+#include "shards/search/nodes.h"
+#include "shards/search/search.h"
 #include "shards/server.h"
 #include "shards/source/source.h"
 #include "shards/spread/blocked.h"
@@ -46,6 +48,11 @@
 #include "shards/spread/spread.h"
 #include "shards/spread/watches.h"
 #include "shards/tick.h"
+
+static bool circuit_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    return gf_spread_step(conn, words, count) || gf_search_step(conn, words, count);
+}
 
 static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,
@@ -56,10 +63,11 @@ static const struct gf_request_hooks request_hooks = {
     .script_exec = gf_scripts_exec,
     .take_hot = gf_scripts_take_hot,
     .script_is_missing = gf_scripts_is_missing,
+    .why_no_search = gf_search_why_no_exec,
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,
     .route = gf_spread_route,
-    .step = gf_spread_step,
+    .step = circuit_step,
     .unwatch = gf_watches_forget,
     .send_away = gf_blocked_send_away,
 };
@@ -340,6 +348,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->loading.accept_clients = gf_listeners_accept;
     gf_tick_start(worker);
     gf_worker_apply_settings(worker);
+    gf_searches_init(worker);
     gf_stats_init(worker);
     return GF_OK;
 }
@@ -361,6 +370,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         return;
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
+    gf_searches_deinit(worker);
     gf_source_deinit(worker);
     gf_indexes_deinit(worker);
     gf_incidents_stop(worker);

@@ -407,6 +407,18 @@ static enum gf_admission_verdict check_scripts(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+static enum gf_admission_verdict check_searches(struct gf_admission *a)
+{
+    const char *error = a->conn->transaction->flags & GF_HOME
+                            ? a->worker->request_hooks->why_no_search(a->conn)
+                            : NULL;
+
+    if (!error)
+        return GF_ADMIT_GO;
+    gf_reply_error_text(a->reply, error);
+    return GF_ADMIT_REFUSE;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 #define CLIENT GF_PATH_CLIENT
@@ -447,6 +459,7 @@ const struct gf_check gf_checks[] = {
     {check_paused,                   CLIENT | QUEUE | EXEC,                     GF_ATTENTION_PAUSE,        0},
     {check_memory,                   CLIENT | QUEUE,                            GF_ATTENTION_MEMORY,       0},
     {check_monitoring,               CLIENT | QUEUE,                            GF_ATTENTION_MONITORING,   0},
+    {check_searches,                                  EXEC,                     GF_ATTENTION_MULTI,        0},
     {check_scripts,                                   EXEC,                     GF_ATTENTION_MULTI,        0},
 };
 /* clang-format on */

@@ -212,7 +212,7 @@ static void job_add_command(struct gf_job *job, struct gf_queued *queued)
     job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);
     if (is_script(queued))
         job_add_script(job, queued);
-    else /* it may replace a function */
+    else if (!(queued->command->traits & GF_SEARCHES)) /* it may replace a function */
         job->roams |= (queued->command->flags & GF_NOSCRIPT) != 0;
 }
 

@@ -19,6 +19,7 @@ const struct gf_search_engine *gf_search_engine_of(const struct gf_command *comm
         {"FT.SEARCH", &gf_search_engine},   {"FT.AGGREGATE", &gf_aggregate_engine},
         {"FT.TAGVALS", &gf_tagvals_engine}, {"FT.INFO", &gf_info_engine},
         {"FT.DROPINDEX", &gf_drop_engine},  {"FT.DROP", &gf_drop_engine},
+        {"FT.EXPLAIN", &gf_explain_engine},
     };
 
     for (size_t i = 0; i < GF_COUNT(rows); i++) {
@@ -111,6 +112,12 @@ static const struct gf_command commands[] = {
         .since = "8.0.0", .group = "search", .complexity = "As the subcommand's.",
         .summary = "The cursors of FT.AGGREGATE.",
         .subcommands = cursor_subcommands, .subcommands_count = GF_COUNT(cursor_subcommands),
+    },
+    {
+        .name = "FT.EXPLAIN", .run = gf_search_run, QUERIES, .arity = -3,
+        .complexity = "O(N), N bytes of the query",
+        .summary = "How a query is understood, as a tree.",
+        GF_ARGS(TEXT("index"), TEXT("query"), NUMBER("dialect", "DIALECT")),
     },
     {
         .name = "FT.INFO", .run = gf_search_run, QUERIES, .arity = 2,

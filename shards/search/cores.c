@@ -2,6 +2,7 @@
 #include "shards/search/cores.h"
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
 #include "shards/worker.h"

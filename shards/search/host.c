@@ -14,7 +14,7 @@ static struct gf_host *host_of(struct gf_search_host *host)
 static struct gf_index *index_enter(struct gf_search_host *callbacks)
 {
     struct gf_host *host = host_of(callbacks);
-    enum gf_entry_result result = gf_instance_enter(host->instance, &host->runner->task);
+    enum gf_instance_entry result = gf_instance_enter(host->instance, &host->runner->task);
 
     if (result == GF_INSTANCE_ENTERED)
         return host->instance->index;

@@ -12,7 +12,7 @@
 #include "shards/search/cursor.h"
 #include "shards/worker.h"
 
-#define BUILD_PATIENCE_NS 200000000u
+#define BUILD_PATIENCE_NS 500000000u
 #define PROGRESS_MIN 0.001
 
 struct info {

@@ -4,7 +4,6 @@
 #include <endian.h>
 
 #include "core/hash.h"
-#include "shards/placement/directory.h"
 #include "shards/worker.h"
 
 uint64_t gf_layout_of_partition(const struct gf_cluster_map *map, uint32_t partition)
@@ -14,17 +13,21 @@ uint64_t gf_layout_of_partition(const struct gf_cluster_map *map, uint32_t parti
     return gf_hash64(numbers, sizeof(numbers), 0);
 }
 
-bool gf_layout_is_held(const struct gf_worker *worker, uint64_t layout)
+uint64_t gf_layout_of_self(const struct gf_directory *directory)
 {
-    const struct gf_directory *directory = worker->directory;
+    uint64_t layout = 0;
 
-    if (!directory)
-        return true;
     for (uint32_t id = 0; id < directory->map.partitions_count; id++) {
         if (directory->states[id] != GF_PARTITION_AWAY)
-            layout -= gf_layout_of_partition(&directory->map, id);
+            layout += gf_layout_of_partition(&directory->map, id);
     }
-    return layout == 0 && directory->is_settled;
+    return layout;
+}
+
+bool gf_layout_is_held(const struct gf_worker *worker, uint64_t layout)
+{
+    return !worker->directory ||
+           (worker->directory->is_settled && gf_layout_of_self(worker->directory) == layout);
 }
 
 bool gf_layout_is_served(struct gf_worker *worker, uint64_t layout)

@@ -7,12 +7,11 @@
  */
 #pragma once
 
-#include "shards/placement/cluster_map.h"
-
-struct gf_worker;
+#include "shards/placement/directory.h"
 
 /* gf_layout_of_partition - a layout is the sum of these. */
 uint64_t gf_layout_of_partition(const struct gf_cluster_map *map, uint32_t partition);
+uint64_t gf_layout_of_self(const struct gf_directory *directory);
 
 /* Both are true outside a spread cluster.
  * gf_layout_is_held - the node has the keys of just these partitions.

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "core/text.h"
+#include "modules/aggregate/aggregate.h"
 #include "shards/indexes/indexes.h"
 #include "shards/placement/directory.h"
 #include "shards/search/cursor.h"
@@ -43,10 +45,11 @@ static void plan_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
 static void fail_unknown(struct gf_origin *origin)
 {
     struct gf_worker *worker = origin->conn->worker;
+    const struct gf_search_engine *engine = origin->order.engine;
 
     if (worker->directory && !gf_directory_look(worker))
         gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
-    else if (origin->order.command->arity == -3)
+    else if (engine == &gf_search_engine || engine == &gf_aggregate_engine)
         gf_work_fail(&origin->runner.work, "%.*s: no such index", GF_WORK_QUOTE(origin->words[1]));
     else
         gf_runner_fail(&origin->runner, GF_INDEX_UNKNOWN);

@@ -4,7 +4,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-
 #include "core/list.h"
 
 struct gf_conn;

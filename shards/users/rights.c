@@ -297,7 +297,8 @@ bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_reques
         struct gf_selector *selector = &user->selectors[i];
         const struct gf_rules *keys = &selector->rules[GF_RULES_KEYS];
 
-        if ((is_prefix ? prefix_is_readable(keys, key) : patterns_grant(keys, key, GF_GRANT_READ)) &&
+        if ((is_prefix ? prefix_is_readable(keys, key)
+                       : patterns_grant(keys, key, GF_GRANT_READ)) &&
             db_is_allowed(&selector->rules[GF_RULES_DATABASES], r->db) &&
             command_is_allowed(selector, r))
             return true;

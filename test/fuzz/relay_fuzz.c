@@ -19,8 +19,9 @@
  *   e n type kind group recoveries term index index_term commit payload    a message on lane n
  *   w n               so many tenths of an election timeout pass
  *
- * In a word, "~" is a line end. "$v" is the map's version, and "$long" a long word. A word that
- * begins with "#" is binary, made of a list of these:
+ * In a word, "~" is a line end. "$v" is the map's version, and "$long" a long word. "$index" is
+ * the id of the index i, and "$layout" the server's layout, for @search. A word that begins with
+ * "#" is binary, made of a list of these:
  *
  *   7, text, '7       a number; a text; a text of digits
  *   =k, !k            key k as @lock names it; the same with a wrong partition
@@ -42,10 +43,12 @@
 #include "modules/registry.h"
 #include "raft/recovery.h"
 #include "raft/rpc.h"
+#include "shards/indexes/indexes.h"
 #include "shards/log/datadir.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
+#include "shards/search/layout.h"
 #include "shards/worker.h"
 #include "sim/clock.h"
 #include "sim/driver_sim.h"
@@ -245,13 +248,30 @@ static void item_save(struct gf_saver *saver, struct gf_bytes item)
     }
 }
 
+static bool variable_find(struct gf_bytes word, uint64_t *ret_number)
+{
+    const struct gf_worker *worker = &run.node.server.workers[0];
+    const struct gf_instance *index = gf_indexes_find(worker, GF_BYTES("i"));
+
+    if (gf_bytes_is(word, "$v"))
+        *ret_number = version_now();
+    else if (gf_bytes_is(word, "$layout"))
+        *ret_number = gf_layout_of_self(worker->directory);
+    else if (gf_bytes_is(word, "$index") && index)
+        *ret_number = index->id;
+    else
+        return false;
+    return true;
+}
+
 static void word_put(struct gf_chain *out, struct gf_bytes word)
 {
     struct gf_chain items = {0};
     struct gf_buf bytes = {0};
+    uint64_t number;
 
-    if (gf_bytes_is(word, "$v")) {
-        gf_resp_put_number(out, version_now());
+    if (variable_find(word, &number)) {
+        gf_resp_put_number(out, number);
         return;
     }
     if (gf_resp_is(word, '#')) {

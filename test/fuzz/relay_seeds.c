@@ -7,6 +7,8 @@
 #include "fuzz/fake_node.h"
 
 #define VALUES "c RPUSH a x y\nc XADD b 1 f v\n"
+#define INDEXED "0 FT.CREATE i SCHEMA t TEXT g TAG\nc HSET a t x g y\nc HSET b t x\nw 1\n"
+#define SEARCH " @search $index $layout 1 4 0 "
 #define BEAT(circuit, node, flags, rest) circuit " " FAKE_BEAT(node, flags, rest) "\n"
 
 const struct gf_bytes fuzz_seeds[] = {
@@ -48,6 +50,14 @@ const struct gf_bytes fuzz_seeds[] = {
              "t 2 0 0 4\n2 CLIENT TRACKING ON\n2 GET a\nc DEL a\n"),
     GF_BYTES("0 EVAL return(redis.call('get',KEYS[1])) 1 a\n0 EVALSHA 00 0\n4 SCAN 0\n4 KEYS *\n"
              "1 SUBSCRIBE x\n2 MONITOR\n3 HELLO 3\n3 CLIENT INFO\n3 RESET\n3 QUIT\n"),
+    /* Queries. */
+    GF_BYTES(INDEXED "0" SEARCH "# FT.SEARCH i *\n4" SEARCH "# FT.SEARCH i x\n1" SEARCH
+                     "# FT.INFO i\n5" SEARCH "#0 FT.DROPINDEX i DD\n2" SEARCH
+                     "# FT.TAGVALS i g\n3" SEARCH "# FT.AGGREGATE i * LOAD *\nw 1\n"),
+    GF_BYTES(INDEXED
+             "r @search *1 #1,1,1,0,9,9,9,0,0,0,why,c\nc FT.INFO i\nd FT.SEARCH i x\nw 1\n"),
+    GF_BYTES(INDEXED "r @search *1 #0,c\nr DEL :1\nc FT.TAGVALS i g\nc FT.DROPINDEX i DD\nw 2\n"),
+    GF_BYTES(INDEXED "c FT.AGGREGATE i * WITHCURSOR COUNT 1\nm 0-20\nd FT.SEARCH i *\nx 1\nw 2\n"),
     /* Moves. */
     GF_BYTES("1 RPUSH a x $long y\nm 0I20\n0 @move 0 1 $v 1 0 #\n0 @move 1 1 $v 1 0 "
              "#0,1,0,c,0,9,&a,0,0,1,c\n"
