@@ -49,7 +49,7 @@ void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
 
     query.filter = gf_match_is_all(match, set) ? NULL : &filter;
     if (gf_vectors_search(vectors, &query, &work->budget, &hits) != GF_VECTORS_OK)
-        gf_work_fail(work, "Error parsing vector similarity query: the vector is not finite");
+        GF_ASSERT(!gf_work_ok(work)); /* the parser has checked the vector */
 
     gf_subset_deinit(set, work);
     for (uint32_t i = 0; i < hits.count && gf_work_step(work, 1); i++)

@@ -5,6 +5,7 @@
 #include "modules/query/syntax.h"
 
 #define AREA_WORDS 4u
+#define VECTOR_ERROR "Error parsing vector similarity query: query vector "
 
 static struct gf_bytes joined(struct gf_syntax *s, struct gf_bytes head, struct gf_bytes tail)
 {
@@ -143,6 +144,18 @@ void gf_syntax_attributes(struct gf_syntax *s, struct gf_clause *clause)
 
 /* ---- vectors ------------------------------------------------------------------------------- */
 
+/* Not left to the search: whether that runs would tell of keys that the user may not read. */
+static void vector_check(struct gf_work *work, const struct gf_vector_space *space,
+                         struct gf_bytes vector)
+{
+    if (vector.size != gf_vector_size(space))
+        gf_work_fail(work,
+                     VECTOR_ERROR "blob size (%zu) does not match index's expected size (%zu).",
+                     vector.size, gf_vector_size(space));
+    else if (!gf_vector_is_finite(space, vector.data))
+        gf_work_fail(work, VECTOR_ERROR "has an element that is not finite");
+}
+
 /* Takes the parameter that has the vector, any pairs of a name and a value, and the "]". */
 static struct gf_clause *vector_parse(struct gf_syntax *s, struct gf_vectors_query query)
 {
@@ -152,11 +165,7 @@ static struct gf_clause *vector_parse(struct gf_syntax *s, struct gf_vectors_que
     if (!clause || !field || !gf_syntax_sees(s, "$"))
         return gf_syntax_fail(s);
     query.vector = value_take(s);
-    if (query.vector.size != gf_vector_size(&field->vector.space))
-        gf_work_fail(s->work,
-                     "Error parsing vector similarity query: query vector blob size (%zu) does not "
-                     "match index's expected size (%zu).",
-                     query.vector.size, gf_vector_size(&field->vector.space));
+    vector_check(s->work, &field->vector.space, query.vector);
     clause->field = field;
     clause->vector.query = query;
     while (gf_work_ok(s->work) && !gf_syntax_take(s, "]")) {

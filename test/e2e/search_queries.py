@@ -222,7 +222,7 @@ class Explosions(SearchCase):
                              "DIALECT", dialect)
         self.check_error("ERR a query or one", "FT.SEARCH", "i", "x " * 600000)
         self.check_error("Timeout limit", "FT.SEARCH", "i", "%%%w123%%% " * 20000, "TIMEOUT", 20)
-        self.check_error("Error parsing vector", "FT.SEARCH", "i", "*=>[KNN 1 @v $v]",
+        self.check_error("Error parsing vector", "FT.SEARCH", "i", "absent=>[KNN 1 @v $v]",
                          "PARAMS", 2, "v", struct.pack("<d", math.nan), "DIALECT", 2)
         self.assertEqual(self.search("w1", "NOCONTENT"), [1, b"k"])
 
