@@ -154,6 +154,11 @@ static void sort_parse(struct parser *parser)
         gf_work_fail(parser->work, "Multiple SORTBY steps are not allowed. Sort multiple fields in "
                                    "a single step");
     stage->words = words_next(parser, number_next(parser, 0));
+    /* node-redis counts MAX and its number among the properties. */
+    if (stage->words.count > 2 && gf_bytes_is(stage->words.words[stage->words.count - 2], "MAX")) {
+        stage->words.count -= 2;
+        parser->args.index -= 2;
+    }
     if (stage->words.count > 0)
         stage->kind = GF_STAGE_SORT;
     if (clause_is(parser, "MAX") && (max = number_next(parser, 0)) > 0)

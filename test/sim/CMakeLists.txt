@@ -113,6 +113,9 @@ foreach(episode follow backup)
               COMMAND sim_outside --seeds 1..6 --episode ${episode})
 endforeach()
 
+add_subdirectory(search)
+gf_add_test(sim_search BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_search --seeds 1..6)
+
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
   return()

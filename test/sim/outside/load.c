@@ -12,6 +12,12 @@ struct sim_member *sim_side_draw(struct sim_side side)
 
 void sim_side_insist(struct sim_side side, const char *request, const char *expected)
 {
+    sim_side_insist_either(side, request, expected, NULL);
+}
+
+void sim_side_insist_either(struct sim_side side, const char *request, const char *expected,
+                            const char *repeated)
+{
     struct sim_cluster *cluster = side.first->cluster;
     struct sim_probe probe;
 
@@ -21,6 +27,8 @@ void sim_side_insist(struct sim_side side, const char *request, const char *expe
         (void)sim_probe_wait(&probe, SIM_LOAD_PATIENCE);
         sim_probe_close(&probe);
         if (probe.is_answered && strncmp(probe.text, expected, strlen(expected)) == 0)
+            return;
+        if (repeated && strstr(probe.text, repeated))
             return;
         sim_cluster_run(cluster, cluster->timeout_ns);
     }

@@ -32,6 +32,10 @@ struct sim_member *sim_side_draw(struct sim_side side);
 
 /* sim_side_insist - repeats a request until some node's answer begins with `expected`. */
 void sim_side_insist(struct sim_side side, const char *request, const char *expected);
+/* sim_side_insist_either - ... or has `repeated` in it: the error for a request that an attempt
+ * without an answer has already carried out. */
+void sim_side_insist_either(struct sim_side side, const char *request, const char *expected,
+                            const char *repeated);
 
 void sim_load_start(struct sim_load *load);
 /* sim_load_stop - waits for the writes that are under way. */

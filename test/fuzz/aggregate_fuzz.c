@@ -1,0 +1,56 @@
+/* FT.AGGREGATE. The first line is the query and the arguments. The rest damages a part's answer.
+ *
+ * Mutations seldom leave a request valid. So each input also damages the answers to a good request.
+ */
+#include "core/hash.h"
+#include "fuzz/fuzz.h"
+#include "support/aggregate_fixture.h"
+
+#define DAMAGE_SIZE 128
+
+const struct gf_bytes fuzz_seeds[] = {
+    GF_BYTES("* LOAD * SORTBY 3 @g DESC @n MAX 4\n\0\0\0\0\0\0\0\0"),
+    GF_BYTES("* LOAD 4 @__key w AS x FILTER exists(@odd)&&@odd>1||!@n LIMIT 1 3 WITHCOUNT"),
+    GF_BYTES("word1 ADDSCORES APPLY @__score*$p AS x PARAMS 2 p 2 DIALECT 2 WITHCURSOR COUNT 2"),
+    GF_BYTES("* APPLY (1.5e3-@n)%7^-2/sqrt(inf)<=log(abs(@n))!=NULL"),
+    GF_BYTES("* APPLY format('%s\\'%%%s',upper(@g),substr(@w,-5,@n))"),
+    GF_BYTES("* APPLY case(contains(@w,'o'),to_str(strlen(@s)),startswith(@g,\"G\"))"),
+    GF_BYTES("* APPLY month(parsetime(timefmt(@n*1e9,'%Y-%j'),'%Y-%j'))+year(9^@n)"),
+    GF_BYTES("* APPLY geodistance('1,2',@n,to_number('3'))"),
+    GF_BYTES("* APPLY split(@w,'o','m') AS l SORTBY 1 @l GROUPBY 2 @l @g REDUCE TOLIST 1 @l"),
+    GF_BYTES("* GROUPBY 1 @s REDUCE COUNT 0 AS c REDUCE STDDEV 1 n GROUPBY 0 REDUCE MAX 1 c"),
+    GF_BYTES("* GROUPBY 0 REDUCE QUANTILE 2 n 0.5 REDUCE COUNT_DISTINCTISH 1 g"),
+    GF_BYTES("* GROUPBY 0 REDUCE FIRST_VALUE 4 g BY odd DESC REDUCE RANDOM_SAMPLE 2 n 3"),
+    GF_BYTES("* GROUPBY 1 @odd REDUCE TOLIST 1 g AS l REDUCE COUNT_DISTINCT 1 w FILTER @l"),
+    {0},
+};
+
+static void seed_damage(struct aggregate_fixture *fixture, uint64_t bits)
+{
+    const char *seed = fuzz_seeds[bits % (GF_COUNT(fuzz_seeds) - 1)].data;
+    char damage[DAMAGE_SIZE] = {0};
+
+    damage[(bits >> 8) % DAMAGE_SIZE] = (char)((bits >> 16) % 9 - 4); /* often another kind */
+    damage[(bits >> 24) % DAMAGE_SIZE] = (char)(bits >> 32);
+    fixture->damage = (struct gf_bytes){damage, sizeof(damage)};
+    aggregate_run(fixture, (struct gf_bytes){seed, strcspn(seed, "\n")});
+    fixture->damage = GF_BYTES("");
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct aggregate_fixture fixture;
+    struct gf_bytes line = {size ? (const char *)data : "", size};
+    const char *end = memchr(line.data, '\n', size);
+
+    if (!fixture.schema)
+        aggregate_fixture_init(&fixture, 9);
+    fixture.budget = (struct gf_budget){.steps_left = 100000, .bytes_left = 1 << 20};
+    seed_damage(&fixture, gf_hash64(line.data, size, 0));
+    if (end) {
+        line.size = (size_t)(end - line.data);
+        fixture.damage = (struct gf_bytes){end + 1, size - line.size - 1};
+    }
+    aggregate_run(&fixture, line);
+    return 0;
+}

@@ -1,0 +1,140 @@
+/* A run of sim_search: rounds of writes and searches under faults, each followed by an audit. */
+#include "sim/cluster/episodes.h"
+
+#include <stdio.h>
+
+#include "sim/cluster/scenes/stage.h"
+#include "sim/search/documents.h"
+
+#define ROUNDS 3
+#define FOUNDERS 3
+#define AFTERMATH 6 /* election timeouts until no lost write can arrive any more */
+
+enum shape { SINGLE, LEADER, SPREAD, SHAPES_COUNT };
+
+static enum shape shape_of(const char *name)
+{
+    static const char *const names[] = {"single", "leader", "spread"};
+    enum shape shape = SINGLE;
+
+    while (shape < SHAPES_COUNT && strcmp(name, names[shape]) != 0)
+        shape++;
+    return shape;
+}
+
+bool sim_episode_exists(const char *name)
+{
+    return shape_of(name) < SHAPES_COUNT;
+}
+
+static void indexes_create(struct sim_side nodes)
+{
+    char request[160];
+
+    for (uint32_t i = 0; i < SIM_DOCUMENTS_INDEXES; i++) {
+        snprintf(request, sizeof(request), "FT.CREATE %s %s", sim_documents_indexes[i].name,
+                 sim_documents_indexes[i].definition);
+        sim_side_insist_either(nodes, request, "OK", "Index already exists");
+    }
+}
+
+static void index_replace(struct sim_side nodes)
+{
+    uint64_t chosen = sim_below(nodes.first->node.world, SIM_DOCUMENTS_INDEXES);
+    char request[64];
+
+    sim_documents_allow_no_index();
+    snprintf(request, sizeof(request), "FT.DROPINDEX %s", sim_documents_indexes[chosen].name);
+    sim_side_insist_either(nodes, request, "OK", "Unknown");
+    indexes_create(nodes);
+}
+
+/* A node joins in the first round. Then a node is drained, and gets partitions again. */
+static void partitions_move(struct sim_load *load, uint32_t round)
+{
+    struct sim_cluster *cluster = load->written.first->cluster;
+    char request[64];
+
+    if (round == 0) {
+        (void)sim_cluster_add(cluster);
+        load->written.count = load->victims.count = cluster->size;
+        return;
+    }
+    snprintf(request, sizeof(request), "CLUSTER DRAIN %s%u:%u%s",
+             cluster->has_names ? "node-" : "10.0.0.",
+             (uint32_t)cluster->world->seed % cluster->size, SIM_CLUSTER_PORT,
+             round == 1 ? "" : " CANCEL");
+    sim_side_insist(load->written, request, "");
+}
+
+static void round_play(struct sim_load *load, uint32_t round)
+{
+    struct sim_cluster *cluster = load->written.first->cluster;
+    struct sim_world *world = cluster->world;
+    uint64_t enough = sim_documents_judged() + 30;
+
+    load->pause_max_ns = 4 * SIM_MS;
+    sim_load_start(load);
+    SIM_RUN_UNTIL(cluster, SIM_LOAD_PATIENCE, sim_documents_judged() >= enough);
+    load->pause_max_ns = cluster->timeout_ns / 4;
+    if (sim_one_in(world, 2))
+        index_replace(load->written);
+    sim_load_stop(load);
+
+    load->faults_left = sim_below(world, 3);
+    sim_load_start(load);
+    if (cluster->has_copies)
+        partitions_move(load, round);
+    while (load->faults_left > 0 || world->now_ns < cluster->troubled_ns)
+        sim_cluster_step(cluster);
+    sim_cluster_run(cluster, 4 * cluster->timeout_ns);
+    sim_load_stop(load);
+
+    sim_cluster_run(cluster, AFTERMATH * cluster->timeout_ns);
+    sim_documents_audit();
+}
+
+static void flush_play(struct sim_side nodes)
+{
+    bool is_async = sim_one_in(nodes.first->node.world, 2);
+
+    sim_side_insist(nodes, is_async ? "FLUSHDB ASYNC" : "FLUSHDB", "OK");
+    sim_documents_flushed();
+    indexes_create(nodes);
+}
+
+static void nodes_stop(struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_member_stop(&cluster->members[seat], SIM_LOAD_FOR_GOOD_NS);
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        SIM_RUN_UNTIL(cluster, SIM_LOAD_PATIENCE, !cluster->members[seat].runs);
+        SIM_CHECK(cluster->world, !cluster->members[seat].runs);
+    }
+}
+
+uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
+{
+    enum shape shape = only ? shape_of(only) : (enum shape)(cluster->world->seed % SHAPES_COUNT);
+    struct sim_side nodes = {.first = cluster->members, .count = shape == SINGLE ? 1 : FOUNDERS};
+    static struct sim_load load;
+
+    cluster->size = nodes.count;
+    cluster->maxmemory_mb = cluster->witnesses = 0;
+    cluster->is_async = false;
+    cluster->has_copies = shape == SPREAD;
+    if (cluster->has_copies)
+        cluster->founders = cluster->copies = FOUNDERS;
+    for (uint32_t seat = 0; seat < nodes.count; seat++)
+        (void)sim_cluster_add(cluster);
+    load.written = load.victims = nodes;
+    sim_documents_init(&load);
+    indexes_create(nodes);
+    for (uint32_t round = 0; round < ROUNDS; round++) {
+        if (round > 0 && sim_one_in(cluster->world, 3))
+            flush_play(load.written);
+        round_play(&load, round);
+    }
+    nodes_stop(cluster);
+    return sim_documents_judged();
+}
