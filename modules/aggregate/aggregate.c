@@ -1,4 +1,4 @@
-/* The rounds of FT.AGGREGATE: the statistics of terms if ADDSCORES needs them, and then the rows. */
+/* The rounds of FT.AGGREGATE: the statistics of terms if ADDSCORES needs them, then the rows. */
 #include "modules/aggregate/aggregate.h"
 
 #include "modules/aggregate/pipeline.h"

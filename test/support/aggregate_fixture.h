@@ -1,6 +1,6 @@
 /* Runs FT.AGGREGATE on an index of hashes in several parts, without a server.
  *
- * Document `i` has the key k<i> and the fields n = i, g = G<i % 3> (a tag), s = the same (a sortable
+ * Document `i` has the key k<i> and the fields n = i, g = G<i % 3> (a tag), s = g (a sortable
  * tag), w = "common word<i % 2>" (a text), and, if `i` is odd, odd = i.
  */
 #pragma once
