@@ -30,7 +30,7 @@ def typed(tag, form, *numbers):
 # The untagged ones are from appendix A of RFC 8949.
 CBOR = [(bytes.fromhex(item), text) for item, text in (
     ("1903e8", "1000"), ("1bffffffffffffffff", "18446744073709551615"), ("3903e7", "-1000"),
-    ("f93c00", "1.0"), ("f98000", "-0.0"), ("f90001", "5.960464477539063e-8"), ("f97e00", "null"),
+    ("f93c00", "1.0"), ("f98000", "-0.0"), ("f90001", "5.9604644775390625e-8"), ("f97e00", "null"),
     ("fa47c35000", "100000.0"), ("fb3ff199999999999a", "1.1"), ("f4", "false"), ("f6", "null"),
     ("62225c", '"\\"\\\\"'), ("80", "[]"), ("a26161016162820203", '{"a":1,"b":[2,3]}'))]
 CBOR += [(typed(tag, form, 1, 200), "[1,200]") for tag, form in zip((64, 69, 70, 71), "BHIQ")]
