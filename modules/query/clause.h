@@ -76,6 +76,12 @@ struct gf_clause {
     };
 };
 
+/* gf_clause_has_mark - whether the text of a TERM begins with GF_STEM_MARK. */
+static inline bool gf_clause_has_mark(const struct gf_clause *clause)
+{
+    return clause->term.is_stem && clause->term.pattern.text.data[0] == GF_STEM_MARK;
+}
+
 /* What the command says about its query. */
 struct gf_query_options {
     const struct gf_schema *schema;

@@ -48,7 +48,7 @@ static void term_add(struct gf_find *find, const struct gf_clause *clause)
     struct gf_bytes text = clause->term.pattern.text;
 
     text_add(find, clause->term.is_pattern ? matches[clause->term.pattern.match] : " ");
-    if (clause->term.is_stem && text.data[0] == GF_STEM_MARK) {
+    if (gf_clause_has_mark(clause)) {
         text_add(find, "+");
         text = gf_text_skip(text, 1);
     }

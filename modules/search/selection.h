@@ -52,12 +52,18 @@ bool gf_selection_sum(struct gf_selection *selection, const struct gf_bytes *ans
 
 /* One match. What it points at is valid only during the visit. */
 struct gf_selection_hit {
+    const struct gf_match *match;
     const struct gf_index *index;
     uint32_t document;
     struct gf_bytes key;
     double score;            /* 0 unless `scored` */
     const double *distances; /* NAN where the document has none */
 };
+
+/* gf_selection_terms - up to `max` different words, patterns and tags of the query that the hit
+ * has. They last as long as the plan. Returns their number. */
+uint32_t gf_selection_terms(const struct gf_selection_hit *hit, struct gf_bytes *terms,
+                            uint32_t max);
 
 /* Returns whether it wants more hits. */
 typedef bool (*gf_selection_visitor)(void *context, const struct gf_selection_hit *hit);

@@ -1,5 +1,7 @@
 /* A selection on one part: the statistics of its terms, and its matches. */
+#include "core/text.h"
 #include "modules/query/nearest.h"
+#include "modules/query/words.h"
 #include "modules/search/selection_parts.h"
 #include "modules/search/wire.h"
 
@@ -145,6 +147,7 @@ bool gf_selection_visit(struct gf_selection *selection, struct gf_search_host *h
 
     if (!gf_matches_open(&matches, selection, host, statistics))
         return false;
+    hit.match = &matches.match;
     hit.index = matches.match.index;
     for (walk = gf_match_walk(&matches.match); gf_match_next(&walk, &hit.document);) {
         hit.key = gf_index_key(hit.index, hit.document);
@@ -156,4 +159,44 @@ bool gf_selection_visit(struct gf_selection *selection, struct gf_search_host *h
     }
     *ret_total = matches.match.total;
     return gf_matches_close(&matches);
+}
+
+/* ---- the terms of a hit -------------------------------------------------------------------- */
+
+struct term_list {
+    struct gf_bytes *terms;
+    uint32_t count, max;
+};
+
+static void term_list_add(struct term_list *list, struct gf_bytes term)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (gf_bytes_equal(list->terms[i], term))
+            return;
+    list->terms[list->count++] = term;
+}
+
+static void terms_collect(const struct gf_selection_hit *hit, const struct gf_clause *clause,
+                          struct term_list *list)
+{
+    for (; clause && list->count < list->max; clause = clause->next) {
+        if (!gf_work_step(hit->match->work, 1 + list->count))
+            return;
+        if (!gf_words_apply(hit->match, clause, hit->document))
+            continue;
+        if (clause->kind != GF_CLAUSE_TERM)
+            terms_collect(hit, clause->first, list);
+        else if (gf_words_frequency(hit->match, clause, hit->document) > 0)
+            term_list_add(list,
+                          gf_text_skip(clause->term.pattern.text, gf_clause_has_mark(clause)));
+    }
+}
+
+uint32_t gf_selection_terms(const struct gf_selection_hit *hit, struct gf_bytes *terms,
+                            uint32_t max)
+{
+    struct term_list list = {.terms = terms, .max = max};
+
+    terms_collect(hit, hit->match->tree->root, &list);
+    return list.count;
 }
