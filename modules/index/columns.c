@@ -7,9 +7,10 @@
 
 #include <math.h>
 
+#include "core/hash.h"
 #include "modules/index/held.h"
 
-#define COMPARED_SIZE_MAX 65536u
+#define HASHED_SIZE 65536u /* bytes between two pauses */
 
 /* The sections of a record after its key. They may end early: the rest counts as empty. */
 struct fields {
@@ -46,10 +47,35 @@ static struct gf_bytes fields_next(struct fields *fields, const struct gf_field 
     return section;
 }
 
-/* Long sections count as changed: to compare them would not pause. */
-static bool is_unchanged(struct gf_bytes a, struct gf_bytes b)
+/* ---- digests ------------------------------------------------------------------------------- */
+
+static uint64_t digest_add(uint64_t digest, struct gf_bytes rest, struct gf_pace *pace)
 {
-    return a.size <= COMPARED_SIZE_MAX && gf_bytes_equal(a, b);
+    do {
+        size_t size = gf_text_head(rest, HASHED_SIZE).size;
+
+        digest = gf_hash64(rest.data, size, digest);
+        rest = gf_text_skip(rest, size);
+        gf_pace_step(pace, 1 + (uint32_t)size / GF_PACE_STEP_SIZE);
+    } while (rest.size > 0);
+    return digest;
+}
+
+/* Never 0. Numbers and vectors need none: the index has them, and compares them. */
+static uint64_t digest_of(const struct gf_index *index, const struct gf_extract *extract,
+                          struct gf_pace *pace)
+{
+    uint64_t digest = gf_hash64(&extract->language, sizeof(extract->language), index->seed);
+    const char *at = extract->values.data;
+
+    for (uint32_t i = 0; i < index->schema->fields_count; i++) {
+        const char *begin = at;
+
+        gf_section_next(&at);
+        if (gf_field_has_terms(&index->schema->fields[i]))
+            digest = digest_add(digest, (struct gf_bytes){begin, (size_t)(at - begin)}, pace);
+    }
+    return digest != 0 ? digest : 1;
 }
 
 /* ---- leaving ------------------------------------------------------------------------------- */
@@ -86,7 +112,8 @@ static void old_terms_remove(struct gf_index_change *change, struct fields fresh
         struct gf_bytes section = fields_next(&old, column->field);
         struct gf_bytes kept = fields_next(&fresh, column->field);
 
-        if (gf_field_has_terms(column->field) && !is_unchanged(section, kept))
+        if (gf_field_has_terms(column->field) &&
+            !gf_doc_bytes_equal(section, kept, &change->budget))
             gf_text_column_remove(change, column, section, kept);
     }
 }
@@ -119,19 +146,34 @@ static void vectors_set(struct gf_index_change *change, struct gf_vectors *vecto
                                             GF_VECTORS_OK);
 }
 
+static void strings_add(struct gf_index_change *change, struct gf_index_column *column,
+                        struct gf_bytes strings, struct gf_bytes old)
+{
+    const char *old_sort_text = old.data + old.size;
+
+    if (change->keeps_terms) {
+        gf_section_add(&change->index->draft, old, &change->budget);
+        if (gf_field_has_sort_text(column->field))
+            gf_section_add(&change->index->draft, gf_section_next(&old_sort_text), &change->budget);
+    } else {
+        gf_text_column_add(change, column, strings);
+        if (gf_field_has_sort_text(column->field))
+            gf_text_column_add_sort_text(change, column->field, strings);
+    }
+}
+
 static void column_add(struct gf_index_change *change, struct gf_index_column *column,
                        struct gf_bytes values, struct gf_bytes old)
 {
     struct gf_buf *draft = &change->index->draft;
 
     if (gf_field_has_terms(column->field)) {
-        gf_text_column_add(change, column, values);
-        if (gf_field_has_sort_text(column->field))
-            gf_text_column_add_sort_text(change, column->field, values);
+        strings_add(change, column, values, old);
     } else if (column->vectors) {
         if (gf_section_add(draft, GF_BYTES(""), &change->budget))
             vectors_set(change, column->vectors, values);
-    } else if (gf_section_add(draft, values, &change->budget) && !is_unchanged(old, values)) {
+    } else if (gf_section_add(draft, values, &change->budget) &&
+               !gf_doc_bytes_equal(old, values, &change->budget)) {
         gf_number_column_remove(change, column, old);
         gf_number_column_add(change, column, values);
     }
@@ -162,9 +204,11 @@ static void record_replace(struct gf_index_change *change, struct gf_index_recor
     struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
 
     gf_pace_copy(change->budget.pace, (char *)record, gf_buf_bytes(&index->draft));
-    record->frequency_max = (uint32_t)fmin(change->frequency_max, UINT32_MAX);
     gf_held_free(&index->docs_size, doc->record);
     doc->record = record;
+    if (change->keeps_terms)
+        return;
+    record->frequency_max = (uint32_t)fmin(change->frequency_max, UINT32_MAX);
     index->total_length -= doc->length;
     doc->length = (uint32_t)fmin(change->length, UINT32_MAX);
     index->total_length += doc->length;
@@ -173,19 +217,24 @@ static void record_replace(struct gf_index_change *change, struct gf_index_recor
 bool gf_columns_write(struct gf_index_change *change, const struct gf_extract *extract)
 {
     struct gf_index *index = change->index;
-    const char *old = (const char *)gf_index_doc_at(index, change->doc)->record;
-    struct gf_bytes head_and_key = {.data = old, .size = (size_t)(fields_of(old, 0).at - old)};
+    const struct gf_index_record *old = gf_index_doc_at(index, change->doc)->record;
+    struct gf_bytes head_and_key = {(const char *)old,
+                                    (size_t)(fields_of(old, 0).at - (const char *)old)};
+    uint64_t digest = digest_of(index, extract, change->budget.pace);
     struct gf_index_record *record = NULL;
     struct fields fresh;
 
     if (!gf_section_append(&index->draft, head_and_key, &change->budget))
         return false;
+    change->keeps_terms = digest == old->digest;
     fresh = columns_add(change, extract);
     if (gf_budget_is_open(&change->budget))
         record = gf_held_resize(&index->docs_size, NULL, index->draft.size);
     if (record) {
         old_terms_remove(change, fresh);
         record_replace(change, record);
+        record->digest = digest;
+        record->score = extract->score;
     } else {
         columns_remove(change, fresh);
     }

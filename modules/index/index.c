@@ -5,7 +5,6 @@
 #include "modules/index/held.h"
 #include "modules/index/index_parts.h"
 
-#define HASHED_SIZE 65536u /* bytes between two pauses */
 #define DOC_STEPS 8u
 
 /* ---- the whole index ----------------------------------------------------------------------- */
@@ -275,39 +274,15 @@ static bool doc_create(struct gf_index_change *change, struct gf_bytes key, uint
     return gf_tree_add(&index->keys, &pair, &index->docs_size);
 }
 
-/* Never 0. */
-static uint64_t digest_of(const struct gf_index *index, const struct gf_extract *extract,
-                          struct gf_pace *pace)
-{
-    struct gf_bytes rest = gf_buf_bytes(&extract->values);
-    uint64_t digest = gf_hash64(&extract->language, sizeof(extract->language), index->seed);
-
-    while (rest.size > 0) {
-        size_t size = gf_text_head(rest, HASHED_SIZE).size;
-
-        digest = gf_hash64(rest.data, size, digest);
-        rest = gf_text_skip(rest, size);
-        gf_pace_step(pace, (uint32_t)size / GF_PACE_STEP_SIZE);
-    }
-    return digest != 0 ? digest : 1;
-}
-
 static bool doc_fill(struct gf_index_change *change, const struct gf_extract *extract)
 {
     struct gf_index *index = change->index;
-    struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
-    struct gf_index_members *members = &index->partitions[doc->partition];
-    uint64_t digest;
+    struct gf_index_members *members = &index->partitions[gf_index_partition(index, change->doc)];
 
     if (extract->failure)
         return gf_docset_insert(&members->failed, change->doc, &index->docs_size);
-    digest = digest_of(index, extract, change->budget.pace);
-    doc->record->score = extract->score;
-    if (digest == doc->record->digest)
-        return true;
     if (!gf_columns_write(change, extract))
         return false;
-    doc->record->digest = digest;
     gf_docset_remove(&members->failed, change->doc, &index->docs_size);
     return gf_docset_insert(&members->docs, change->doc, &index->docs_size) &&
            gf_docset_insert(&index->all, change->doc, &index->docs_size);

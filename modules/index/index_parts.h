@@ -19,7 +19,7 @@
 #include "modules/shapes/rows.h"
 
 struct gf_index_record {
-    uint64_t digest;    /* of the extract without its expiry; 0: the key is the only section */
+    uint64_t digest;    /* of the language and all strings; 0: the key is the only section */
     uint64_t expire_ms; /* as in the tree of expiries; or 0 */
     uint32_t frequency_max;
     float score;
@@ -77,6 +77,7 @@ struct gf_index_change {
     struct gf_budget budget; /* only a lack of memory ends it */
     uint32_t doc;
     uint8_t language;
+    bool keeps_terms;  /* its strings are the same as before */
     uint32_t position; /* of the last word */
     double length;
     double frequency_max;

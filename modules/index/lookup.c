@@ -36,6 +36,14 @@ uint64_t gf_index_total_length(const struct gf_index *index)
     return index->total_length;
 }
 
+void gf_index_prefetch(const struct gf_index *index, uint32_t doc)
+{
+    const char *record = (const char *)gf_index_doc_at(index, doc)->record;
+
+    __builtin_prefetch(record);
+    __builtin_prefetch(record + 64);
+}
+
 bool gf_index_sort_text(const struct gf_index *index, const struct gf_field *field, uint32_t doc,
                         struct gf_bytes *ret_text)
 {

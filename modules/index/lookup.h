@@ -27,6 +27,9 @@ struct gf_index_norms {
 struct gf_index_norms gf_index_norms(const struct gf_index *index, uint32_t doc);
 uint64_t gf_index_total_length(const struct gf_index *index);
 
+/* gf_index_prefetch - hides a cache miss, if called some documents before this one is read. */
+void gf_index_prefetch(const struct gf_index *index, uint32_t doc);
+
 /* gf_index_sort_text - the first value of a SORTABLE field of type TEXT or TAG, whole. It is folded
  * unless the field is UNF. Returns false if there is none. */
 bool gf_index_sort_text(const struct gf_index *index, const struct gf_field *field, uint32_t doc,

@@ -104,7 +104,7 @@ static void emptied_check(struct gf_index *index, uint8_t resp)
     gf_reply_init(&reply, &chain, resp);
     gf_index_reply_info(&reply, gf_index_schema(index), &sum);
     gf_reply_end(&reply);
-    gf_chain_deinit(&chain);
+    gf_chain_clear(&chain);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
