@@ -118,7 +118,8 @@ struct gf_number_walk gf_index_numbers(const struct gf_index *index, const struc
                                        struct gf_number_range range, bool descends);
 bool gf_number_walk_next(struct gf_number_walk *walk, double *ret_number, uint32_t *ret_doc);
 
-/* gf_index_range, gf_index_area - add the documents that have a value in there to `set`. */
+/* gf_index_range, gf_index_area - add the documents that have a value in there to `set`.
+ * The area is a circle whose center is on the grid. */
 bool gf_index_range(const struct gf_index *index, const struct gf_field *field,
                     struct gf_number_range range, struct gf_docset *set, struct gf_budget *budget);
 bool gf_index_area(const struct gf_index *index, const struct gf_field *field,

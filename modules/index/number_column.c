@@ -1,10 +1,14 @@
 /* The tree of a NUMERIC or GEO field: its changes, ranges and areas. */
 #include "modules/index/index_parts.h"
 
+#include <math.h>
+
 #include "core/alloc.h"
 #include "modules/index/docset_chunk.h"
 
 #define SIGN ((uint64_t)1 << 63)
+#define RADIANS (M_PI / 180) /* of a degree */
+#define CELLS_MAX 32u        /* that cover a circle */
 #define CHANGE_STEPS 6u
 #define LEAF_STEPS 4u
 #define DISTANCE_STEPS 2u
@@ -187,25 +191,54 @@ static struct gf_number_range range_of(struct gf_geo_cell cell)
                                     .excludes_max = true};
 }
 
-/* Around a very large area, neighbours are the same cells. */
-static bool is_new_cell(const struct gf_geo_cell *cells, uint32_t at)
+/* West and east may be beyond the 180th meridian. The cells of GEOSEARCH are of no use here: like
+ * those of Redis, they miss points of a circle that comes near a pole. */
+static struct gf_geo_box box_around(struct gf_geo_point center, double radius)
 {
-    for (uint32_t i = 0; i < at; i++) {
-        if (memcmp(&cells[i], &cells[at], sizeof(*cells)) == 0)
-            return false;
-    }
-    return cells[at].steps > 0;
+    double degree = gf_geo_distance((struct gf_geo_point){0}, (struct gf_geo_point){.lat = 1});
+    double height = (fmax(radius, 0) + 1) / degree, width = GF_GEO_LON_MAX;
+
+    if (fabs(center.lat) + height < 90)
+        width = asin(fmin(1, sin(height * RADIANS) / cos(center.lat * RADIANS))) / RADIANS;
+    return (struct gf_geo_box){
+        .west = center.lon - width,
+        .east = center.lon + width,
+        .south = fmax(center.lat - height, -GF_GEO_LAT_MAX),
+        .north = fmin(center.lat + height, GF_GEO_LAT_MAX),
+    };
+}
+
+/* The columns or rows of a grid that cover some degrees. They are to be taken modulo 2^steps. */
+struct lines {
+    uint32_t first, count;
+};
+
+static struct lines lines_over(double from, double to, double max, uint32_t steps)
+{
+    double all = 1u << steps;
+    double first = floor((from + max) / (2 * max) * all),
+           last = floor((to + max) / (2 * max) * all);
+
+    return (struct lines){(uint32_t)(first + all), (uint32_t)fmin(last - first + 1, all)};
 }
 
 bool gf_index_area(const struct gf_index *index, const struct gf_field *field,
                    const struct gf_geo_area *area, struct gf_docset *set, struct gf_budget *budget)
 {
-    struct gf_geo_cell cells[GF_GEO_CELLS];
+    struct gf_geo_box box = box_around(area->center, area->radius);
+    struct gf_geo_cell cell = {.steps = GF_GEO_STEPS + 1};
+    struct lines columns, rows;
 
-    gf_geo_area_cells(area, cells);
-    for (uint32_t i = 0; i < GF_GEO_CELLS; i++) {
-        if (is_new_cell(cells, i))
-            walk_add(gf_index_numbers(index, field, range_of(cells[i]), false), area, set, budget);
+    GF_ASSERT(!area->is_box && !area->polygon && gf_geo_is_valid(area->center));
+    do {
+        cell.steps--;
+        columns = lines_over(box.west, box.east, GF_GEO_LON_MAX, cell.steps);
+        rows = lines_over(box.south, box.north, GF_GEO_LAT_MAX, cell.steps);
+    } while ((uint64_t)columns.count * rows.count > CELLS_MAX);
+    for (uint32_t i = 0; i < columns.count * rows.count; i++) {
+        cell.column = (columns.first + i / rows.count) % (1u << cell.steps);
+        cell.row = (rows.first + i % rows.count) % (1u << cell.steps);
+        walk_add(gf_index_numbers(index, field, range_of(cell), false), area, set, budget);
     }
     return gf_budget_is_open(budget);
 }

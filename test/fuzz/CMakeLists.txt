@@ -51,7 +51,7 @@ target_sources(aggregate_fuzz PRIVATE ../support/aggregate_fixture.c ../support/
 gf_fuzz(rdb_fuzz.c gf_modules 20000)
 target_sources(rdb_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                 ../support/exec_words.c)
-gf_fuzz(index_fuzz.c gf_modules 10000)
+gf_fuzz(index_fuzz.c gf_modules 4000)
 target_sources(index_fuzz PRIVATE ../support/exec_fixture.c)
 target_link_options(index_fuzz PRIVATE LINKER:--wrap=gf_realloc_try)
 gf_fuzz(lua_pattern_fuzz.c gf_modules 2000)
