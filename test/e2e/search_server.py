@@ -176,7 +176,7 @@ class OneNode(Everywhere, Case):
         self.assertIn(b"FT.SEARCH", plain(monitor.read()))
         self.assertEqual(ask(self.client, "SLOWLOG GET 1")[0][3][0], b"FT.SEARCH")
         with Rest(self.http_port) as rest:
-            self.assertEqual(rest.ask("/", "FT.SEARCH i * LIMIT 0 0".split(), Authorization=None),
+            self.assertEqual(rest.ask("/", "FT.SEARCH i * LIMIT 0 0".split()),
                              (200, {"result": [COUNT]}))
 
     def test_config(self):
