@@ -654,6 +654,7 @@ static void server_start(void)
              run.has_copies ? "copies 3\n" : "");
     file_write("/data/cluster", text);
     snprintf(text, sizeof(text),
+             "search-indexes \"index i SCHEMA t TEXT g TAG;\"\n"
              "dir /data\ncluster-secret-file /secret\nnode-name 10.0.0.1\nprotected-mode no\n"
              "pin-cores no\ncluster-election-timeout 50\nproto-max-bulk-len 1mb\ncores %d\n"
              "cluster-enabled yes\nenable-debug-command yes\ncluster-encryption no\n"

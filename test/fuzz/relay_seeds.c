@@ -7,7 +7,7 @@
 #include "fuzz/fake_node.h"
 
 #define VALUES "c RPUSH a x y\nc XADD b 1 f v\n"
-#define INDEXED "0 FT.CREATE i SCHEMA t TEXT g TAG\nc HSET a t x g y\nc HSET b t x\nw 1\n"
+#define INDEXED "c HSET a t x g y\nc HSET b t x\nw 1\n"
 #define SEARCH " @search $index $layout 1 4 0 "
 #define BEAT(circuit, node, flags, rest) circuit " " FAKE_BEAT(node, flags, rest) "\n"
 
@@ -58,6 +58,7 @@ const struct gf_bytes fuzz_seeds[] = {
              "r @search *1 #1,1,1,0,9,9,9,0,0,0,why,c\nc FT.INFO i\nd FT.SEARCH i x\nw 1\n"),
     GF_BYTES(INDEXED "r @search *1 #0,c\nr DEL :1\nc FT.TAGVALS i g\nc FT.DROPINDEX i DD\nw 2\n"),
     GF_BYTES(INDEXED "c FT.AGGREGATE i * WITHCURSOR COUNT 1\nm 0-20\nd FT.SEARCH i *\nx 1\nw 2\n"),
+    GF_BYTES("r @search *1 :1\nc FT.INFO i\nc MULTI\nc FT.EXPLAIN i x\nc EXEC\n"),
     /* Moves. */
     GF_BYTES("1 RPUSH a x $long y\nm 0I20\n0 @move 0 1 $v 1 0 #\n0 @move 1 1 $v 1 0 "
              "#0,1,0,c,0,9,&a,0,0,1,c\n"
