@@ -6,7 +6,7 @@
 #include "modules/query/nearest.h"
 #include "modules/query/words.h"
 
-#define PROBE_COST 2u        /* a document's number costs as much as so many pairs of a range */
+#define PROBE_COST 20u       /* a document's number costs as much as so many pairs of a range */
 #define AREA_PROBES_MAX 1024 /* up to so many candidates are tested against an area one by one */
 
 static void narrow(struct gf_match *match, const struct gf_clause *clause, struct gf_subset *set);
@@ -74,12 +74,12 @@ void gf_match_deinit(struct gf_match *match)
 
 void gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter)
 {
-    struct gf_docset_walk walk = {.set = &set->docs};
+    struct gf_match_walk walk = {.match = match, .docs.set = &set->docs};
     struct gf_subset kept = {0};
 
     if (!filter.test)
         return;
-    for (uint32_t doc; gf_work_step(match->work, 1) && gf_docset_next(&walk, &doc);)
+    for (uint32_t doc; gf_match_next(&walk, &doc);)
         if (filter.test(filter.context, doc))
             gf_subset_add(&kept, doc, match->work);
     gf_subset_replace(set, kept, match->work);
@@ -251,6 +251,11 @@ static void narrow(struct gf_match *match, const struct gf_clause *clause, struc
         gf_subset_own(set, match->work);
 }
 
+void gf_match_confirm(struct gf_match *match)
+{
+    narrow(match, match->tree->root, &match->found);
+}
+
 bool gf_match_run(struct gf_match *match, struct gf_match_filter filter)
 {
     const struct gf_clause *root = match->tree->root, *nearest = match->tree->nearest;
@@ -290,14 +295,29 @@ struct gf_match_walk gf_match_walk(const struct gf_match *match)
     return walk;
 }
 
-bool gf_match_next(struct gf_match_walk *walk, uint32_t *ret_doc)
+static void walk_fetch(struct gf_match_walk *walk)
 {
+    uint32_t count = 0;
     double number;
 
-    if (!gf_work_step(walk->match->work, 1))
+    while (count < GF_MATCH_AHEAD &&
+           (walk->match->range ? gf_number_walk_next(&walk->numbers, &number, &walk->ahead[count])
+                               : gf_docset_next(&walk->docs, &walk->ahead[count])))
+        count++;
+    for (uint32_t i = 0; i < count; i++)
+        gf_index_prefetch(walk->match->index, walk->ahead[i]);
+    walk->ahead_count = count;
+    walk->ahead_index = 0;
+}
+
+bool gf_match_next(struct gf_match_walk *walk, uint32_t *ret_doc)
+{
+    if (walk->ahead_index == walk->ahead_count)
+        walk_fetch(walk);
+    if (walk->ahead_count == 0)
         return false;
-    return walk->match->range ? gf_number_walk_next(&walk->numbers, &number, ret_doc)
-                              : gf_docset_next(&walk->docs, ret_doc);
+    *ret_doc = walk->ahead[walk->ahead_index++];
+    return gf_work_step(walk->match->work, 1);
 }
 
 struct gf_number_range gf_match_bounds(const struct gf_match *match, const struct gf_field *field)

@@ -54,16 +54,23 @@ void gf_match_deinit(struct gf_match *match);
 /* gf_match_run - finds the matches that pass the filter. KNN chooses among those. */
 bool gf_match_run(struct gf_match *match, struct gf_match_filter filter);
 
+/* gf_match_confirm - instead of gf_match_run: narrows `found` by all of the query but KNN. */
+void gf_match_confirm(struct gf_match *match);
+
 /* gf_match_keep - removes the documents that do not pass from a set. */
 void gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter);
 
 bool gf_match_has(const struct gf_match *match, uint32_t doc);
+
+#define GF_MATCH_AHEAD 16u
 
 /* A walk over the matches, in an order that is the same while the index is. */
 struct gf_match_walk {
     const struct gf_match *match;
     struct gf_docset_walk docs;
     struct gf_number_walk numbers;
+    uint32_t ahead[GF_MATCH_AHEAD]; /* fetched together, so that their cache misses overlap */
+    uint32_t ahead_count, ahead_index;
 };
 
 struct gf_match_walk gf_match_walk(const struct gf_match *match);

@@ -12,20 +12,27 @@
 
 struct gf_work_block {
     struct gf_work_block *next;
+    size_t size;
     char data[];
 };
 
-void gf_work_deinit(struct gf_work *work)
+void gf_work_rewind(struct gf_work *work, struct gf_work_mark mark)
 {
-    while (work->blocks) {
+    while (work->blocks != mark.blocks) {
         struct gf_work_block *block = work->blocks;
 
         work->blocks = block->next;
+        gf_budget_give(&work->budget, block->size);
         gf_free(GF_MEMORY_OTHER, block);
         gf_pace_step(work->budget.pace, 1);
     }
-    work->free = NULL;
-    work->free_size = 0;
+    work->free = mark.free;
+    work->free_size = mark.free_size;
+}
+
+void gf_work_deinit(struct gf_work *work)
+{
+    gf_work_rewind(work, (struct gf_work_mark){0});
 }
 
 bool gf_work_fail(struct gf_work *work, const char *format, ...)
@@ -66,6 +73,7 @@ static char *block_add(struct gf_work *work, size_t size, bool zeroed)
         gf_budget_close(&work->budget, GF_BUDGET_NO_MEMORY);
         return NULL;
     }
+    block->size = size;
     block->next = work->blocks;
     work->blocks = block;
     return block->data;

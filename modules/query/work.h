@@ -51,6 +51,21 @@ void *gf_work_alloc(struct gf_work *work, size_t count, size_t size);
  * allocated. Returns the array, which may have moved; or NULL. */
 void *gf_work_grow(struct gf_work *work, void *array, size_t count, size_t size);
 
+/* The state of a work's memory at some moment. */
+struct gf_work_mark {
+    struct gf_work_block *blocks;
+    char *free;
+    size_t free_size;
+};
+
+static inline struct gf_work_mark gf_work_mark(const struct gf_work *work)
+{
+    return (struct gf_work_mark){work->blocks, work->free, work->free_size};
+}
+
+/* gf_work_rewind - frees all that was allocated since the mark. It may pause. */
+void gf_work_rewind(struct gf_work *work, struct gf_work_mark mark);
+
 /* gf_work_copy - a copy in the work's memory; empty if that fails. It may pause. */
 struct gf_bytes gf_work_copy(struct gf_work *work, struct gf_bytes bytes);
 

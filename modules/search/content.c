@@ -2,6 +2,7 @@
 #include "modules/search/content.h"
 
 #include "core/text.h"
+#include "modules/search/selection_parts.h"
 
 #define PATH_BYTES_PER_BYTE 64u /* of a compiled path and its text, at most */
 
@@ -45,13 +46,23 @@ const struct gf_content_source *gf_content_source(struct gf_content *content, st
     return source;
 }
 
+static bool still_matches(const struct gf_content *content)
+{
+    const struct gf_search_host *host = content->host;
+
+    if (!gf_schema_takes(content->plan->request.schema, content->object))
+        return false;
+    return !host->is_stale || !content->selection ||
+           gf_selection_confirm_value(content->selection, content->object, host->now_ms);
+}
+
 bool gf_content_open(struct gf_content *content, struct gf_search_host *host, struct gf_bytes key)
 {
     if (!gf_work_step(content->plan->work, 4 + key.size / GF_PACE_STEP_SIZE))
         return false;
     content->host = host;
     content->object = host->open(host, key);
-    if (content->object && !gf_schema_takes(content->plan->request.schema, content->object))
+    if (content->object && !still_matches(content))
         gf_content_close(content);
     return content->object != NULL;
 }

@@ -7,9 +7,10 @@
 /* Where a value comes from: an attribute of the schema, a field of a hash, or a JSON path. */
 struct gf_content_source;
 
-/* Reads the values of one query, a key at a time. Zeroed but for `plan` and `dialect`: ready. */
+/* Reads the values of one query, a key at a time. Zeroed but for the first three: ready. */
 struct gf_content {
     struct gf_search_plan *plan;
+    const struct gf_selection *selection; /* which a value must still match; or NULL */
     uint32_t dialect;                     /* from 3 on, a path gives an array of all its matches */
     struct gf_content_source *sources;    /* owned */
     struct gf_search_host *host;          /* of the open key */
@@ -24,7 +25,7 @@ void gf_content_deinit(struct gf_content *content);
 /* gf_content_source - looks a name up, once for all keys. NULL if the work has failed. */
 const struct gf_content_source *gf_content_source(struct gf_content *content, struct gf_bytes name);
 
-/* gf_content_open - false if the key is gone or has another type now; nothing is open then. */
+/* gf_content_open - false if the key is gone or no longer matches; nothing is open then. */
 bool gf_content_open(struct gf_content *content, struct gf_search_host *host, struct gf_bytes key);
 void gf_content_close(struct gf_content *content);
 

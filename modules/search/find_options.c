@@ -214,6 +214,7 @@ static bool plan_resolve(struct gf_find *find)
 
     if (find->filters && tree->root->kind != GF_CLAUSE_IGNORED)
         tree->root = gf_clause_join(tree, GF_CLAUSE_AND, tree->root, find->filters);
+    find->content.selection = find->selection;
     find->content.dialect = tree->options.dialect;
     order_resolve(find);
     if (find->has_content)

@@ -7,6 +7,7 @@
 #include "modules/search/wire.h"
 
 #define EAGER_ROWS_MAX 32u /* loading so many in vain costs about as much as another round */
+#define TRIES_PER_MATCH 4u /* so many numbers in order cost as much as reading that of one match */
 #define PLENTY 4u          /* pages: if one part has so many, each part has one */
 
 /* ---- inside the index ---------------------------------------------------------------------- */
@@ -55,7 +56,7 @@ static bool page_fill_from_numbers(const struct gf_find *find, const struct gf_m
                                    struct gf_page *page)
 {
     const struct gf_field *field = find->sort_field;
-    uint64_t tries = 2 * match->total;
+    uint64_t tries = TRIES_PER_MATCH * match->total;
     struct gf_page_row row = {0};
     struct gf_number_walk walk;
 
@@ -246,23 +247,41 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     return gf_work_ok(page.work);
 }
 
-static bool contents_answer(struct sender *sender, struct gf_loader *question)
+/* The keys of the question that are this part's. */
+static struct gf_bytes *keys_load(const struct sender *sender, struct gf_loader *question,
+                                  uint32_t *count)
 {
-    struct gf_search_host *host = sender->host;
+    struct gf_work *work = sender->wire.work;
+    struct gf_bytes *keys = NULL;
 
-    while (gf_loader_left(question) > 0 && gf_work_step(sender->wire.work, 1)) {
+    while (gf_loader_left(question) > 0 && gf_work_step(work, 1)) {
         uint64_t part = gf_load_u64(question);
         struct gf_bytes key = gf_load_bytes(question);
 
-        if (part != host->part)
+        if (part != sender->host->part)
             continue;
-        if (gf_schema_covers(sender->find->plan.request.schema, key) &&
-            (!host->may_read || host->may_read(host, key)))
-            content_put(sender, key);
+        keys = gf_work_grow(work, keys, *count, sizeof(*keys));
+        if (keys)
+            keys[(*count)++] = key;
+    }
+    gf_search_loaded(work, question);
+    return keys;
+}
+
+static bool contents_answer(struct sender *sender, struct gf_loader *question)
+{
+    uint32_t count = 0;
+    const struct gf_bytes *keys = keys_load(sender, question, &count);
+    const bool *are_matches =
+        gf_selection_confirm_keys(sender->find->selection, sender->host, keys, count);
+
+    for (uint32_t i = 0; i < count && gf_work_step(sender->wire.work, 1); i++) {
+        if (are_matches[i])
+            content_put(sender, keys[i]);
         else
             gf_search_put_u64(&sender->wire, GF_PAGE_GONE);
     }
-    return gf_search_loaded(sender->wire.work, question);
+    return gf_work_ok(sender->wire.work);
 }
 
 bool gf_find_answer(struct gf_search_plan *plan, struct gf_search_host *host,

@@ -13,7 +13,7 @@ enum gf_page_order {
 enum gf_page_content {
     GF_PAGE_UNLOADED,
     GF_PAGE_LOADED,
-    GF_PAGE_GONE, /* the key was deleted after it had matched */
+    GF_PAGE_GONE, /* the key had matched, but no longer does */
 };
 
 /* Rows are ordered by `number`, `text` and `key`. A row whose number is NAN lacks the sort value,

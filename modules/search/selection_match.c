@@ -118,7 +118,7 @@ static void narrow_to_keys(struct gf_match *match, struct gf_args keys)
         struct gf_bytes key = gf_args_next(&keys);
         uint32_t doc = gf_index_find(match->index, key);
 
-        if (doc != GF_NO_DOC && gf_docset_has(gf_index_all(match->index), doc))
+        if (doc != GF_NO_DOC)
             gf_subset_add(&match->found, doc, match->work);
         gf_work_step(match->work, 2 + key.size / GF_PACE_STEP_SIZE);
     }
@@ -159,6 +159,67 @@ bool gf_selection_visit(struct gf_selection *selection, struct gf_search_host *h
     }
     *ret_total = matches.match.total;
     return gf_matches_close(&matches);
+}
+
+/* ---- keys that may have changed since they matched ----------------------------------------- */
+
+const bool *gf_selection_confirm_keys(const struct gf_selection *selection,
+                                      struct gf_search_host *host, const struct gf_bytes *keys,
+                                      uint32_t count)
+{
+    bool *are_matches = gf_work_alloc(selection->plan->work, count, sizeof(*are_matches));
+    struct gf_matches matches;
+    struct gf_match *match = &matches.match;
+
+    if (count == 0)
+        return are_matches;
+    if (!matches_enter(&matches, selection, host))
+        return NULL;
+    narrow_to_keys(match, (struct gf_args){.words = keys, .count = count});
+    gf_match_keep(match, &match->found, readable_filter(&matches));
+    gf_match_confirm(match);
+    for (uint32_t i = 0; i < count && gf_work_step(match->work, 2); i++)
+        are_matches[i] = match->found.docs.count == count ||
+                         gf_match_has(match, gf_index_find(match->index, keys[i]));
+    return gf_matches_close(&matches) ? are_matches : NULL;
+}
+
+static bool has_match(const struct gf_query_tree *tree, const struct gf_index *index)
+{
+    struct gf_work_mark mark = gf_work_mark(tree->work);
+    struct gf_match match;
+    bool has_any;
+
+    if (gf_match_init(&match, tree, index))
+        gf_match_confirm(&match);
+    has_any = match.found.docs.count > 0;
+    gf_match_deinit(&match);
+    gf_work_rewind(tree->work, mark);
+    return has_any;
+}
+
+/* The value gets an index of its own, so there is only one way to match. */
+bool gf_selection_confirm_value(const struct gf_selection *selection,
+                                const struct gf_object *object, uint64_t now_ms)
+{
+    const struct gf_query_tree *tree = &selection->tree;
+    struct gf_budget *budget = &tree->work->budget;
+    struct gf_extract extract = {0};
+    struct gf_index *index;
+    bool is_match;
+
+    if (tree->root->kind == GF_CLAUSE_ALL)
+        return true;
+    index = gf_index_create(tree->options.schema, 0);
+    if (!index || !gf_extract_read(&extract, tree->options.schema, object, now_ms, budget->pace))
+        gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    if (gf_budget_step(budget, extract.values.size) &&
+        !gf_index_put(index, GF_BYTES(""), 0, &extract, budget->pace))
+        gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    is_match = gf_budget_is_open(budget) && has_match(tree, index);
+    gf_extract_deinit(&extract);
+    gf_index_destroy(index, budget->pace);
+    return is_match;
 }
 
 /* ---- the terms of a hit -------------------------------------------------------------------- */

@@ -22,6 +22,16 @@ struct gf_text_fields gf_selection_next_texts(const struct gf_search_plan *plan,
 /* gf_selection_check_option - fails the work if `args` has an error. */
 void gf_selection_check_option(struct gf_work *work, const struct gf_args *args, const char *name);
 
+/* gf_selection_confirm_keys - for each key, whether the user may read it and it still matches. It
+ * enters and leaves the index. Returns NULL if the work fails. */
+const bool *gf_selection_confirm_keys(const struct gf_selection *selection,
+                                      struct gf_search_host *host, const struct gf_bytes *keys,
+                                      uint32_t count);
+
+/* gf_selection_confirm_value - whether a value that the index has not seen matches. */
+bool gf_selection_confirm_value(const struct gf_selection *selection,
+                                const struct gf_object *object, uint64_t now_ms);
+
 /* A part's matches, while its index is entered. It must not be moved. */
 struct gf_matches {
     struct gf_search_host *host;

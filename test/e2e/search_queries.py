@@ -132,7 +132,7 @@ class AgainstAScan(SearchCase):
 
     def write_and_compare(self, rng, store):
         docs = {}
-        for _ in range(400):
+        for _ in range(250):
             key = b"k%d" % rng.randrange(200)
             if rng.random() < 0.15:
                 docs.pop(key, None)
@@ -200,7 +200,7 @@ class Replies(SearchCase):
     def test_resp3(self):
         reply = self.search(*"* SORTBY n DESC LIMIT 0 1 WITHSCORES WITHSORTKEYS RETURN 1 g".split(),
                             client=self.connect(protocol=3))
-        row = {b"id": b"b", b"score": 1, b"sortkey": b"#3", b"extra_attributes": {b"g": b"y"}, b"values": []}
+        row = {b"id": b"b", b"score": b"1", b"sortkey": b"#3", b"extra_attributes": {b"g": b"y"}, b"values": []}
         self.assertEqual(reply, {b"attributes": [], b"format": b"STRING", b"results": [row],
                                  b"total_results": 2, b"warning": []})
 

@@ -83,6 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < size; i++)
         state = state * 31 + data[i];
     fixture.exec.resp = (uint8_t)(2 + drawn(2));
+    fixture.is_stale = drawn(8) == 0;
     fixture.hidden = drawn(4) == 0 ? "k1" : NULL;
     fixture.budget = (struct gf_budget){.steps_left = STEPS, .bytes_left = BYTES};
 

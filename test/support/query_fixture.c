@@ -147,6 +147,7 @@ static void part_ask(struct run *run, uint32_t part)
     struct gf_search_plan *plan = run->engine->parse(&work, &run->plan->request);
     struct host host = {
         .callbacks = {.part = part,
+                      .is_stale = run->fixture->is_stale,
                       .enter = host_enter,
                       .leave = host_release,
                       .may_read = run->fixture->hidden ? host_may_read : NULL,

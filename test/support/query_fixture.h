@@ -11,6 +11,7 @@ struct query_fixture {
     struct exec_fixture exec; /* has the values, and the version of RESP */
     struct gf_budget budget;  /* of the origin, and of each part in each round */
     const char *hidden;       /* the user may not read keys that begin like this; or NULL */
+    bool is_stale;            /* every value may be newer than the index */
     void (*damage)(struct query_fixture *fixture, struct gf_buf *bytes); /* questions and answers */
 
     /* Of the last query: */

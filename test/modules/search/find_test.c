@@ -90,6 +90,29 @@ Test(search_find, a_key_that_goes_after_the_match_is_left_out)
     expect_reply("*,RETURN,1,n", "*3\r\n:1\r\n$2\r\nk2\r\n*2\r\n$1\r\nn\r\n$1\r\n2\r\n");
 }
 
+Test(search_find, a_value_that_is_newer_than_the_index_must_still_match)
+{
+    fill(&fixture, "k", 2);
+    exec_run(&fixture.exec, "HSET k0 t blue");
+    exec_run(&fixture.exec, "HSET k1 n 7");
+    fixture.is_stale = true;
+    expect_reply("red,RETURN,1,n", "*3\r\n:1\r\n$2\r\nk1\r\n*2\r\n$1\r\nn\r\n$1\r\n7\r\n");
+}
+
+static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
+{
+    (void)bytes;
+    if (written->rounds == 2)
+        query_put(written, "k100,n,-1");
+}
+
+Test(search_find, a_key_of_a_deep_page_must_still_match)
+{
+    fill(&fixture, "k", 150);
+    fixture.damage = write_between_rounds;
+    expect_reply("@n:[0 inf],SORTBY,n,LIMIT,100,2", "*3\r\n:149\r\n$4\r\nk101");
+}
+
 Test(search_find, words_are_marked_and_fragments_cut)
 {
     query_put(&fixture, "k,t,One Fox; two three four five six foxes ran!,g,fox");
