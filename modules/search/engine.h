@@ -56,6 +56,10 @@ struct gf_search_host {
      * NULL: the key is gone, or the host has failed the work; `close` is not called. */
     const struct gf_object *(*open)(struct gf_search_host *host, struct gf_bytes key);
     void (*close)(struct gf_search_host *host);
+
+    /* Whether the open key may differ from what the index showed. Always true in a round that has
+     * not entered the index. NULL: keys never change. */
+    bool (*may_have_changed)(struct gf_search_host *host);
 };
 
 /* A parsed request. Each engine's own plan begins with this. */

@@ -1,11 +1,27 @@
 /* Collects the keys that an index must look at. See marks.h. */
 #include "shards/indexes/marks.h"
 
+#include <stdlib.h>
+
 #include "shards/indexes/instance.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 #define SPARE_MARKS 4096u
+
+static int marks_compare(const void *partition, const void *marks)
+{
+    return *(const uint16_t *)partition - ((const struct gf_marks *)marks)->partition;
+}
+
+struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partition)
+{
+    struct gf_marks *marks = bsearch(&partition, instance->marks, instance->worker->owned_count,
+                                     sizeof(*marks), marks_compare);
+
+    GF_ASSERT(marks != NULL);
+    return marks;
+}
 
 void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, uint16_t partition)
 {

@@ -29,6 +29,9 @@ struct gf_marks {
 
 void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, uint16_t partition);
 
+/* gf_marks_of - those of a partition of the instance's core. */
+struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partition);
+
 /* gf_marks_deinit - after gf_marks_observe with NULL. `pace` may be NULL. */
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 

@@ -1,8 +1,6 @@
 /* Brings an index up to date with its marks. See pass.h. */
 #include "shards/indexes/pass.h"
 
-#include <stdlib.h>
-
 #include "shards/indexes/marks.h"
 #include "shards/requests/execute.h"
 #include "shards/server.h"
@@ -202,11 +200,6 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
 
 /* ---- all partitions -------------------------------------------------------------------------- */
 
-static int marks_compare(const void *partition, const void *marks)
-{
-    return *(const uint16_t *)partition - ((const struct gf_marks *)marks)->partition;
-}
-
 /* Expiry is logical, so the keyspace may not tell of it for a long time. */
 static void expired_mark(struct pass *pass)
 {
@@ -217,10 +210,8 @@ static void expired_mark(struct pass *pass)
     while (pass_step(pass, KEY_STEPS) &&
            (doc = gf_index_pop_due(instance->index, now_ms)) != GF_NO_DOC) {
         uint16_t partition = (uint16_t)gf_index_partition(instance->index, doc);
-        struct gf_marks *marks = bsearch(&partition, instance->marks, instance->worker->owned_count,
-                                         sizeof(*marks), marks_compare);
+        struct gf_marks *marks = gf_marks_of(instance, partition);
 
-        GF_ASSERT(marks != NULL);
         gf_marks_add_pending(marks, gf_index_key(instance->index, doc));
     }
 }

@@ -3,6 +3,7 @@
 
 #include "shards/clients/permit.h"
 #include "shards/indexes/indexes.h"
+#include "shards/indexes/marks.h"
 #include "shards/search/layout.h"
 #include "shards/server.h"
 
@@ -16,8 +17,12 @@ static struct gf_index *index_enter(struct gf_search_host *callbacks)
     struct gf_host *host = host_of(callbacks);
     enum gf_instance_entry result = gf_instance_enter(host->instance, &host->runner->task);
 
-    if (result == GF_INSTANCE_ENTERED)
+    if (result == GF_INSTANCE_ENTERED) {
+        host->passes_count = host->instance->passes_count;
+        host->runner->entered = host->instance;
+        host->runner->blocks_since_ns = 0;
         return host->instance->index;
+    }
     gf_runner_fail(host->runner,
                    result == GF_INSTANCE_STARVED ? GF_INDEX_STARVED : GF_SEARCH_UNSETTLED);
     return NULL;
@@ -25,6 +30,7 @@ static struct gf_index *index_enter(struct gf_search_host *callbacks)
 
 static void index_leave(struct gf_search_host *callbacks)
 {
+    host_of(callbacks)->runner->entered = NULL;
     gf_instance_leave(host_of(callbacks)->instance);
 }
 
@@ -61,6 +67,21 @@ static const struct gf_object *key_open(struct gf_search_host *callbacks, struct
 static void key_close(struct gf_search_host *callbacks)
 {
     gf_task_close(&host_of(callbacks)->runner->task);
+}
+
+/* The marks of a partition that is away must not be read. */
+static bool key_may_have_changed(struct gf_search_host *callbacks)
+{
+    const struct gf_host *host = host_of(callbacks);
+    const struct gf_instance *instance = host->instance;
+    const struct gf_worker *worker = instance->worker;
+    const struct gf_marks *marks = gf_marks_of(instance, host->key.partition);
+
+    return instance->passes_count != host->passes_count || instance->is_dropped ||
+           gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core) ||
+           gf_locks_is_away(&worker->locks, marks->partition) ||
+           !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
+           gf_dict_find(&marks->changed, host->key.key, NULL);
 }
 
 /* A core that does not know the user yet must not answer as if it had no documents. */
@@ -149,7 +170,9 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
                  .enter = index_enter,
                  .leave = index_leave,
                  .open = key_open,
-                 .close = key_close},
+                 .close = key_close,
+                 .may_have_changed = key_may_have_changed},
+        .passes_count = UINT64_MAX,
         .runner = runner,
         .instance = gf_indexes_find(worker, order->words[1]),
     };

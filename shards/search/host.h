@@ -28,6 +28,7 @@ struct gf_host {
     struct gf_user *user;         /* held; NULL: it may do everything */
     struct gf_rights_request rights;
     struct gf_task_key key; /* between `open` and `close` */
+    uint64_t passes_count;  /* of the instance at `enter`; UINT64_MAX before */
 };
 
 /* gf_host_parse - the order's plan, in the runner's work; or NULL. */

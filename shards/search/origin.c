@@ -1,6 +1,7 @@
 /* Holds the connection, queues the request, stops it, and answers. See origin.h. */
 #include "shards/search/origin.h"
 
+#include "shards/indexes/indexes.h"
 #include "shards/relay/served.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/words.h"
@@ -14,6 +15,16 @@ struct held {
     struct gf_origin *origin;
 };
 
+/* All cores of a node build at about the same pace, so this core speaks for them. */
+static const char *why_late(const struct gf_origin *origin)
+{
+    const struct gf_instance *instance = gf_indexes_find(origin->conn->worker, origin->words[1]);
+
+    return instance && gf_instance_progress(instance) < 1
+               ? "LOADING the index is being built; FT.INFO has percent_indexed"
+               : "Timeout limit was reached";
+}
+
 static const char *why_stop(struct gf_runner *runner)
 {
     struct gf_origin *origin = gf_container(runner, struct gf_origin, runner);
@@ -23,7 +34,7 @@ static const char *why_stop(struct gf_runner *runner)
     if (origin->is_complete)
         return NULL;
     if (origin->timeout_ms > 0 && age_ms >= origin->timeout_ms)
-        return "Timeout limit was reached";
+        return why_late(origin);
     if (age_ms < GRACE_MS && origin->conn->state <= GF_CONN_DRAINING)
         return NULL;
     if (worker->shutdown.since_ms != 0)

@@ -9,6 +9,8 @@
 #define SHARE_MIN (4u << 20)   /* bytes that a query gets under any maxmemory */
 #define MAXMEMORY_SHARES 8u    /* one query on all cores may take one of them */
 #define LARGE_QUERIES_COUNT 2u /* all queries of a core may use as much as so many of full size */
+#define TIMEOUT_SHARES 10u     /* a query may block others for one such part of search-timeout */
+#define SHORT_NS 20000000u     /* a query with less work is slow only because its core is busy */
 
 static uint64_t size_max_of(const struct gf_worker *worker)
 {
@@ -40,6 +42,22 @@ static void memory_check(struct gf_runner *runner)
         gf_runner_fail(runner, "OOM the queries that run now take too much memory together");
 }
 
+/* After a write, new queries wait for the indexer, which waits for the queries inside the gate. */
+static void gate_check(struct gf_runner *runner)
+{
+    const struct gf_worker *worker = runner->task.worker;
+    uint64_t limit_ns = worker->settings.search_timeout * 1000000u / TIMEOUT_SHARES;
+
+    if (!runner->entered || gf_list_empty(&runner->entered->waiting) || limit_ns == 0)
+        runner->blocks_since_ns = 0;
+    else if (runner->blocks_since_ns == 0)
+        runner->blocks_since_ns = worker->core->now_ns;
+    else if (worker->core->now_ns - runner->blocks_since_ns > limit_ns &&
+             runner->task.duration_ns > SHORT_NS)
+        gf_runner_fail(runner,
+                       "ERR the query has kept others waiting for a tenth of search-timeout");
+}
+
 static void resumed(struct gf_task *task)
 {
     struct gf_runner *runner = gf_container(task, struct gf_runner, task);
@@ -48,6 +66,7 @@ static void resumed(struct gf_task *task)
     if (error)
         gf_runner_fail(runner, error);
     memory_check(runner);
+    gate_check(runner);
     if (gf_work_ok(&runner->work))
         return;
     gf_budget_close(&task->budget, GF_BUDGET_CANCELLED);

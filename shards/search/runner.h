@@ -6,7 +6,7 @@
 #pragma once
 
 #include "modules/query/work.h"
-#include "shards/indexes/task.h"
+#include "shards/indexes/instance.h"
 
 /* The origin begins again after this error. A client sees it only if that does not help. */
 #define GF_SEARCH_UNSETTLED "CLUSTERDOWN not every partition can be searched now"
@@ -18,6 +18,9 @@ struct gf_runner {
     struct gf_work work;
     uint64_t size_max;     /* bytes that the work was given */
     uint64_t counted_size; /* its share of gf_searches.used_size */
+
+    const struct gf_instance *entered; /* whose gate it is inside; or NULL */
+    uint64_t blocks_since_ns;          /* other queries have waited at that gate; or 0 */
 };
 
 /* gf_runner_start - the task begins with a full budget. gf_runner_end - first in task.done. */
