@@ -159,6 +159,8 @@ e2e_once(migration_page  400 release --cores 2 NEEDS compare)
 e2e_once(compare         180 asan --cores 2 NEEDS compare)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(script_apps     300 release --cores 2)
+e2e_once(document_apps   300 release --cores 2)
+e2e_once(json_paths      120 asan --cores 2)
 e2e_once(spread_commands 300 "release;asan" NEEDS tally)
 # With GF_COPIES=3, these programs run against a spread cluster with copies.
 e2e_test(copies_commands spread_commands 300 "release;asan" Scripts Interrupted)
@@ -188,7 +190,7 @@ e2e_once(console    400 full --cores 2)
 
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
-                     cluster_clients rest tls tls_under_asan
+                     document_apps cluster_clients rest tls tls_under_asan
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 
 # Other builds free every key at the end, and sanitizers allow no preloaded clock.

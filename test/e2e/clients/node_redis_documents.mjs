@@ -1,0 +1,90 @@
+// The json, ft and bf wrappers of node-redis, in RESP2 and RESP3. Run by document_apps.py.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { createClient } from "redis";
+
+// Some replies are objects without a prototype.
+const gives = async (reply, expected) => assert.deepEqual(structuredClone(await reply), expected);
+
+for (const RESP of [2, 3]) {
+  describe(`RESP${RESP}`, () => {
+    const client = createClient({ url: `redis://127.0.0.1:${process.env.PORT}`, RESP });
+    const { json, ft, bf } = client;
+
+    before(async () => {
+      await client.connect();
+      await client.flushAll();
+      await ft.create("fish", {
+        "$.note": { type: "TEXT", AS: "note" },
+        "$.sea": { type: "TAG", AS: "sea" },
+        "$.kg": { type: "NUMERIC", AS: "kg", SORTABLE: true },
+      }, { ON: "JSON", PREFIX: "fish:" });
+      await json.mSet([1, 2, 3].map((kg) => (
+        { key: `fish:${kg}`, path: "$", value: { note: "swims", sea: kg < 3 ? "north" : "red", kg } })));
+    });
+    after(() => client.close());
+
+    test("json", async () => {
+      await gives(json.set("k", "$", { n: 1, s: "a", b: true, a: [1] }), "OK");
+      await gives(json.set("k", "$.n", 2, { condition: "NX" }), null);
+      await gives(json.numIncrBy("k", "$.n", 1.5), [2.5]);
+      await gives(json.numMultBy("k", "$.n", 2), [5]);
+      await gives(json.strAppend("k", "b", { path: "$.s" }), [2]);
+      await gives(json.toggle("k", "$.b"), [0]);
+      await gives(json.arrAppend("k", "$.a", 3, { x: 4 }), [3]);
+      await gives(json.arrInsert("k", "$.a", 1, 2), [4]);
+      await gives(json.arrIndex("k", "$.a", 3), [2]);
+      await gives(json.arrPop("k", { path: "$.a" }), [{ x: 4 }]);
+      await gives(json.arrTrim("k", "$.a", 1, 2), [2]);
+      await gives(json.arrLen("k", { path: "$.*" }), [null, null, null, 2]);
+      await gives(json.type("k", { path: "$.a" }), ["array"]);
+      await gives(json.type("k"), "object");
+      await gives(json.merge("k", "$", { b: null }), "OK");
+      await gives(json.objKeys("k"), ["n", "s", "a"]);
+      await gives(json.clear("k", { path: "$.n" }), 1);
+      await gives(json.del("k", { path: "$.a[?@>2]" }), 1);
+      await gives(json.get("k"), { n: 0, s: "ab", a: [2] });
+      await gives(json.mGet(["fish:1", "none", "fish:3"], "$.kg"), [[1], null, [3]]);
+    });
+
+    test("search", async () => {
+      const { total, documents } = await ft.search("fish", "swimming @sea:{red}");
+      await gives([total, documents], [1, [{ id: "fish:3", value: { note: "swims", sea: "red", kg: 3 } }]]);
+      const page = await ft.search("fish", "@kg:[$low +inf]",
+        { PARAMS: { low: 2 }, SORTBY: "kg", RETURN: ["kg"], LIMIT: { from: 0, size: 1 } });
+      await gives([page.total, page.documents], [2, [{ id: "fish:2", value: { kg: "2" } }]]);
+      await gives((await ft.searchNoContent("fish", "-@sea:{north}")).documents, ["fish:3"]);
+      await gives((await ft.tagVals("fish", "sea")).sort(), ["north", "red"]);
+    });
+
+    test("aggregate", async () => {
+      const { results } = await ft.aggregate("fish", "*", { STEPS: [
+        { type: "GROUPBY", properties: "@sea", REDUCE: { type: "AVG", property: "@kg", AS: "mean" } },
+        { type: "SORTBY", BY: "@mean" },
+      ] });
+      await gives(results, [{ sea: "north", mean: "1.5" }, { sea: "red", mean: "3" }]);
+    });
+
+    test("indexes", async () => {
+      await ft.alter("fish", { "$.age": { type: "NUMERIC", AS: "age" } });
+      await ft.aliasAdd("catch", "fish");
+      const info = await ft.info("catch");
+      await gives([info.index_name, Number(info.num_docs)], ["fish", 3]);
+      await gives(info.attributes.map((field) => field.attribute), ["note", "sea", "kg", "age"]);
+      await gives(ft._list(), ["fish"]);
+      await ft.dropIndex("fish", { DD: true });
+      await gives(client.keys("fish:*"), []);
+    });
+
+    test("bloom", async () => {
+      await gives(bf.reserve("seen", 0.001, 100), "OK");
+      await gives(bf.add("seen", "a"), true);
+      await gives(bf.mAdd("seen", ["a", "b"]), [false, true]);
+      await gives(bf.insert("seen", ["c"], { NOCREATE: true }), [true]);
+      await gives(bf.mExists("seen", ["c", "d"]), [true, false]);
+      await gives(bf.card("seen"), 3);
+      await gives((await bf.info("seen")).Capacity, 100);
+    });
+  });
+}
