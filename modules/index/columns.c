@@ -1,7 +1,7 @@
 /* A document enters all columns, or leaves them.
  *
- * An update first adds the new terms, and then removes the old ones that are left over. So no term id
- * is used again while a record still has it, and to remove a term twice does no harm.
+ * An update first adds the new terms, and then removes the old ones that are left over. So no term
+ * id is used again while a record still has it, and to remove a term twice does no harm.
  */
 #include "modules/index/index_parts.h"
 

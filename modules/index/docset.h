@@ -5,8 +5,8 @@
  * "Better bitmap performance with Roaring bitmaps").
  *
  * A zeroed set is empty, and the struct may be moved. Functions with a budget count steps and may
- * pause. They return false if the budget ends or memory is short, which ends it too. The set is then
- * valid but wrong. They take no bytes from the budget: see gf_docset_memory.
+ * pause. They return false if the budget ends or memory is short, which ends it too. The set is
+ * then valid but wrong. They take no bytes from the budget: see gf_docset_memory.
  */
 #pragma once
 

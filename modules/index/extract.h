@@ -56,7 +56,7 @@ enum gf_loaded gf_locator_load(const struct gf_locator *locator, const struct gf
 /* Returns whether to go on. The views are valid during the call. */
 typedef bool gf_load_visit(void *context, struct gf_bytes name, struct gf_bytes value);
 
-/* gf_load_all_fields - visits the live fields of a hash, or a JSON document's text under the name $.
- * Returns false if the budget or the visitor has ended it. */
+/* gf_load_all_fields - visits the live fields of a hash, or a JSON document's text under the name
+ * $. Returns false if the budget or the visitor has ended it. */
 bool gf_load_all_fields(const struct gf_object *object, uint64_t now_ms, struct gf_budget *budget,
                         gf_load_visit *visit, void *context);

@@ -1,8 +1,8 @@
 /* One core's part of an index, as its writer sees it. Queries use lookup.h.
  *
  * A document has a number, which it keeps until it is removed. New ones get the lowest free number.
- * One change runs at a time. While a change is paused, only gf_index_schema, gf_index_add_statistics
- * and gf_index_first_expire_ms may be called. Any pace may be NULL.
+ * One change runs at a time. While a change is paused, only gf_index_schema,
+ * gf_index_add_statistics and gf_index_first_expire_ms may be called. Any pace may be NULL.
  */
 #pragma once
 
@@ -27,7 +27,8 @@ bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partitio
 /* gf_index_remove - the key need not be there. It needs no memory. */
 void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace);
 
-/* gf_index_drop_partition - removes up to `count` of its documents. Returns whether none is left. */
+/* gf_index_drop_partition - removes up to `count` of its documents. Returns whether none is
+ * left. */
 bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
                              struct gf_pace *pace);
 

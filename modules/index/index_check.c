@@ -1,4 +1,5 @@
-/* The validator of an index: every record is followed into the columns, and the totals must agree. */
+/* The validator of an index: every record is followed into the columns, and the totals must
+ * agree. */
 #include "modules/index/index_parts.h"
 
 /* Returns the number of different terms in the document. */

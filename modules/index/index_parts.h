@@ -1,7 +1,7 @@
 /* The inside of an index.
  *
- * Dictionaries and trees lead from a value to its documents. A document's record leads back: it says
- * what to remove when the document changes, and it has the positions and the sort values.
+ * Dictionaries and trees lead from a value to its documents. A document's record leads back: it
+ * says what to remove when the document changes, and it has the positions and the sort values.
  *
  *   SECTION OF A RECORD     CONTENTS (empty if there is no value)
  *   the first               the key
@@ -108,7 +108,8 @@ static inline struct gf_bytes gf_index_section(const struct gf_index *index, uin
     return gf_section_next(&at);
 }
 
-/* gf_index_change_require - ends the budget if an allocation has failed. Returns whether it is open. */
+/* gf_index_change_require - ends the budget if an allocation has failed. Returns whether it is
+ * open. */
 static inline bool gf_index_change_require(struct gf_index_change *change, bool has_memory)
 {
     return has_memory ? gf_budget_is_open(&change->budget)

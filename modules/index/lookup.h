@@ -75,8 +75,8 @@ bool gf_index_expand(const struct gf_index *index, const struct gf_field *field,
 
 /* Occurrences of terms in one field of one document, ordered by term id and then by position.
  *
- * Positions begin at 1, and run on through all TEXT fields. Stop words have none, and a stem has that
- * of its word. The values of a JSON array are 100 apart. */
+ * Positions begin at 1, and run on through all TEXT fields. Stop words have none, and a stem has
+ * that of its word. The values of a JSON array are 100 apart. */
 struct gf_occurrences {
     const char *entries;
     uint32_t count;
@@ -94,8 +94,8 @@ uint32_t gf_occurrences_term_id(const struct gf_occurrences *occurrences, uint32
 
 /* ---- NUMERIC and GEO ----------------------------------------------------------------------- */
 
-/* gf_index_number - a document's value number `at`, also if the field is not SORTABLE. For GEO it is
- * a gf_geo_score. Returns false if there are not so many. */
+/* gf_index_number - a document's value number `at`, also if the field is not SORTABLE. For GEO it
+ * is a gf_geo_score. Returns false if there are not so many. */
 bool gf_index_number(const struct gf_index *index, const struct gf_field *field, uint32_t doc,
                      uint32_t at, double *ret_number);
 

@@ -1,7 +1,7 @@
 /* The terms that match a word or a pattern.
  *
- * A walk begins at the pattern's fixed prefix, and ends behind it. A fuzzy walk leaps over all terms
- * that begin in a way which is already too distant.
+ * A walk begins at the pattern's fixed prefix, and ends behind it. A fuzzy walk leaps over all
+ * terms that begin in a way which is already too distant.
  */
 #include "modules/index/lookup.h"
 
@@ -80,8 +80,8 @@ static uint32_t least(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
-/* The cells of Levenshtein's table near its diagonal. After `row` characters of a term, cell i is the
- * distance to row + i - distance characters of the pattern. The last cell is always too far. */
+/* The cells of Levenshtein's table near its diagonal. After `row` characters of a term, cell i is
+ * the distance to row + i - distance characters of the pattern. The last cell is always too far. */
 struct band {
     uint32_t row;
     uint32_t cells[2 * DISTANCE_MAX + 2];

@@ -158,7 +158,8 @@ static bool options_read(struct gf_schema_reader *reader)
            compile_if_given(reader, &schema->score_field);
 }
 
-/* The words from `added` on are those of FT.ALTER, which must not become options of an old field. */
+/* The words from `added` on are those of FT.ALTER, which must not become options of an old
+ * field. */
 static bool fields_read(struct gf_schema_reader *reader, uint32_t added)
 {
     if (gf_args_left(&reader->args) == 0)

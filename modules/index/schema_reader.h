@@ -1,4 +1,5 @@
-/* What the readers of FT.CREATE's words share. A function that returns false has written the error. */
+/* What the readers of FT.CREATE's words share. A function that returns false has written the
+ * error. */
 #pragma once
 
 #include "modules/index/schema.h"

@@ -1,7 +1,7 @@
 /* The dictionary of one field: its words or tags in order, each with the documents that have it.
  *
- * A term exists as long as it has a document. A short term with up to three documents needs no block
- * of its own. For `held`, see held.h.
+ * A term exists as long as it has a document. A short term with up to three documents needs no
+ * block of its own. For `held`, see held.h.
  */
 #pragma once
 

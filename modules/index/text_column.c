@@ -1,4 +1,5 @@
-/* The strings of a TEXT or TAG field become terms in its dictionary, and occurrences in a record. */
+/* The strings of a TEXT or TAG field become terms in its dictionary, and occurrences in a
+ * record. */
 #include "modules/index/index_parts.h"
 
 #include <math.h>

@@ -1,7 +1,7 @@
 /* A schema in the first line, and a document in each other one: JSON, or the words of HSET.
  *
- * Each document is put with its first allocation failing, then its second, and so on. The index must
- * be valid each time, and hold nothing once its documents are gone.
+ * Each document is put with its first allocation failing, then its second, and so on. The index
+ * must be valid each time, and hold nothing once its documents are gone.
  */
 #include "core/alloc.h"
 #include "fuzz/fuzz.h"
