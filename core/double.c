@@ -130,7 +130,7 @@ static char *put_zeros(char *place, int count)
     return place + count;
 }
 
-char *gf_decimal_put_power(char *place, const struct gf_decimal *decimal, const char *plus)
+char *gf_decimal_put_power(char *place, const struct gf_decimal *decimal, bool has_plus)
 {
     int exponent = decimal->exponent + decimal->count - 1;
 
@@ -140,7 +140,8 @@ char *gf_decimal_put_power(char *place, const struct gf_decimal *decimal, const 
         place = put(place, decimal->digits + 1, decimal->count - 1);
     }
     *place++ = 'e';
-    place = stpcpy(place, exponent < 0 ? "-" : plus);
+    if (exponent < 0 || has_plus)
+        *place++ = exponent < 0 ? '-' : '+';
     return place + gf_u64_format(place, (uint64_t)abs(exponent));
 }
 
@@ -181,6 +182,6 @@ size_t gf_double_format(char *text, double value)
     if (decimal.exponent >= 0 ? power < decimal.count + 7 : decimal.exponent > -7 || power < 4)
         place = gf_decimal_put_plain(place, &decimal);
     else
-        place = gf_decimal_put_power(place, &decimal, "+");
+        place = gf_decimal_put_power(place, &decimal, true);
     return (size_t)(place - text);
 }

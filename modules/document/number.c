@@ -204,7 +204,7 @@ static char *magnitude_put(char *place, struct gf_doc_node number, double magnit
     int power;
 
     if (magnitude == 0)
-        return stpcpy(place, "0.0");
+        return mempcpy(place, "0.0", 3);
     if (number.tag < GF_DOC_TAG_FP64)
         decimal = gf_decimal_of(decimal_of(number).digits, decimal_of(number).exponent);
     else if (number.tag < GF_DOC_TAG_FP32)
@@ -213,8 +213,9 @@ static char *magnitude_put(char *place, struct gf_doc_node number, double magnit
         decimal = narrow_digits(number.tag, magnitude);
     power = decimal.exponent + decimal.count - 1;
     if (power < -5 || power > 15)
-        return gf_decimal_put_power(place, &decimal, "");
-    return stpcpy(gf_decimal_put_plain(place, &decimal), decimal.exponent >= 0 ? ".0" : "");
+        return gf_decimal_put_power(place, &decimal, false);
+    place = gf_decimal_put_plain(place, &decimal);
+    return decimal.exponent >= 0 ? mempcpy(place, ".0", 2) : place;
 }
 
 size_t gf_doc_number_format(char *text, struct gf_doc_node number)

@@ -1,20 +1,11 @@
 /* See output.h. */
 #include "modules/document/output.h"
 
-#include "core/alloc.h"
 #include "modules/document/node.h"
 
 #define CAPACITY_MIN 64u
-#define SLACK_PART 16u /* a block that is taken has at most this part unused */
-
-void gf_doc_output_deinit(struct gf_doc_output *out)
-{
-    if (out->is_on_heap) {
-        gf_free(GF_MEMORY_DATA, out->buf.data);
-        gf_budget_give(out->budget, out->buf.capacity);
-    }
-    *out = (struct gf_doc_output){.budget = out->budget};
-}
+#define EXACT_SIZE_MAX (1u << 20) /* a block up to this size is taken without slack ... */
+#define SLACK_PART 16u            /* ... and a larger one with at most this part */
 
 /* Not by realloc, which cannot pause. */
 static char *bytes_copy(struct gf_doc_output *out, size_t capacity)
@@ -71,7 +62,8 @@ bool gf_doc_output_take(struct gf_doc_output *out, struct gf_bytes *ret_block)
 
     if (!gf_budget_is_open(out->budget))
         return false;
-    if (out->is_on_heap && out->buf.capacity - block.size <= block.size / SLACK_PART)
+    if (out->is_on_heap && block.size > EXACT_SIZE_MAX &&
+        out->buf.capacity - block.size <= block.size / SLACK_PART)
         out->buf.data = NULL;
     else
         block.data = bytes_copy(out, block.size);

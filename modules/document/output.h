@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "core/alloc.h"
 #include "modules/budget.h"
 
 struct gf_doc_output {
@@ -23,7 +24,14 @@ static inline struct gf_doc_output gf_doc_output_in(void *room, size_t size,
 }
 
 /* gf_doc_output_deinit - frees the bytes, and gives them back to the budget. */
-void gf_doc_output_deinit(struct gf_doc_output *out);
+static inline void gf_doc_output_deinit(struct gf_doc_output *out)
+{
+    if (out->is_on_heap) {
+        gf_free(GF_MEMORY_DATA, out->buf.data);
+        gf_budget_give(out->budget, out->buf.capacity);
+    }
+    *out = (struct gf_doc_output){.budget = out->budget};
+}
 
 static inline struct gf_bytes gf_doc_output_bytes(const struct gf_doc_output *out)
 {

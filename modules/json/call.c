@@ -16,6 +16,7 @@
 #define WRITE_COPIES 4u /* of proto-max-bulk-len, at most */
 
 #define EDITS_ROOM 8
+#define SLACK_PART 64u
 #define QUOTED_SIZE_MAX 128u /* of a path in an error */
 
 /* A logged command has succeeded once. So it must again, however this release counts steps. */
@@ -133,9 +134,11 @@ bool gf_json_use_path(struct gf_json_call *call, struct gf_bytes text)
 
     gf_jsonpath_deinit(&call->path);
     call->path_text = text;
-    if (!gf_jsonpath_compile(&call->path, text))
-        return gf_json_fail(call, "%s", gf_jsonpath_error(&call->path, error));
-    return gf_budget_step(&call->budget, 1 + text.size);
+    if (gf_jsonpath_compile(&call->path, text))
+        return gf_budget_step(&call->budget, 1 + text.size);
+    if (!call->path.mistake)
+        return gf_json_fail_memory(call);
+    return gf_json_fail(call, "%s", gf_jsonpath_error(&call->path, error));
 }
 
 bool gf_json_begin(struct gf_json_call *call)
@@ -160,13 +163,17 @@ static bool parse_fail(struct gf_json_call *call, struct gf_bytes text)
     return gf_json_fail(call, "ERR %s at line %zu column %zu", call->parsing.mistake, line, column);
 }
 
+void gf_json_reserve(struct gf_doc_output *out, size_t size)
+{
+    /* The steps keep a trial from making a large allocation. */
+    if (size > GF_JSON_ROOM_SIZE && gf_budget_step(out->budget, size / GF_PACE_STEP_SIZE))
+        gf_doc_output_reserve(out, size + size / SLACK_PART);
+}
+
 bool gf_json_parse(struct gf_json_call *call, struct gf_bytes text)
 {
     gf_json_allow(call, text.size);
-    /* One allocation suffices as a rule. The step keeps a trial from making a large one. */
-    if (text.size > GF_JSON_ROOM_SIZE &&
-        gf_budget_step(&call->budget, text.size / GF_PACE_STEP_SIZE))
-        gf_doc_output_reserve(&call->values, text.size + text.size / 32);
+    gf_json_reserve(&call->values, text.size);
     if (!gf_doc_parse(&call->values, text, &call->parsing))
         return call->parsing.mistake && parse_fail(call, text);
     if (call->values_depth < call->parsing.depth)

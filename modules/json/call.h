@@ -68,8 +68,11 @@ bool gf_json_open(struct gf_json_call *call, struct gf_place place);
 /* gf_json_use_path - compiles the path, in place of the one before. */
 bool gf_json_use_path(struct gf_json_call *call, struct gf_bytes text);
 
-/* gf_json_begin - opens the next word as a key. The word behind it is the path; or else the root. */
+/* gf_json_begin - opens the next word as a key. The word behind it is the path, by default ".". */
 bool gf_json_begin(struct gf_json_call *call);
+
+/* gf_json_reserve - makes room for about `size` bytes, so that a large output need not double. */
+void gf_json_reserve(struct gf_doc_output *out, size_t size);
 
 /* gf_json_parse - appends a value to `values`. */
 bool gf_json_parse(struct gf_json_call *call, struct gf_bytes text);

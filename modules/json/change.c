@@ -128,11 +128,11 @@ static size_t block_write(struct gf_json_call *call, const struct gf_doc_splice 
 
     edits_order(call);
     size = size_estimate(call);
-    if (!gf_json_size_fits(call, size) || !gf_budget_step(&call->budget, size / GF_PACE_STEP_SIZE))
+    if (!gf_json_size_fits(call, size))
         return 0;
     if (call->budget.bytes_left < 2 * size) /* the document has limits of its own */
         call->budget.bytes_left = 2 * size;
-    gf_doc_output_reserve(out, size + size / 32);
+    gf_json_reserve(out, size);
     if (splice)
         gf_doc_splice_copy(splice, call->document, out);
     else

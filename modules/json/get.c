@@ -170,8 +170,10 @@ static bool mget_body(struct gf_json_call *call)
         struct gf_place place = gf_place_next(x);
         const struct gf_object *object = gf_place_find(x, &place);
 
-        if (gf_budget_step(&call->budget, 1) && gf_json_is_ok(call))
+        if (gf_json_is_ok(call) && gf_budget_step(&call->budget, 1))
             key_print(call, object);
+        else
+            gf_exec_pause(x, 1);
     }
     gf_doc_close(&call->results, start, GF_DOC_ARRAY, x->args->count - 2);
     if (!gf_json_results_fit(call))

@@ -11,7 +11,8 @@
 #include "modules/store.h"
 #include "modules/json/rows.h"
 
-#define SORT_STEPS 4 /* for a triple */
+#define SORT_STEPS 4       /* for a triple */
+#define ASK_SIZE_MIN 32768 /* of a document; the log looks at all words for each question */
 
 enum word { KEY, PATH, VALUE, WORDS_COUNT };
 
@@ -109,7 +110,7 @@ static bool documents_prepare(struct mset *mset)
     return true;
 }
 
-/* If the keys are in several logs, these get the new documents, or else a JSON.SET for each triple. */
+/* Keys in several logs: do these get the new documents, and not a JSON.SET for each triple? */
 static bool logs_documents(const struct mset *mset)
 {
     return mset->documents_size <= 2 * mset->texts_size;
@@ -120,7 +121,7 @@ static bool log_ask(struct mset *mset)
     for (uint64_t i = 0; i < mset->triples.count && logs_documents(mset); i++) {
         const struct triple *triple = gf_rows_at(&mset->triples, i);
 
-        if (triple->value.bytes.data &&
+        if (triple->value.bytes.size >= ASK_SIZE_MIN &&
             !gf_exec_may_store(mset->call->x, triple->words[KEY], &triple->value))
             return gf_json_fail_memory(mset->call);
         gf_exec_pause(mset->call->x, 1);

@@ -33,6 +33,8 @@ static bool match_merge(void *context, struct gf_doc_node match)
 
     argument_set_aside(call);
     offset = call->values.buf.size;
+    if (match.kind == GF_DOC_OBJECT)
+        gf_json_reserve(&call->values, match.size + call->results.buf.size);
     gf_doc_merge(&call->values, match, gf_doc_at(call->results.buf.data));
     return gf_json_replace(call, match, offset);
 }

@@ -26,7 +26,7 @@ gf_fuzz(backup_part_fuzz.c gf_core 20000)
 target_sources(backup_part_fuzz PRIVATE ../../tools/backup_part.c ../../tools/backup_xml.c)
 target_include_directories(backup_part_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
 gf_fuzz(jsonpath_fuzz.c gf_modules 40000)
-gf_fuzz(document_fuzz.c gf_modules 10000)
+gf_fuzz(document_fuzz.c gf_modules 20000)
 target_sources(document_fuzz PRIVATE ../support/exec_fixture.c)
 gf_fuzz(query_fuzz.c gf_modules 6000)
 target_sources(query_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_words.c
