@@ -6,6 +6,7 @@
 #include "modules/query/nearest.h"
 #include "modules/query/words.h"
 
+#define LOOK_UP_STEPS 8u
 #define PROBE_COST 20u       /* a document's number costs as much as so many pairs of a range */
 #define AREA_PROBES_MAX 1024 /* up to so many candidates are tested against an area one by one */
 
@@ -18,8 +19,8 @@ static uint64_t prepare(struct gf_match *match, const struct gf_clause *clause)
     struct gf_match_state *state = gf_match_state(match, clause);
     uint64_t least = UINT64_MAX, sum = 0;
 
-    for (const struct gf_clause *child = clause->first; child && gf_work_step(match->work, 1);
-         child = child->next) {
+    for (const struct gf_clause *child = clause->first;
+         child && gf_work_step(match->work, LOOK_UP_STEPS); child = child->next) {
         uint64_t estimate = prepare(match, child);
 
         least = estimate < least ? estimate : least;
@@ -253,6 +254,7 @@ static void narrow(struct gf_match *match, const struct gf_clause *clause, struc
 
 void gf_match_confirm(struct gf_match *match)
 {
+    match->is_exact = true;
     narrow(match, match->tree->root, &match->found);
 }
 
@@ -268,6 +270,7 @@ bool gf_match_run(struct gf_match *match, struct gf_match_filter filter)
         match->total = gf_match_state(match, root)->estimate;
         return gf_work_ok(match->work);
     }
+    match->is_exact = filter.test != NULL;
     narrow(match, root, &match->found);
     gf_match_keep(match, &match->found, filter);
     if (nearest)

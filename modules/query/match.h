@@ -44,6 +44,7 @@ struct gf_match {
     struct gf_subset found;        /* all documents at first; the caller may narrow it */
     const struct gf_clause *range; /* if set, the matches are not `found` but this range */
     uint64_t total;
+    bool is_exact; /* vectors are scanned: hidden documents would shape the walk of a graph */
 };
 
 /* gf_match_init - looks up the terms. Call gf_match_deinit even if it fails. */

@@ -47,6 +47,7 @@ void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
     struct gf_work *work = match->work;
     struct gf_vectors_hits hits = {0};
 
+    query.exact |= match->is_exact;
     query.filter = gf_match_is_all(match, set) ? NULL : &filter;
     if (gf_vectors_search(vectors, &query, &work->budget, &hits) != GF_VECTORS_OK)
         GF_ASSERT(!gf_work_ok(work)); /* the parser has checked the vector */

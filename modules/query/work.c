@@ -114,13 +114,20 @@ void *gf_work_grow(struct gf_work *work, void *array, size_t count, size_t size)
     return larger;
 }
 
+/* gf_pace_copy alone counts nothing for a short copy, of which a query can make many. */
+static void bytes_copy(struct gf_work *work, char *to, struct gf_bytes bytes)
+{
+    gf_pace_copy(work->budget.pace, to, bytes);
+    gf_work_step(work, bytes.size / GF_PACE_STEP_SIZE);
+}
+
 struct gf_bytes gf_work_copy(struct gf_work *work, struct gf_bytes bytes)
 {
     char *copy = bytes.size ? gf_work_alloc(work, bytes.size, 1) : NULL;
 
     if (!copy)
         return GF_BYTES("");
-    gf_pace_copy(work->budget.pace, copy, bytes);
+    bytes_copy(work, copy, bytes);
     return (struct gf_bytes){copy, bytes.size};
 }
 
@@ -148,7 +155,7 @@ bool gf_work_append(struct gf_work *work, struct gf_buf *buf, struct gf_bytes by
     if (bytes.size < GF_PACE_STEP_SIZE)
         memcpy(buf->data + buf->size, bytes.data, bytes.size);
     else
-        gf_pace_copy(work->budget.pace, buf->data + buf->size, bytes);
+        bytes_copy(work, buf->data + buf->size, bytes);
     buf->size += bytes.size;
     return gf_work_ok(work);
 }

@@ -91,6 +91,15 @@ static void page_cut(struct gf_page *page, uint64_t offset, uint64_t limit)
     page->count = page->count - offset < limit ? page->count - offset : limit;
 }
 
+/* Only the reply repeats the names of distances in each row, and it cannot stop half-way. */
+static void distances_charge(const struct gf_find *find)
+{
+    for (uint32_t i = 0; find->has_content && i < find->columns_count; i++)
+        if (!find->columns[i].source)
+            gf_budget_take(&find->plan.work->budget,
+                           find->page.count * (find->columns[i].name.size + GF_DOUBLE_TEXT_MAX));
+}
+
 static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
 {
     uint64_t nearest = gf_selection_nearest(find->selection);
@@ -104,6 +113,7 @@ static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
         find->page = page_reorder(find->page, find->order);
     gf_page_sort(&find->page);
     page_cut(&find->page, find->offset, find->limit);
+    distances_charge(find);
     find->total = find->total < nearest ? find->total : nearest;
 }
 

@@ -16,6 +16,14 @@ static void label_reply(struct gf_reply *reply, const char *label)
         gf_reply_status(reply, gf_bytes_of(label));
 }
 
+static void bytes_reply(const struct gf_find *find, struct gf_reply *reply, struct gf_bytes bytes)
+{
+    struct gf_pace *pace = find->plan.work->budget.pace;
+
+    gf_reply_bulk_paced(reply, bytes, pace);
+    gf_pace_step(pace, 1 + (uint32_t)(bytes.size / GF_PACE_STEP_SIZE));
+}
+
 static void number_reply(struct gf_reply *reply, const char *prefix, int digits, double number)
 {
     char text[GF_DOUBLE_TEXT_MAX];
@@ -86,24 +94,22 @@ static void content_reply(const struct gf_find *find, const struct gf_page_row *
     gf_reply_map(reply, count);
     for (uint32_t i = 0; i < find->columns_count; i++) {
         if (has_distance(row, &find->columns[i])) {
-            gf_reply_bulk(reply, find->columns[i].name);
+            bytes_reply(find, reply, find->columns[i].name);
             number_reply(reply, "", DISTANCE_DIGITS, row->distances[find->columns[i].distance]);
         }
     }
     for (struct gf_bytes name, value; field_next(&fields, &name, &value);) {
-        gf_reply_bulk_paced(reply, name, fields.pace);
-        gf_reply_bulk_paced(reply, value, fields.pace);
+        bytes_reply(find, reply, name);
+        bytes_reply(find, reply, value);
     }
 }
 
 static void row_reply(const struct gf_find *find, const struct gf_page_row *row,
                       struct gf_reply *reply)
 {
-    struct gf_pace *pace = find->plan.work->budget.pace;
-
-    gf_pace_step(pace, 1 + find->columns_count);
+    gf_pace_step(find->plan.work->budget.pace, find->columns_count);
     label_reply(reply, "id");
-    gf_reply_bulk_paced(reply, row->key, pace);
+    bytes_reply(find, reply, row->key);
     if (find->with_scores) {
         label_reply(reply, "score");
         gf_reply_double(reply, row->score);

@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support.fixture import ServerCase, run
-from support.resp import OK, plain
+from support.resp import OK, encode, plain
 
 WORDS = "red read bread fox box boxer dog dig whale".split()
 TAGS = ["x", "xy", "New York", "a|b", "é"]
@@ -172,6 +172,23 @@ class AgainstAScan(SearchCase):
             self.assertAlmostEqual(score, 3 * bm25("fox", texts[key]) + all(both) * sum(both))
 
 
+class DuringWrites(SearchCase):
+    def test_no_row_contradicts_its_query(self):
+        self.create("SCHEMA state TAG turn NUMERIC")
+        writer = self.connect()
+        for turn in range(40):
+            writes = [("HSET", key, "turn", turn, "state", "open" if key < 50 else state)
+                      for state in ("open", "closed") * 2 for key in range(100)]
+            writer.pipeline(writes[:100])
+            writer.send_raw(b"".join(map(encode, writes)))
+            small, large = (self.search("@state:{open}", "RETURN", 1, "state", "LIMIT", 0, count)
+                            for count in (30, 100))
+            self.assertEqual({row[1] for row in small[2::2] + large[2::2]}, {b"open"})
+            self.assertLessEqual(set(range(50)), set(map(int, large[1::2])))
+            for _ in writes:
+                writer.read()
+
+
 class Replies(SearchCase):
     def setUp(self):
         super().setUp()
@@ -215,6 +232,7 @@ class Explosions(SearchCase):
         for query in ("@g:{%s}" % "|".join(map(str, range(10000))), "w*", "w1 (w2 | " * 99 + "w3" + ")" * 99,
                       "*=>[KNN 99999999999 @v $origin]"):
             self.assertEqual(self.search(query, "NOCONTENT", "LIMIT", 0, 1000000, *ORIGIN), [1, b"k"])
+        self.assertEqual(self.search("~w1 (w2) | " * 98 + "w3", "NOCONTENT", "SLOP", 9), [1, b"k"])
 
     def test_larger_ones_are_refused(self):
         for dialect, opener in itertools.product((1, 2), ("(", "-", "~", "@t:")):

@@ -8,7 +8,7 @@
 #include "modules/index/index.h"
 #include "protocol/reply.h"
 
-#define WORDS_MAX 64
+#define WORDS_MAX 512
 #define KEY_SIZE_MAX 64
 
 /* Each word has a block of its own size, so that a sanitizer sees a read beyond it. */
@@ -16,16 +16,17 @@ struct line {
     struct gf_bytes words[WORDS_MAX];
     char *blocks[WORDS_MAX];
     uint32_t count;
+    char separator; /* see query_fixture */
 };
 
 static void line_add(struct line *line, struct gf_bytes text)
 {
     do {
-        struct gf_bytes word = gf_text_cut(&text, ',');
+        struct gf_bytes word = gf_text_cut(&text, (char)(line->separator ? line->separator : ','));
         char *block = gf_alloc(GF_MEMORY_OTHER, word.size);
 
         for (size_t i = 0; i < word.size; i++)
-            block[i] = (char)(word.data[i] == '^' ? ',' : word.data[i]);
+            block[i] = (char)(word.data[i] == '^' && !line->separator ? ',' : word.data[i]);
         line->blocks[line->count] = block;
         line->words[line->count++] = (struct gf_bytes){block, word.size};
     } while (text.size > 0 && line->count < WORDS_MAX);
@@ -219,6 +220,7 @@ const char *query_run(struct query_fixture *fixture, const struct gf_search_engi
     struct line line = {0};
 
     line_add(&line, GF_BYTES("command,index"));
+    line.separator = fixture->separator;
     line_add(&line, text);
     fixture->reply.size = fixture->rounds = fixture->loads = 0;
     run.plan =
