@@ -48,11 +48,11 @@ const struct gf_content_source *gf_content_source(struct gf_content *content, st
 
 static bool still_matches(const struct gf_content *content)
 {
-    const struct gf_search_host *host = content->host;
+    struct gf_search_host *host = content->host;
 
     if (!gf_schema_takes(content->plan->request.schema, content->object))
         return false;
-    return !host->is_stale || !content->selection ||
+    return !content->selection || !host->may_have_changed || !host->may_have_changed(host) ||
            gf_selection_confirm_value(content->selection, content->object, host->now_ms);
 }
 

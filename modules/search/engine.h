@@ -41,7 +41,6 @@ struct gf_search_request {
 struct gf_search_host {
     uint32_t part;   /* the index of this part's answer; the same in every round */
     uint64_t now_ms; /* hash fields that have expired by then are not loaded */
-    bool is_stale;   /* set by `open`: the value may be newer than the index was at `enter` */
 
     /* Waits until the index has all earlier writes, and keeps it unchanged until `leave`. Called at
      * most once in a round. NULL: the host has failed the work, and `leave` is not called. */

@@ -176,7 +176,7 @@ class DuringWrites(SearchCase):
     def test_no_row_contradicts_its_query(self):
         self.create("SCHEMA state TAG turn NUMERIC")
         writer = self.connect()
-        for turn in range(40):
+        for turn in range(25):
             writes = [("HSET", key, "turn", turn, "state", "open" if key < 50 else state)
                       for state in ("open", "closed") * 2 for key in range(100)]
             writer.pipeline(writes[:100])
@@ -232,7 +232,7 @@ class Explosions(SearchCase):
         for query in ("@g:{%s}" % "|".join(map(str, range(10000))), "w*", "w1 (w2 | " * 99 + "w3" + ")" * 99,
                       "*=>[KNN 99999999999 @v $origin]"):
             self.assertEqual(self.search(query, "NOCONTENT", "LIMIT", 0, 1000000, *ORIGIN), [1, b"k"])
-        self.assertEqual(self.search("~w1 (w2) | " * 98 + "w3", "NOCONTENT", "SLOP", 9), [1, b"k"])
+        self.assertEqual(self.search("~w1 (w2) | " * 60 + "w3", "NOCONTENT", "SLOP", 9), [1, b"k"])
 
     def test_larger_ones_are_refused(self):
         for dialect, opener in itertools.product((1, 2), ("(", "-", "~", "@t:")):

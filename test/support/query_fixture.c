@@ -121,6 +121,11 @@ static bool host_may_read(struct gf_search_host *callbacks, struct gf_bytes key)
     return !gf_text_take(&key, ((struct host *)callbacks)->fixture->hidden);
 }
 
+static bool host_is_stale(struct gf_search_host *callbacks)
+{
+    return ((struct host *)callbacks)->fixture->is_stale;
+}
+
 static const struct gf_object *host_open(struct gf_search_host *callbacks, struct gf_bytes key)
 {
     struct host *host = (struct host *)callbacks;
@@ -148,7 +153,7 @@ static void part_ask(struct run *run, uint32_t part)
     struct gf_search_plan *plan = run->engine->parse(&work, &run->plan->request);
     struct host host = {
         .callbacks = {.part = part,
-                      .is_stale = run->fixture->is_stale,
+                      .may_have_changed = host_is_stale,
                       .enter = host_enter,
                       .leave = host_release,
                       .may_read = run->fixture->hidden ? host_may_read : NULL,
