@@ -1,4 +1,5 @@
-/* Floats of 16 bits: IEEE 754's binary16, and bfloat16. The results are the same on every machine. */
+/* Floats of 16 bits: IEEE 754's binary16, and bfloat16. The results are the same on every
+ * machine. */
 #pragma once
 
 #include <math.h>

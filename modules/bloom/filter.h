@@ -37,7 +37,8 @@ struct gf_bloom_options {
 
 /* gf_bloom_create - NULL: it would be above GF_BLOOM_SIZE_MAX, or there is no memory. */
 struct gf_bloom *gf_bloom_create(const struct gf_bloom_options *options);
-/* gf_bloom_create_from_header - with all bits clear. NULL: it is no header, or there is no memory. */
+/* gf_bloom_create_from_header - with all bits clear. NULL: it is no header, or there is no
+ * memory. */
 struct gf_bloom *gf_bloom_create_from_header(struct gf_bytes header);
 void gf_bloom_destroy(struct gf_bloom *bloom);
 
@@ -53,7 +54,8 @@ bool gf_bloom_has(const struct gf_bloom *bloom, struct gf_bloom_hash hash);
 /* gf_bloom_room - items that fit without another layer. */
 uint64_t gf_bloom_room(const struct gf_bloom *bloom);
 
-/* gf_bloom_reserve - layers for `count` new items, as far as the filter may grow. False: no memory. */
+/* gf_bloom_reserve - layers for `count` new items, as far as the filter may grow. False: no
+ * memory. */
 bool gf_bloom_reserve(struct gf_bloom *bloom, uint64_t count);
 /* gf_bloom_add - an item that the filter does not have. False: the filter is full. */
 bool gf_bloom_add(struct gf_bloom *bloom, struct gf_bloom_hash hash);

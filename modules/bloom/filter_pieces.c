@@ -1,4 +1,5 @@
-/* The draft learns of a layer before it gets any of its bytes. The counts come last, in a header. */
+/* The draft learns of a layer before it gets any of its bytes. The counts come last, in a
+ * header. */
 #include "modules/bloom/filter_pieces.h"
 
 #include "core/alloc.h"
