@@ -45,8 +45,11 @@ static const char *number_end(const struct gf_syntax *s)
 
 static const char *stop_find(const struct gf_syntax *s, const char *at, const char *stops)
 {
-    while (at < s->end && !is_among(*at, stops))
+    for (size_t count = 1; at < s->end && !is_among(*at, stops); count++) {
         at += is_escape(at, s->end) ? 2 : 1;
+        if (count % BYTES_PER_STEP == 0)
+            gf_work_step(s->work, 1);
+    }
     return at;
 }
 
