@@ -193,7 +193,8 @@ static bool module_is_needed(const struct gf_module *module, struct gf_bytes nam
                              const struct gf_bytes *words)
 {
     if (gf_bytes_is(name, "RESTORE") || gf_bytes_is(name, "RESTORE-ASKING"))
-        return module->type && words[3].size > 0 && (uint8_t)words[3].data[0] == module->type->id;
+        return module->type && gf_payload_is_own(words[3]) &&
+               (uint8_t)words[3].data[0] == module->type->id;
     for (uint32_t i = 0; i < module->commands_count; i++) {
         if (gf_bytes_is(name, module->commands[i].name))
             return true;

@@ -1,25 +1,53 @@
-/* Which writes to strings, hashes and sorted sets wait until all nodes know them. */
+/* Which writes wait until all nodes know them. */
 #include "shards/map/release.h"
 
 #include <criterion/criterion.h>
 
-#include "shards/settings/settings.h"
+#include "modules/registry.h"
 #include "shards/settings/word_list.h"
+#include "support/node_fixture.h"
+
+static struct node node;
+
+static void setup(void)
+{
+    node_start(&node, 1, NULL);
+}
+
+static void teardown(void)
+{
+    node_end(&node);
+}
+
+TestSuite(release_data, .init = setup, .fini = teardown, .timeout = 60);
 
 static uint8_t version_of(const char *line)
 {
-    static const struct gf_settings settings;
+    struct gf_worker *worker = node_worker(&node, 0);
+    const struct gf_command *command;
     struct gf_bytes rest = gf_bytes_of(line);
     struct gf_bytes words[16];
     uint32_t count = 0;
 
     while ((words[count] = gf_word_list_next(&rest)).size > 0)
         count++;
-    for (const struct gf_novelty *row = gf_release_of(&settings)->novelties; row->name; row++) {
-        if (gf_bytes_is(words[0], row->name) && (!row->applies || row->applies(words, count)))
-            return row->version;
-    }
-    return 1;
+    command = gf_registry_find(worker->plugins->registry, words[0]);
+    worker->view.version = 1;
+    while (gf_release_holds_back(worker, command, words, count) == GF_MSG_CLUSTER_VERSION)
+        worker->view.version++;
+    return worker->view.version;
+}
+
+Test(release_data, documents_and_filters_wait)
+{
+    cr_expect_eq(version_of("JSON.SET a $ 1"), 2);
+    cr_expect_eq(version_of("JSON.MSET a $ 1"), 2);
+    cr_expect_eq(version_of("BF.ADD a 1"), 2);
+    cr_expect_eq(version_of("BF.LOADCHUNK a 1 x"), 2);
+    cr_expect_eq(version_of("RESTORE a 0 \020json\001Gchecksum"), 2);
+    cr_expect_eq(version_of("RESTORE a 0 \007of-a-loaded-module\001Gchecksum"), 1);
+    cr_expect_eq(version_of("JSON.GET a"), 1);
+    cr_expect_eq(version_of("BF.EXISTS a 1"), 1);
 }
 
 Test(release_data, new_writes_wait)
