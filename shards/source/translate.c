@@ -224,7 +224,8 @@ static const char *why_refused(const struct request *r)
     return "has no place in a replication stream";
 }
 
-/* Indexes are left out, as in the snapshot. But a drop may ask the replica to delete documents. */
+/* Indexes are left out, as in the snapshot. But a drop may ask the replica to delete documents,
+ * and suggestions are keys. */
 static bool is_only_about_indexes(const struct request *r)
 {
     struct gf_bytes name = r->words[0];
@@ -234,7 +235,7 @@ static bool is_only_about_indexes(const struct request *r)
         return false;
     (void)gf_text_take(&name, "_");
     if (!gf_text_take(&name, "DROP"))
-        return true;
+        return !gf_text_take(&name, "SUG");
     return r->count > 2 ? gf_bytes_match(GF_BYTES("*KEEPDOCS"), last, true)
                         : gf_text_take(&name, "INDEX");
 }

@@ -416,6 +416,12 @@ class Mocked(Case):
         mock.send(resp.encode(["FT._DROPINDEXIFX", "i", "DD"]))
         wait_for(self.server, state="stopped", error="does not know")
 
+    def test_suggestions_are_keys_and_no_index(self):
+        mock = self.mock()
+        mock.begin(self.server, snapshot())
+        mock.send(resp.encode(["FT.SUGADD", "words", "fish", 1]))
+        wait_for(self.server, state="stopped", error="does not know")
+
     def test_bad_snapshots_harm_nothing(self):
         for file, why in ((b"no snapshot at all", "does not begin"), (snapshot(b"\0\1k\1v")[:-10], "too early"),
                           (snapshot()[:-1] + b"\1", "checksum"), (snapshot(b"\x63\1k"), "not known"),
