@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "core/bytes.h"
+#include "core/pace.h"
 
-static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
+static inline uint64_t gf_murmur64_paced(struct gf_bytes bytes, uint64_t seed, struct gf_pace *pace)
 {
     const uint64_t m = 0xc6a4a7935bd1e995u;
     uint64_t hash = seed ^ (bytes.size * m);
@@ -19,6 +19,8 @@ static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
         memcpy(&k, bytes.data + i, sizeof(k));
         k *= m;
         hash = (hash ^ ((k ^ k >> 47) * m)) * m;
+        if ((i + 8) % GF_PACE_STEP_SIZE == 0)
+            gf_pace_step(pace, 1);
     }
     for (size_t j = bytes.size; j > i; j--)
         rest = rest << 8 | (uint8_t)bytes.data[j - 1];
@@ -26,4 +28,9 @@ static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
         hash = (hash ^ rest) * m;
     hash = (hash ^ hash >> 47) * m;
     return hash ^ hash >> 47;
+}
+
+static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
+{
+    return gf_murmur64_paced(bytes, seed, NULL);
 }

@@ -48,7 +48,8 @@ static size_t bloom_memory(const void *value, uint64_t samples, struct gf_pace *
 static void *bloom_copy(const void *bloom, struct gf_pace *pace)
 {
     struct gf_buf header = gf_bloom_header(bloom);
-    struct gf_bloom *copy = gf_bloom_create_from_header(gf_buf_bytes(&header));
+    struct gf_budget budget = gf_budget_unlimited(pace);
+    struct gf_bloom *copy = gf_bloom_create_from_header(gf_buf_bytes(&header), &budget);
 
     gf_buf_deinit(&header);
     for (uint32_t i = 0; copy && i < copy->head.layers; i++)
@@ -83,12 +84,13 @@ static void bloom_save(const struct gf_object *object, struct gf_saver *saver)
 
 static bool bloom_load(struct gf_loader *loader, struct gf_value *ret_value)
 {
+    struct gf_budget budget = gf_budget_unlimited(loader->pace);
     struct gf_bytes header = gf_load_bytes(loader);
     struct gf_bloom *bloom;
 
     if (gf_bloom_header_check(header) > gf_loader_left(loader))
         return false;
-    bloom = gf_bloom_create_from_header(header);
+    bloom = gf_bloom_create_from_header(header, &budget);
     for (uint32_t i = 0; bloom && i < bloom->head.layers; i++) {
         struct gf_bytes bits = gf_load_bytes(loader);
 
@@ -129,12 +131,21 @@ bool gf_bloom_find(struct gf_exec *x, const struct gf_place *place, struct gf_bl
     return true;
 }
 
+struct gf_budget gf_bloom_budget(struct gf_exec *x, uint64_t size)
+{
+    struct gf_budget budget = gf_budget_unlimited(&x->pace);
+    uint64_t size_max = (uint64_t)x->space->value_mib_max << 20;
+
+    if (size_max > 0)
+        budget.bytes_left = size < size_max ? size_max - size : 0;
+    return budget;
+}
+
 bool gf_bloom_store(struct gf_exec *x, const struct gf_place *place, struct gf_bloom *bloom)
 {
     struct gf_value value = {.type = GF_TYPE_BLOOM, .pointer = bloom};
 
-    if (bloom && gf_exec_has_room(x, bloom->size) &&
-        gf_keyspace_put(place->keyspace, place->hash, place->key, &value, 0, x->now_ms))
+    if (bloom && gf_keyspace_put(place->keyspace, place->hash, place->key, &value, 0, x->now_ms))
         return true;
     if (bloom)
         gf_bloom_destroy(bloom);
@@ -286,6 +297,7 @@ static bool chunk_load(struct gf_exec *x, const struct gf_place *place, uint64_t
                        struct gf_bytes chunk)
 {
     uint64_t offset = iterator - 1 - chunk.size;
+    struct gf_budget budget = gf_bloom_budget(x, 0);
     struct gf_bloom *bloom;
 
     if (!gf_bloom_find(x, place, &bloom))
@@ -293,7 +305,7 @@ static bool chunk_load(struct gf_exec *x, const struct gf_place *place, uint64_t
     if (!bloom && iterator != 1)
         return refuse(x, GF_BLOOM_NOT_FOUND);
     if (!bloom && gf_bloom_header_check(chunk) > 0)
-        return gf_bloom_store(x, place, gf_bloom_create_from_header(chunk));
+        return gf_bloom_store(x, place, gf_bloom_create_from_header(chunk, &budget));
     if (!bloom || !gf_bloom_write(bloom, offset, chunk, &x->pace))
         return refuse(x, BAD_DATA);
     gf_bloom_tell_written(bloom, offset, chunk);
@@ -305,8 +317,9 @@ static void loadchunk(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     uint64_t iterator = (uint64_t)gf_args_next_i64(x->args);
     struct gf_bytes chunk = gf_args_next(x->args);
+    uint64_t size = iterator == 1 ? gf_bloom_header_check(chunk) : chunk.size;
 
-    if (!gf_args_finish(x->args, x->reply) || gf_exec_is_long(x, chunk.size / GF_PACE_STEP_SIZE) ||
+    if (!gf_args_finish(x->args, x->reply) || gf_exec_is_long(x, size / GF_PACE_STEP_SIZE) ||
         !chunk_load(x, &place, iterator, chunk))
         return;
     gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, NULL);

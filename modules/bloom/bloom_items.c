@@ -5,6 +5,7 @@
 #define ERROR_RATE_MAX 0.25 /* a higher one is lowered to this */
 #define CAPACITY_MAX (1 << 30)
 #define EXPANSION_MAX 32768
+#define GROWTH_STEPS 1000000u /* growth is rare, so it always counts as long work */
 
 static const struct gf_bloom_options defaults = {
     .error_rate = 0.01, .capacity = 100, .expansion = 2};
@@ -76,13 +77,15 @@ static void reserve(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     struct gf_bloom_options options = defaults;
     const char *error = reserve_read(x->args, &options);
+    struct gf_budget budget = gf_bloom_budget(x, 0);
     struct gf_bloom *bloom = NULL;
 
     if (!error && !gf_bloom_find(x, &place, &bloom))
         return;
     if (error || bloom) {
         gf_reply_error_text(x->reply, error ? error : "ERR item exists");
-    } else if (gf_bloom_store(x, &place, gf_bloom_create(&options))) {
+    } else if (!gf_exec_is_long(x, gf_bloom_first_shape(&options).size / GF_PACE_STEP_SIZE) &&
+               gf_bloom_store(x, &place, gf_bloom_create(&options, &budget))) {
         gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, NULL);
         gf_reply_ok(x->reply);
     }
@@ -96,28 +99,43 @@ static bool answers_array(const struct gf_exec *x)
     return x->command->arity < 0;
 }
 
-static uint32_t item_steps(const struct gf_bloom *bloom, struct gf_bytes item)
+/* The work of testing one item, without its hash. */
+static uint32_t item_steps(const struct gf_bloom *bloom)
 {
     uint32_t layers = bloom ? bloom->head.layers : 0;
 
-    return 1 + (uint32_t)(item.size / GF_PACE_STEP_SIZE) +
-           (layers > 0 ? layers * bloom->layers[layers - 1].shape.hashes / 4 : 0);
+    return 1 + (layers > 0 ? layers * bloom->layers[layers - 1].shape.hashes / 4 : 0);
 }
 
-static bool is_long(struct gf_exec *x, const struct gf_bloom *bloom)
+/* The work of making the layers that the items may need. */
+static uint64_t layers_steps(const struct gf_exec *x, const struct gf_bloom *bloom,
+                             const struct gf_bloom_options *options)
 {
-    uint64_t steps = 0;
+    uint64_t count = gf_args_left(x->args);
+    struct gf_bloom_shape first;
 
+    if (bloom && count > gf_bloom_room(bloom) && !(bloom->head.options & GF_BLOOM_NONSCALING))
+        return GROWTH_STEPS;
+    if (bloom || !options)
+        return 0;
+    first = gf_bloom_first_shape(options);
+    return count > first.capacity ? GROWTH_STEPS
+                                  : first.size / GF_PACE_STEP_SIZE + count * first.hashes / 4;
+}
+
+/* `steps` is the work besides the items. */
+static bool is_long(struct gf_exec *x, const struct gf_bloom *bloom, uint64_t steps)
+{
     for (uint32_t i = x->args->index; i < x->args->count && steps <= x->at_once; i++)
-        steps += item_steps(bloom, x->args->words[i]);
+        steps += item_steps(bloom) + x->args->words[i].size / GF_PACE_STEP_SIZE;
     return gf_exec_is_long(x, steps);
 }
 
 static struct gf_bloom_hash item_hash(struct gf_exec *x, const struct gf_bloom *bloom,
                                       uint32_t word)
 {
-    gf_exec_pause(x, item_steps(bloom, x->args->words[word]));
-    return gf_bloom_hash(x->args->words[word]);
+    gf_exec_pause(x, item_steps(bloom));
+    return gf_bloom_hash(x->args->words[word], &x->pace);
 }
 
 /* As in Redis, a key of another type has no items. */
@@ -128,7 +146,7 @@ static void exists(struct gf_exec *x)
     const struct gf_bloom *bloom =
         object && gf_object_type(object) == GF_TYPE_BLOOM ? gf_object_pointer(object) : NULL;
 
-    if (is_long(x, bloom))
+    if (is_long(x, bloom, 0))
         return;
     if (answers_array(x))
         gf_reply_array(x->reply, gf_args_left(x->args));
@@ -142,13 +160,14 @@ static void exists(struct gf_exec *x)
 /* Returns false if there is no memory for the layers that the items may need. */
 static bool layers_reserve(struct gf_exec *x, struct gf_bloom *bloom)
 {
+    struct gf_budget budget = gf_bloom_budget(x, bloom->size);
     uint64_t absent = 0;
 
     if (gf_args_left(x->args) <= gf_bloom_room(bloom))
         return true;
     for (uint32_t i = x->args->index; i < x->args->count; i++)
         absent += !gf_bloom_has(bloom, item_hash(x, bloom, i));
-    if (gf_bloom_reserve(bloom, absent) && gf_exec_has_room(x, bloom->size))
+    if (gf_bloom_reserve(bloom, absent, &budget))
         return true;
     gf_bloom_trim(bloom);
     return false;
@@ -178,7 +197,8 @@ static uint32_t items_add(struct gf_exec *x, struct gf_bloom *bloom)
 static struct gf_bloom *filter_make(struct gf_exec *x, const struct gf_place *place,
                                     const struct gf_bloom_options *options)
 {
-    struct gf_bloom *bloom = gf_bloom_create(options);
+    struct gf_budget budget = gf_bloom_budget(x, 0);
+    struct gf_bloom *bloom = gf_bloom_create(options, &budget);
 
     if (bloom && !layers_reserve(x, bloom)) {
         gf_bloom_destroy(bloom);
@@ -196,7 +216,7 @@ static struct gf_bloom *filter_prepare(struct gf_exec *x, const struct gf_place 
 {
     struct gf_bloom *bloom;
 
-    if (!gf_bloom_find(x, place, &bloom) || is_long(x, bloom))
+    if (!gf_bloom_find(x, place, &bloom) || is_long(x, bloom, layers_steps(x, bloom, options)))
         return NULL;
     if (!bloom && options)
         return filter_make(x, place, options);
@@ -223,7 +243,8 @@ static void add_with(struct gf_exec *x, const struct gf_place *place,
         struct gf_reply_open open = gf_reply_array_open(x->reply);
 
         gf_reply_close(x->reply, open, items_add(x, bloom));
-        x->reply->failed = false; /* or the log would take a full filter whole */
+        /* The log takes the whole value of a failed command, and not its words. */
+        x->reply->failed = false;
     } else {
         (void)items_add(x, bloom);
     }
@@ -279,8 +300,7 @@ static void insert(struct gf_exec *x)
 
 static const struct gf_command commands[] = {
     {
-        .name = "BF.RESERVE", .run = reserve, .flags = GF_WRITE | GF_GROWS, .arity = -4,
-        GF_BLOOM_ROW, .key_flags = GF_KEY_RW | GF_KEY_INSERT, .complexity = "O(1)",
+        .name = "BF.RESERVE", .run = reserve, .arity = -4, GF_BLOOM_ROW, ADDS, .complexity = "O(1)",
         .summary = "Makes an empty Bloom filter.",
         GF_ARGS(KEY, {.name = "error-rate", .type = GF_ARG_DOUBLE},
                 {.name = "capacity", .type = GF_ARG_INTEGER}, GROWTH),

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "core/alloc.h"
+#include "core/extent.h"
 #include "core/murmur.h"
 
 /* These are RedisBloom's to the last digit: the size of a layer depends on them. */
@@ -11,7 +12,8 @@
 #define LN2 0.693147180559945
 #define LN2_SQUARED 0.480453013918201
 
-#define SERIES_TERMS 13 /* each is below 3 % of the one before */
+#define CLEARED_AT_ONCE 65536u /* bytes */
+#define SERIES_TERMS 13        /* each is below 3 % of the one before */
 
 /* libm's log differs between processors, and replicas must not. This is the series of atanh. */
 static double logarithm(double number)
@@ -52,19 +54,36 @@ static bool may_follow(const struct gf_bloom *bloom, const struct gf_bloom_shape
            bloom->size + shape->size <= GF_BLOOM_SIZE_MAX;
 }
 
-bool gf_bloom_allocate(struct gf_bloom *bloom, const struct gf_bloom_shape *shape)
+/* As gf_alloc_zero_try, with pauses: that clears reused memory, and all above 1 GB, in one go. */
+static char *zeroes_allocate(size_t size, struct gf_pace *pace)
+{
+    char *block = gf_alloc_try(GF_MEMORY_DATA, size);
+
+    if (!block)
+        return NULL;
+    if (gf_extent_holds(block) && gf_extent_clean_offset(block) < size)
+        size = gf_extent_clean_offset(block);
+    for (; size > CLEARED_AT_ONCE; size -= CLEARED_AT_ONCE) {
+        memset(block + size - CLEARED_AT_ONCE, 0, CLEARED_AT_ONCE);
+        gf_pace_step(pace, CLEARED_AT_ONCE / GF_PACE_STEP_SIZE);
+    }
+    return memset(block, 0, size);
+}
+
+bool gf_bloom_allocate(struct gf_bloom *bloom, const struct gf_bloom_shape *shape,
+                       struct gf_budget *budget)
 {
     struct gf_bloom_layer *layers;
     char *bits;
 
-    if (!may_follow(bloom, shape))
+    if (!may_follow(bloom, shape) || !gf_budget_take(budget, shape->size))
         return false;
     layers =
         gf_realloc_try(GF_MEMORY_DATA, bloom->layers, (bloom->allocated + 1) * sizeof(*layers));
     if (!layers)
         return false;
     bloom->layers = layers;
-    bits = gf_alloc_zero_try(GF_MEMORY_DATA, shape->size);
+    bits = zeroes_allocate(shape->size, budget->pace);
     if (!bits)
         return false;
     layers[bloom->allocated++] = (struct gf_bloom_layer){.shape = *shape, .bits = bits};
@@ -91,13 +110,13 @@ void gf_bloom_destroy(struct gf_bloom *bloom)
 }
 
 static struct gf_bloom *create(const struct gf_bloom_head *head,
-                               const struct gf_bloom_shape *shapes)
+                               const struct gf_bloom_shape *shapes, struct gf_budget *budget)
 {
     struct gf_bloom *bloom = gf_alloc_zero(GF_MEMORY_DATA, sizeof(*bloom));
 
     bloom->head = *head;
     for (uint32_t i = 0; i < head->layers; i++) {
-        if (!gf_bloom_allocate(bloom, &shapes[i])) {
+        if (!gf_bloom_allocate(bloom, &shapes[i], budget)) {
             gf_bloom_destroy(bloom);
             return NULL;
         }
@@ -105,24 +124,30 @@ static struct gf_bloom *create(const struct gf_bloom_head *head,
     return bloom;
 }
 
-struct gf_bloom *gf_bloom_create(const struct gf_bloom_options *options)
+struct gf_bloom_shape gf_bloom_first_shape(const struct gf_bloom_options *options)
 {
-    double error_rate = options->is_nonscaling ? options->error_rate : options->error_rate / 2;
-    struct gf_bloom_shape shape = shape_for((double)options->capacity, error_rate);
+    return shape_for((double)options->capacity,
+                     options->is_nonscaling ? options->error_rate : options->error_rate / 2);
+}
+
+struct gf_bloom *gf_bloom_create(const struct gf_bloom_options *options, struct gf_budget *budget)
+{
+    struct gf_bloom_shape shape = gf_bloom_first_shape(options);
     struct gf_bloom_head head = {.layers = 1,
                                  .options = GF_BLOOM_UNROUNDED | GF_BLOOM_HASH_64,
                                  .expansion = options->expansion};
 
     if (options->is_nonscaling)
         head.options |= GF_BLOOM_NONSCALING;
-    return create(&head, &shape);
+    return create(&head, &shape, budget);
 }
 
-struct gf_bloom *gf_bloom_create_from_header(struct gf_bytes header)
+struct gf_bloom *gf_bloom_create_from_header(struct gf_bytes header, struct gf_budget *budget)
 {
     if (gf_bloom_header_check(header) == 0)
         return NULL;
-    return create((const struct gf_bloom_head *)header.data, gf_bloom_header_shapes(header));
+    return create((const struct gf_bloom_head *)header.data, gf_bloom_header_shapes(header),
+                  budget);
 }
 
 struct gf_buf gf_bloom_header(const struct gf_bloom *bloom)
@@ -140,11 +165,11 @@ struct gf_buf gf_bloom_header(const struct gf_bloom *bloom)
 
 /* ---- items ----------------------------------------------------------------------------------- */
 
-struct gf_bloom_hash gf_bloom_hash(struct gf_bytes item)
+struct gf_bloom_hash gf_bloom_hash(struct gf_bytes item, struct gf_pace *pace)
 {
-    uint64_t first = gf_murmur64(item, HASH_SEED);
+    uint64_t first = gf_murmur64_paced(item, HASH_SEED, pace);
 
-    return (struct gf_bloom_hash){.first = first, .step = gf_murmur64(item, first)};
+    return (struct gf_bloom_hash){.first = first, .step = gf_murmur64_paced(item, first, pace)};
 }
 
 static uint64_t bit_of(const struct gf_bloom_shape *shape, struct gf_bloom_hash hash, uint32_t i)
@@ -190,7 +215,7 @@ uint64_t gf_bloom_room(const struct gf_bloom *bloom)
     return last->capacity > last->count ? last->capacity - last->count : 0;
 }
 
-bool gf_bloom_reserve(struct gf_bloom *bloom, uint64_t count)
+bool gf_bloom_reserve(struct gf_bloom *bloom, uint64_t count, struct gf_budget *budget)
 {
     GF_ASSERT(bloom->allocated == bloom->head.layers);
     for (uint64_t room = gf_bloom_room(bloom); room < count;) {
@@ -200,7 +225,7 @@ bool gf_bloom_reserve(struct gf_bloom *bloom, uint64_t count)
 
         if ((bloom->head.options & GF_BLOOM_NONSCALING) || !may_follow(bloom, &next))
             break;
-        if (!gf_bloom_allocate(bloom, &next))
+        if (!gf_bloom_allocate(bloom, &next, budget))
             return false;
         room += next.capacity;
     }

@@ -1,5 +1,4 @@
-/* The draft learns of a layer before it gets any of its bytes. The counts come last, in a
- * header. */
+/* The draft learns of a layer before it gets its bytes. The counts come last, in a header. */
 #include "modules/bloom/filter_pieces.h"
 
 #include "core/alloc.h"
@@ -84,10 +83,13 @@ static void *draft_create(uint64_t hash_seed)
     return gf_alloc_zero(GF_MEMORY_DATA, sizeof(struct gf_bloom));
 }
 
-static bool layer_load(struct gf_bloom *bloom, struct gf_bytes shape)
+static bool layer_load(struct gf_bloom *bloom, struct gf_loader *loader)
 {
+    struct gf_budget budget = gf_budget_unlimited(loader->pace);
+    struct gf_bytes shape = gf_load_bytes(loader);
+
     if (shape.size != sizeof(struct gf_bloom_shape) ||
-        !gf_bloom_allocate(bloom, (const struct gf_bloom_shape *)shape.data))
+        !gf_bloom_allocate(bloom, (const struct gf_bloom_shape *)shape.data, &budget))
         return false;
     bloom->head.layers++;
     return true;
@@ -99,7 +101,7 @@ static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf
     uint64_t first;
 
     if (operation == OP_LAYER)
-        return layer_load(bloom, gf_load_bytes(loader));
+        return layer_load(bloom, loader);
     first = gf_load_u64(loader);
     if (operation == OP_WRITE)
         return gf_bloom_write(bloom, first, gf_load_bytes(loader), loader->pace);

@@ -126,7 +126,9 @@ static void bloom_add(void *context, const struct gf_rdb_element *chunk)
         build_check(build, gf_bloom_write(build->bloom, chunk->iterator - 1 - chunk->text.size,
                                           chunk->text, build->reader.cursor.pace));
     } else {
-        build->bloom = gf_bloom_create_from_header(chunk->text);
+        struct gf_budget budget = gf_budget_unlimited(build->reader.cursor.pace);
+
+        build->bloom = gf_bloom_create_from_header(chunk->text, &budget);
         build_check(build, build->bloom != NULL);
     }
 }

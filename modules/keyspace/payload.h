@@ -65,6 +65,5 @@ enum gf_payload_result gf_payload_load(const struct gf_keyspace_context *context
                                        struct gf_bytes payload, struct gf_pace *pace,
                                        struct gf_value *ret_value);
 
-/* gf_payload_is_own - its footer has go-fish's version, and not one of Redis. Checks nothing
- * else. */
+/* gf_payload_is_own - its footer has go-fish's version. Checks nothing else. */
 bool gf_payload_is_own(struct gf_bytes payload);

@@ -3,10 +3,12 @@
 #include "protocol/rdb/bloom.h"
 
 #include "core/text.h"
+#include "protocol/rdb/lzf.h"
 
 #define VERSION 4u                    /* the first with `expansion`, which was 2 before */
 #define HASHES_MAX 1100u              /* enough for the smallest error rate that a double can be */
 #define COUNT_MAX ((uint64_t)1 << 48) /* of a layer, so that no sum overflows */
+#define WRONG_BITS "a Bloom filter with the wrong number of bits"
 #define KNOWN_OPTIONS (GF_BLOOM_UNROUNDED | GF_BLOOM_HASH_64 | GF_BLOOM_NONSCALING)
 
 bool gf_bloom_shape_is_valid(const struct gf_bloom_shape *shape)
@@ -105,6 +107,9 @@ void gf_rdb_bloom_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *
     const char *start = cursor->at;
     struct gf_rdb_element chunk = {.text = header_read(reader), .iterator = 1};
 
+    /* The visitor allocates what the header claims. */
+    if (gf_bloom_header_check(chunk.text) / GF_RDB_LZF_GROWTH_MAX > (size_t)(cursor->at - start))
+        gf_rdb_fail(cursor, WRONG_BITS);
     if (!gf_rdb_ok(cursor))
         return;
     cursor->at = start;
@@ -114,7 +119,7 @@ void gf_rdb_bloom_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *
         struct gf_bloom_shape shape = layer_read(reader, &bits);
 
         if (shape.size != bits.size)
-            gf_rdb_fail(cursor, "a Bloom filter with the wrong number of bits");
+            gf_rdb_fail(cursor, WRONG_BITS);
         for (; bits.size > 0 && gf_rdb_ok(cursor); bits = gf_text_skip(bits, chunk.text.size)) {
             chunk.text = gf_text_head(bits, GF_BLOOM_CHUNK_SIZE);
             chunk.iterator += chunk.text.size;

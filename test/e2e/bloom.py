@@ -6,8 +6,9 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from support import rdb_old
 from support.fixture import ServerCase, eventually, run, start_server
-from support.rdb_modules import Bloom
+from support.rdb_modules import MODULE, Bloom, module_value
 from support.resp import OK, array, error, number, plain
 
 
@@ -93,6 +94,23 @@ class Filters(ServerCase):
             self.check(OK, "BF.RESERVE", "f", 0.01, 2000, "EXPANSION", 32768, client=client)
             self.check_error("OOM", "BF.MADD", "f", *items(2100), client=client)
             self.check(number(0), "BF.CARD", "f", client=client)
+
+    def test_a_refused_filter_touches_no_memory(self):
+        claim = module_value("MBbloom--", 4, 0, 1, 5, 2, 9, 0.1, 3, 5.0, 9 << 30, 0, b"few", 0)
+        with start_server("--maxmemory", "64mb") as server, server.client() as client:
+            self.check_error("OOM", "BF.RESERVE", "f", 0.01, 8 * 10 ** 8, client=client)
+            self.check_error("ERR Bad data", "RESTORE", "f", 0, rdb_old.payload(8, MODULE, claim), client=client)
+            with open(f"/proc/{server.process.pid}/status", encoding="utf-8") as status:
+                peak_kb = int(status.read().split("VmHWM:")[1].split()[0])
+            self.assertLess(peak_kb, 1 << 20)
+
+    def test_reused_memory_is_cleared(self):
+        for capacity in (100, 100000, 500000) * 2:
+            self.check(OK, "BF.RESERVE", "f", 0.01, capacity)
+            for iterator, chunk in self.chunks("f")[1:]:
+                self.assertFalse(any(chunk))
+                self.check(OK, "BF.LOADCHUNK", "f", iterator, b"\xff" * len(chunk))
+            self.check(number(1), "DEL", "f")
 
     def test_full_and_large_filters_come_back(self):
         options = ("--durability", "sync")
