@@ -152,3 +152,17 @@ struct gf_datum gf_expression_evaluate(const struct gf_expression *node, const s
     gf_work_step(scratch->work, value.length / GF_DATUM_STEP_SIZE);
     return value;
 }
+
+uint64_t gf_expression_steps_min(const struct gf_expression *node, struct gf_work *work)
+{
+    uint64_t steps = 1;
+
+    for (const struct gf_expression *it = node->operands; it && gf_work_step(work, 1);
+         it = it->next) {
+        bool is_logical = node->kind == GF_EXPRESSION_CHAIN && it->sign <= GF_OPERATOR_AND;
+        bool is_certain = it == node->operands || !(is_logical || node->kind == GF_EXPRESSION_CASE);
+
+        steps += is_certain ? gf_expression_steps_min(it, work) : is_logical;
+    }
+    return steps;
+}

@@ -57,10 +57,11 @@ struct gf_expression {
     };
 };
 
-/* What @name and $name mean. Both functions fail the work for an unknown name. */
+/* What @name and $name mean. The functions fail the work for an unknown name. */
 struct gf_expression_names {
     uint32_t (*column)(void *context, struct gf_bytes name);
     struct gf_bytes (*parameter)(void *context, struct gf_bytes name);
+    uint32_t (*terms_column)(void *context); /* for GF_MATCHED_TERMS */
     void *context;
 };
 
@@ -72,3 +73,6 @@ const struct gf_expression *gf_expression_parse(struct gf_work *work, struct gf_
  * means nothing if the work has failed. */
 struct gf_datum gf_expression_evaluate(const struct gf_expression *node, const struct gf_datum *row,
                                        struct gf_scratch *scratch);
+
+/* gf_expression_steps_min - no evaluation takes fewer steps. */
+uint64_t gf_expression_steps_min(const struct gf_expression *node, struct gf_work *work);

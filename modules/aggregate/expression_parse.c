@@ -179,6 +179,18 @@ static bool arguments_parse(struct parser *parser, struct gf_expression *call)
     return false;
 }
 
+static void terms_prepend(struct parser *parser, struct gf_expression *call)
+{
+    struct gf_expression *terms = node_create(parser, GF_EXPRESSION_COLUMN, NULL);
+
+    if (!terms)
+        return;
+    terms->column = parser->names->terms_column(parser->names->context);
+    terms->next = call->operands;
+    call->operands = terms;
+    call->operands_count++;
+}
+
 static struct gf_expression *call_parse(struct parser *parser, struct gf_bytes name)
 {
     struct gf_expression *call = node_create(parser, GF_EXPRESSION_CALL, NULL);
@@ -192,6 +204,8 @@ static struct gf_expression *call_parse(struct parser *parser, struct gf_bytes n
     } else if (gf_bytes_is(name, case_form.name)) {
         call->kind = GF_EXPRESSION_CASE;
         call->function = &case_form;
+    } else if (gf_bytes_is(name, GF_MATCHED_TERMS)) {
+        terms_prepend(parser, call);
     }
     if (!call->function)
         gf_work_fail(parser->work, "Unknown function name '%.*s'", GF_WORK_QUOTE(name));

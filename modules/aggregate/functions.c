@@ -223,6 +223,17 @@ static struct gf_datum run_split(const struct gf_apply_call *call)
     return items ? gf_datum_of_list(items, split_write(call, roles, items)) : GF_NULL_DATUM;
 }
 
+static struct gf_datum run_matched_terms(const struct gf_apply_call *call)
+{
+    struct gf_datum terms = call->arguments[0];
+    double max;
+
+    if (call->count > 1 && gf_datum_to_number(call->arguments[1], &max) && max >= 1 &&
+        max < terms.length)
+        terms.length = (uint32_t)max;
+    return terms.length > 0 ? terms : GF_NULL_DATUM;
+}
+
 /* ---- times ----------------------------------------------------------------------------------- */
 
 static struct tm date_of(double seconds)
@@ -370,6 +381,7 @@ static const struct gf_apply_function functions[] = {
     {"substr", 3, 3, 1, run_substr, NULL},
     {"format", 1, UINT16_MAX, 1, run_format, NULL},
     {"split", 1, 3, 3, run_split, NULL},
+    {GF_MATCHED_TERMS, 1, 2, 0, run_matched_terms, NULL},
     {"minute", 1, 1, 0, run_calendar, minute_start},
     {"hour", 1, 1, 0, run_calendar, hour_start},
     {"day", 1, 1, 0, run_calendar, day_start},

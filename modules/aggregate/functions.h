@@ -3,6 +3,10 @@
 
 #include "modules/aggregate/datum.h"
 
+/* This function gets a hidden first argument: the list of the query's terms in the document. */
+#define GF_MATCHED_TERMS "matched_terms"
+#define GF_MATCHED_TERMS_MAX 100
+
 struct gf_apply_call {
     const struct gf_apply_function *function;
     struct gf_scratch *scratch; /* for the result */

@@ -3,18 +3,18 @@
 
 #include <math.h>
 
+#include "core/text.h"
 #include "modules/index/lookup.h"
 #include "modules/index/schema.h"
 
 #define MISSING ((struct gf_datum){.kind = GF_DATUM_MISSING})
-#define OPEN_STEPS 4 /* of finding a key */
 
 /* ---- inside the gate ------------------------------------------------------------------------- */
 
 static bool is_copied(const struct gf_property *column)
 {
     return column->origin == GF_PROPERTY_SCORE || column->origin == GF_PROPERTY_DISTANCE ||
-           column->origin == GF_PROPERTY_INDEXED;
+           column->origin == GF_PROPERTY_TERMS || column->origin == GF_PROPERTY_INDEXED;
 }
 
 static struct gf_datum hit_value(struct gf_work *work, const struct gf_selection_hit *hit,
@@ -34,6 +34,17 @@ static struct gf_datum hit_value(struct gf_work *work, const struct gf_selection
     return isnan(number) ? MISSING : gf_datum_of_number(number);
 }
 
+static void terms_copy(struct gf_search_wire *wire, const struct gf_selection_hit *hit)
+{
+    struct gf_bytes terms[GF_MATCHED_TERMS_MAX];
+    struct gf_datum items[GF_MATCHED_TERMS_MAX];
+    uint32_t count = gf_selection_terms(hit, terms, GF_MATCHED_TERMS_MAX);
+
+    for (uint32_t i = 0; i < count; i++)
+        items[i] = gf_datum_of_text(wire->work, terms[i]);
+    gf_datums_put(wire, &(struct gf_datum){.kind = GF_DATUM_LIST, .length = count, .items = items}, 1);
+}
+
 static bool hit_copy(void *context, const struct gf_selection_hit *hit)
 {
     struct gf_aggregate_matches *matches = context;
@@ -43,7 +54,9 @@ static bool hit_copy(void *context, const struct gf_selection_hit *hit)
     if (matches->needs_keys)
         gf_search_put_bytes(&wire, hit->key);
     for (uint32_t i = 0; i < layout->width; i++) {
-        if (is_copied(&layout->columns[i])) {
+        if (layout->columns[i].origin == GF_PROPERTY_TERMS) {
+            terms_copy(&wire, hit);
+        } else if (is_copied(&layout->columns[i])) {
             struct gf_datum value = hit_value(wire.work, hit, &layout->columns[i]);
 
             gf_datums_put(&wire, &value, 1);
@@ -67,7 +80,7 @@ bool gf_aggregate_matches_find(struct gf_aggregate_matches *matches, struct gf_b
                             &matches->left_count))
         return false;
     matches->loader =
-        gf_search_loader((struct gf_bytes){matches->copies.data, matches->copies.size});
+        gf_search_loader(gf_buf_bytes(&matches->copies));
     return true;
 }
 
@@ -133,8 +146,7 @@ static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
     const struct gf_layout *layout = &matches->plan->documents;
     struct gf_content *content = &matches->plan->content;
 
-    if (!gf_work_step(matches->scratch->work, OPEN_STEPS) ||
-        !gf_content_open(content, matches->host, gf_datum_text(row[GF_KEY_PROPERTY])))
+    if (        !gf_content_open(content, matches->host, gf_datum_text(row[GF_KEY_PROPERTY])))
         return false;
     for (uint32_t i = 0; i < layout->width && gf_work_ok(matches->scratch->work); i++) {
         if (layout->columns[i].origin == GF_PROPERTY_LOADED)
@@ -158,6 +170,8 @@ static void row_begin(struct gf_aggregate_matches *matches, struct gf_datum *row
             row[i] = gf_datum_load_head(&matches->loader);
         else
             row[i] = layout->columns[i].origin == GF_PROPERTY_KEY ? key : MISSING;
+        if (row[i].kind == GF_DATUM_LIST)
+            row[i].items = gf_datums_load(matches->scratch, &matches->loader, row[i].length);
     }
     matches->copies_count--;
     matches->left_count--;

@@ -136,6 +136,21 @@ static bool needs_keys(const struct step *split)
     return is_kind(split, GF_STAGE_SORT);
 }
 
+/* Fails at once if the expressions that all these rows must pass would use up the budget. */
+static void effort_check(struct pipeline *line, uint64_t rows_count)
+{
+    uint64_t steps = 1;
+
+    for (const struct step *it = line->first; it && gf_work_step(line->work, 1); it = it->next) {
+        if (it->stage->expression)
+            steps += gf_expression_steps_min(it->stage->expression, line->work);
+        if (is_kind(it, GF_STAGE_FILTER))
+            break;
+    }
+    if (rows_count > line->work->budget.steps_left / steps)
+        gf_budget_close(&line->work->budget, GF_BUDGET_NO_STEPS);
+}
+
 /* Returns how many more rows are known to reach the split, but were not made. */
 static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
                              struct gf_bytes statistics)
@@ -150,6 +165,7 @@ static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
     struct gf_datum *row;
 
     if (gf_aggregate_matches_find(&matches, statistics)) {
+        effort_check(line, matches.copies_count < enough ? matches.copies_count : enough);
         while (line->sent_count < enough && (row = gf_aggregate_matches_next(&matches)))
             row_push(line, line->first, row);
     }

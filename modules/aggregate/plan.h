@@ -16,6 +16,7 @@ enum gf_property_origin {
     GF_PROPERTY_KEY,
     GF_PROPERTY_SCORE,
     GF_PROPERTY_DISTANCE,
+    GF_PROPERTY_TERMS, /* of the query, as a list */
     GF_PROPERTY_INDEXED,   /* a number or a sort value in the index */
     GF_PROPERTY_LOADED,    /* a field of the document */
     GF_PROPERTY_ALL_FIELDS /* LOAD *: a list of names and values */

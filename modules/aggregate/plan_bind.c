@@ -157,9 +157,19 @@ static struct gf_bytes parameter_of(void *context, struct gf_bytes name)
     return value;
 }
 
+static uint32_t terms_column_add(void *context)
+{
+    struct gf_aggregate_plan *plan = context;
+
+    if (plan->output != &plan->documents)
+        gf_work_fail(plan->base.work, GF_MATCHED_TERMS " cannot be used after GROUPBY");
+    return column_add(plan->output, plan->base.work,
+                      (struct gf_property){.origin = GF_PROPERTY_TERMS, .is_hidden = true});
+}
+
 static void expression_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
 {
-    struct gf_expression_names names = {column_of, parameter_of, plan};
+    struct gf_expression_names names = {column_of, parameter_of, terms_column_add, plan};
     struct gf_bytes text = gf_args_next(&stage->words);
     struct gf_property column = {.name = stage->alias.size ? stage->alias : text};
     struct gf_work *work = plan->base.work;

@@ -5,6 +5,7 @@
  */
 #include "modules/aggregate/result.h"
 
+#include "core/text.h"
 #include "protocol/reply_budget.h"
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -125,7 +126,7 @@ void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, stru
                         struct gf_pace *pace)
 {
     struct gf_loader loader =
-        gf_search_loader((struct gf_bytes){result->rows.data, result->rows.size});
+        gf_search_loader(gf_buf_bytes(&result->rows));
 
     loader.at += result->offset;
     loader.pace = pace;

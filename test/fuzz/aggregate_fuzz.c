@@ -16,6 +16,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("* APPLY format('%s\\'%%%s',upper(@g),substr(@w,-5,@n))"),
     GF_BYTES("* APPLY case(contains(@w,'o'),to_str(strlen(@s)),startswith(@g,\"G\"))"),
     GF_BYTES("* APPLY month(parsetime(timefmt(@n*1e9,'%Y-%j'),'%Y-%j'))+year(9^@n)"),
+    GF_BYTES("word1|com* SORTBY 1 @n APPLY matched_terms(@n)"),
     GF_BYTES("* APPLY geodistance('1,2',@n,to_number('3'))"),
     GF_BYTES("* APPLY split(@w,'o','m') AS l SORTBY 1 @l GROUPBY 2 @l @g REDUCE TOLIST 1 @l"),
     GF_BYTES("* GROUPBY 1 @s REDUCE COUNT 0 AS c REDUCE STDDEV 1 n GROUPBY 0 REDUCE MAX 1 c"),

@@ -91,6 +91,14 @@ Test(aggregate, functions_of_texts_and_places)
     expect_value("geodistance(0,0,1)", "nan");
 }
 
+Test(aggregate, matched_terms_are_those_of_the_document)
+{
+    expect("word1|word0|common APPLY matched_terms() AS x LIMIT 0 1", "[x [word0 common]]");
+    expect("word1|common SORTBY 2 @n DESC MAX 1 APPLY matched_terms(1) AS x", "x [word1]]");
+    expect("* GROUPBY 0 APPLY matched_terms()", "after GROUPBY");
+    expect_value("matched_terms()", "nil");
+}
+
 Test(aggregate, functions_of_times)
 {
     expect_value("timefmt(1709230599)", "2024-02-29T18:16:39Z");
@@ -223,12 +231,25 @@ Test(aggregate, explosions_end_and_pause_outside_the_gate)
     expect_repeated("* APPLY @w AS x", " APPLY format('%s%s',@x,@x) AS x", 60, "too much memory");
 }
 
+Test(aggregate, hopeless_work_is_not_begun)
+{
+    struct gf_pace pace = {.pause = pause_count};
+
+    teardown();
+    aggregate_fixture_init(&fixture, 600);
+    fixture.budget.pace = &pace;
+    fixture.budget.steps_left = 150000;
+    expect_repeated("* FILTER @n", "+1", 1000, "too much work");
+    cr_expect_lt(pauses_count, 100);
+    expect_repeated("* FILTER 0&&@n", "+1", 1000, "[0]");
+}
+
 Test(aggregate, a_budget_may_end_at_any_step)
 {
     static const char *const lines[] = {
         "* APPLY split(format('%s,%s',lower(@g),@n)) AS l GROUPBY 1 @l REDUCE TOLIST 1 w REDUCE "
         "QUANTILE 2 n 0.5 REDUCE FIRST_VALUE 1 l REDUCE COUNT_DISTINCTISH 1 g SORTBY 1 @l",
-        "common ADDSCORES LOAD * FILTER case(@n,1,0) SORTBY 2 @n DESC MAX 3",
+        "common ADDSCORES LOAD * FILTER case(@n,matched_terms(),0) SORTBY 2 @n DESC MAX 3",
     };
 
     for (size_t i = 0; i < GF_COUNT(lines); i++) {

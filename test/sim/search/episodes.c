@@ -81,7 +81,7 @@ static void round_play(struct sim_load *load, uint32_t round)
         index_replace(load->written);
     sim_load_stop(load);
 
-    load->faults_left = sim_below(world, 3);
+    load->faults_left = 1 + sim_below(world, 3);
     sim_load_start(load);
     if (cluster->has_copies)
         partitions_move(load, round);
