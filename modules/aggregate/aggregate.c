@@ -27,6 +27,7 @@ static struct gf_search_plan *aggregate_parse(struct gf_work *work,
         !gf_selection_compile(plan->selection, plan->adds_scores))
         return NULL;
     plan->content.plan = &plan->base;
+    plan->content.selection = plan->selection;
     plan->content.dialect = gf_selection_dialect(plan->selection);
     if (gf_aggregate_bind(plan))
         return &plan->base;
