@@ -37,12 +37,13 @@ static struct gf_datum hit_value(struct gf_work *work, const struct gf_selection
 static void terms_copy(struct gf_search_wire *wire, const struct gf_selection_hit *hit)
 {
     struct gf_bytes terms[GF_MATCHED_TERMS_MAX];
-    struct gf_datum items[GF_MATCHED_TERMS_MAX];
+    struct gf_datum items[GF_MATCHED_TERMS_MAX] = {0};
     uint32_t count = gf_selection_terms(hit, terms, GF_MATCHED_TERMS_MAX);
+    struct gf_datum list = gf_datum_of_list(items, count);
 
     for (uint32_t i = 0; i < count; i++)
         items[i] = gf_datum_of_text(wire->work, terms[i]);
-    gf_datums_put(wire, &(struct gf_datum){.kind = GF_DATUM_LIST, .length = count, .items = items}, 1);
+    gf_datums_put(wire, &list, 1);
 }
 
 static bool hit_copy(void *context, const struct gf_selection_hit *hit)
@@ -140,7 +141,7 @@ static struct gf_datum loaded_value(struct gf_aggregate_matches *matches,
     return gf_scratch_text(matches->scratch, text);
 }
 
-/* Returns false if the document has been deleted since it matched. */
+/* Returns false if the document is gone, or no longer matches. */
 static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
 {
     const struct gf_layout *layout = &matches->plan->documents;

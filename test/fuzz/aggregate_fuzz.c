@@ -1,4 +1,4 @@
-/* FT.AGGREGATE. The first line is the query and the arguments. The rest damages a part's answer.
+/* FT.AGGREGATE. The first line is the query and the arguments. The rest damages the parts' answers.
  *
  * Mutations seldom leave a request valid. So each input also damages the answers to a good request.
  */
@@ -26,31 +26,41 @@ const struct gf_bytes fuzz_seeds[] = {
     {0},
 };
 
-static void seed_damage(struct aggregate_fixture *fixture, uint64_t bits)
+static struct gf_bytes damage;
+
+static void damage_add(struct query_fixture *fixture, struct gf_buf *bytes)
+{
+    (void)fixture;
+    for (size_t i = 0; i < damage.size && i < bytes->size; i++)
+        bytes->data[i] = (char)(bytes->data[i] + damage.data[i]);
+}
+
+static void seed_damage(struct query_fixture *fixture, uint64_t bits)
 {
     const char *seed = fuzz_seeds[bits % (GF_COUNT(fuzz_seeds) - 1)].data;
-    char damage[DAMAGE_SIZE] = {0};
+    char bytes[DAMAGE_SIZE] = {0};
 
-    damage[(bits >> 8) % DAMAGE_SIZE] = (char)((bits >> 16) % 9 - 4); /* often another kind */
-    damage[(bits >> 24) % DAMAGE_SIZE] = (char)(bits >> 32);
-    fixture->damage = (struct gf_bytes){damage, sizeof(damage)};
+    bytes[(bits >> 8) % DAMAGE_SIZE] = (char)((bits >> 16) % 9 - 4); /* often another kind */
+    bytes[(bits >> 24) % DAMAGE_SIZE] = (char)(bits >> 32);
+    damage = (struct gf_bytes){bytes, sizeof(bytes)};
     aggregate_run(fixture, (struct gf_bytes){seed, strcspn(seed, "\n")});
-    fixture->damage = GF_BYTES("");
+    damage = GF_BYTES("");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static struct aggregate_fixture fixture;
+    static struct query_fixture fixture;
     struct gf_bytes line = {size ? (const char *)data : "", size};
     const char *end = memchr(line.data, '\n', size);
 
     if (!fixture.schema)
         aggregate_fixture_init(&fixture, 9);
+    fixture.damage = damage_add;
     fixture.budget = (struct gf_budget){.steps_left = 100000, .bytes_left = 1 << 20};
     seed_damage(&fixture, gf_hash64(line.data, size, 0));
     if (end) {
         line.size = (size_t)(end - line.data);
-        fixture.damage = (struct gf_bytes){end + 1, size - line.size - 1};
+        damage = (struct gf_bytes){end + 1, size - line.size - 1};
     }
     aggregate_run(&fixture, line);
     return 0;

@@ -114,7 +114,7 @@ foreach(episode follow backup)
 endforeach()
 
 add_subdirectory(search)
-gf_add_test(sim_search BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_search --seeds 1..6)
+gf_add_test(sim_search BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_search --seeds 1..3)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

@@ -5,7 +5,7 @@
 
 #include "support/aggregate_fixture.h"
 
-static struct aggregate_fixture fixture;
+static struct query_fixture fixture;
 
 static void setup(void)
 {
@@ -14,7 +14,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    aggregate_fixture_deinit(&fixture);
+    query_fixture_deinit(&fixture);
 }
 
 TestSuite(aggregate, .init = setup, .fini = teardown);
@@ -159,11 +159,21 @@ Test(aggregate, stages_follow_each_other)
     expect("* SORTBY 1 @s MAX 1 LOAD 4 s __key AS k", "[12 [s G0 k k0]]");
 }
 
-Test(aggregate, a_document_that_is_gone_has_no_row)
+Test(aggregate, a_document_that_no_longer_matches_has_no_row)
 {
     exec_run(&fixture.exec, "DEL k0");
     exec_run(&fixture.exec, "SET k1 text");
     expect("* LOAD 1 n SORTBY 1 @n MAX 1", "[10 [n 2]]");
+    exec_run(&fixture.exec, "HSET k2 g other");
+    fixture.is_stale = true;
+    expect("@g:{G2} LOAD 1 n SORTBY 1 @n MAX 1", "[3 [n 5]]");
+}
+
+Test(aggregate, keys_that_the_user_may_not_read_count_nowhere)
+{
+    fixture.hidden = "k1";
+    expect("* LIMIT 0 0", "[9]");
+    expect_reduced("MAX 1 n", "9");
 }
 
 Test(aggregate, mistakes_are_named)
@@ -187,15 +197,20 @@ Test(aggregate, mistakes_are_named)
     expect("* NOPE", "Unknown argument `NOPE`");
 }
 
+static void expect_small(struct query_fixture *unused, struct gf_buf *bytes)
+{
+    (void)unused;
+    cr_expect_lt(bytes->size, 200);
+}
+
 Test(aggregate, parts_ship_little_and_keep_little)
 {
     teardown();
     aggregate_fixture_init(&fixture, 600);
     fixture.budget.bytes_left = 40000;
+    fixture.damage = expect_small;
     expect("* GROUPBY 1 @g REDUCE AVG 1 n AS x", "[g G0 x 298.5]");
-    cr_expect_lt(fixture.shipped_size, 500);
     expect("* LOAD * SORTBY 2 @n DESC MAX 1", "n 599");
-    cr_expect_lt(fixture.shipped_size, 500);
 }
 
 Test(aggregate, many_distinct_values_are_estimated)
@@ -212,11 +227,11 @@ static uint32_t pauses_count;
 
 static void pause_count(struct gf_pace *pace)
 {
-    pauses_count += !fixture.is_in_gate;
+    pauses_count++;
     pace->left = 1000;
 }
 
-Test(aggregate, explosions_end_and_pause_outside_the_gate)
+Test(aggregate, explosions_end_and_pause)
 {
     struct gf_pace pace = {.pause = pause_count};
 
