@@ -54,13 +54,15 @@ static bool is_transient(struct gf_bytes error)
     return false;
 }
 
-/* Each primary of a cluster passes the same FUNCTION DELETE on. */
+/* Each primary of a cluster passes the same FUNCTION DELETE on. RedisBloom passes on the items
+ * that a full filter has refused. */
 static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
                         struct gf_bytes reply)
 {
     struct gf_bytes text;
 
-    if (!gf_resp_is(reply, '-') || gf_text_take(&reply, "-ERR Library not found"))
+    if (!gf_resp_is(reply, '-') || gf_text_take(&reply, "-ERR Library not found") ||
+        gf_text_take(&reply, "-ERR non scaling filter is full"))
         return;
     text = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
     (void)gf_attempt_end(writer->attempt, is_transient(text) ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,

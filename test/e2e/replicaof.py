@@ -403,6 +403,13 @@ class Mocked(Case):
         order(self.server, "NO", "WAIT")
         self.assertEqual(call(self.server, *"XADD x IDMP p i * f v".split()).value, b"4000000000000-1")
 
+    def test_a_full_bloom_filter_is_no_failure(self):
+        mock = self.mock()
+        mock.begin(self.server, snapshot())
+        mock.apply("BF.RESERVE f 0.01 1 NONSCALING", "BF.MADD f a b", "BF.ADD f c")
+        mock.apply("SET later 1")
+        self.assertEqual(call(self.server, "GET", "later").value, b"1")
+
     def test_documents_and_bloom_filters_come_without_indexes(self):
         bloom = rdb_modules.Bloom(capacity=2000000)
         bloom.add(b"a")
