@@ -167,7 +167,7 @@ static size_t format_write(const struct gf_apply_call *call, char *to)
         if (format.data[i] == '%')
             piece = format_piece(call, (char)(++i < format.size ? format.data[i] : 0), &next, room);
         if (to)
-            memcpy(to + size, piece.data, piece.size);
+            gf_pace_copy(call->scratch->work->budget.pace, to + size, piece);
         size += piece.size;
     }
     return size;
