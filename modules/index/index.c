@@ -293,7 +293,7 @@ static void failure_count(struct gf_index *index, struct gf_bytes key, const cha
     struct gf_index_statistics one = {.figures[GF_INDEX_FAILURES] = 1};
 
     gf_pace_copy(NULL, one.failure, gf_text_head(gf_bytes_of(why), sizeof(one.failure)));
-    gf_pace_copy(NULL, one.failed_key, gf_text_head(key, sizeof(one.failed_key)));
+    gf_pace_copy(NULL, one.failed_key, gf_characters_head(key, sizeof(one.failed_key)));
     gf_index_statistics_add(&index->failures, &one);
 }
 

@@ -43,7 +43,7 @@ struct gf_term {
     uint32_t id;                  /* within the field */
 };
 
-/* gf_index_term - `text` is folded, unless the field is CASESENSITIVE. */
+/* gf_index_term - `text` is a folded word, or from gf_tag_term. */
 bool gf_index_term(const struct gf_index *index, const struct gf_field *field, struct gf_bytes text,
                    struct gf_term *ret_term);
 

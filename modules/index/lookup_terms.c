@@ -32,7 +32,7 @@ bool gf_index_term(const struct gf_index *index, const struct gf_field *field, s
     const struct gf_terms *terms = &index->columns[field->number].terms;
     uint32_t id;
 
-    if (!gf_terms_find(terms, gf_text_head(text, GF_TERM_SIZE_MAX), &id))
+    if (!gf_terms_find(terms, text, &id))
         return false;
     *ret_term = term_at(terms, id);
     return true;
@@ -50,8 +50,9 @@ static bool character_matches(struct gf_bytes *pattern, struct gf_bytes *text)
     return wanted == '?' || wanted == found;
 }
 
-/* Unlike the glob of KEYS, it knows characters, has no brackets, and pauses. */
-static bool wildcard_matches(struct gf_bytes pattern, struct gf_bytes text,
+/* Unlike the glob of KEYS, it knows characters, has no brackets, and pauses.
+ * The end of a text that is cut is unknown, so only a star matches it. */
+static bool wildcard_matches(struct gf_bytes pattern, struct gf_bytes text, bool is_cut,
                              struct gf_budget *budget)
 {
     struct gf_bytes after_star = {0}, retry = {0};
@@ -61,7 +62,7 @@ static bool wildcard_matches(struct gf_bytes pattern, struct gf_bytes text,
             after_star = pattern = gf_text_skip(pattern, 1);
             retry = text;
         } else if (text.size == 0) {
-            return pattern.size == 0;
+            return pattern.size == 0 && (!is_cut || (after_star.data && after_star.size == 0));
         } else if (pattern.size == 0 || !character_matches(&pattern, &text)) {
             if (!after_star.data)
                 return false;
@@ -150,15 +151,17 @@ static struct gf_bytes fixed_prefix(const struct gf_term_pattern *pattern)
 static bool matches(struct expansion *expansion, struct gf_bytes text)
 {
     struct gf_bytes part = expansion->pattern->text;
+    bool is_cut = text.size > GF_TERM_SIZE_MAX;
 
+    text.size -= is_cut ? GF_TAG_DIGEST_SIZE : 0;
     switch (expansion->pattern->match) {
     case GF_TERM_SUFFIX:
-        return text.size >= part.size &&
+        return !is_cut && text.size >= part.size &&
                gf_bytes_equal(gf_text_skip(text, text.size - part.size), part);
     case GF_TERM_INFIX:
         return part.size == 0 || memmem(text.data, text.size, part.data, part.size);
     case GF_TERM_WILDCARD:
-        return wildcard_matches(part, text, expansion->budget);
+        return wildcard_matches(part, text, is_cut, expansion->budget);
     case GF_TERM_FUZZY:
         return fuzzy_matches(expansion, text);
     case GF_TERM_PREFIX:

@@ -123,6 +123,8 @@ static bool option_read(struct gf_schema_reader *reader)
         reader->schema->flags |= 1u << bit;
         return true;
     }
+    if (gf_args_skip_if(&reader->args, "ASYNC")) /* keys are always indexed in the background */
+        return true;
     if (gf_args_left(&reader->args) == 0)
         return gf_schema_fail(reader, "No schema found");
     for (size_t i = 0; i < GF_COUNT(options); i++) {

@@ -130,17 +130,15 @@ static void tags_add(struct gf_index_change *change, struct gf_index_column *col
                      struct gf_bytes text)
 {
     const struct gf_field *field = column->field;
-    char room[GF_TERM_SIZE_MAX];
+    char room[GF_TAG_ROOM_SIZE];
     uint32_t id;
 
     while (text.data && gf_budget_is_open(&change->budget)) {
         struct gf_bytes tag = gf_next_tag(&text, field->separator, &change->budget);
 
-        if (!(field->flags & GF_FIELD_CASESENSITIVE))
-            tag = gf_term_fold(tag, room);
+        tag = gf_tag_term(tag, field->flags & GF_FIELD_CASESENSITIVE, &change->budget, room);
         if (tag.size > 0 || (field->flags & GF_FIELD_INDEXEMPTY))
             term_add(change, column, tag, &id);
-        gf_budget_step(&change->budget, 1 + tag.size / FOLDED_PER_STEP);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "modules/index/tokens.h"
 
 #include <libstemmer.h>
+#include <sha2.h>
 #include <utf8proc.h>
 
 #include "core/text.h"
@@ -22,6 +23,13 @@ int32_t gf_next_character(struct gf_bytes *rest)
 
     *rest = gf_text_skip(*rest, size > 0 ? (size_t)size : 1);
     return size > 0 ? code : -(int32_t)bytes[0];
+}
+
+struct gf_bytes gf_characters_head(struct gf_bytes text, size_t size)
+{
+    for (uint32_t i = 1; i < CHARACTER_SIZE_MAX && size > 0 && size < text.size; i++)
+        size -= (text.data[size] & 0xc0) == 0x80;
+    return gf_text_head(text, size);
 }
 
 static size_t fold_wide(struct gf_bytes *rest, char *to)
@@ -64,7 +72,6 @@ struct gf_bytes gf_fold_some(struct gf_bytes *rest, char room[GF_TERM_SIZE_MAX])
 
 struct gf_bytes gf_term_fold(struct gf_bytes text, char room[GF_TERM_SIZE_MAX])
 {
-    text = gf_text_head(text, GF_TERM_SIZE_MAX);
     return gf_fold_some(&text, room);
 }
 
@@ -123,7 +130,7 @@ struct gf_bytes gf_next_tag(struct gf_bytes *rest, char separator, struct gf_bud
 
     *rest = (struct gf_bytes){0};
     if (separator == 0)
-        return gf_text_head(text, GF_TERM_SIZE_MAX);
+        return text;
     for (; at < text.size && text.data[at] != separator; at++) {
         if (at % STEP_SIZE == 0 && !gf_budget_step(budget, 1))
             return GF_BYTES("");
@@ -134,7 +141,46 @@ struct gf_bytes gf_next_tag(struct gf_bytes *rest, char separator, struct gf_bud
     }
     if (at < text.size)
         *rest = gf_text_skip(text, at + 1);
-    return gf_text_head(gf_text_skip(gf_text_head(text, end), first), GF_TERM_SIZE_MAX);
+    return gf_text_skip(gf_text_head(text, end), first);
+}
+
+static struct gf_bytes piece_take(struct gf_bytes *rest, bool keeps_case, struct gf_budget *budget,
+                                  char room[GF_TERM_SIZE_MAX])
+{
+    struct gf_bytes piece =
+        keeps_case ? gf_characters_head(*rest, GF_TERM_SIZE_MAX) : gf_fold_some(rest, room);
+
+    if (keeps_case && piece.size > 0)
+        *rest = gf_text_skip(*rest, piece.size);
+    gf_budget_step(budget, 1 + piece.size / STEP_SIZE);
+    return piece;
+}
+
+/* Writes the digits, and a zero byte. */
+static void digest_write(char *to, struct gf_bytes tag, bool keeps_case, struct gf_budget *budget)
+{
+    char room[GF_TERM_SIZE_MAX];
+    SHA2_CTX context;
+
+    SHA256Init(&context);
+    while (tag.size > 0 && gf_budget_step(budget, GF_TERM_SIZE_MAX / STEP_SIZE)) {
+        struct gf_bytes piece = piece_take(&tag, keeps_case, budget, room);
+
+        SHA256Update(&context, (const uint8_t *)piece.data, piece.size);
+    }
+    SHA256End(&context, to);
+}
+
+struct gf_bytes gf_tag_term(struct gf_bytes tag, bool keeps_case, struct gf_budget *budget,
+                            char room[GF_TAG_ROOM_SIZE])
+{
+    struct gf_bytes rest = tag, head = piece_take(&rest, keeps_case, budget, room);
+
+    if (rest.size == 0)
+        return head;
+    memmove(room, head.data, head.size);
+    digest_write(room + head.size, tag, keeps_case, budget);
+    return (struct gf_bytes){.data = room, .size = head.size + GF_TAG_DIGEST_SIZE};
 }
 
 /* ---- stems --------------------------------------------------------------------------------- */

@@ -4,6 +4,8 @@
 #include "modules/budget.h"
 
 #define GF_TERM_SIZE_MAX 4096u /* longer words and tags are cut */
+#define GF_TAG_DIGEST_SIZE 64u
+#define GF_TAG_ROOM_SIZE (GF_TERM_SIZE_MAX + GF_TAG_DIGEST_SIZE + 1)
 
 /* A word whose stem differs from it is also indexed as this byte and the stem. No word has it. */
 #define GF_STEM_MARK '\x01'
@@ -11,6 +13,9 @@
 /* gf_next_character - takes a code point off `rest`, which is not empty. A byte that is not UTF-8
  * is returned as its negative value. */
 int32_t gf_next_character(struct gf_bytes *rest);
+
+/* gf_characters_head - at most `size` bytes of `text`, without half a character at their end. */
+struct gf_bytes gf_characters_head(struct gf_bytes text, size_t size);
 
 /* gf_fold_some - takes as much off `rest` as fits into `room` in lower case. */
 struct gf_bytes gf_fold_some(struct gf_bytes *rest, char room[GF_TERM_SIZE_MAX]);
@@ -26,9 +31,14 @@ bool gf_is_word_separator(char byte);
 bool gf_next_word(struct gf_bytes *rest, struct gf_budget *budget, char room[GF_TERM_SIZE_MAX],
                   struct gf_bytes *ret_word);
 
-/* gf_next_tag - takes a tag off `rest`: trimmed and cut, but not folded. It may be empty.
+/* gf_next_tag - takes a tag off `rest`: trimmed, but not folded. It may be empty.
  * `rest->data` is NULL after the last one. */
 struct gf_bytes gf_next_tag(struct gf_bytes *rest, char separator, struct gf_budget *budget);
+
+/* gf_tag_term - the term of a tag. A tag that is cut gets its SHA-256 appended, in hex, so that it
+ * equals no other. Only such a term is longer than GF_TERM_SIZE_MAX. */
+struct gf_bytes gf_tag_term(struct gf_bytes tag, bool keeps_case, struct gf_budget *budget,
+                            char room[GF_TAG_ROOM_SIZE]);
 
 /* Languages have numbers. */
 #define GF_LANGUAGE_ENGLISH 0

@@ -179,3 +179,83 @@ Test(index_extract, a_long_text_pauses_and_a_long_word_is_cut)
     expect_terms(0, "longprefix5|");
     gf_buf_deinit(&text);
 }
+
+/* A text of 6 KB, which is valid until the next call. */
+static const char *long_text(const char *letter, const char *end)
+{
+    static char text[6100];
+    char *at = text;
+
+    while (at < text + 6000)
+        at = stpcpy(at, letter);
+    stpcpy(at, end);
+    return text;
+}
+
+/* Returns no documents if the field lacks the tag. */
+static struct gf_term tag_find(uint32_t field, const char *tag)
+{
+    bool keeps_case = f.schema->fields[field].flags & GF_FIELD_CASESENSITIVE;
+    char room[GF_TAG_ROOM_SIZE];
+    struct gf_term term = {0};
+
+    gf_index_term(f.index, &f.schema->fields[field],
+                  gf_tag_term(gf_bytes_of(tag), keeps_case, &f.budget, room), &term);
+    return term;
+}
+
+Test(index_extract, long_tags_differ_by_their_ends)
+{
+    fixture_init(&f, "i SCHEMA g TAG g AS h TAG CASESENSITIVE");
+    fixture_set(&f, "a", "g", long_text("€", "a"));
+    fixture_set(&f, "A", "g", long_text("€", "A"));
+    fixture_set(&f, "b", "g", long_text("€", "b ,c"));
+    for (uint32_t field = 0; field < 2; field++) {
+        cr_expect_eq(tag_find(field, long_text("€", "A")).docs->count, 2 - field);
+        cr_expect_eq(tag_find(field, long_text("€", "b")).text.size, 4095 + GF_TAG_DIGEST_SIZE);
+        cr_expect_null(tag_find(field, long_text("€", "c")).docs);
+    }
+}
+
+static bool pattern_matches(enum gf_term_match match, const char *text, struct gf_term term)
+{
+    struct gf_term_pattern pattern = {.match = match, .text = gf_bytes_of(text)};
+
+    return gf_term_matches(&pattern, term.text, &f.budget);
+}
+
+Test(index_extract, patterns_see_neither_the_cut_nor_the_digest_of_a_tag)
+{
+    struct gf_term term;
+
+    fixture_init(&f, "i SCHEMA g TAG");
+    fixture_set(&f, "k", "g", long_text("x", "y"));
+    term = tag_find(0, long_text("x", "y"));
+    cr_expect(pattern_matches(GF_TERM_PREFIX, "xx", term));
+    cr_expect(pattern_matches(GF_TERM_WILDCARD, "?x*", term));
+    cr_expect_not(pattern_matches(GF_TERM_WILDCARD, "*x", term));
+    cr_expect_not(pattern_matches(GF_TERM_SUFFIX, "xx", term));
+    cr_expect_not(pattern_matches(GF_TERM_INFIX, "1", term));
+}
+
+Test(index_extract, a_word_that_shrinks_in_lower_case_is_found)
+{
+    const char *word = long_text("İ", "");
+    char room[GF_TERM_SIZE_MAX];
+    struct gf_term term;
+
+    fixture_init(&f, "i SCHEMA t TEXT");
+    fixture_set(&f, "k", "t", word);
+    cr_expect(
+        gf_index_term(f.index, f.schema->fields, gf_term_fold(gf_bytes_of(word), room), &term));
+}
+
+Test(index_extract, the_key_of_a_failure_is_cut_between_characters)
+{
+    struct gf_index_statistics sum = {0};
+
+    fixture_init(&f, "i SCHEMA n NUMERIC");
+    fixture_set(&f, long_text("€", ""), "n", "many");
+    gf_index_add_statistics(f.index, &sum);
+    cr_expect_eq(strnlen(sum.failed_key, sizeof(sum.failed_key)) % strlen("€"), 0);
+}

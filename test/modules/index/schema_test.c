@@ -49,7 +49,8 @@ Test(index_schema, an_altered_one_keeps_the_options_and_fields)
 {
     char error[GF_SCHEMA_ERROR_SIZE];
     struct gf_schema *old = fixture_schema(
-        GF_BYTES("i prefix 2 a: b: stopwords 2 Und der schema t as u text weight 0.5"), error);
+        GF_BYTES("i async prefix 2 a: b: stopwords 2 Und der schema t as u text weight 0.5"),
+        error);
     struct gf_schema *schema = altered(old, "SCHEMA ADD weight NUMERIC SORTABLE");
 
     cr_expect_null(altered(old, "SCHEMA ADD SORTABLE"));
