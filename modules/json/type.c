@@ -3,7 +3,7 @@
 #include "core/hash.h"
 #include "modules/document/check.h"
 #include "modules/document/number.h"
-#include "modules/keyspace/piece_type.h"
+#include "modules/keyspace/pieces.h"
 #include "modules/strings/strings.h"
 
 static const char *json_encoding_name(const struct gf_object *object)
@@ -58,9 +58,13 @@ static bool json_load(struct gf_loader *loader, struct gf_value *ret_value)
     return true;
 }
 
+/* An edit that makes a new block loses the tap, however many patches it may have. So the pieces
+ * double along with that limit, until all of them fit between two such edits. */
 static bool piece_save(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
                        size_t end)
 {
+    if (tap->keyspace && end < tap->patches_size_max / GF_PATCH_PIECES)
+        end = tap->patches_size_max / GF_PATCH_PIECES;
     return gf_string_pieces.save(value, tap, saver, end);
 }
 

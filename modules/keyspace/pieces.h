@@ -16,7 +16,8 @@
 
 #include "modules/keyspace/piece_type.h"
 
-#define GF_WHOLE_PIECES 32u /* a value or element of up to so many pieces is saved whole */
+#define GF_WHOLE_PIECES 32u  /* a value or element of up to so many pieces is saved whole */
+#define GF_PATCH_PIECES 128u /* the limit of patches, in pieces; it doubles with each lost tap */
 
 struct gf_heap;
 
@@ -76,7 +77,8 @@ bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_cha
 /* gf_tap_of - the tap of this object; NULL as a rule. */
 struct gf_tap *gf_tap_of(const struct gf_keyspace *keyspace, const struct gf_object *object);
 
-/* gf_keyspace_grow_tapped - gf_keyspace_resize that keeps the tap: the caller makes the patches. */
+/* gf_keyspace_grow_tapped - gf_keyspace_resize that keeps the tap: the caller makes the patches.
+ * The value may also shrink, but not below half of its block. */
 struct gf_object *gf_keyspace_grow_tapped(struct gf_keyspace *keyspace, uint64_t hash,
                                           struct gf_object *object, size_t size, char **ret_data);
 

@@ -16,7 +16,6 @@
 #define SCAN_SIZE (32u << 10) /* ... or so many bytes, and one value: they are compressed */
 #define MEMORY_PER_BYTE 16u   /* of a value's pieces, at most */
 #define NO_STOP UINT64_MAX    /* a cursor behind all keys */
-#define PATCH_PIECES 128u     /* patches between two pieces may be as large as so many of them */
 #define RESTARTS_MAX 32u
 
 struct visit {
@@ -49,7 +48,7 @@ static size_t object_memory(const struct visit *visit, const struct gf_object *o
     uint64_t least = worker->compact.pieces_data;
     uint64_t most = (least + worker->settings.log_piece_size) * MEMORY_PER_BYTE;
 
-    if (object != visit->written)
+    if (object != visit->written || !(object->flags & GF_OBJECT_POINTER))
         return size;
     return size < least ? least : size < most ? size : most;
 }
@@ -103,7 +102,7 @@ static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
     compact->restarts = is_again ? compact->restarts + (compact->restarts < RESTARTS_MAX) : 0;
     gf_tap_attach(keyspace, object,
                   gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
-                  worker->settings.log_piece_size * PATCH_PIECES << compact->restarts);
+                  worker->settings.log_piece_size * GF_PATCH_PIECES << compact->restarts);
 }
 
 /* Some keys of a database more, of those before `stop`, and how far that is. */

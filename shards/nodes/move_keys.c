@@ -13,8 +13,7 @@
 #define SLICE_SIZE (32u << 10) /* bytes of parcels, and one more; about 0.2 ms of small keys */
 #define SLICE_KEYS 512u
 #define FEW_KEYS 256u
-#define ROUNDS_MAX 8u     /* then the writers are as fast as the move */
-#define PATCH_PIECES 128u /* as in log/compact_keys.c */
+#define ROUNDS_MAX 8u /* then the writers are as fast as the move */
 #define DOUBLINGS_MAX 24u
 
 static struct gf_move_notes *notes_of(const struct gf_move_keys *keys)
@@ -159,7 +158,7 @@ static struct gf_tap *tap_find(struct gf_move_keys *keys, const struct gf_parcel
     keys->has_pieces = true;
     gf_tap_attach(place->keyspace, object,
                   gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
-                  worker->settings.log_piece_size * PATCH_PIECES << keys->taps_lost);
+                  worker->settings.log_piece_size * GF_PATCH_PIECES << keys->taps_lost);
     return gf_keyspace_tap(place->keyspace);
 }
 
