@@ -37,6 +37,19 @@ static inline bool gf_exec_may_store(struct gf_exec *x, struct gf_bytes key,
     return gf_store_ask(x, key, value, false);
 }
 
+/* gf_exec_set_inexact - GF_INEXACT for this run alone: the log gets the values of its keys. Call it
+ * before any change, and do not use GF_EXEC_DID. The mark is kept in the seed, so the command must
+ * not be GF_SEEDED. One that draws this seed by chance is logged correctly, too. */
+static inline void gf_exec_set_inexact(struct gf_exec *x)
+{
+    x->seed = UINT64_MAX;
+}
+
+static inline bool gf_exec_is_inexact(const struct gf_exec *x)
+{
+    return x->seed == UINT64_MAX;
+}
+
 /* gf_exec_may_move - the same for a value that leaves another key. Whoever replays the logs may
  * need it twice for a time. */
 static inline bool gf_exec_may_move(struct gf_exec *x, struct gf_bytes key,

@@ -6,6 +6,7 @@
 
 #include "core/text.h"
 #include "modules/document/edit.h"
+#include "modules/store.h"
 #include "protocol/reply_budget.h"
 
 /* What a command may use: a base, and more for each byte of its documents and values. */
@@ -23,6 +24,11 @@
 static bool is_replayed(const struct gf_exec *x)
 {
     return x->reply->discard && x->at_once == UINT32_MAX;
+}
+
+uint64_t gf_json_size_max(const struct gf_json_call *call)
+{
+    return is_replayed(call->x) ? INT64_MAX : call->x->limits->bulk_size_max;
 }
 
 static void budget_init(struct gf_json_call *call)
@@ -190,13 +196,15 @@ bool gf_json_words_end(struct gf_json_call *call)
 
 bool gf_json_visit(struct gf_json_call *call, gf_jsonpath_visit *visit, void *context)
 {
+    if (call->path.needs_unicode && (call->x->command->flags & GF_WRITE))
+        gf_exec_set_inexact(call->x);
     gf_jsonpath_run(&call->path, gf_doc_root(call->document), &call->budget, visit, context);
     return gf_json_is_ok(call);
 }
 
 bool gf_json_results_fit(struct gf_json_call *call)
 {
-    if (call->results.buf.size > call->x->limits->bulk_size_max && !is_replayed(call->x))
+    if (call->results.buf.size > gf_json_size_max(call))
         gf_budget_close(&call->budget, GF_BUDGET_NO_BYTES);
     return gf_json_is_ok(call);
 }

@@ -59,6 +59,10 @@ static inline bool gf_json_is_ok(const struct gf_json_call *call)
            call->x->args->error == GF_MSG_NONE;
 }
 
+/* gf_json_size_max - proto-max-bulk-len. A replay has no such limit: the setting may have been
+ * lowered while the command paused. */
+uint64_t gf_json_size_max(const struct gf_json_call *call);
+
 /* gf_json_allow - the command has `size` more bytes to work on, so its budget grows. */
 void gf_json_allow(struct gf_json_call *call, uint64_t size);
 

@@ -15,6 +15,7 @@
 #include "modules/strings/strings.h"
 
 #define MOVE_SIZE_MAX (1u << 20) /* bytes that an edit in place may move: some 50 microseconds */
+#define SAVED 0 /* index of gf_tap.cursor, as for a string: the bytes that were saved */
 
 bool gf_json_edit(struct gf_json_call *call, struct gf_doc_edit edit)
 {
@@ -51,7 +52,7 @@ bool gf_json_size_fits(struct gf_json_call *call, size_t size)
 {
     if (size <= call->document.size)
         return true;
-    if (size > call->x->limits->bulk_size_max || size > GF_DOC_SIZE_MAX)
+    if (size > gf_json_size_max(call) || size > GF_DOC_SIZE_MAX)
         return gf_json_fail(call, "ERR the document would be larger than proto-max-bulk-len");
     return gf_exec_has_room(call->x, size) || gf_json_fail_memory(call);
 }
@@ -195,11 +196,14 @@ static size_t size_after(const struct gf_json_call *call, const struct gf_doc_sp
     return call->document.size - splice->old_size + splice->bytes.size;
 }
 
-/* A document that has shrunk much gets a new block, which frees the rest. */
+/* A document that has shrunk much gets a new block, which frees the rest. So does one that
+ * goes to the log, which takes only a new block in pieces. */
 static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_splice *splice)
 {
     size_t size = size_after(call, splice);
 
+    if (gf_exec_is_inexact(call->x))
+        return false;
     if (size == call->document.size)
         return splice->bytes.size <= MOVE_SIZE_MAX;
     return size - splice->offset <= MOVE_SIZE_MAX &&
@@ -207,14 +211,15 @@ static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_
 }
 
 /* Gives the range its new size, and returns the document's bytes; or NULL. A document that is being
- * saved in pieces keeps its tap unless it shrinks. */
+ * saved in pieces keeps its tap unless it shrinks below what was saved. */
 static char *range_resize(struct gf_json_call *call, const struct gf_doc_splice *splice)
 {
     struct gf_block block = gf_block_of(call->place.keyspace, call->place.hash, call->object);
     size_t tail_size = block.size - splice->offset - splice->old_size;
     size_t size = size_after(call, splice);
+    const struct gf_tap *tap = gf_tap_of(block.keyspace, block.object);
 
-    if (size > block.size && gf_tap_of(block.keyspace, block.object)) {
+    if (tap && size != block.size && size >= tap->cursor[SAVED]) {
         block.object =
             gf_keyspace_grow_tapped(block.keyspace, block.hash, block.object, size, &block.data);
         if (!block.object)

@@ -7,6 +7,7 @@
 #include "modules/json/change.h"
 #include "modules/json/set.h"
 #include "modules/key_counts.h"
+#include "modules/keyspace/prepared.h"
 #include "modules/shapes/rows.h"
 #include "modules/store.h"
 #include "modules/json/rows.h"
@@ -18,7 +19,8 @@ enum word { KEY, PATH, VALUE, WORDS_COUNT };
 
 struct triple {
     const struct gf_bytes *words;
-    struct gf_value value; /* owned; only a key's first triple holds its new document */
+    struct gf_value value;    /* owned; only a key's first triple holds its new document */
+    struct gf_object *object; /* owned; takes over `value` */
 };
 
 struct mset {
@@ -65,7 +67,7 @@ static bool document_keep(struct mset *mset, struct gf_doc_output *out, struct g
     mset->documents_size += call->document.size - value->bytes.size;
     gf_free(GF_MEMORY_DATA, (char *)value->bytes.data);
     value->bytes = call->document;
-    if (mset->documents_size > mset->texts_size + call->x->limits->bulk_size_max)
+    if (mset->documents_size > mset->texts_size + gf_json_size_max(call))
         return gf_budget_close(&call->budget, GF_BUDGET_NO_BYTES);
     return gf_exec_has_room(call->x, mset->documents_size) || gf_json_fail_memory(call);
 }
@@ -113,50 +115,71 @@ static bool documents_prepare(struct mset *mset)
 /* Keys in several logs: do these get the new documents, and not a JSON.SET for each triple? */
 static bool logs_documents(const struct mset *mset)
 {
-    return mset->documents_size <= 2 * mset->texts_size;
+    return mset->documents_size <= 2 * mset->texts_size || gf_exec_is_inexact(mset->call->x);
 }
 
 static bool log_ask(struct mset *mset)
 {
     for (uint64_t i = 0; i < mset->triples.count && logs_documents(mset); i++) {
         const struct triple *triple = gf_rows_at(&mset->triples, i);
+        bool asks = triple->value.bytes.size >= ASK_SIZE_MIN;
 
-        if (triple->value.bytes.size >= ASK_SIZE_MIN &&
-            !gf_exec_may_store(mset->call->x, triple->words[KEY], &triple->value))
+        if (asks && !gf_exec_may_store(mset->call->x, triple->words[KEY], &triple->value))
             return gf_json_fail_memory(mset->call);
-        gf_exec_pause(mset->call->x, 1);
+        gf_exec_pause(mset->call->x, asks ? (uint32_t)mset->triples.count : 1);
     }
     return true;
 }
 
-static bool triple_store(struct mset *mset, struct triple *triple)
+static bool objects_prepare(struct mset *mset)
+{
+    struct gf_exec *x = mset->call->x;
+
+    for (uint64_t i = 0; i < mset->triples.count; i++) {
+        struct triple *triple = gf_rows_at(&mset->triples, i);
+        struct gf_place place = gf_place_of(x, x->db, triple->words[KEY]);
+
+        gf_exec_pause(x, 1 + (uint32_t)(triple->value.bytes.size / GF_PACE_STEP_SIZE));
+        if (!triple->value.bytes.data)
+            continue;
+        triple->object =
+            gf_keyspace_prepare(place.keyspace, place.hash, place.key, &triple->value, x->now_ms);
+        if (!triple->object)
+            return gf_json_fail_memory(mset->call);
+    }
+    return true;
+}
+
+static void triple_store(struct mset *mset, struct triple *triple)
 {
     static const char event[] = "json.mset";
     struct gf_exec *x = mset->call->x;
     struct gf_place place = gf_place_of(x, x->db, triple->words[KEY]);
-    bool is_first = triple->value.bytes.data != NULL;
+    bool is_first = triple->object != NULL;
 
-    if (is_first && !gf_keyspace_give(place.keyspace, place.hash, place.key, &triple->value,
-                                      GF_KEEP_EXPIRE, x->now_ms))
-        return gf_json_fail_memory(mset->call);
+    if (is_first)
+        gf_keyspace_install(place.keyspace, place.hash, triple->object, x->now_ms);
     if (!logs_documents(mset))
         GF_EXEC_DID(x, GF_BYTES("JSON.SET"), place.key, triple->words[PATH], triple->words[VALUE]);
     if (is_first || !logs_documents(mset))
         gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, event);
     else
         gf_exec_event(x, x->db, place.key, GF_EVENT_MODULE, event);
-    return true;
 }
 
 static bool mset_body(struct gf_json_call *call)
 {
     struct mset mset = {.call = call, .triples.size = sizeof(struct triple)};
-    bool is_good = triples_read(&mset) && documents_prepare(&mset) && log_ask(&mset);
+    bool is_good =
+        triples_read(&mset) && documents_prepare(&mset) && log_ask(&mset) && objects_prepare(&mset);
 
     for (uint64_t i = 0; i < mset.triples.count; i++) {
         struct triple *triple = gf_rows_at(&mset.triples, i);
 
-        is_good = is_good && triple_store(&mset, triple);
+        if (is_good)
+            triple_store(&mset, triple);
+        else if (triple->object)
+            gf_keyspace_discard(gf_exec_keyspace(call->x, triple->words[KEY]), triple->object);
         gf_free(GF_MEMORY_DATA, (char *)triple->value.bytes.data);
         gf_exec_pause(call->x, 1);
     }

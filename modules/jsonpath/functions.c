@@ -182,8 +182,8 @@ static const struct gf_jsonpath_function functions[] = {
     {.name = "length", .of_one = gf_jsonpath_length},
     {.name = "count", .of_query = count_of},
     {.name = "value", .of_query = value_of},
-    {.name = "match", .holds = gf_jsonpath_match},
-    {.name = "search", .holds = gf_jsonpath_search},
+    {.name = "match", .holds = gf_jsonpath_match, .takes_pattern = true},
+    {.name = "search", .holds = gf_jsonpath_search, .takes_pattern = true},
     /* Redis adds these. */
     {.name = "-", .of_one = minus_of},
     {.name = "abs", .of_one = abs_of},

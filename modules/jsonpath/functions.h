@@ -19,6 +19,7 @@ struct gf_jsonpath_function {
     struct gf_doc_node (*of_query)(struct gf_jsonpath_call *call, struct gf_jsonpath_found found);
     bool is_negated;     /* the opposite of `holds` */
     bool is_swapped;     /* `holds` gets the right operand first */
+    bool takes_pattern;  /* as its right operand */
     bool checks_pattern; /* an invalid literal on the right is a mistake in the path */
 };
 

@@ -133,7 +133,7 @@ static const struct gf_jsonpath_function operators[] = {
     {.name = "<", .holds = is_less},
     {.name = ">", .holds = is_less, .is_swapped = true},
     /* Redis adds these. */
-    {.name = "=~", .holds = matches_as_redis, .checks_pattern = true},
+    {.name = "=~", .holds = matches_as_redis, .takes_pattern = true, .checks_pattern = true},
     {.name = "in", .holds = is_in},
     {.name = "nin", .holds = is_in, .is_negated = true},
     {.name = "subsetof", .holds = is_subset},

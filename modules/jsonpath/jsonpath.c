@@ -72,6 +72,7 @@ bool gf_jsonpath_compile(struct gf_jsonpath *path, struct gf_bytes text)
     path->tree = NULL;
     path->steps_count = 0;
     path->is_singular = true;
+    path->needs_unicode = false;
     path->is_legacy = is_legacy(text);
     if (steps_take(path, text) || gf_jsonpath_parse(path, text))
         return true;

@@ -23,8 +23,9 @@ struct gf_jsonpath {
     const char *mistake;           /* why the text was refused; NULL for lack of memory */
     uint32_t mistake_at;
     uint8_t steps_count;
-    bool is_legacy;   /* the older form, which does not begin with $ */
-    bool is_singular; /* only single names and indexes: there is at most one match */
+    bool is_legacy;     /* the older form, which does not begin with $ */
+    bool is_singular;   /* only single names and indexes: there is at most one match */
+    bool needs_unicode; /* its matches may depend on the version of Unicode's tables */
     struct gf_jsonpath_step steps[GF_JSONPATH_STEPS_MAX];
 };
 

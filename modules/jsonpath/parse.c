@@ -207,6 +207,14 @@ static struct gf_jsonpath_tree *as_query(struct parser *p, struct gf_jsonpath_tr
     return node && node->kind != GF_JSONPATH_QUERY ? fail(p, "expected a path") : node;
 }
 
+/* Only escapes and flags name a class or ignore case. A pattern from the document may have both. */
+static bool pattern_needs_unicode(const struct gf_jsonpath_tree *pattern)
+{
+    return pattern->kind != GF_JSONPATH_LITERAL ||
+           memchr(pattern->literal.body, '\\', pattern->literal.size) ||
+           memmem(pattern->literal.body, pattern->literal.size, "(?", 2);
+}
+
 static struct gf_jsonpath_tree *call_create(struct parser *p,
                                             const struct gf_jsonpath_function *function,
                                             struct gf_jsonpath_tree *first)
@@ -216,6 +224,8 @@ static struct gf_jsonpath_tree *call_create(struct parser *p,
 
     if (!call)
         return NULL;
+    if (function->takes_pattern && pattern_needs_unicode(first->next))
+        p->path->needs_unicode = true;
     call->function = function;
     call->is_absolute = first->is_absolute && !first->next;
     return call;

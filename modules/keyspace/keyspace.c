@@ -11,6 +11,7 @@
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/observer.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/prepared.h"
 #include "modules/keyspace/sharing.h"
 #include "modules/keyspace/type.h"
 
@@ -306,6 +307,50 @@ struct gf_object *gf_keyspace_give(struct gf_keyspace *keyspace, uint64_t hash, 
     return object;
 }
 
+struct gf_object *gf_keyspace_prepare(struct gf_keyspace *keyspace, uint64_t hash,
+                                      struct gf_bytes key, struct gf_value *value, uint64_t now_ms)
+{
+    const struct gf_object *old = gf_keyspace_peek(keyspace, hash, key, now_ms);
+    struct gf_object_draft draft = {.key = key,
+                                    .bytes = value->bytes,
+                                    .block = (char *)value->bytes.data,
+                                    .expire_ms = old ? gf_object_expire_ms(old) : 0,
+                                    .type = value->type,
+                                    .encoding = value->encoding};
+    struct gf_object *object = gf_object_create(&keyspace->heap->slab, &draft);
+
+    if (!object)
+        return NULL;
+    if (!(object->flags & GF_OBJECT_BLOCK))
+        gf_free(GF_MEMORY_DATA, draft.block); /* short: it was copied */
+    *value = (struct gf_value){0};
+    return object;
+}
+
+void gf_keyspace_install(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
+                         uint64_t now_ms)
+{
+    struct gf_table_place place;
+    struct gf_object *old = gf_table_find(&keyspace->table, hash, gf_object_key(object), &place);
+
+    if (!old || gf_keyspace_is_expired(keyspace, old, now_ms))
+        made_note(keyspace, hash, now_ms, old != NULL);
+    if (old) {
+        object_swap(keyspace, &place, old, object, GF_HEED_NEW);
+        gf_object_access_touch(keyspace, object, now_ms);
+    } else {
+        gf_object_access_init(keyspace->context, object, now_ms);
+        account_add(keyspace, object, GF_HEED_NEW);
+        gf_table_insert(&keyspace->table, hash, object);
+    }
+    gf_keyspace_changed(keyspace, object);
+}
+
+void gf_keyspace_discard(struct gf_keyspace *keyspace, struct gf_object *object)
+{
+    gf_object_destroy(&keyspace->heap->slab, object);
+}
+
 static struct gf_table_place place_of(const struct gf_keyspace *keyspace, uint64_t hash,
                                       const struct gf_object *object)
 {
@@ -433,7 +478,7 @@ struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash
 struct gf_object *gf_keyspace_grow_tapped(struct gf_keyspace *keyspace, uint64_t hash,
                                           struct gf_object *object, size_t size, char **ret_data)
 {
-    GF_ASSERT(size >= gf_object_bytes(object).size);
+    GF_ASSERT(2 * size >= gf_object_bytes(object).size);
     return object_resize(keyspace, hash, object, size, ret_data);
 }
 

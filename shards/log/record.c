@@ -7,6 +7,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/registry.h"
+#include "modules/store.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_room.h"
@@ -619,17 +620,18 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
                    struct gf_record_notes *notes)
 {
     uint32_t partition = run->partition;
-    bool limited = notes->limits != worker->record.limits; /* otherwise, while it paused */
+    /* The options may have changed while it paused. */
+    bool by_values = notes->limits != worker->record.limits || gf_exec_is_inexact(x);
 
     worker->record.staged = run->staged; /* it may have paused */
     if (x->changed && !gf_command_has_one_key(run->command))
         partition = only_partition(worker, run);
-    if (x->changed && !limited && may_record_words(worker, run, partition))
+    if (x->changed && !by_values && may_record_words(worker, run, partition))
         record_words(worker, run, x, partition);
     else if (needs_notes(run->command))
         notes_flush(worker, notes, partition == GF_NO_PARTITION || run->own_log);
     else if (x->changed)
-        record_keys(worker, run, x, limited || run->reply->failed);
+        record_keys(worker, run, x, by_values || run->reply->failed);
     if (needs_notes(run->command))
         notes_end(worker, notes);
     worker->record.staged = NULL;

@@ -8,6 +8,7 @@
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/row.h"
+#include "modules/store.h"
 #include "shards/nodes/move_records.h"
 #include "shards/nodes/state.h"
 #include "shards/requests/words.h"
@@ -153,7 +154,7 @@ static bool change_queue(struct gf_move_sink *sink, struct gf_move_notes *notes,
     if (!x)
         return event->classes == (GF_EVENT_CHANGED | GF_EVENT_HASH) &&
                purge_queue(sink->worker, notes, note, event->db);
-    if (!x->command || !(event->classes & GF_EVENT_CHANGED))
+    if (!x->command || !(event->classes & GF_EVENT_CHANGED) || gf_exec_is_inexact(x))
         return false;
     if (!is_plain(x->command)) {
         if (sink->said_run != run_of(sink, x) || !queue_has_room(notes, gf_chain_size(&sink->said)))

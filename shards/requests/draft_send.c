@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/store.h"
 #include "shards/log/draft.h"
 #include "shards/log/record.h"
 #include "shards/map/command_run.h"
@@ -106,7 +107,8 @@ bool gf_draft_send(struct gf_exec *x, struct gf_bytes key, const struct gf_value
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     struct gf_slice *slice = x->pace.pause ? worker->slicing.running : NULL;
 
-    if (!worker->record.on || (slice && gf_draft_words_suffice(worker, slice->inner)))
+    if (!worker->record.on ||
+        (slice && !gf_exec_is_inexact(x) && gf_draft_words_suffice(worker, slice->inner)))
         return true;
     if (!slice || x->changed || !gf_draft_is_possible(worker, value))
         return gf_draft_fits_whole(worker, value, &x->pace);

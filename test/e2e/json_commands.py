@@ -6,6 +6,7 @@ import os
 import resource
 import sys
 import unittest
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -90,6 +91,13 @@ class Commands(Case):
                 self.check(OK, "JSON.SET", "k", "$", DOCUMENT)
                 self.assertEqual(plain(client.call(*words_of(line))), replies[which], line)
 
+    def test_replies_in_scripts(self):
+        for line, reply, *_ in REPLIES:
+            self.check(OK, "JSON.SET", "k", "$", DOCUMENT)
+            found = self.ask("EVAL", "return redis.call(unpack(ARGV))", 3, "k", "none", "string",
+                             *words_of(line))
+            self.assertEqual(found, reply, line)
+
     def test_errors_change_nothing(self):
         for line, start in ERRORS:
             self.check_error(start, *words_of(line))
@@ -99,6 +107,7 @@ class Commands(Case):
         self.assertEqual(self.ask("TYPE", "k"), b"ReJSON-RL")
         self.check(number(1), "EXPIRE", "k", 1000)
         self.check(OK, "JSON.SET", "k", "$", "[1]")
+        self.check(OK, "JSON.MSET", "k", "$[0]", 2)
         self.check(number(1), "COPY", "k", "copy")
         self.assertGreater(self.ask("TTL", "copy"), 0)
         self.check(number(1), "JSON.DEL", "copy", "$[0]")
@@ -169,6 +178,20 @@ class Limits(Case):
         self.check_refused("OOM", 1900 * MB)
         limit(self.server, resource.RLIMIT_AS, before)
 
+    @unittest.skipIf(SANITIZED, "a sanitizer needs the address space")
+    def test_mset_under_a_cap_stores_all_or_none(self):
+        keys = range(4000)
+        with start_server() as server, server.client(60) as client:
+            client.pipeline([("JSON.SET", key, "$", str([0] * 50)) for key in keys])
+            words = [word for key in keys for word in (key, "$[*]", json.dumps("x" * 300))]
+            for room in range(40 * MB, 400 * MB, 30 * MB):
+                limit(server, resource.RLIMIT_AS, mapped_size(server) + room)
+                reply = client.call("JSON.MSET", *words)
+                found = plain(client.call("JSON.MGET", *keys[::100], "[0]"))
+                self.assertEqual(set(found), {words[2].encode() if reply == OK else b"0"})
+                if reply == OK:
+                    break
+
 
 class LargeDocuments(unittest.TestCase):
     OPTIONS = ("--durability", "async", "--log-piece-size", 256)
@@ -197,6 +220,34 @@ class LargeDocuments(unittest.TestCase):
                                  (f"NUMINCRBY {key} n 1", f"ARRAPPEND {key} list 1")])
             self.assertTrue(eventually(lambda: not is_rewriting(client), 60))
             self.restart(server, client)
+
+    def test_a_rewrite_ends_under_any_edits(self):
+        text = json.dumps({"front": [], "pad": "x" * (2 * MB), "back": []})
+        with start_server(*self.OPTIONS, "--command-slice-elements", 1000) as server:
+            client = self.enterContext(server.client(60))
+            self.assertEqual(client.call("JSON.SET", "a", "$", text), OK)
+            for name in ("back", "front"):  # in place; into new blocks
+                edits = [words_of(f"ARRAPPEND a {name} 1 2"), words_of(f"ARRPOP a {name} 0")]
+                client.call("BGREWRITEAOF")
+                self.assertTrue(eventually(
+                    lambda: client.pipeline(edits) and not is_rewriting(client), 60, 0))
+                client = self.restart(server, client)
+
+    def test_the_log_does_not_depend_on_unicode(self):
+        paths = ("$[?@ =~ '(?i)É']", r"$[?match(@, '\\p{Lu}')]", "$[?search(@, $.pattern)]")
+        with start_server(*self.OPTIONS, "--log-compression", "no") as server:
+            client = self.enterContext(server.client(60))
+            for key, size in zip(self.KEYS, (0, 1000, MB)):
+                text = json.dumps({"a": "é", "b": "Ü", "pattern": "^.z", "pad": "x" * size})
+                self.assertEqual(client.pipeline([
+                    ("JSON.SET", key, "$", text), ("JSON.SET", key, paths[0], '"az"'),
+                    ("JSON.MSET", key, paths[1], 1), ("JSON.SET", key, paths[2], 2),
+                    ("JSON.SET", key, "$[?@ == 2]", 3)]), [OK] * 5)
+            self.restart(server, client)
+            logs = b"".join(file.read_bytes() for file in Path(server.directory).rglob("*")
+                            if file.is_file())
+            self.assertEqual([path for path in (*paths, "$[?@ == 2]") if path.encode() in logs],
+                             ["$[?@ == 2]"])
 
 
 if __name__ == "__main__":

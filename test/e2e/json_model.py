@@ -7,6 +7,7 @@ import random
 import struct
 import unittest
 
+from cluster_nodes import Cluster
 from json_commands import is_rewriting
 from spread_nodes import Spread
 from support.fixture import eventually, run, start_server
@@ -152,6 +153,21 @@ class RandomEdits(unittest.TestCase):
                 server.restart(*options)
                 with server.client() as client:
                     self.compare(client, model)
+
+    def test_on_followers(self):
+        model = Model(3)
+        with Cluster("--log-piece-size", 16, "--command-slice-elements", 50, "--durability", "sync",
+                     cores=2) as cluster:
+            leader = cluster.wait_leader()
+            with leader.client(60) as client:
+                self.edit(client, model, 150)
+                text = "x" * 40000  # two drafts of one command
+                self.keys = [*self.keys, "d", "e"]
+                model.documents.update(d=text, e=text)
+                client.call("JSON.MSET", "d", "$", f'"{text}"', "e", "$", f'"{text}"')
+            leader.end()
+            with cluster.wait_leader(other_than=leader).client(60) as client:
+                self.compare(client, model)
 
     def test_over_nodes(self):
         model = Model(2)
