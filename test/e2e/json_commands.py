@@ -222,15 +222,15 @@ class LargeDocuments(unittest.TestCase):
             self.restart(server, client)
 
     def test_a_rewrite_ends_under_any_edits(self):
-        text = json.dumps({"front": [], "pad": "x" * (2 * MB), "back": []})
+        text = json.dumps({"front": [], "pad": "x" * (4 * MB), "back": []})
         with start_server(*self.OPTIONS, "--command-slice-elements", 1000) as server:
             client = self.enterContext(server.client(60))
             self.assertEqual(client.call("JSON.SET", "a", "$", text), OK)
             for name in ("back", "front"):  # in place; into new blocks
                 edits = [words_of(f"ARRAPPEND a {name} 1 2"), words_of(f"ARRPOP a {name} 0")]
                 client.call("BGREWRITEAOF")
-                self.assertTrue(eventually(
-                    lambda: client.pipeline(edits) and not is_rewriting(client), 60, 0))
+                self.assertTrue(eventually(lambda: b"aof_rewrite_in_progress:0" in client.pipeline(
+                    [*edits * 20, ("INFO", "persistence")])[-1].value, 60, 0))
                 client = self.restart(server, client)
 
     def test_the_log_does_not_depend_on_unicode(self):
