@@ -8,7 +8,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 
-#define STACK_SIZE (256u * 1024u)
+#define STACK_SIZE (512u * 1024u) /* the deepest JSON path takes half, or more under a sanitizer */
 #define GUARD_SIZE 4096u
 #define FREE_MAX 4u /* stacks kept */
 

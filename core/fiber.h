@@ -27,7 +27,7 @@ struct gf_fibers {
     uint32_t busy_count; /* started and not ended */
     /* May be changed between gf_fibers_init and the first start. */
     uint32_t free_max;
-    uint32_t stack_size; /* whole pages; 256 KB at first */
+    uint32_t stack_size; /* whole pages; 512 KB at first */
 };
 
 void gf_fibers_init(struct gf_fibers *fibers);

@@ -142,6 +142,8 @@ class Commands(Case):
         self.check_error("ERR recursion limit", "JSON.ARRAPPEND", "k", "$..a", "{}")
         self.assertEqual(self.ask("JSON.GET", "k"), deepest.encode())
         self.assertEqual(self.ask("JSON.RESP", "k")[:2], [b"{", b"a"])
+        path = "$" + ".*" * 126 + "[?!$.a || $.*" * 30 + "[?$ == $]" + "]" * 30  # the most stack
+        self.assertEqual(self.ask("JSON.GET", "k", path), b"[[0]]")
 
 
 class CommandsInSlices(Commands):
