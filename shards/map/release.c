@@ -229,8 +229,8 @@ static bool is_about(const struct gf_novelty *row, const struct gf_command *comm
            (name[size] == '\0' || (name[size - 1] == '.' && (command->flags & GF_WRITE)));
 }
 
-/* A loaded module's command has the name of a built-in one. Older nodes can have that module. */
-static bool is_replaced(const struct gf_registry *registry, const char *name)
+/* A loaded module's command may have a built-in one's name. Older nodes can have that module. */
+static bool is_loaded(const struct gf_registry *registry, const char *name)
 {
     const struct gf_command *top =
         gf_registry_find(registry, (struct gf_bytes){name, strcspn(name, "|")});
@@ -250,7 +250,8 @@ enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
     for (const struct gf_novelty *row = gf_release_of(&worker->settings)->novelties; row->name;
          row++) {
         if (row->version > version && is_about(row, command, name) &&
-            !is_replaced(registry, name) && (!row->applies || row->applies(words, count)))
+            row->is_loaded == is_loaded(registry, name) &&
+            (!row->applies || row->applies(words, count)))
             return GF_MSG_CLUSTER_VERSION;
     }
     return most_nodes_lack(worker, name, words) ? GF_MSG_CLUSTER_MODULE : GF_MSG_NONE;

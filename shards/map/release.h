@@ -25,6 +25,7 @@ struct gf_novelty {
     const char
         *name; /* as in COMMAND LIST: "set", "config|set". "bf." is all writes that begin so */
     uint8_t version;
+    bool is_loaded; /* the command is a module's, by which the simulator plays a later release */
     /* Whether these words use what is new. NULL: the whole command is. */
     bool (*applies)(const struct gf_bytes *words, uint32_t count);
 };

@@ -34,7 +34,7 @@ static bool has_option(const struct gf_bytes *words, uint32_t count)
 }
 
 static const struct gf_novelty novelties[] = {
-    {.name = "novel", .version = FUTURE},
+    {.name = "novel", .version = FUTURE, .is_loaded = true},
     {.name = "set", .version = FUTURE, .applies = has_option},
     {0},
 };
