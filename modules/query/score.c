@@ -61,11 +61,6 @@ void gf_score_count(struct gf_match *match, struct gf_match_filter filter, uint6
     gf_subset_deinit(&visible, work);
 }
 
-static bool is_standard(enum gf_scorer scorer)
-{
-    return scorer == GF_SCORER_BM25STD || scorer == GF_SCORER_BM25STD_TANH;
-}
-
 /* A document may have come since the count, so any statistic may be 0. */
 void gf_score_prepare(struct gf_scoring *scoring, const uint64_t *statistics)
 {
@@ -76,20 +71,22 @@ void gf_score_prepare(struct gf_scoring *scoring, const uint64_t *statistics)
     for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(match->work, 1); i++) {
         double having = fmax(1, (double)statistics[GF_SCORE_CLAUSES + i]);
 
-        match->states[i].rarity = is_standard(scoring->scorer)
+        match->states[i].rarity = gf_scorer_is_standard(scoring->scorer)
                                       ? log(1 + (docs - having + 0.5) / (having + 0.5))
                                       : logb(1 + (docs + 1) / having);
     }
 }
 
+/* "*" counts as a term of rarity 1 that each document has once. */
 static double term_score(const struct gf_scoring *scoring, const struct gf_clause *clause,
                          uint32_t doc, double length)
 {
-    double frequency = gf_words_frequency(scoring->match, clause, doc);
-    double rarity = gf_match_state(scoring->match, clause)->rarity;
+    bool is_all = clause->kind == GF_CLAUSE_ALL;
+    double frequency = is_all ? 1 : gf_words_frequency(scoring->match, clause, doc);
+    double rarity = is_all ? 1 : gf_match_state(scoring->match, clause)->rarity;
     double average = scoring->average_length;
 
-    if (is_standard(scoring->scorer))
+    if (gf_scorer_is_standard(scoring->scorer))
         return rarity * frequency * (BM25_K1 + 1) /
                (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length / average));
     if (scoring->scorer == GF_SCORER_BM25)
@@ -105,7 +102,7 @@ static double clause_score(const struct gf_scoring *scoring, const struct gf_cla
 
     if (!gf_words_apply(scoring->match, clause, doc))
         return 0;
-    if (clause->kind == GF_CLAUSE_TERM)
+    if (clause->kind == GF_CLAUSE_TERM || clause->kind == GF_CLAUSE_ALL)
         total = term_score(scoring, clause, doc, length);
     for (const struct gf_clause *child = clause->first;
          child && gf_work_step(scoring->match->work, 1); child = child->next) {
@@ -129,7 +126,7 @@ static double document_score(const struct gf_scoring *scoring, uint32_t doc)
     if (scorer == GF_SCORER_DISMAX)
         return score;
     score *= norms.score;
-    if (is_standard(scorer))
+    if (gf_scorer_is_standard(scorer))
         return scorer == GF_SCORER_BM25STD ? score : tanh(score / TANH_STRETCH);
     if (scorer != GF_SCORER_BM25)
         score /= fmax(1, scorer == GF_SCORER_TFIDF ? norms.frequency_max : norms.length);

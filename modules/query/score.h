@@ -19,6 +19,11 @@ enum gf_scorer {
 
 bool gf_scorer_find(struct gf_bytes name, enum gf_scorer *ret_scorer);
 
+static inline bool gf_scorer_is_standard(enum gf_scorer scorer)
+{
+    return scorer == GF_SCORER_BM25STD || scorer == GF_SCORER_BM25STD_TANH;
+}
+
 /* Statistics are an array of counts, which add up over the parts. */
 enum gf_score_statistic {
     GF_SCORE_DOCS,

@@ -10,6 +10,7 @@ struct gf_content_source {
     struct gf_content_source *next;
     const struct gf_locator *locator; /* a field's, or `own`; NULL: no document has this value */
     struct gf_locator own;
+    bool is_sortable;
 };
 
 static void text_clear(struct gf_content *content)
@@ -38,6 +39,7 @@ const struct gf_content_source *gf_content_source(struct gf_content *content, st
         return NULL;
     if (field) {
         source->locator = &field->locator;
+        source->is_sortable = field->flags & GF_FIELD_SORTABLE;
     } else if ((is_path || !schema->is_json) && gf_locator_init(&source->own, schema, name)) {
         source->locator = &source->own;
         source->next = content->sources;
@@ -46,13 +48,14 @@ const struct gf_content_source *gf_content_source(struct gf_content *content, st
     return source;
 }
 
-static bool still_matches(const struct gf_content *content)
+static bool still_matches(struct gf_content *content)
 {
     struct gf_search_host *host = content->host;
 
     if (!gf_schema_takes(content->plan->request.schema, content->object))
         return false;
-    return !content->selection || !host->may_have_changed || !host->may_have_changed(host) ||
+    content->may_be_newer = host->may_have_changed && host->may_have_changed(host);
+    return !content->selection || !content->may_be_newer ||
            gf_selection_confirm_value(content->selection, content->object, host->now_ms);
 }
 
@@ -84,6 +87,10 @@ bool gf_content_get(struct gf_content *content, const struct gf_content_source *
             gf_locator_load(source->locator, content->object, content->host->now_ms,
                             content->dialect >= 3, &content->plan->work->budget, &content->text);
     *ret_value = gf_buf_bytes(&content->text);
+    if (content->kind == GF_LOADED_BOOLEAN && !source->is_sortable) { /* as in RediSearch */
+        *ret_value = gf_bytes_is(*ret_value, "true") ? GF_BYTES("1") : GF_BYTES("0");
+        content->kind = GF_LOADED_NUMBER;
+    }
     return content->kind != GF_LOADED_NOTHING;
 }
 

@@ -168,6 +168,28 @@ static void gone_rows_drop(struct gf_find *find)
     page->count = kept;
 }
 
+/* A write after the match may have changed the number that a row was sorted by. */
+static void changed_rows_sort(struct gf_find *find)
+{
+    struct gf_page *page = &find->page;
+    bool has_changed = false;
+
+    for (uint64_t i = 0; i < page->count && gf_work_ok(page->work); i++) {
+        struct gf_bytes text;
+        double number;
+
+        if (gf_find_shown_number(find, &page->rows[i], &text) &&
+            gf_bytes_parse_double(text, &number)) {
+            has_changed |= number != page->rows[i].number;
+            page->rows[i].number = number;
+        }
+    }
+    if (has_changed) {
+        *page = page_reorder(*page, find->order);
+        gf_page_sort(page);
+    }
+}
+
 static void round_begin(struct gf_find *find, enum gf_find_round round, struct gf_search_wire *wire)
 {
     GF_ASSERT(round == find->round + 1);
@@ -198,6 +220,8 @@ static enum gf_search_next find_merge(struct gf_search_plan *plan, const struct 
         break;
     }
     gone_rows_drop(find);
+    if (question->size == 0 && find->sort_number_name.size > 0)
+        changed_rows_sort(find);
     if (!gf_work_ok(plan->work))
         return GF_SEARCH_FAILED;
     return question->size > 0 ? GF_SEARCH_ASK_AGAIN : GF_SEARCH_REPLY;

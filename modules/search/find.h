@@ -50,6 +50,7 @@ struct gf_find {
 
     struct gf_find_column sort_column; /* `name` is empty without SORTBY */
     const struct gf_field *sort_field;
+    struct gf_bytes sort_number_name; /* under which rows show a NUMERIC sort field; or empty */
     enum gf_find_sort sort;
     enum gf_page_order order;
 
@@ -83,6 +84,10 @@ static inline uint64_t gf_find_rows_needed(const struct gf_find *find, uint64_t 
     count = count < nearest ? count : nearest;
     return count < end || gf_find_reorders_nearest(find) ? count : end;
 }
+
+/* gf_find_shown_number - the text of the number that sorts a row, if its content has that. */
+bool gf_find_shown_number(const struct gf_find *find, const struct gf_page_row *row,
+                          struct gf_bytes *ret_text);
 
 /* The functions of gf_search_engine. */
 struct gf_search_plan *gf_find_parse(struct gf_work *work, const struct gf_search_request *request);

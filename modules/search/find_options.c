@@ -58,7 +58,7 @@ static void return_read(struct gf_find *find, struct gf_args *args)
     struct gf_args list = gf_selection_next_list(args);
 
     find->returns_all = false;
-    find->has_content &= list.count > 0;
+    find->columns_count = 0; /* the last RETURN counts */
     while (gf_args_left(&list) > 0 && gf_work_ok(find->plan.work)) {
         struct gf_bytes name = gf_args_next(&list);
 
@@ -197,6 +197,16 @@ static void columns_add_implied(struct gf_find *find)
         column_add(find, field->name, field->name);
 }
 
+static struct gf_bytes sort_number_name(const struct gf_find *find)
+{
+    const struct gf_field *field = find->sort_field;
+
+    for (uint32_t i = 0; i < find->columns_count; i++)
+        if (gf_bytes_equal(find->columns[i].identifier, field->name))
+            return find->columns[i].name;
+    return find->returns_all ? field->name : GF_BYTES("");
+}
+
 static void columns_resolve(struct gf_find *find)
 {
     if (find->returns_all)
@@ -206,6 +216,8 @@ static void columns_resolve(struct gf_find *find)
         column_resolve(find, &find->columns[i]);
         find->loads_keys |= find->columns[i].source != NULL;
     }
+    if (find->sort == GF_FIND_BY_NUMBER && gf_work_ok(find->plan.work))
+        find->sort_number_name = sort_number_name(find);
 }
 
 static bool plan_resolve(struct gf_find *find)
@@ -217,6 +229,7 @@ static bool plan_resolve(struct gf_find *find)
     find->content.selection = find->selection;
     find->content.dialect = tree->options.dialect;
     order_resolve(find);
+    find->has_content &= find->returns_all || find->columns_count > 0;
     if (find->has_content)
         columns_resolve(find);
     find->round =

@@ -50,19 +50,25 @@ static struct gf_loader fields_of(const struct gf_find *find, const struct gf_pa
     return fields;
 }
 
+bool gf_find_shown_number(const struct gf_find *find, const struct gf_page_row *row,
+                          struct gf_bytes *ret_text)
+{
+    struct gf_loader fields = fields_of(find, row);
+    struct gf_bytes name;
+
+    while (find->sort_number_name.size > 0 && field_next(&fields, &name, ret_text))
+        if (gf_bytes_equal(name, find->sort_number_name))
+            return true;
+    return false;
+}
+
 /* Where RediSearch loads a whole hash, a number that is not SORTABLE becomes the field's text. */
 static bool sort_key_as_loaded(const struct gf_find *find, const struct gf_page_row *row,
                                struct gf_bytes *ret_text)
 {
-    struct gf_loader fields = fields_of(find, row);
-
-    if (find->sort != GF_FIND_BY_NUMBER || !find->returns_all ||
-        find->plan.request.schema->is_json || (find->sort_field->flags & GF_FIELD_SORTABLE))
-        return false;
-    for (struct gf_bytes name; field_next(&fields, &name, ret_text);)
-        if (gf_bytes_equal(name, find->sort_field->name))
-            return true;
-    return false;
+    return find->returns_all && !find->plan.request.schema->is_json &&
+           gf_find_shown_number(find, row, ret_text) &&
+           !(find->sort_field->flags & GF_FIELD_SORTABLE);
 }
 
 static void sort_key_reply(const struct gf_find *find, const struct gf_page_row *row,

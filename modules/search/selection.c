@@ -107,6 +107,7 @@ static void scorer_read(struct gf_selection *selection, struct gf_args *args)
 
     if (!gf_scorer_find(name, &selection->scorer))
         gf_work_fail(selection->plan->work, "No such scorer %.*s", GF_WORK_QUOTE(name));
+    selection->tree.is_ranked |= gf_scorer_is_standard(selection->scorer);
 }
 
 static void inkeys_read(struct gf_selection *selection, struct gf_args *args)

@@ -99,6 +99,33 @@ Test(search_find, a_value_that_is_newer_than_the_index_must_still_match)
     expect_reply("red,RETURN,1,n", "*3\r\n:1\r\n$2\r\nk1\r\n*2\r\n$1\r\nn\r\n$1\r\n7\r\n");
 }
 
+Test(search_find, a_page_is_ordered_by_the_numbers_that_it_shows)
+{
+    fill(&fixture, "k", 2);
+    exec_run(&fixture.exec, "HSET k0 n 7");
+    fixture.is_stale = true;
+    expect_reply("*,SORTBY,n", ":2\r\n$2\r\nk1");
+    expect_reply("*,SORTBY,n,DESC,RETURN,3,n,AS,x,WITHSORTKEYS", ":2\r\n$2\r\nk0\r\n$2\r\n#7");
+    expect_reply("*,SORTBY,v,RETURN,3,n,AS,v", ":2\r\n$2\r\nk0");
+}
+
+Test(search_find, the_last_return_counts)
+{
+    fill(&fixture, "k", 1);
+    expect_reply("*,RETURN,0,RETURN,1,n", "k0\r\n*2\r\n$1\r\nn");
+    expect_reply("*,RETURN,1,g,RETURN,1,n", "k0\r\n*2\r\n$1\r\nn");
+    expect_reply("*,RETURN,1,g,RETURN,0", "*2\r\n:1");
+    expect_reply("*,NOCONTENT,RETURN,1,g", "*2\r\n:1");
+}
+
+Test(search_find, a_named_scorer_also_scores_a_query_without_words)
+{
+    fill(&fixture, "k", 2);
+    expect_reply("*,WITHSCORES,SCORER,BM25STD", "\n1.15789");
+    expect_reply("@g:{k0},WITHSCORES,SCORER,BM25STD", "\n0.80259");
+    expect_reply("@n:[0 0],WITHSCORES,SCORER,BM25STD", "k0\r\n$1\r\n0\r");
+}
+
 static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
 {
     (void)bytes;
