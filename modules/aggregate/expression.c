@@ -14,17 +14,32 @@ static double number_of(struct gf_work *work, struct gf_datum datum)
     return number;
 }
 
-/* Negative, zero or positive; NaN if the two have no order. Beside a number, a text is a number. */
-static double order_of(struct gf_work *work, struct gf_datum a, struct gf_datum b)
+/* Negative, zero or positive; NaN if the two have no order. As in Redis, a text beside a number is
+ * a number, and a list beside a text is an empty text. */
+static double difference_of(struct gf_work *work, struct gf_datum a, struct gf_datum b)
 {
     double x, y;
 
     if (!gf_datum_exists(a) || !gf_datum_exists(b) ||
-        (a.kind != GF_DATUM_NUMBER && b.kind != GF_DATUM_NUMBER))
+        (a.kind == b.kind && a.kind != GF_DATUM_NUMBER))
         return gf_datums_compare(work, &a, &b, 1);
+    if (a.kind != GF_DATUM_NUMBER && b.kind != GF_DATUM_NUMBER)
+        return a.kind == GF_DATUM_TEXT ? a.length : -(double)b.length;
     if (!gf_datum_to_number(a, &x) || !gf_datum_to_number(b, &y))
         return NAN;
     return x == y ? 0 : x - y;
+}
+
+/* For < and >, a value that is no number beside a number is an error. */
+static double order_of(struct gf_work *work, struct gf_datum a, struct gf_datum b)
+{
+    struct gf_datum other = a.kind == GF_DATUM_NUMBER ? b : a;
+    struct gf_bytes text = other.kind == GF_DATUM_TEXT ? gf_datum_text(other) : GF_BYTES("");
+    double difference = difference_of(work, a, b), number;
+
+    if (isnan(difference) && !gf_datum_to_number(other, &number))
+        gf_work_fail(work, "Error converting string '%.*s' to number", GF_WORK_QUOTE(text));
+    return difference;
 }
 
 static double quotient(double dividend, double divisor)
@@ -40,9 +55,9 @@ static double operate(struct gf_work *work, struct gf_datum a, enum gf_operator 
     case GF_OPERATOR_AND:
         return gf_datum_is_true(b); /* `a` has not decided */
     case GF_OPERATOR_EQUAL:
-        return order_of(work, a, b) == 0;
+        return difference_of(work, a, b) == 0;
     case GF_OPERATOR_UNEQUAL:
-        return order_of(work, a, b) != 0;
+        return difference_of(work, a, b) != 0;
     case GF_OPERATOR_AT_MOST:
         return order_of(work, a, b) <= 0;
     case GF_OPERATOR_AT_LEAST:

@@ -141,7 +141,20 @@ static struct gf_datum loaded_value(struct gf_aggregate_matches *matches,
     return gf_scratch_text(matches->scratch, text);
 }
 
-/* Returns false if the document is gone, or no longer matches. */
+/* A row must not mix a number from the index with the fields of a newer document. */
+static void number_refresh(struct gf_aggregate_matches *matches, const struct gf_property *column,
+                           struct gf_datum *value)
+{
+    struct gf_datum loaded;
+
+    if (column->origin != GF_PROPERTY_INDEXED || column->field->type != GF_FIELD_NUMERIC)
+        return;
+    loaded = loaded_value(matches, column);
+    if (loaded.kind == GF_DATUM_NUMBER || loaded.kind == GF_DATUM_MISSING)
+        *value = loaded;
+}
+
+/* Returns false if the document is gone or no longer matches. */
 static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
 {
     const struct gf_layout *layout = &matches->plan->documents;
@@ -154,6 +167,8 @@ static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
             row[i] = loaded_value(matches, &layout->columns[i]);
         else if (layout->columns[i].origin == GF_PROPERTY_ALL_FIELDS)
             row[i] = all_fields(matches);
+        else if (content->may_be_newer)
+            number_refresh(matches, &layout->columns[i], &row[i]);
     }
     gf_content_close(content);
     return true;

@@ -85,8 +85,10 @@ static uint32_t column_of(void *context, struct gf_bytes name)
         return gf_work_fail(work, "Property `%.*s` not loaded nor in pipeline",
                             GF_WORK_QUOTE(name));
     indexed.field = gf_schema_find(plan->base.request.schema, name);
-    if (indexed.field && is_in_index(indexed.field) && !plan->loads_all)
+    if (indexed.field && is_in_index(indexed.field) && !plan->loads_all) {
+        indexed.source = gf_content_source(&plan->content, name);
         return column_add(&plan->documents, work, indexed);
+    }
     if (indexed.field || plan->loads_all || is_key(name))
         return loaded_add(plan, name, name);
     return gf_work_fail(work, "Property `%.*s` not loaded nor in schema", GF_WORK_QUOTE(name));

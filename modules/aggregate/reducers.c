@@ -86,6 +86,12 @@ static void moments_add_item(const struct gf_reduction *r, struct gf_datum item)
 
 static void moments_add(const struct gf_reduction *r, const struct gf_datum *row)
 {
+    moments_add_item(r, row[r->reducer->column]);
+}
+
+/* Of these five reducers, only STDDEV looks into a list, as in Redis. */
+static void stddev_add(const struct gf_reduction *r, const struct gf_datum *row)
+{
     items_add(r, row, moments_add_item);
 }
 
@@ -429,7 +435,7 @@ static const struct gf_reducer_type types[] = {
     {"AVG", GF_REDUCER_PROPERTY, &moments_state, moments_add, avg_result},
     {"MIN", GF_REDUCER_PROPERTY, &moments_state, moments_add, min_result},
     {"MAX", GF_REDUCER_PROPERTY, &moments_state, moments_add, max_result},
-    {"STDDEV", GF_REDUCER_PROPERTY, &moments_state, moments_add, stddev_result},
+    {"STDDEV", GF_REDUCER_PROPERTY, &moments_state, stddev_add, stddev_result},
     {"COUNT_DISTINCT", GF_REDUCER_PROPERTY, &values_state, distinct_add, distinct_result},
     {"TOLIST", GF_REDUCER_PROPERTY, &values_state, list_add, list_result},
     {"QUANTILE", GF_REDUCER_FRACTION, &values_state, quantile_add, quantile_result},

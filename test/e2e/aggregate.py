@@ -117,6 +117,11 @@ class Json(Hashes):
     def write(self, sale):
         return ["JSON.SET", f"sale:{sale['id']}", "$", json.dumps({**sale, "v": [sale["id"]]})]
 
+    def test_a_boolean_is_loaded_as_a_number(self):
+        self.client.call("JSON.SET", "sale:0", "$.paid", "true")
+        self.assertEqual(rows_of(self.ask("*", "INKEYS 1 sale:0 LOAD 3 $.paid AS paid FILTER @paid==1")),
+                         [{"paid": "1"}])
+
     def test_a_number_outside_the_schema_sorts_as_one(self):
         self.assertEqual(rows_of(self.ask("*", "LOAD 3 $.id AS id SORTBY 2 @id DESC MAX 1")),
                          [{"id": str(COUNT - 1)}])

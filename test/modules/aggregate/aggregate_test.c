@@ -169,6 +169,23 @@ Test(aggregate, a_document_that_no_longer_matches_has_no_row)
     expect("@g:{G2} LOAD 1 n SORTBY 1 @n MAX 1", "[3 [n 5]]");
 }
 
+Test(aggregate, a_row_has_the_numbers_of_the_document_that_it_loads)
+{
+    exec_run(&fixture.exec, "HSET k0 g new n 100");
+    fixture.is_stale = true;
+    expect("* GROUPBY 1 @g REDUCE SUM 1 n AS x", "[g new x 100]");
+}
+
+Test(aggregate, a_list_is_no_number)
+{
+    expect("* APPLY split('1,3') AS l LIMIT 0 1 GROUPBY 0 REDUCE SUM 1 l AS x REDUCE MIN 1 l AS y "
+           "REDUCE STDDEV 1 l AS z",
+           "[x nan y inf z 1.41");
+    expect("* FILTER split('1')<2", "Error converting");
+    expect("* FILTER @g>=2", "Error converting string 'G0' to number");
+    expect_value("(split('b')<'a')+(split('1')!=1)", "2");
+}
+
 Test(aggregate, keys_that_the_user_may_not_read_count_nowhere)
 {
     fixture.hidden = "k1";
