@@ -24,6 +24,7 @@ gf_library(modules
   search/find_reply.c
   search/highlight.c
   search/page.c
+  search/results.c
   search/selection.c
   search/selection_match.c
   search/tagvals.c

@@ -1,6 +1,8 @@
 /* A bounded binary heap of rows. */
 #include "modules/aggregate/best.h"
 
+#include "modules/search/top.h"
+
 static bool precedes(struct gf_work *work, const struct gf_best_order *order,
                      const struct gf_datum *a, const struct gf_datum *b)
 {
@@ -20,34 +22,22 @@ static bool precedes(struct gf_work *work, const struct gf_best_order *order,
     return descends ? sign > 0 : sign < 0;
 }
 
-static void slots_swap(struct gf_best_slot *slots, uint64_t a, uint64_t b)
-{
-    struct gf_best_slot slot = slots[a];
+struct ranking {
+    struct gf_work *work;
+    const struct gf_best_order *order;
+};
 
-    slots[a] = slots[b];
-    slots[b] = slot;
+static bool slot_precedes(const void *context, const void *first, const void *second)
+{
+    const struct gf_best_slot *a = first, *b = second;
+    const struct ranking *ranking = context;
+
+    return precedes(ranking->work, ranking->order, a->row, b->row);
 }
 
-static void sift_up(struct gf_best_slot *slots, uint64_t at, struct gf_work *work,
-                    const struct gf_best_order *order)
+static struct gf_top top_of(const struct gf_best *best, const struct ranking *ranking)
 {
-    for (; at > 0 && precedes(work, order, slots[(at - 1) / 2].row, slots[at].row);
-         at = (at - 1) / 2)
-        slots_swap(slots, at, (at - 1) / 2);
-}
-
-/* The root sinks to a leaf and rises again: most rows belong near the leaves, so this needs about
- * half of the usual comparisons. */
-static void sift_down(struct gf_best_slot *slots, uint64_t count, struct gf_work *work,
-                      const struct gf_best_order *order)
-{
-    uint64_t at = 0;
-
-    for (uint64_t child = 1; child < count; at = child, child = 2 * at + 1) {
-        child += child + 1 < count && precedes(work, order, slots[child].row, slots[child + 1].row);
-        slots_swap(slots, at, child);
-    }
-    sift_up(slots, at, work, order);
+    return (struct gf_top){best->slots, sizeof(*best->slots), slot_precedes, ranking};
 }
 
 static bool slot_fill(struct gf_best_slot *slot, struct gf_work *work, const struct gf_datum *row,
@@ -70,23 +60,27 @@ static bool slot_fill(struct gf_best_slot *slot, struct gf_work *work, const str
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
                    const struct gf_datum *row)
 {
+    struct ranking ranking = {work, order};
+    struct gf_best_slot slot = {0};
+
     if (best->count < order->limit) {
         struct gf_best_slot *slots = gf_work_grow(work, best->slots, best->count, sizeof(*slots));
 
-        if (!slots || !slot_fill(&slots[best->count], work, row, order->width))
+        if (!slots || !slot_fill(&slot, work, row, order->width))
             return;
         best->slots = slots;
-        sift_up(slots, best->count++, work, order);
-    } else if (best->count > 0 && precedes(work, order, row, best->slots[0].row) &&
-               slot_fill(&best->slots[0], work, row, order->width)) {
-        sift_down(best->slots, best->count, work, order);
+        gf_top_add(top_of(best, &ranking), best->count++, &slot);
+    } else if (best->count > 0 && precedes(work, order, row, best->slots[0].row)) {
+        slot = best->slots[0];
+        if (slot_fill(&slot, work, row, order->width))
+            gf_top_replace(top_of(best, &ranking), best->count, &slot);
     }
 }
 
 void gf_best_sort(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order)
 {
-    for (uint64_t count = best->count; count > 1 && gf_work_step(work, 1); count--) {
-        slots_swap(best->slots, 0, count - 1);
-        sift_down(best->slots, count - 1, work, order);
-    }
+    struct ranking ranking = {work, order};
+    struct gf_best_slot room;
+
+    gf_top_sort(top_of(best, &ranking), best->count, &room, work);
 }

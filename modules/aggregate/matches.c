@@ -80,8 +80,7 @@ bool gf_aggregate_matches_find(struct gf_aggregate_matches *matches, struct gf_b
     if (!gf_selection_visit(matches->plan->selection, matches->host, statistics, hit_copy, matches,
                             &matches->left_count))
         return false;
-    matches->loader =
-        gf_search_loader(gf_buf_bytes(&matches->copies));
+    matches->loader = gf_search_loader(gf_buf_bytes(&matches->copies));
     return true;
 }
 
@@ -160,7 +159,7 @@ static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
     const struct gf_layout *layout = &matches->plan->documents;
     struct gf_content *content = &matches->plan->content;
 
-    if (        !gf_content_open(content, matches->host, gf_datum_text(row[GF_KEY_PROPERTY])))
+    if (!gf_content_open(content, matches->host, gf_datum_text(row[GF_KEY_PROPERTY])))
         return false;
     for (uint32_t i = 0; i < layout->width && gf_work_ok(matches->scratch->work); i++) {
         if (layout->columns[i].origin == GF_PROPERTY_LOADED)

@@ -6,7 +6,7 @@
 #include "modules/aggregate/result.h"
 
 #include "core/text.h"
-#include "protocol/reply_budget.h"
+#include "modules/search/results.h"
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
@@ -73,7 +73,7 @@ static void datum_reply(struct gf_reply *reply, struct gf_loader *loader)
         for (uint32_t i = 0; i < value.length; i++)
             datum_reply(reply, loader);
     } else if (gf_datum_exists(value)) {
-        gf_reply_bulk_paced(reply, gf_datum_to_text(value, room), loader->pace);
+        gf_results_bytes(reply, gf_datum_to_text(value, room), loader->pace);
     } else {
         gf_reply_null(reply);
     }
@@ -85,7 +85,7 @@ static void row_reply(struct gf_reply *reply, struct gf_loader *loader)
 
     gf_reply_map(reply, count);
     for (uint64_t i = 0; i < count; i++) {
-        gf_reply_bulk_paced(reply, gf_load_bytes(loader), loader->pace);
+        gf_results_bytes(reply, gf_load_bytes(loader), loader->pace);
         datum_reply(reply, loader);
     }
 }
@@ -102,31 +102,20 @@ static void resp2_reply(struct gf_reply *reply, struct gf_loader *loader, uint64
 static void resp3_reply(struct gf_reply *reply, struct gf_loader *loader, uint64_t count,
                         uint64_t total)
 {
-    gf_reply_map(reply, 5);
-    gf_reply_status(reply, GF_BYTES("attributes"));
-    gf_reply_array(reply, 0);
-    gf_reply_status(reply, GF_BYTES("format"));
-    gf_reply_status(reply, GF_BYTES("STRING"));
-    gf_reply_status(reply, GF_BYTES("results"));
-    gf_reply_array(reply, count);
+    gf_results_begin(reply, count);
     for (uint64_t i = 0; i < count; i++) {
         gf_reply_map(reply, 2);
         gf_reply_status(reply, GF_BYTES("extra_attributes"));
         row_reply(reply, loader);
-        gf_reply_status(reply, GF_BYTES("values"));
-        gf_reply_array(reply, 0);
+        gf_results_end_row(reply);
     }
-    gf_reply_status(reply, GF_BYTES("total_results"));
-    gf_reply_int(reply, (int64_t)total);
-    gf_reply_status(reply, GF_BYTES("warning"));
-    gf_reply_array(reply, 0);
+    gf_results_end(reply, total);
 }
 
 void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, struct gf_reply *reply,
                         struct gf_pace *pace)
 {
-    struct gf_loader loader =
-        gf_search_loader(gf_buf_bytes(&result->rows));
+    struct gf_loader loader = gf_search_loader(gf_buf_bytes(&result->rows));
 
     loader.at += result->offset;
     loader.pace = pace;

@@ -15,7 +15,7 @@ struct gf_content {
     struct gf_content_source *sources;    /* owned */
     struct gf_search_host *host;          /* of the open key */
     const struct gf_object *object;       /* of the open key */
-    bool may_be_newer; /* the open key, than what the index showed */
+    bool may_be_newer;                    /* the open key, than what the index showed */
     const struct gf_content_source *root; /* the path $, once it has been needed */
     struct gf_buf text;                   /* owned; the last value of gf_content_get ... */
     enum gf_loaded kind;                  /* ... and what it was in the document */

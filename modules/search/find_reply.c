@@ -4,7 +4,7 @@
 
 #include "modules/search/find.h"
 #include "modules/search/wire.h"
-#include "protocol/reply_budget.h"
+#include "modules/search/results.h"
 
 #define DISTANCE_DIGITS 12
 #define SORT_KEY_DIGITS 17
@@ -18,10 +18,7 @@ static void label_reply(struct gf_reply *reply, const char *label)
 
 static void bytes_reply(const struct gf_find *find, struct gf_reply *reply, struct gf_bytes bytes)
 {
-    struct gf_pace *pace = find->plan.work->budget.pace;
-
-    gf_reply_bulk_paced(reply, bytes, pace);
-    gf_pace_step(pace, 1 + (uint32_t)(bytes.size / GF_PACE_STEP_SIZE));
+    gf_results_bytes(reply, bytes, find->plan.work->budget.pace);
 }
 
 static void number_reply(struct gf_reply *reply, const char *prefix, int digits, double number)
@@ -141,23 +138,13 @@ static uint64_t row_width(const struct gf_find *find)
 
 static void maps_reply(const struct gf_find *find, struct gf_reply *reply)
 {
-    gf_reply_map(reply, 5);
-    label_reply(reply, "attributes");
-    gf_reply_array(reply, 0);
-    label_reply(reply, "format");
-    gf_reply_status(reply, GF_BYTES("STRING"));
-    label_reply(reply, "results");
-    gf_reply_array(reply, find->page.count);
+    gf_results_begin(reply, find->page.count);
     for (uint64_t i = 0; i < find->page.count; i++) {
         gf_reply_map(reply, row_width(find) + 1);
         row_reply(find, &find->page.rows[i], reply);
-        label_reply(reply, "values");
-        gf_reply_array(reply, 0);
+        gf_results_end_row(reply);
     }
-    label_reply(reply, "total_results");
-    gf_reply_int(reply, (int64_t)find->total);
-    label_reply(reply, "warning");
-    gf_reply_array(reply, 0);
+    gf_results_end(reply, find->total);
 }
 
 void gf_find_reply(struct gf_search_plan *plan, struct gf_reply *reply)

@@ -3,6 +3,8 @@
 
 #include <math.h>
 
+#include "modules/search/top.h"
+
 struct gf_page gf_page_of(struct gf_work *work, enum gf_page_order order, uint64_t capacity)
 {
     struct gf_page page = {.work = work, .order = order};
@@ -33,9 +35,10 @@ static int values_compare(const struct gf_page *page, const struct gf_page_row *
                                              : gf_bytes_compare(a->text, b->text);
 }
 
-static bool is_before(const struct gf_page *page, const struct gf_page_row *a,
-                      const struct gf_page_row *b)
+static bool is_before(const void *context, const void *first, const void *second)
 {
+    const struct gf_page_row *a = first, *b = second;
+    const struct gf_page *page = context;
     int order = values_compare(page, a, b);
 
     gf_work_step(page->work, 1 + (a->text.size + a->key.size) / GF_PACE_STEP_SIZE);
@@ -55,47 +58,27 @@ bool gf_page_wants(const struct gf_page *page, const struct gf_page_row *row)
                                             is_before(page, row, page->rows));
 }
 
-/* Puts `row` in the place of the top of a heap of `count` rows. */
-static void top_replace(struct gf_page *page, struct gf_page_row row, uint64_t count)
+static struct gf_top top_of(const struct gf_page *page)
 {
-    struct gf_page_row *rows = page->rows;
-    uint64_t at = 0;
-
-    for (uint64_t child = 1; child < count; at = child, child = 2 * at + 1) {
-        child += child + 1 < count && is_before(page, &rows[child], &rows[child + 1]);
-        if (!is_before(page, &row, &rows[child]))
-            break;
-        rows[at] = rows[child];
-    }
-    rows[at] = row;
-}
-
-static void row_push(struct gf_page *page, const struct gf_page_row *row)
-{
-    uint64_t at = page->count++;
-
-    if (page->order != GF_PAGE_UNORDERED)
-        for (; at > 0 && is_before(page, &page->rows[(at - 1) / 2], row); at = (at - 1) / 2)
-            page->rows[at] = page->rows[(at - 1) / 2];
-    page->rows[at] = *row;
+    return (struct gf_top){page->rows, sizeof(*page->rows), is_before, page};
 }
 
 void gf_page_offer(struct gf_page *page, const struct gf_page_row *row)
 {
-    if (page->count < page->capacity)
-        row_push(page, row);
-    else if (gf_page_wants(page, row))
-        top_replace(page, *row, page->count);
+    if (!gf_page_wants(page, row))
+        return;
+    if (page->order == GF_PAGE_UNORDERED)
+        page->rows[page->count++] = *row;
+    else if (page->count < page->capacity)
+        gf_top_add(top_of(page), page->count++, row);
+    else
+        gf_top_replace(top_of(page), page->count, row);
 }
 
 void gf_page_sort(struct gf_page *page)
 {
-    if (page->order == GF_PAGE_UNORDERED)
-        return;
-    for (uint64_t count = page->count; count > 1 && gf_work_ok(page->work); count--) {
-        struct gf_page_row last = page->rows[count - 1];
+    struct gf_page_row room;
 
-        page->rows[count - 1] = page->rows[0];
-        top_replace(page, last, count - 1);
-    }
+    if (page->order != GF_PAGE_UNORDERED)
+        gf_top_sort(top_of(page), page->count, &room, page->work);
 }

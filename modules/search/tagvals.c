@@ -3,7 +3,7 @@
 #include "modules/search/engine.h"
 #include "modules/search/wire.h"
 #include "modules/shapes/rows.h"
-#include "protocol/reply.h"
+#include "modules/search/results.h"
 
 struct tagvals {
     struct gf_search_plan plan;
@@ -110,10 +110,9 @@ static void tagvals_reply(struct gf_search_plan *plan, struct gf_reply *reply)
     const struct gf_rows *tags = &((struct tagvals *)plan)->tags;
 
     gf_reply_set(reply, tags->count);
-    for (uint64_t i = 0; i < tags->count; i++) {
-        gf_reply_bulk(reply, *(const struct gf_bytes *)gf_rows_at(tags, i));
-        gf_pace_step(plan->work->budget.pace, 1);
-    }
+    for (uint64_t i = 0; i < tags->count; i++)
+        gf_results_bytes(reply, *(const struct gf_bytes *)gf_rows_at(tags, i),
+                         plan->work->budget.pace);
 }
 
 static void tagvals_destroy(struct gf_search_plan *plan)
