@@ -174,7 +174,7 @@ static void distances_collect(struct gf_query_tree *tree, struct gf_clause *clau
 bool gf_query_parse(struct gf_query_tree *tree, struct gf_bytes text)
 {
     const char *start = text.size ? text.data : "";
-    char room[GF_TERM_SIZE_MAX];
+    char room[GF_TAG_ROOM_SIZE];
     struct gf_syntax s = {
         .tree = tree,
         .work = tree->work,

@@ -231,9 +231,9 @@ static struct gf_clause *tag_create(struct gf_syntax *s, const struct gf_field *
     if (tag.size == 0)
         empty_check(s, field);
     if (clause && field)
-        clause->term.pattern.text = field->flags & GF_FIELD_CASESENSITIVE
-                                        ? gf_text_head(tag, GF_TERM_SIZE_MAX)
-                                        : folded(s, tag);
+        clause->term.pattern.text =
+            gf_work_copy(s->work, gf_tag_term(tag, field->flags & GF_FIELD_CASESENSITIVE,
+                                              &s->work->budget, s->room));
     return clause;
 }
 

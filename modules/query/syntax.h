@@ -23,7 +23,7 @@ struct gf_syntax {
     struct gf_stemmer stemmer;
     uint32_t depth;
     bool is_dialect_1;
-    char *room; /* GF_TERM_SIZE_MAX bytes */
+    char *room; /* GF_TAG_ROOM_SIZE bytes */
 };
 
 /* ---- bytes (syntax.c) ---------------------------------------------------------------------- */

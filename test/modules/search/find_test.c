@@ -109,6 +109,18 @@ Test(search_find, a_page_is_ordered_by_the_numbers_that_it_shows)
     expect_reply("*,SORTBY,v,RETURN,3,n,AS,v", ":2\r\n$2\r\nk0");
 }
 
+Test(search_find, long_tags_differ_by_their_ends)
+{
+    char line[5100];
+
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(line, sizeof(line), "k%d,g,%05000d", i, i);
+        query_put(&fixture, line);
+    }
+    (void)snprintf(line, sizeof(line), "@g:{%05000d},NOCONTENT", 1);
+    expect_reply(line, ":1\r\n$2\r\nk1");
+}
+
 Test(search_find, the_last_return_counts)
 {
     fill(&fixture, "k", 1);
