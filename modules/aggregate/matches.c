@@ -129,7 +129,7 @@ static struct gf_datum loaded_value(struct gf_aggregate_matches *matches,
     double number;
     bool is_numeric;
 
-    if (!gf_content_get(content, column->source, &text))
+    if (!(column->is_array ? gf_content_get : gf_content_first)(content, column->source, &text))
         return MISSING;
     if (content->kind == GF_LOADED_NULL)
         return GF_NULL_DATUM;

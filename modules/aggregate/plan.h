@@ -16,7 +16,7 @@ enum gf_property_origin {
     GF_PROPERTY_KEY,
     GF_PROPERTY_SCORE,
     GF_PROPERTY_DISTANCE,
-    GF_PROPERTY_TERMS, /* of the query, as a list */
+    GF_PROPERTY_TERMS,     /* of the query, as a list */
     GF_PROPERTY_INDEXED,   /* a number or a sort value in the index */
     GF_PROPERTY_LOADED,    /* a field of the document */
     GF_PROPERTY_ALL_FIELDS /* LOAD *: a list of names and values */
@@ -25,6 +25,9 @@ enum gf_property_origin {
 struct gf_property {
     struct gf_bytes name;
     bool is_hidden; /* it has no name, and no reply shows it */
+    /* From dialect 3 on, stages use the first match of a JSON path, and the reply shows all: */
+    bool shows_next; /* the reply has the value of the next column under this name ... */
+    bool is_array;   /* ... which is hidden, and has this flag */
     enum gf_property_origin origin;
     uint32_t distance_index;
     const struct gf_field *field; /* or NULL */

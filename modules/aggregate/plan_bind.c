@@ -54,13 +54,21 @@ static uint32_t loaded_add(struct gf_aggregate_plan *plan, struct gf_bytes ident
                            struct gf_bytes name)
 {
     struct gf_property column = {.name = name, .origin = GF_PROPERTY_KEY};
+    uint32_t index;
 
     if (!is_key(identifier)) {
         column.origin = GF_PROPERTY_LOADED;
         column.field = gf_schema_find(plan->base.request.schema, identifier);
         column.source = gf_content_source(&plan->content, identifier);
+        column.shows_next = gf_content_shows_arrays(&plan->content);
     }
-    return column_add(&plan->documents, plan->base.work, column);
+    index = column_add(&plan->documents, plan->base.work, column);
+    if (column.shows_next) {
+        column.is_hidden = column.is_array = true;
+        column.shows_next = false;
+        column_add(&plan->documents, plan->base.work, column);
+    }
+    return index;
 }
 
 static bool is_in_index(const struct gf_field *field)
@@ -177,10 +185,13 @@ static void expression_bind(struct gf_aggregate_plan *plan, struct gf_stage *sta
     struct gf_work *work = plan->base.work;
 
     stage->expression = gf_expression_parse(work, text, &names);
-    if (stage->kind == GF_STAGE_APPLY)
-        stage->column = gf_layout_find(plan->output, work, column.name)
-                            ? column_of(plan, column.name)
-                            : column_add(plan->output, work, column);
+    if (stage->kind != GF_STAGE_APPLY)
+        return;
+    stage->column = gf_layout_find(plan->output, work, column.name)
+                        ? column_of(plan, column.name)
+                        : column_add(plan->output, work, column);
+    if (gf_work_ok(work))
+        plan->output->columns[stage->column].shows_next = false;
 }
 
 static void sort_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)

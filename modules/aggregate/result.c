@@ -47,7 +47,7 @@ static uint64_t row_put(struct gf_search_wire *wire, const struct gf_aggregate_p
         if (column->origin == GF_PROPERTY_ALL_FIELDS && row[i].kind == GF_DATUM_LIST)
             count += fields_put(wire, plan, row[i]);
         else if (!column->is_hidden && row[i].kind != GF_DATUM_MISSING)
-            count += pair_put(wire, column->name, row[i]);
+            count += pair_put(wire, column->name, row[i + column->shows_next]);
     }
     return count;
 }

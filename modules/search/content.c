@@ -77,21 +77,37 @@ void gf_content_close(struct gf_content *content)
     content->object = NULL;
 }
 
-bool gf_content_get(struct gf_content *content, const struct gf_content_source *source,
-                    struct gf_bytes *ret_value)
+static bool value_load(struct gf_content *content, const struct gf_content_source *source,
+                       bool wants_all, struct gf_bytes *ret_value)
 {
     text_clear(content);
     content->kind = GF_LOADED_NOTHING;
     if (source->locator)
-        content->kind =
-            gf_locator_load(source->locator, content->object, content->host->now_ms,
-                            content->dialect >= 3, &content->plan->work->budget, &content->text);
+        content->kind = gf_locator_load(source->locator, content->object, content->host->now_ms,
+                                        wants_all, &content->plan->work->budget, &content->text);
     *ret_value = gf_buf_bytes(&content->text);
     if (content->kind == GF_LOADED_BOOLEAN && !source->is_sortable) { /* as in RediSearch */
         *ret_value = gf_bytes_is(*ret_value, "true") ? GF_BYTES("1") : GF_BYTES("0");
         content->kind = GF_LOADED_NUMBER;
     }
     return content->kind != GF_LOADED_NOTHING;
+}
+
+bool gf_content_shows_arrays(const struct gf_content *content)
+{
+    return content->dialect >= 3 && content->plan->request.schema->is_json;
+}
+
+bool gf_content_get(struct gf_content *content, const struct gf_content_source *source,
+                    struct gf_bytes *ret_value)
+{
+    return value_load(content, source, gf_content_shows_arrays(content), ret_value);
+}
+
+bool gf_content_first(struct gf_content *content, const struct gf_content_source *source,
+                      struct gf_bytes *ret_value)
+{
+    return value_load(content, source, false, ret_value);
 }
 
 struct visit {

@@ -37,5 +37,11 @@ typedef void (*gf_content_visitor)(void *context, struct gf_bytes name, struct g
 bool gf_content_get(struct gf_content *content, const struct gf_content_source *source,
                     struct gf_bytes *ret_value);
 
+/* gf_content_first - the same, but in any dialect only the first match of a path. */
+bool gf_content_first(struct gf_content *content, const struct gf_content_source *source,
+                      struct gf_bytes *ret_value);
+
+bool gf_content_shows_arrays(const struct gf_content *content);
+
 /* gf_content_visit - every field of the open hash, or the open JSON document under the name "$". */
 void gf_content_visit(struct gf_content *content, gf_content_visitor visitor, void *context);

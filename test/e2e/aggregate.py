@@ -117,6 +117,10 @@ class Json(Hashes):
     def write(self, sale):
         return ["JSON.SET", f"sale:{sale['id']}", "$", json.dumps({**sale, "v": [sale["id"]]})]
 
+    def test_dialect_3_computes_with_values_and_shows_arrays(self):
+        line = "LOAD 4 $.id AS id note FILTER @id<11 APPLY @id+1 AS note SORTBY 2 @id DESC MAX 1 DIALECT 3"
+        self.assertEqual(rows_of(self.ask("*", line)), [{"id": "[10]", "note": "11"}])
+
     def test_a_boolean_is_loaded_as_a_number(self):
         self.client.call("JSON.SET", "sale:0", "$.paid", "true")
         self.assertEqual(rows_of(self.ask("*", "INKEYS 1 sale:0 LOAD 3 $.paid AS paid FILTER @paid==1")),
