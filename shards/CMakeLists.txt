@@ -119,7 +119,8 @@ gf_library(shards
   source/translate.c
   source/writer.c
 
-  indexes/definition.c
+  indexes/backlog.c
+    indexes/definition.c
   indexes/edit.c
   indexes/indexes.c
   indexes/instance.c

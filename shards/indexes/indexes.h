@@ -19,6 +19,8 @@ struct gf_indexes {
     struct gf_list instances; /* gf_instance.link; dropped ones, too, until they are freed */
     struct gf_index_names names;
     uint64_t setting_hash; /* of the setting that they were made from */
+    uint64_t backlog_size; /* of all instances */
+    uint64_t backlog_size_max;
     bool has_left;
     /* Runs an FT.DROPINDEX or FT.DROP that deletes the documents, too. A room above sets it. */
     void (*drop_documents)(struct gf_exec *x);

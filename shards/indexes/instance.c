@@ -15,6 +15,7 @@ struct reader {
     struct gf_task *task;
     uint64_t passes_count; /* of the instance, when it came */
     enum gf_instance_entry result;
+    bool takes_starved;
 };
 
 /* What has changed in a partition that is away cannot be known. `counts_away`: assume something. */
@@ -38,6 +39,16 @@ static bool is_behind(const struct gf_instance *instance, bool counts_away)
 
 /* ---- readers --------------------------------------------------------------------------------- */
 
+/* The last pass has run, and has removed all that is no document any more. */
+static bool has_only_documents(const struct gf_instance *instance)
+{
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
+        if (instance->marks[i].is_void)
+            return false;
+    }
+    return instance->index && gf_budget_is_open(&instance->writer.budget);
+}
+
 /* Answers those that came before the pass with this number began. */
 static void readers_answer(struct gf_instance *instance, uint64_t pass,
                            enum gf_instance_entry result)
@@ -51,19 +62,25 @@ static void readers_answer(struct gf_instance *instance, uint64_t pass,
             return;
         gf_list_remove(link);
         reader->result = result;
-        instance->readers_count += result == GF_INSTANCE_ENTERED;
+        if (result == GF_INSTANCE_STARVED && reader->takes_starved && has_only_documents(instance))
+            reader->result = GF_INSTANCE_ENTERED;
+        instance->readers_count += reader->result == GF_INSTANCE_ENTERED;
         gf_task_wake(reader->task);
     }
 }
 
-enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task)
+enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
+                                         bool takes_starved)
 {
-    struct reader reader = {
-        .task = task, .passes_count = instance->passes_count, .result = GF_INSTANCE_CANCELLED};
+    struct reader reader = {.task = task,
+                            .passes_count = instance->passes_count,
+                            .result = GF_INSTANCE_CANCELLED,
+                            .takes_starved = takes_starved};
 
     if (instance->is_dropped)
         return GF_INSTANCE_DROPPED;
     if (!instance->is_writing && !is_behind(instance, true)) {
+        instance->is_starved = false;
         instance->readers_count++;
         readers_answer(instance, UINT64_MAX, GF_INSTANCE_ENTERED);
         return GF_INSTANCE_ENTERED;

@@ -39,6 +39,9 @@ struct gf_instance {
     struct gf_list waiting;     /* readers, oldest first */
     uint64_t passes_count;      /* that have begun */
     enum gf_pass_result result; /* of the last pass */
+    uint64_t backlog_size;      /* bytes that the marked keys may need (backlog.h) ... */
+    uint64_t backlog_ns;        /* ... as of this turn */
+    uint64_t document_size;     /* bytes in the index on average, at that time */
     uint32_t readers_count;
     uint32_t holders_count; /* with itself, until it is dismantled */
     bool is_writing;        /* the writer's task is live */
@@ -63,8 +66,12 @@ struct gf_instance *gf_instance_acquire(struct gf_instance *instance);
 void gf_instance_release(struct gf_instance *instance);
 
 /* gf_instance_enter - on the fiber of a task that holds the instance. Waits until the index has all
- * writes and expiries from before this call. It then stays as it is until gf_instance_leave. */
-enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task);
+ * writes and expiries from before this call. It then stays as it is until gf_instance_leave.
+ *
+ * takes_starved  enter also if documents are missing for lack of memory; `is_starved` then tells
+ */
+enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
+                                         bool takes_starved);
 void gf_instance_leave(struct gf_instance *instance);
 
 /* gf_instance_progress - the part of the keys that the scans have seen; 1 if none is under way. */

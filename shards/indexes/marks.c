@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "shards/indexes/backlog.h"
 #include "shards/indexes/instance.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -61,7 +62,10 @@ void gf_marks_changed(void *state, struct gf_bytes key)
         return;
     marks->has_overflowed = count > 2 * gf_keyspace_count(marks->keyspace) + SPARE_MARKS ||
                             !key_add(&marks->changed, key);
-    if (count == 0 && gf_core_here() == marks->instance->worker->core)
+    if (gf_dict_count(&marks->changed) == count || gf_core_here() != marks->instance->worker->core)
+        return;
+    gf_backlog_add(marks->instance);
+    if (count == 0)
         gf_instance_look_soon(marks->instance);
 }
 

@@ -1,6 +1,7 @@
 /* Brings an index up to date with its marks. See pass.h. */
 #include "shards/indexes/pass.h"
 
+#include "shards/indexes/backlog.h"
 #include "shards/indexes/marks.h"
 #include "shards/requests/execute.h"
 #include "shards/server.h"
@@ -10,6 +11,7 @@
 #define SCAN_KEYS_MIN 256u  /* of one partition in one pass */
 #define DROP_DOCUMENTS 64u  /* between two looks at the budget */
 #define BACKLOG_KEYS 64u    /* more marks in one partition: the writer falls behind */
+#define OVERDRAFT_PART 32u  /* of maxmemory */
 #define KEY_STEPS 8u        /* for a lookup */
 #define EVICTION_NS 200000u /* between two looks at whether eviction has caught up */
 
@@ -22,7 +24,8 @@ struct pass {
 
     /* Of the partition in turn. */
     struct gf_marks *marks;
-    struct gf_dict keys; /* taken from the marks */
+    struct gf_dict keys;   /* taken from the marks */
+    uint64_t changes_left; /* those of them that writes have marked, less the indexed ones */
     bool begins_anew;
 };
 
@@ -33,8 +36,8 @@ static bool pass_step(struct pass *pass, uint32_t count)
 
 /* ---- memory ---------------------------------------------------------------------------------- */
 
-/* Writes stop by what is resident, and the index only by what is accounted, which is less. So the
- * last writes that a full server has taken usually still fit into the index. */
+/* Writes stop by what is resident, and the index only by what is accounted, with an overdraft. So
+ * the last writes that a full server has taken still fit into the index. */
 static bool has_room(struct gf_worker *worker)
 {
     uint64_t limit = worker->settings.maxmemory;
@@ -43,7 +46,8 @@ static bool has_room(struct gf_worker *worker)
     if (may_evict && gf_worker_has_room(worker, 0))
         return true;
     return !worker->headroom.is_exhausted &&
-           (limit == 0 || (uint64_t)gf_server_memory(worker->server) <= limit);
+           (limit == 0 ||
+            (uint64_t)gf_server_memory(worker->server) <= limit + limit / OVERDRAFT_PART);
 }
 
 /* It may evict, so no key is open. */
@@ -91,6 +95,8 @@ static void key_index(struct pass *pass, struct gf_bytes key)
     struct gf_index *index = pass->instance->index;
     struct gf_pace *pace = &pass->task->pace;
 
+    pass->changes_left -= pass->changes_left > 0;
+    gf_backlog_note(pass->instance, pass->changes_left);
     (void)gf_dict_remove(&pass->marks->pending, key);
     if (key_read(pass, key)) {
         if (!pass->is_starved && room_await(pass) &&
@@ -189,6 +195,7 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
     pass->task->is_urgent |= pass->has_backlog;
     if (pass->begins_anew)
         partition_forget(pass);
+    pass->changes_left = gf_dict_count(&pass->keys);
     keys_index(pass);
     if (!pass->is_starved) {
         partition_scan(pass, SCAN_KEYS_MIN + changes_count);
@@ -231,6 +238,7 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     expired_mark(&pass);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         is_whole &= partition_index(&pass, &instance->marks[i]);
+    gf_backlog_end(instance);
     gf_extract_deinit(&pass.extract);
     instance->writer.is_urgent = pass.has_backlog;
     if (is_whole)
@@ -260,4 +268,5 @@ void gf_pass_dismantle(struct gf_instance *instance)
             return;
         gf_marks_deinit(marks, &task->pace);
     }
+    gf_backlog_end(instance);
 }

@@ -17,13 +17,14 @@ struct gf_worker;
 
 struct gf_background {
     struct gf_worker *worker;
-    struct gf_op work;       /* deferred while there is work for the next turn */
-    uint32_t next_partition; /* index into worker->owned: where the round goes on */
-    uint32_t round_idle;     /* partitions in a row that had nothing to do */
-    uint32_t ticks;          /* so far */
-    bool missed;             /* a round has passed over a partition that was not here */
-    uint64_t announced;      /* the activity at the last gf_expiry_announce; 0: one is due */
-    uint64_t expire_paused;  /* DEBUG SET-ACTIVE-EXPIRE 0 */
+    struct gf_op work;             /* deferred while there is work for the next turn */
+    uint32_t next_partition;       /* index into worker->owned: where the round goes on */
+    uint32_t round_idle;           /* partitions in a row that had nothing to do */
+    uint32_t ticks;                /* so far */
+    bool missed;                   /* a round has passed over a partition that was not here */
+    uint64_t announced;            /* the activity at the last gf_expiry_announce; 0: one is due */
+    uint64_t expire_paused;        /* DEBUG SET-ACTIVE-EXPIRE 0 */
+    uint64_t writes_wait_until_ns; /* for the indexes to catch up (indexes/backlog.h) */
     struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
 };
 

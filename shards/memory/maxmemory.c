@@ -314,14 +314,19 @@ static bool is_crowded(const struct gf_worker *worker)
            gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
 }
 
+static bool waits_for_others(const struct gf_worker *worker)
+{
+    return worker->core->now_ns < worker->background->writes_wait_until_ns ||
+           gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT);
+}
+
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
 {
     bool runs_writes = !worker->memory_hooks->follows(worker);
 
     worker->maxmemory.is_waiting = is_waiting && runs_writes;
     worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
-    if (runs_writes &&
-        (is_waiting || is_crowded(worker) || gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT)))
+    if (runs_writes && (is_waiting || is_crowded(worker) || waits_for_others(worker)))
         worker->attention |= GF_ATTENTION_MEMORY;
 }
 
@@ -331,7 +336,7 @@ bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
     if (worker->maxmemory.is_waiting)
         gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
                         "eviction falls behind: writes wait until memory is free");
-    return worker->maxmemory.is_waiting || gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT) ||
+    return worker->maxmemory.is_waiting || waits_for_others(worker) ||
            (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
 }
 

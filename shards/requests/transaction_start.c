@@ -19,6 +19,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#include <string.h>
+
 /* Adds what one command needs to the union: partitions of `plan`, each once. */
 static void union_add(struct gf_plan *all, const struct gf_plan *plan, uint8_t *seen)
 {
@@ -274,7 +276,9 @@ static bool goes_as_script(const struct gf_worker *worker, const struct gf_trans
         return true;
     for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
          i++) {
-        if (gf_may_drop_indexes(worker, transaction->commands[i].command))
+        const struct gf_command *command = transaction->commands[i].command;
+
+        if (gf_may_drop_indexes(worker, command) || strcmp(command->name, "FT.CREATE") == 0)
             return true;
     }
     if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))

@@ -170,30 +170,36 @@ static enum gf_txn_verdict run_anywhere(struct gf_batch *batch, struct gf_call *
     return gf_call_on_keys_here(batch, call);
 }
 
+/* The reply of the drop replaces that of the flush, so the client learns if the indexes stay. */
 static void indexes_drop(struct gf_batch *batch, const struct gf_call *flush)
 {
-    struct gf_chain unread = {0};
     struct gf_call call = *flush;
 
     call.words = &GF_BYTES("FT._DROPALL");
     call.words_count = 1;
     call.command = gf_registry_find(batch->hold.worker->plugins->registry, call.words[0]);
-    call.reply = &unread;
-    if (call.command && (call.command->flags & GF_HOME))
-        (void)gf_call_on_conn(batch, &call, gf_call_conn(batch, &call));
-    gf_chain_clear(&unread);
+    if (!call.command || !(call.command->flags & GF_HOME))
+        return;
+    gf_chain_clear(call.reply);
+    (void)gf_call_on_conn(batch, &call, gf_call_conn(batch, &call));
 }
 
 /* A client's flush of database 0 drops the indexes, too. That of REPLICAOF's source does not. */
 static enum gf_txn_verdict run_flush(struct gf_batch *batch, struct gf_call *call)
 {
-    size_t size_if_ok = gf_chain_size(call->reply) + strlen("+OK\r\n");
-    enum gf_txn_verdict verdict = run_anywhere(batch, call);
+    struct gf_chain *out = call->reply;
+    struct gf_chain reply = {0};
+    enum gf_txn_verdict verdict;
 
-    if (verdict == GF_TXN_GO && gf_chain_size(call->reply) == size_if_ok &&
+    call->reply = &reply;
+    verdict = run_anywhere(batch, call);
+    if (verdict == GF_TXN_GO && gf_chain_size(&reply) == strlen("+OK\r\n") &&
         (call->db == 0 || (call->command->traits & GF_ALL_DATABASES)) &&
         !GF_USER_IS_SOURCE(batch->job->user))
         indexes_drop(batch, call);
+    call->reply = out;
+    gf_chain_splice(out, &reply);
+    gf_chain_clear(&reply);
     return verdict;
 }
 

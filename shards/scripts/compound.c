@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
+#include "shards/clients/slow_event.h"
 #include "shards/map/keys.h"
 #include "shards/scripts/call_reply.h"
 #include "shards/scripts/job.h"
@@ -96,10 +97,14 @@ enum gf_txn_verdict gf_compound_run(struct gf_batch *batch, const struct gf_call
 static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_call call = gf_job_call(job);
+    enum gf_txn_verdict verdict;
 
-    if (call.command->traits & GF_FLUSHES)
-        return gf_call_on_keys(batch, &call);
-    return gf_compound_run(batch, &call, job->conn);
+    if (!(call.command->traits & GF_FLUSHES))
+        return gf_compound_run(batch, &call, job->conn);
+    verdict = gf_call_on_keys(batch, &call);
+    if (verdict == GF_TXN_GO && call.duration_ns >= batch->hold.worker->notable_ns)
+        gf_slow_event_add(job->conn, call.command, call.words, call.words_count, call.duration_ns);
+    return verdict;
 }
 
 void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,

@@ -3,6 +3,9 @@
  * Each round gets the keys of the next range of document numbers. They are deleted by ordinary DELs
  * of the client's user on a bridge, so no lock is held between two of them. The first error ends
  * the command. The index is still there then, and the command can be repeated.
+ *
+ * An index that lacks memory gets further documents as others go. So the sweep over all numbers is
+ * repeated until the index was complete throughout one.
  */
 #include "core/text.h"
 #include "modules/index/lookup.h"
@@ -14,13 +17,19 @@
 #include "shards/search/origin.h"
 #include "shards/worker.h"
 
-#define RANGE_COUNT 512u /* document numbers of one round */
+#define RANGE_COUNT 512u   /* document numbers of one round */
+#define IDLE_SWEEPS_MAX 3u /* a part may get room only after another one has had its pass */
+
+/* The bits of an answer's first number. */
+enum { HAS_MORE = 1u << 0, IS_STARVED = 1u << 1 };
 
 struct drop {
     struct gf_search_plan plan; /* first */
     /* Only the origin uses the rest. */
     struct gf_origin *origin;
     uint64_t first_doc;      /* of the next round */
+    bool was_starved;        /* some part, in this sweep */
+    uint32_t idle_sweeps;    /* that have ended since the last deletion */
     struct gf_bridge bridge; /* its `conn` is NULL unless it is open */
     struct gf_op wake;
     struct gf_chain commands; /* that are not submitted yet */
@@ -46,11 +55,16 @@ static bool drop_answer(struct gf_search_plan *plan, struct gf_search_host *host
     struct gf_loader loader = gf_search_loader(question);
     uint32_t first = question.size > 0 ? (uint32_t)gf_load_u64(&loader) : 0;
     uint32_t end = first < GF_NO_DOC - RANGE_COUNT ? first + RANGE_COUNT : GF_NO_DOC;
-    const struct gf_index *index = host->enter(host);
+    struct gf_host *own = gf_container(host, struct gf_host, host);
+    const struct gf_index *index;
 
+    own->takes_starved = true;
+    index = host->enter(host);
     if (!index)
         return false;
-    gf_search_put_u64(&wire, gf_docset_from(gf_index_all(index), end) != GF_NO_DOC);
+    gf_search_put_u64(&wire,
+                      (gf_docset_from(gf_index_all(index), end) != GF_NO_DOC ? HAS_MORE : 0u) |
+                          (own->instance->is_starved ? IS_STARVED : 0u));
     for (uint32_t doc = first; doc < end && gf_work_step(plan->work, 1); doc++) {
         if (gf_docset_has(gf_index_all(index), doc) &&
             (!host->may_read || host->may_read(host, gf_index_key(index, doc))))
@@ -69,6 +83,8 @@ static void replies_check(struct drop *drop)
     if (drop->bridge.has_overflowed)
         gf_budget_close(&drop->plan.work->budget, GF_BUDGET_NO_MEMORY);
     for (struct gf_bytes reply; (reply = gf_resp_next(&rest)).size > 0;) {
+        if (gf_bytes_equal(reply, GF_BYTES(":1\r\n")))
+            drop->idle_sweeps = 0;
         if (gf_text_take(&reply, "-"))
             gf_work_fail(drop->plan.work, "%.*s", (int)reply.size - 2, reply.data);
     }
@@ -142,11 +158,12 @@ static bool commands_run(struct drop *drop)
 static bool deletions_add(struct drop *drop, struct gf_bytes answer)
 {
     struct gf_loader loader = gf_search_loader(answer);
-    bool has_more = gf_load_u64(&loader) != 0;
+    uint64_t bits = gf_load_u64(&loader);
 
+    drop->was_starved |= (bits & IS_STARVED) != 0;
     while (gf_loader_ok(&loader) && gf_loader_left(&loader) > 0 && gf_work_step(drop->plan.work, 1))
         command_add(drop, (struct gf_bytes[]){GF_BYTES("DEL"), gf_load_bytes(&loader)}, 2);
-    return gf_search_loaded(drop->plan.work, &loader) && has_more;
+    return gf_search_loaded(drop->plan.work, &loader) && (bits & HAS_MORE);
 }
 
 /* With the client's own command, which its user is known to have. */
@@ -157,6 +174,15 @@ static bool definition_drop(struct drop *drop)
 
     command_add(drop, words, gf_bytes_is(words[0], "FT.DROP") ? 3 : 2);
     return commands_run(drop);
+}
+
+static bool sweep_repeat(struct drop *drop)
+{
+    if (++drop->idle_sweeps > IDLE_SWEEPS_MAX)
+        return gf_runner_fail(&drop->origin->runner, GF_INDEX_STARVED);
+    drop->first_doc = 0;
+    drop->was_starved = false;
+    return true;
 }
 
 static enum gf_search_next drop_merge(struct gf_search_plan *plan, const struct gf_bytes *answers,
@@ -171,10 +197,12 @@ static enum gf_search_next drop_merge(struct gf_search_plan *plan, const struct 
         has_more |= deletions_add(drop, answers[part]);
     if (!gf_work_ok(plan->work) || !commands_run(drop))
         return GF_SEARCH_FAILED;
-    if (!has_more)
+    if (!has_more && !drop->was_starved)
         return definition_drop(drop) ? GF_SEARCH_REPLY : GF_SEARCH_FAILED;
     gf_runner_renew(&drop->origin->runner); /* the limits are those of one round */
     drop->first_doc += RANGE_COUNT;
+    if (!has_more && !sweep_repeat(drop))
+        return GF_SEARCH_FAILED;
     gf_search_put_u64(&(struct gf_search_wire){plan->work, question}, drop->first_doc);
     return GF_SEARCH_ASK_AGAIN;
 }

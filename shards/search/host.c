@@ -15,7 +15,8 @@ static struct gf_host *host_of(struct gf_search_host *host)
 static struct gf_index *index_enter(struct gf_search_host *callbacks)
 {
     struct gf_host *host = host_of(callbacks);
-    enum gf_instance_entry result = gf_instance_enter(host->instance, &host->runner->task);
+    enum gf_instance_entry result =
+        gf_instance_enter(host->instance, &host->runner->task, host->takes_starved);
 
     if (result == GF_INSTANCE_ENTERED) {
         host->passes_count = host->instance->passes_count;

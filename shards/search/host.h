@@ -29,6 +29,7 @@ struct gf_host {
     struct gf_rights_request rights;
     struct gf_task_key key; /* between `open` and `close` */
     uint64_t passes_count;  /* of the instance at `enter`; UINT64_MAX before */
+    bool takes_starved;     /* for gf_instance_enter; an engine may set it */
 };
 
 /* gf_host_parse - the order's plan, in the runner's work; or NULL. */

@@ -33,8 +33,8 @@ def random_write(chance):
 
 
 class Case(unittest.TestCase):
-    def start(self, *options):
-        self.server = self.enterContext(start_server(*OPTIONS, *options, cores=2))
+    def start(self, *options, cores=2):
+        self.server = self.enterContext(start_server(*OPTIONS, *options, cores=cores))
         self.use(self.server)
 
     def use(self, node):
@@ -108,6 +108,19 @@ class Definitions(Case):
             replies = self.client.pipeline([*flush, ("FT._LIST",), ("DBSIZE",)])
             self.assertEqual(list(map(plain, replies[-2:])), [[], 0], flush)
 
+    def test_a_flush_needs_no_further_rights_and_is_reported(self):
+        self.start("--slowlog-log-slower-than", 0, "--disabled-commands", "FT._DROPALL")
+        self.client.pipeline([("MULTI",), ("FT.CREATE", "i", *SCHEMA), ("FLUSHDB",), ("EXEC",)])
+        self.create()
+        self.must("ACL", "SETUSER", "default", "-@search", "+FT._LIST")
+        monitor = self.enterContext(self.server.client(60))
+        monitor.call("MONITOR")
+        self.assertEqual(self.client.call("FLUSHALL"), OK)
+        self.assertEqual(self.must("FT._LIST"), [])
+        self.assertIn([b"FLUSHALL"], [entry[3] for entry in self.must("SLOWLOG", "GET")])
+        seen = iter(lambda: monitor.read().value.split()[-1], b'"FT._LIST"')
+        self.assertEqual(list(seen).count(b'"FLUSHALL"'), 1)
+
     def test_restarts_and_rewrites(self):
         options = ("--durability", "sync", "--log-piece-size", "8kb")
         odd = b"a; %41\n\0\xff"
@@ -118,6 +131,7 @@ class Definitions(Case):
         for seed in range(2):
             self.churn(seed)
             self.server.kill()
+            self.server.cores = 1 + 2 * seed
             self.server.restart(*OPTIONS, *options)
             self.use(self.server)
             self.assertTrue(eventually(lambda: self.info("loading") == 0, 30))
@@ -169,6 +183,28 @@ class Keys(Case):
                 self.assertEqual(self.count("@n:[99 99]"), 0)
         self.assertEqual(self.count("@n:[1 1]"), 6)
 
+    def test_a_build_that_waits_for_a_key(self):
+        self.start("--busy-reply-threshold", 1, "--partitions", 2)
+        self.fill(2000)
+        self.enterContext(self.server.client(60)).send("EVAL", "while true do end", 2000, *self.must("KEYS", "*"))
+        self.assertTrue(eventually(lambda: self.client.call("HLEN", "d:0").is_error(), 30))
+        self.create()
+        self.assertIn(b"LOADING", self.client.call("FT.SEARCH", "i", "*", "TIMEOUT", 20).value)
+        self.must("SCRIPT", "KILL")     # the server then stops during the build
+
+    def test_a_long_query_does_not_keep_others_out(self):
+        self.start("--command-slice-elements", 1)
+        self.must("FT.CREATE", "i", "SCHEMA", "t", "TEXT")
+        self.must("HSET", "a", "t", " ".join(f"w{i}" for i in range(9000)))
+        self.count()
+        self.must("CONFIG", "SET", "search-timeout", 3000)
+        with ThreadPoolExecutor() as pool, self.server.client(60) as slow:
+            query = "|".join(f"*q{i}*" for i in range(900))
+            reply = pool.submit(slow.call, "FT.SEARCH", "i", query, "TIMEOUT", 0, "DIALECT", 2)
+            while not reply.done():
+                self.client.pipeline([("HINCRBY", "{a}b", "t", 1), ("FT.SEARCH", "i", "none", "TIMEOUT", 0)])
+        self.assertIn(b"kept others waiting", reply.result().value)
+
     def test_more_marks_than_are_kept(self):
         self.start()
         self.create()
@@ -194,6 +230,11 @@ class Memory(Case):
         self.assertTrue(eventually(lambda: self.info("loading") == 0, 30))
         return limit
 
+    def create_heavy(self):
+        """An index of six times the size of its keys."""
+        fields = (f"v AS v{i} VECTOR FLAT 6 TYPE FLOAT32 DIM 4096 DISTANCE_METRIC L2" for i in range(6))
+        self.must("FT.CREATE", "i", "SCHEMA", *" ".join(fields).split())
+
     def totals(self):
         replies = [self.client.call("FT.SEARCH", name, "*", "LIMIT", 0, 0) for name in "ijkl"]
         return {it.value[:3] if it.is_error() else plain(it)[0] for it in replies}
@@ -204,6 +245,24 @@ class Memory(Case):
         self.assertLess(self.info("used_memory"), limit * 1.2)
         self.assertEqual(self.client.call("DEL", *(f"d:{i}" for i in range(20, self.COUNT))), number(self.COUNT - 20))
         self.assertTrue(eventually(lambda: self.totals() == {20}, 30))
+
+    def test_documents_can_be_dropped_without_room(self):
+        self.start()
+        self.client.pipeline([("HSET", f"d:{i}", "v", b"%04d" % i * 4096) for i in range(self.COUNT)])
+        self.must("CONFIG", "SET", "maxmemory", self.info("used_memory") * 2 + (16 << 20))
+        self.create_heavy()
+        self.assertIn(b"OOM", self.client.call("FT.SEARCH", "i", "*").value)
+        self.must("FT.DROPINDEX", "i", "DD")
+        self.assertEqual(self.must("DBSIZE"), 0)
+
+    def test_writes_do_not_outrun_the_index(self):
+        self.start(cores=1)
+        self.create_heavy()
+        self.must("CONFIG", "SET", "maxmemory", self.info("used_memory") * 2 + (48 << 20))
+        for count in (10, 20, 2 * self.COUNT):      # the first ones show how large a document is
+            self.client.pipeline([("HSET", f"d:{i}", "v", b"%04d" % i * 4096) for i in range(count)])
+            self.assertEqual(self.count(), self.must("DBSIZE"))
+        self.assertLess(self.count(), self.COUNT)
 
     def test_a_cache_evicts(self):
         limit = self.overfill("--maxmemory-policy", "allkeys-lru")

@@ -39,7 +39,7 @@ class Conversion(Case):
         for words in (("FUNCTION", "LOAD", LIBRARY % ("gone", "gone")),
                       ("FUNCTION", "LOAD", LIBRARY % ("kept", "kept")),
                       ("FUNCTION", "DELETE", "gone"), ("CONFIG", "SET", "timeout", 5000),
-                      ("CONFIG", "SET", "timeout", 7000)):
+                      ("CONFIG", "SET", "timeout", 7000), ("FT.CREATE", "i", "SCHEMA", "t", "TAG")):
             self.assertFalse(node.call(*words).is_error())
 
     def check_shared(self, cluster):
@@ -47,6 +47,7 @@ class Conversion(Case):
             self.assertEqual(node.call("FCALL", "kept", 0), resp.number(42))
             self.assertTrue(node.call("FCALL", "gone", 0).is_error())
             self.assertEqual(node.call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
+            self.assertEqual(resp.plain(node.call("FT._LIST")), [b"i"])
 
 
 class Orderly(Conversion):

@@ -2,7 +2,7 @@
  * they are settings that CONFIG REWRITE's file says again.
  *
  * The first byte of the input says which of the three the rest is; words of the command line and
- * variables end with a zero byte.
+ * variables end with a zero byte. Each input is also read as the text of `search-indexes`.
  */
 #include "fuzz/fuzz.h"
 
@@ -12,6 +12,7 @@
 #include "core/assert.h"
 #include "core/driver.h"
 #include "core/error.h"
+#include "shards/indexes/definition.h"
 #include "shards/settings/settings.h"
 
 #define INPUT_MAX 4096
@@ -160,6 +161,22 @@ static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes
     gf_free(GF_MEMORY_OTHER, text_twice);
 }
 
+static void assert_definitions_rewritten(struct gf_bytes rest)
+{
+    for (struct gf_definition it = {0}, again = {0}; gf_definition_next(&rest, &it);) {
+        struct gf_buf text = {0};
+        struct gf_bytes line;
+
+        gf_definition_write(&text, GF_DEFINITION_INDEX, it.words, it.words_count);
+        line = gf_buf_bytes(&text);
+        GF_ASSERT(gf_definition_next(&line, &again) && again.words_count == it.words_count);
+        for (uint32_t i = 0; i < it.words_count; i++)
+            GF_ASSERT(gf_bytes_equal(it.words[i], again.words[i]));
+        GF_ASSERT(!gf_definition_next(&line, &again));
+        gf_buf_deinit(&text);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_settings settings;
@@ -169,6 +186,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size < 1 || size > INPUT_MAX)
         return 0;
+    assert_definitions_rewritten((struct gf_bytes){(const char *)data, size});
     memcpy(text, data + 1, size - 1); /* the command line is anybody's to change */
     if (data[0] == 'a' || data[0] == 'e') {
         error = load_words(data[0] == 'e', text, size - 1, &settings);
@@ -178,7 +196,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (error != GF_OK)
         return 0;
-    if (!settings.user[0]) /* users are checked and worded anew first: see rules_fuzz.c */
+    /* Users are checked and worded anew first (rules_fuzz.c). Indexes are not added to a file. */
+    if (!settings.user[0] && !settings.search_indexes[0])
         assert_rewritten(&settings, old);
     gf_settings_deinit(&settings);
     return 0;
