@@ -12,6 +12,7 @@
 #include "core/assert.h"
 #include "core/driver.h"
 #include "core/error.h"
+#include "core/text.h"
 #include "shards/indexes/definition.h"
 #include "shards/settings/settings.h"
 
