@@ -143,5 +143,6 @@ void gf_indexes_deinit(struct gf_worker *worker)
     while ((link = gf_list_peek_front(&worker->indexes->instances)))
         gf_instance_destroy(gf_container(link, struct gf_instance, link));
     gf_tasks_deinit(&worker->indexes->tasks);
+    gf_free(GF_MEMORY_OTHER, worker->indexes->stamps);
     gf_free(GF_MEMORY_OTHER, worker->indexes);
 }

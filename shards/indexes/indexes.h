@@ -21,6 +21,8 @@ struct gf_indexes {
     uint64_t setting_hash; /* of the setting that they were made from */
     uint64_t backlog_size; /* of all instances */
     uint64_t backlog_size_max;
+    uint64_t stamp;   /* counts the changes that writers have made */
+    uint64_t *stamps; /* of the last one, by the hash of its key (marks.c); or NULL; owned */
     bool has_left;
     /* Runs an FT.DROPINDEX or FT.DROP that deletes the documents, too. A room above sets it. */
     void (*drop_documents)(struct gf_exec *x);

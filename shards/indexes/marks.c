@@ -4,11 +4,12 @@
 #include <stdlib.h>
 
 #include "shards/indexes/backlog.h"
-#include "shards/indexes/instance.h"
+#include "shards/indexes/indexes.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 #define SPARE_MARKS 4096u
+#define STAMPS_COUNT 16384u
 
 static int marks_compare(const void *partition, const void *marks)
 {
@@ -27,7 +28,10 @@ struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partit
 void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, uint16_t partition)
 {
     uint64_t seed = instance->worker->server->hash_seed;
+    struct gf_indexes *indexes = instance->worker->indexes;
 
+    if (!indexes->stamps)
+        indexes->stamps = gf_alloc_zero(GF_MEMORY_OTHER, STAMPS_COUNT * sizeof(uint64_t));
     *marks = (struct gf_marks){.instance = instance, .partition = partition, .is_void = true};
     gf_dict_init(&marks->changed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
@@ -85,6 +89,7 @@ void gf_marks_observe(struct gf_marks *marks, struct gf_keyspace *keyspace)
     if (keyspace)
         gf_observer_attach(&marks->instance->observer, keyspace, marks);
     marks->keyspace = keyspace;
+    marks->stamp = ++marks->instance->worker->indexes->stamp;
     marks->cursor = 0;
     marks->is_scanning = keyspace && gf_keyspace_count(keyspace) > 0;
     marks->has_overflowed = false;
@@ -100,6 +105,22 @@ bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *
 {
     return gf_marks_are_valid(marks, partition) && !marks->is_scanning &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
+}
+
+void gf_marks_stamp(struct gf_marks *marks, uint64_t hash)
+{
+    struct gf_indexes *indexes = marks->instance->worker->indexes;
+
+    indexes->stamps[hash % STAMPS_COUNT] = ++indexes->stamp;
+}
+
+bool gf_marks_may_have_seen(const struct gf_marks *marks, struct gf_bytes key, uint64_t hash,
+                            uint64_t stamp)
+{
+    return marks->stamp > stamp ||
+           marks->instance->worker->indexes->stamps[hash % STAMPS_COUNT] > stamp ||
+           gf_dict_find(&marks->changed, key, NULL) || gf_dict_find(&marks->pending, key, NULL) ||
+           (marks->taken && gf_dict_find(marks->taken, key, NULL));
 }
 
 static void scan_visit(void *context, struct gf_object *object)

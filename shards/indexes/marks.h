@@ -21,7 +21,9 @@ struct gf_marks {
     struct gf_dict changed; /* by writes */
 
     /* These are the writer's. */
-    struct gf_dict pending; /* scanned, expired, or left out for lack of memory */
+    struct gf_dict pending;      /* scanned, expired, or left out for lack of memory */
+    const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
+    uint64_t stamp;              /* gf_indexes.stamp when the scan began */
     uint64_t cursor;
     bool is_scanning;
     bool is_void; /* the partition's documents must go, and a new scan begin */
@@ -38,6 +40,9 @@ void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 /* gf_marks_add_pending - without memory the marks become void. */
 void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key);
 
+/* gf_marks_stamp - the writer reads the key with this hash anew. */
+void gf_marks_stamp(struct gf_marks *marks, uint64_t hash);
+
 /* The callbacks of the instance's observer. */
 void gf_marks_changed(void *state, struct gf_bytes key);
 void gf_marks_ended(void *state);
@@ -50,6 +55,10 @@ void gf_marks_observe(struct gf_marks *marks, struct gf_keyspace *keyspace);
 /* gf_marks_are_valid - they tell all that the index lacks. gf_marks_are_done - that is nothing. */
 bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition);
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition);
+
+/* gf_marks_may_have_seen - valid marks may have had the key since gf_indexes.stamp was `stamp`. */
+bool gf_marks_may_have_seen(const struct gf_marks *marks, struct gf_bytes key, uint64_t hash,
+                            uint64_t stamp);
 
 /* gf_marks_scan - looks at about `count` more keys. Those that the index covers become pending. */
 void gf_marks_scan(struct gf_marks *marks, uint32_t count);

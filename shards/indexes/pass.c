@@ -81,6 +81,7 @@ static bool key_read(struct pass *pass, struct gf_bytes name)
         pass->marks->is_void = true;
         return false;
     }
+    gf_marks_stamp(pass->marks, key.hash);
     pass->marks->is_void |= key.keyspace != pass->marks->keyspace;
     is_document = key.object && gf_schema_takes(schema, key.object);
     if (is_document && !pass->is_starved)
@@ -113,6 +114,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
 static void keys_take(struct pass *pass, struct gf_dict *keys)
 {
     pass->keys = *keys;
+    pass->marks->taken = &pass->keys;
     gf_dict_init(keys, GF_DICT_KEYS, keys->hash_seed);
 }
 
@@ -129,6 +131,7 @@ static void keys_index(struct pass *pass)
         else
             pass->marks->is_void = true;
     }
+    pass->marks->taken = NULL;
     gf_dict_free_paced(&pass->keys, &pass->task->pace);
 }
 

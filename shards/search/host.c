@@ -19,7 +19,7 @@ static struct gf_index *index_enter(struct gf_search_host *callbacks)
         gf_instance_enter(host->instance, &host->runner->task, host->takes_starved);
 
     if (result == GF_INSTANCE_ENTERED) {
-        host->passes_count = host->instance->passes_count;
+        host->stamp = host->instance->worker->indexes->stamp;
         host->runner->entered = host->instance;
         host->runner->blocks_since_ns = 0;
         return host->instance->index;
@@ -78,11 +78,11 @@ static bool key_may_have_changed(struct gf_search_host *callbacks)
     const struct gf_worker *worker = instance->worker;
     const struct gf_marks *marks = gf_marks_of(instance, host->key.partition);
 
-    return instance->passes_count != host->passes_count || instance->is_dropped ||
+    return host->stamp == 0 || instance->is_dropped ||
            gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core) ||
            gf_locks_is_away(&worker->locks, marks->partition) ||
            !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
-           gf_dict_find(&marks->changed, host->key.key, NULL);
+           gf_marks_may_have_seen(marks, host->key.key, host->key.hash, host->stamp);
 }
 
 /* A core that does not know the user yet must not answer as if it had no documents. */
@@ -173,7 +173,6 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
                  .open = key_open,
                  .close = key_close,
                  .may_have_changed = key_may_have_changed},
-        .passes_count = UINT64_MAX,
         .runner = runner,
         .instance = gf_indexes_find(worker, order->words[1]),
     };

@@ -28,7 +28,7 @@ struct gf_host {
     struct gf_user *user;         /* held; NULL: it may do everything */
     struct gf_rights_request rights;
     struct gf_task_key key; /* between `open` and `close` */
-    uint64_t passes_count;  /* of the instance at `enter`; UINT64_MAX before */
+    uint64_t stamp;         /* gf_indexes.stamp at `enter`; 0 before */
     bool takes_starved;     /* for gf_instance_enter; an engine may set it */
 };
 

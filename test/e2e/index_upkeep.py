@@ -183,6 +183,16 @@ class Keys(Case):
                 self.assertEqual(self.count("@n:[99 99]"), 0)
         self.assertEqual(self.count("@n:[1 1]"), 6)
 
+    def test_loaded_values_match_the_query_beside_writes(self):
+        self.start("--command-slice-elements", 5)
+        self.create()
+        self.fill()
+        with ThreadPoolExecutor() as pool, self.server.client(60) as writer:
+            writes = pool.submit(lambda: [writer.call("HSET", f"d:{i % 100}", "n", i % 3) for i in range(600)])
+            while not writes.done():
+                for row in self.must("FT.AGGREGATE", "i", "@n:[1 1]", "LOAD", "*")[1:]:
+                    self.assertEqual(row, [b"n", b"1"])
+
     def test_a_build_that_waits_for_a_key(self):
         self.start("--busy-reply-threshold", 1, "--partitions", 2)
         self.fill(2000)
