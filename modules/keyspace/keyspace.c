@@ -459,7 +459,7 @@ static struct gf_object *object_resize(struct gf_keyspace *keyspace, uint64_t ha
 /* An extended id lives where the encoding would (object.h). */
 static void encoding_write(struct gf_object *object, uint8_t encoding)
 {
-    if (object->type != GF_TYPE_STREAM)
+    if (object->encoding != encoding && object->type != GF_TYPE_STREAM)
         object->encoding = encoding & 15u;
 }
 

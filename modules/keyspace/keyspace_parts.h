@@ -31,6 +31,7 @@ struct gf_keyspace {
     struct gf_buf uses;                     /* ... the notes; owned */
     struct gf_tap *tap;                     /* or NULL; owned (pieces.h) */
     struct gf_buf observers;                /* with their states (observer.c) */
+    uint64_t observed_initials;             /* bits for the first bytes of their prefixes */
     uint8_t heeds[UINT8_MAX + 1];           /* enum gf_heed, by gf_object_form */
 };
 

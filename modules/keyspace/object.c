@@ -86,8 +86,9 @@ static void bytes_write(char *place, struct gf_bytes bytes)
 
 /* Write everything but the access time and the bytes of a block. The key may be the object's
  * own. */
-static void object_write(struct gf_object *object, const struct gf_object_draft *draft,
-                         const struct shape *shape)
+static inline __attribute__((always_inline)) void object_write(struct gf_object *object,
+                                                               const struct gf_object_draft *draft,
+                                                               const struct shape *shape)
 {
     char *part = (char *)(object + 1);
     uint32_t key_size = (uint32_t)draft->key.size;
@@ -106,7 +107,6 @@ static void object_write(struct gf_object *object, const struct gf_object_draft 
     object->type = draft->type & 15u;
     object->encoding = draft->encoding & 15u;
     if (GF_UNLIKELY(draft->type >= GF_TYPES_MAX)) {
-        GF_ASSERT(draft->encoding == 0);
         object->type = GF_TYPE_STREAM;
         object->encoding = (draft->type - GF_TYPES_MAX + 1) & 7u;
     }
@@ -186,7 +186,8 @@ static bool capacity_suits(size_t capacity, size_t size)
 }
 
 /* Is `size` sure to suit the object's block? Answered from the header alone where it can be. */
-static bool object_suits(const struct gf_object *object, size_t size)
+static inline __attribute__((always_inline)) bool object_suits(const struct gf_object *object,
+                                                               size_t size)
 {
     if (!(object->flags & GF_OBJECT_LARGE) && size <= GF_SLAB_SIZE_MAX &&
         gf_slab_size(size) == gf_slab_size(gf_object_size(object)))

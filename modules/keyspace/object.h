@@ -164,7 +164,8 @@ static inline struct gf_object_block gf_object_block(const struct gf_object *obj
 
 /* gf_object_bytes - the value of a type whose values are bytes, inside the object or (when long) in
  * a block of its own. */
-static inline struct gf_bytes gf_object_bytes(const struct gf_object *object)
+static inline __attribute__((always_inline)) struct gf_bytes
+gf_object_bytes(const struct gf_object *object)
 {
     if (__builtin_expect((object->flags & GF_OBJECT_BLOCK) != 0, 0)) {
         struct gf_object_block block = gf_object_block(object);

@@ -58,16 +58,30 @@ bool gf_observer_adopt(const struct gf_observer *observer, struct gf_object *obj
     return true;
 }
 
-void gf_keyspace_changed(struct gf_keyspace *keyspace, struct gf_object *object)
+/* Not inlined: a key that no observer covers would save registers for it. */
+static __attribute__((noinline)) void observers_tell(struct gf_keyspace *keyspace,
+                                                     struct gf_object *object)
 {
-    if (object->type == GF_TYPE_HASH)
-        object->encoding &= ~GF_HASH_OBSERVED & 15u;
     for (size_t i = 0; i < attachments_count(keyspace); i++) {
         const struct attachment *it = attachment_at(keyspace, i);
 
         if (gf_observer_adopt(it->observer, object))
             it->observer->changed(it->state, gf_object_key(object));
     }
+}
+
+/* A bit for the first byte of a key or a prefix. */
+static uint64_t initial_of(struct gf_bytes text)
+{
+    return text.size > 0 ? (uint64_t)1 << (text.data[0] & 63) : UINT64_MAX;
+}
+
+void gf_keyspace_changed(struct gf_keyspace *keyspace, struct gf_object *object)
+{
+    if (object->type == GF_TYPE_HASH)
+        object->encoding &= ~GF_HASH_OBSERVED & 15u;
+    if (keyspace->observed_initials & initial_of(gf_object_key(object)))
+        observers_tell(keyspace, object);
 }
 
 void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object, int64_t count)
@@ -91,12 +105,24 @@ static uint8_t heeds_of(const struct gf_object *object, uint32_t types)
     return GF_HEED_NEW | GF_HEED_KNOWN;
 }
 
+static uint64_t initials_of(const struct gf_observer *observer)
+{
+    uint64_t initials = observer->prefixes_count > 0 ? 0 : UINT64_MAX;
+
+    for (uint32_t i = 0; i < observer->prefixes_count; i++)
+        initials |= initial_of(observer->prefixes[i]);
+    return initials;
+}
+
 static void heeds_renew(struct gf_keyspace *keyspace)
 {
     uint32_t types = 0;
 
-    for (size_t i = 0; i < attachments_count(keyspace); i++)
+    keyspace->observed_initials = 0;
+    for (size_t i = 0; i < attachments_count(keyspace); i++) {
         types |= attachment_at(keyspace, i)->observer->types;
+        keyspace->observed_initials |= initials_of(attachment_at(keyspace, i)->observer);
+    }
     for (uint32_t i = 0; i < GF_COUNT(keyspace->heeds); i++) {
         const struct gf_object object = {.type = i & 15u, .encoding = i >> 4 & 15u};
 
