@@ -20,7 +20,7 @@ static bool is_dict(const struct gf_hash *hash)
     return (gf_object_encoding(hash->object) & GF_HASH_DICT) != 0;
 }
 
-struct gf_hash_packed gf_hash_packed_of(const struct gf_object *object)
+inline struct gf_hash_packed gf_hash_packed_of(const struct gf_object *object)
 {
     struct gf_bytes bytes = gf_object_bytes(object);
 

@@ -67,8 +67,8 @@ uint64_t gf_keyspace_hash(uint64_t hash_seed, struct gf_bytes key)
     return gf_hash64(key.data, key.size, hash_seed);
 }
 
-struct gf_object *gf_keyspace_find(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key,
-                                   uint64_t now_ms)
+__attribute__((flatten)) struct gf_object *
+gf_keyspace_find(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key, uint64_t now_ms)
 {
     /* Nearly always it is the one. */
     struct gf_object *object = (struct gf_object *)gf_table_guess(&keyspace->table, hash);
@@ -168,8 +168,9 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
 /* Storing. */
 
 /* Another object with the same key: into the bucket with it, away with the old one. */
-static void object_swap(struct gf_keyspace *keyspace, const struct gf_table_place *place,
-                        struct gf_object *old, struct gf_object *object, enum gf_heed heed)
+static inline __attribute__((always_inline)) void
+object_swap(struct gf_keyspace *keyspace, const struct gf_table_place *place, struct gf_object *old,
+            struct gf_object *object, enum gf_heed heed)
 {
     object->access = old->access;
     account_remove(keyspace, old);
@@ -196,10 +197,9 @@ static bool object_overwrite(struct gf_keyspace *keyspace, const struct gf_table
 {
     bool is_done;
 
-    /* Most values are short strings that never expire: no account, bucket or tap needs to know.
-     * Observers of strings hear of it in gf_exec_changed or gf_keyspace_give. */
-    if (object->flags == 0 && draft->expire_ms == 0 && object->type == GF_TYPE_STRING &&
-        draft->type == GF_TYPE_STRING)
+    /* Most values are short and never expire: no account, bucket, tap or observer needs to know. */
+    if (object->flags == 0 && draft->expire_ms == 0 && object->type == draft->type &&
+        !(keyspace->heeds[gf_object_form(object)] | (draft->encoding & GF_ENCODING_GOES)))
         return gf_object_overwrite(object, draft);
     tap_lose(keyspace, object);
     account_remove(keyspace, object);
@@ -299,8 +299,6 @@ struct gf_object *gf_keyspace_give(struct gf_keyspace *keyspace, uint64_t hash, 
 
     if (!object)
         return NULL;
-    if (GF_UNLIKELY(keyspace->heap->observers_count > 0))
-        gf_keyspace_changed(keyspace, object);
     if (block && gf_object_bytes(object).data != block)
         gf_free(GF_MEMORY_DATA, block); /* short: it was copied */
     *value = (struct gf_value){0};
@@ -424,7 +422,7 @@ static size_t slack_of(const struct gf_object *object, size_t size)
 {
     bool is_raw = object->type == GF_TYPE_STRING && object->encoding == GF_STRING_RAW;
 
-    if (!is_raw && (gf_object_type(object) != GF_TYPE_JSON || size <= UINT16_MAX))
+    if (!is_raw && (size <= UINT16_MAX || gf_object_type(object) != GF_TYPE_JSON))
         return 0;
     return size / 8 > SLACK_MAX && size <= GF_EXTENT_SIZE_MAX ? SLACK_MAX : size / 8;
 }
@@ -459,7 +457,7 @@ static struct gf_object *object_resize(struct gf_keyspace *keyspace, uint64_t ha
 /* An extended id lives where the encoding would (object.h). */
 static void encoding_write(struct gf_object *object, uint8_t encoding)
 {
-    if (object->encoding != encoding && object->type != GF_TYPE_STREAM)
+    if (object->type != GF_TYPE_STREAM)
         object->encoding = encoding & 15u;
 }
 

@@ -31,7 +31,7 @@ enum gf_type_id {
     GF_TYPE_PLUGIN_FIRST, /* types from outside the tree */
     GF_TYPES_MAX = 16,    /* ids below this fit an object's header */
 
-    /* Extended ids. Such a type has only the encoding 0, because its objects are marked as streams
+    /* Extended ids. Such a type has no encodings, because its objects are marked as streams
      * with an encoding that no stream has. */
     GF_TYPE_JSON = GF_TYPES_MAX,
     GF_TYPE_BLOOM,
@@ -68,7 +68,7 @@ enum gf_object_flag {
 
 struct gf_object {
     uint8_t type : 4;     /* read it with gf_object_type */
-    uint8_t encoding : 4; /* read it with gf_object_encoding */
+    uint8_t encoding : 4; /* the type's */
     uint8_t key_size;     /* bytes, or GF_OBJECT_KEY_ESCAPE */
     uint16_t value_size;  /* bytes behind the key */
     uint32_t access : 28; /* when or how often it was used: modules/keyspace/access.c */
@@ -85,14 +85,14 @@ struct gf_object_block {
 
 static inline enum gf_type_id gf_object_type(const struct gf_object *object)
 {
-    if (object->type == GF_TYPE_STREAM && object->encoding != 0)
+    if (__builtin_expect(object->type == GF_TYPE_STREAM, 0) && object->encoding != 0)
         return (enum gf_type_id)(GF_TYPES_MAX - 1 + object->encoding);
     return (enum gf_type_id)object->type;
 }
 
 static inline uint8_t gf_object_encoding(const struct gf_object *object)
 {
-    return object->type == GF_TYPE_STREAM ? 0 : object->encoding;
+    return object->encoding;
 }
 
 /* gf_object_goes - it may be gone without having an expiry. */

@@ -14,7 +14,7 @@ static enum gf_set_encoding encoding_of(const struct gf_object *object)
     return (enum gf_set_encoding)gf_object_encoding(object);
 }
 
-static struct gf_ints ints_of(const struct gf_object *object)
+static inline struct gf_ints ints_of(const struct gf_object *object)
 {
     return gf_ints_of(gf_object_bytes(object));
 }

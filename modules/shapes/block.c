@@ -7,7 +7,8 @@
 #include "core/assert.h"
 #include "modules/keyspace/keyspace.h"
 
-struct gf_block gf_block_of(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object)
+inline struct gf_block gf_block_of(struct gf_keyspace *keyspace, uint64_t hash,
+                                   struct gf_object *object)
 {
     struct gf_bytes bytes = gf_object_bytes(object);
 

@@ -218,6 +218,10 @@ uint16_t gf_crc16(const char *data, size_t size)
               crc_table[5][p[2]] ^ crc_table[4][p[3]] ^ crc_table[3][p[4]] ^ crc_table[2][p[5]] ^
               crc_table[1][p[6]] ^ crc_table[0][p[7]];
     }
+    for (; size >= 4; size -= 4, p += 4) {
+        crc = (uint32_t)crc_table[3][p[0] ^ (crc >> 8)] ^ crc_table[2][p[1] ^ (crc & 0xff)] ^
+              crc_table[1][p[2]] ^ crc_table[0][p[3]];
+    }
     for (; size > 0; size--, p++)
         crc = ((crc << 8) & 0xffff) ^ crc_table[0][((crc >> 8) ^ *p) & 0xff];
     return (uint16_t)crc;
