@@ -119,6 +119,7 @@ gf_library(shards
   source/translate.c
   source/writer.c
 
+  indexes/allowance.c
   indexes/backlog.c
     indexes/definition.c
   indexes/edit.c

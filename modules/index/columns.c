@@ -11,6 +11,7 @@
 #include "modules/index/held.h"
 
 #define HASHED_SIZE 65536u /* bytes between two pauses */
+#define VECTOR_ENTRY_SIZE 32u /* bytes beside its elements and links; an estimate */
 
 /* The sections of a record after its key. They may end early: the rest counts as empty. */
 struct fields {
@@ -89,13 +90,13 @@ static void columns_remove(struct gf_index_change *change, struct fields fields)
         struct gf_bytes section = fields_next(&fields, column->field);
 
         if (column->vectors)
-            gf_vectors_remove(column->vectors, change->doc, change->budget.pace);
+            gf_vectors_remove(column->vectors, change->doc, change->budget->pace);
         else if (gf_field_has_terms(column->field))
             gf_text_column_remove(change, column, section, GF_BYTES(""));
         else
             gf_number_column_remove(change, column, section);
         gf_docset_remove(&column->having, change->doc, &index->columns_size);
-        gf_pace_step(change->budget.pace, 1);
+        gf_pace_step(change->budget->pace, 1);
     }
 }
 
@@ -113,7 +114,7 @@ static void old_terms_remove(struct gf_index_change *change, struct fields fresh
         struct gf_bytes kept = fields_next(&fresh, column->field);
 
         if (gf_field_has_terms(column->field) &&
-            !gf_doc_bytes_equal(section, kept, &change->budget))
+            !gf_doc_bytes_equal(section, kept, change->budget))
             gf_text_column_remove(change, column, section, kept);
     }
 }
@@ -134,10 +135,17 @@ static struct gf_bytes presence_note(struct gf_index_change *change, struct gf_i
     return gf_text_skip(section, 1);
 }
 
+static uint64_t vectors_size(const struct gf_vectors_options *options, struct gf_bytes values)
+{
+    uint64_t links_size = options->hnsw ? 3 * sizeof(uint32_t) * options->m : 0;
+
+    return values.size + values.size / gf_vector_size(&options->space) * (VECTOR_ENTRY_SIZE + links_size);
+}
+
 static void vectors_set(struct gf_index_change *change, struct gf_vectors *vectors,
                         struct gf_bytes values)
 {
-    struct gf_pace *pace = change->budget.pace;
+    struct gf_pace *pace = change->budget->pace;
 
     if (values.size == 0)
         gf_vectors_remove(vectors, change->doc, pace);
@@ -152,9 +160,9 @@ static void strings_add(struct gf_index_change *change, struct gf_index_column *
     const char *old_sort_text = old.data + old.size;
 
     if (change->keeps_terms) {
-        gf_section_add(&change->index->draft, old, &change->budget);
+        gf_section_add(&change->index->draft, old, change->budget);
         if (gf_field_has_sort_text(column->field))
-            gf_section_add(&change->index->draft, gf_section_next(&old_sort_text), &change->budget);
+            gf_section_add(&change->index->draft, gf_section_next(&old_sort_text), change->budget);
     } else {
         gf_text_column_add(change, column, strings);
         if (gf_field_has_sort_text(column->field))
@@ -170,10 +178,10 @@ static void column_add(struct gf_index_change *change, struct gf_index_column *c
     if (gf_field_has_terms(column->field)) {
         strings_add(change, column, values, old);
     } else if (column->vectors) {
-        if (gf_section_add(draft, GF_BYTES(""), &change->budget))
+        if (gf_section_add(draft, GF_BYTES(""), change->budget) && gf_budget_take(change->budget, vectors_size(&column->field->vector, values)))
             vectors_set(change, column->vectors, values);
-    } else if (gf_section_add(draft, values, &change->budget) &&
-               !gf_doc_bytes_equal(old, values, &change->budget)) {
+    } else if (gf_section_add(draft, values, change->budget) &&
+               !gf_doc_bytes_equal(old, values, change->budget)) {
         gf_number_column_remove(change, column, old);
         gf_number_column_add(change, column, values);
     }
@@ -187,7 +195,7 @@ static struct fields columns_add(struct gf_index_change *change, const struct gf
     const char *at = extract->values.data;
     uint32_t count = 0;
 
-    while (count < index->schema->fields_count && gf_budget_step(&change->budget, 1)) {
+    while (count < index->schema->fields_count && gf_budget_step(change->budget, 1)) {
         struct gf_index_column *column = &index->columns[count];
         struct gf_bytes values = presence_note(change, column, gf_section_next(&at));
         size_t before = index->draft.size;
@@ -203,7 +211,7 @@ static void record_replace(struct gf_index_change *change, struct gf_index_recor
     struct gf_index *index = change->index;
     struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
 
-    gf_pace_copy(change->budget.pace, (char *)record, gf_buf_bytes(&index->draft));
+    gf_pace_copy(change->budget->pace, (char *)record, gf_buf_bytes(&index->draft));
     gf_held_free(&index->docs_size, doc->record);
     doc->record = record;
     if (change->keeps_terms)
@@ -220,15 +228,15 @@ bool gf_columns_write(struct gf_index_change *change, const struct gf_extract *e
     const struct gf_index_record *old = gf_index_doc_at(index, change->doc)->record;
     struct gf_bytes head_and_key = {(const char *)old,
                                     (size_t)(fields_of(old, 0).at - (const char *)old)};
-    uint64_t digest = digest_of(index, extract, change->budget.pace);
+    uint64_t digest = digest_of(index, extract, change->budget->pace);
     struct gf_index_record *record = NULL;
     struct fields fresh;
 
-    if (!gf_section_append(&index->draft, head_and_key, &change->budget))
+    if (!gf_section_append(&index->draft, head_and_key, change->budget))
         return false;
     change->keeps_terms = digest == old->digest;
     fresh = columns_add(change, extract);
-    if (gf_budget_is_open(&change->budget))
+    if (gf_budget_take(change->budget, index->draft.size))
         record = gf_held_resize(&index->docs_size, NULL, index->draft.size);
     if (record) {
         old_terms_remove(change, fresh);

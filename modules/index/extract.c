@@ -255,12 +255,13 @@ bool gf_schema_takes(const struct gf_schema *schema, const struct gf_object *obj
 }
 
 bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
-                     const struct gf_object *object, uint64_t now_ms, struct gf_pace *pace)
+                     const struct gf_object *object, uint64_t now_ms, struct gf_budget *budget)
 {
+    uint64_t room = budget->bytes_left < EXTRACT_SIZE_MAX ? budget->bytes_left : EXTRACT_SIZE_MAX;
     struct gf_exec x = {.now_ms = now_ms};
     struct reading reading = {
         .extract = extract,
-        .budget = {.pace = pace, .steps_left = STEPS_MIN, .bytes_left = EXTRACT_SIZE_MAX},
+        .budget = {.pace = budget->pace, .steps_left = STEPS_MIN, .bytes_left = room},
         .hash = {.x = &x, .object = (struct gf_object *)object},
     };
 
@@ -274,7 +275,9 @@ bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
     extract->failure = NULL;
     settings_read(&reading, schema);
     fields_read(&reading, schema);
-    return reading.budget.end != GF_BUDGET_NO_MEMORY;
+    if (reading.budget.end == GF_BUDGET_NO_MEMORY || (reading.budget.end == GF_BUDGET_NO_BYTES && room < EXTRACT_SIZE_MAX))
+        return gf_budget_close(budget, reading.budget.end);
+    return gf_budget_take(budget, extract->values.size);
 }
 
 void gf_extract_deinit(struct gf_extract *extract)

@@ -20,10 +20,10 @@ struct gf_extract {
     const char *failure; /* why the value cannot be indexed; or NULL */
 };
 
-/* gf_extract_read - the object must stay as it is during pauses. pace may be NULL.
- * Returns false without memory. A value that does not fit the schema only sets `failure`. */
+/* gf_extract_read - the object must stay as it is during pauses. The budget pays for the bytes.
+ * Returns false if it has ended. A value that does not fit the schema only sets `failure`. */
 bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
-                     const struct gf_object *object, uint64_t now_ms, struct gf_pace *pace);
+                     const struct gf_object *object, uint64_t now_ms, struct gf_budget *budget);
 void gf_extract_deinit(struct gf_extract *extract);
 
 /* gf_index_parse_point - "longitude,latitude", or with a space. False if it is not on the grid. */

@@ -181,8 +181,9 @@ uint32_t gf_index_pop_due(struct gf_index *index, uint64_t now_ms)
 /* The document may be only partly in the index. */
 static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pace)
 {
+    struct gf_budget budget = gf_budget_unlimited(pace);
     struct gf_index_change change = {
-        .index = index, .budget = gf_budget_unlimited(pace), .doc = doc};
+        .index = index, .budget = &budget, .doc = doc};
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
     struct gf_tree_probe pair = key_pair(index, gf_index_key(index, doc), doc);
 
@@ -246,11 +247,11 @@ static struct gf_index_record *record_create(struct gf_index_change *change, str
     struct gf_index *index = change->index;
     struct gf_index_record *record = NULL;
 
-    if (gf_section_add(&index->draft, key, &change->budget))
+    if (gf_section_add(&index->draft, key, change->budget))
         record = gf_held_resize(&index->docs_size, NULL, sizeof(*record) + index->draft.size);
     if (record) {
         *record = (struct gf_index_record){0};
-        gf_pace_copy(change->budget.pace, record->sections, gf_buf_bytes(&index->draft));
+        gf_pace_copy(change->budget->pace, record->sections, gf_buf_bytes(&index->draft));
     }
     gf_sections_reset(&index->draft);
     return record;
@@ -298,11 +299,13 @@ static void failure_count(struct gf_index *index, struct gf_bytes key, const cha
 }
 
 bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partition,
-                  const struct gf_extract *extract, struct gf_pace *pace)
+                  const struct gf_extract *extract, struct gf_budget *budget)
 {
+    struct gf_pace *pace = budget->pace;
     struct gf_index_change change = {
         .index = index,
-        .budget = gf_budget_unlimited(pace),
+        .budget = budget,
+.columns_size = index->columns_size,
         .language = extract->language,
     };
 
@@ -320,5 +323,5 @@ bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partitio
         return true;
     if (change.doc != GF_NO_DOC)
         doc_remove(index, change.doc, pace);
-    return false;
+    return gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
 }

@@ -20,9 +20,13 @@ void gf_index_destroy(struct gf_index *index, struct gf_pace *pace);
 const struct gf_schema *gf_index_schema(const struct gf_index *index);
 
 /* gf_index_put - adds or updates a document. An extract with a failure is counted, and removes it.
- * Returns false without memory: the key is then not in the index, and may be put again. */
+ * Returns false if the budget has ended: the key is then not in the index, and may be put again.
+ *
+ * budget     pays for working memory and for growth. Its steps are unlimited. A pause may lower
+ *            its bytes, but must not end it
+ */
 bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partition,
-                  const struct gf_extract *extract, struct gf_pace *pace);
+                  const struct gf_extract *extract, struct gf_budget *budget);
 
 /* gf_index_remove - the key need not be there. It needs no memory. */
 void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace);

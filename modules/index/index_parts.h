@@ -74,7 +74,8 @@ struct gf_index {
 /* A document on its way in or out. */
 struct gf_index_change {
     struct gf_index *index;
-    struct gf_budget budget; /* only a lack of memory ends it */
+    struct gf_budget *budget; /* only a lack of memory ends it */
+size_t columns_size; /* of the index, as far as the budget has paid for it */
     uint32_t doc;
     uint8_t language;
     bool keeps_terms;  /* its strings are the same as before */
@@ -112,8 +113,17 @@ static inline struct gf_bytes gf_index_section(const struct gf_index *index, uin
  * open. */
 static inline bool gf_index_change_require(struct gf_index_change *change, bool has_memory)
 {
-    return has_memory ? gf_budget_is_open(&change->budget)
-                      : gf_budget_close(&change->budget, GF_BUDGET_NO_MEMORY);
+    return has_memory ? gf_budget_is_open(change->budget)
+                      : gf_budget_close(change->budget, GF_BUDGET_NO_MEMORY);
+}
+
+/* gf_index_change_pay - takes the growth of the columns from the budget. Returns whether it is open. */
+static inline bool gf_index_change_pay(struct gf_index_change *change)
+{
+    size_t before = change->columns_size, now = change->index->columns_size;
+
+    change->columns_size = now;
+    return gf_budget_take(change->budget, now > before ? now - before : 0);
 }
 
 /* gf_columns_write - gives the document the extract's values, and a new record.

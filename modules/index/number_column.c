@@ -54,10 +54,11 @@ void gf_number_column_add(struct gf_index_change *change, struct gf_index_column
     if (column->field->flags & GF_FIELD_NOINDEX)
         return;
     for (size_t i = 0;
-         number_at(numbers, i, &number) && gf_budget_step(&change->budget, CHANGE_STEPS); i++) {
+         number_at(numbers, i, &number) && gf_budget_step(change->budget, CHANGE_STEPS); i++) {
         struct gf_tree_probe pair = {.key = key_of(number), .id = change->doc};
 
         gf_index_change_require(change, gf_tree_add(&column->numbers, &pair, held));
+        gf_index_change_pay(change);
     }
 }
 
@@ -73,7 +74,7 @@ void gf_number_column_remove(struct gf_index_change *change, struct gf_index_col
         struct gf_tree_probe pair = {.key = key_of(number), .id = change->doc};
 
         gf_tree_remove(&column->numbers, &pair, held);
-        gf_pace_step(change->budget.pace, CHANGE_STEPS);
+        gf_pace_step(change->budget->pace, CHANGE_STEPS);
     }
 }
 

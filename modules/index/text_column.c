@@ -42,7 +42,7 @@ static double repeats_of(const struct gf_field *field)
 static void term_remove(struct gf_index_change *change, struct gf_index_column *column, uint32_t id)
 {
     gf_terms_remove(&column->terms, id, change->doc, &change->index->columns_size);
-    gf_pace_step(change->budget.pace, TERM_STEPS);
+    gf_pace_step(change->budget->pace, TERM_STEPS);
 }
 
 /* Notes a term that has just got the document. */
@@ -56,7 +56,7 @@ static bool occurrence_add(struct gf_index_change *change, struct gf_index_colum
         return gf_index_change_require(change, false);
     }
     *row = (uint64_t)id << 32 | position_in(change, column->field);
-    return gf_budget_step(&change->budget, TERM_STEPS);
+    return gf_budget_take(change->budget, sizeof(*row)) && gf_index_change_pay(change) && gf_budget_step(change->budget, TERM_STEPS);
 }
 
 static bool term_add(struct gf_index_change *change, struct gf_index_column *column,
@@ -73,7 +73,7 @@ static uint32_t stem_compute(struct gf_index_change *change, struct gf_index_col
 {
     char room[GF_STEM_SIZE_MAX];
     struct gf_bytes stem =
-        gf_stem(&change->index->stemmer, change->language, word, &change->budget, room);
+        gf_stem(&change->index->stemmer, change->language, word, change->budget, room);
     uint32_t id = GF_STEM_NONE;
 
     if (stem.size > 0 && !gf_bytes_equal(gf_text_skip(stem, 1), word))
@@ -90,7 +90,7 @@ static void stem_add(struct gf_index_change *change, struct gf_index_column *col
 
     if (id == GF_STEM_UNKNOWN) {
         id = stem_compute(change, column, word);
-        if (gf_budget_is_open(&change->budget) &&
+        if (gf_budget_is_open(change->budget) &&
             index->schema->language_field.identifier.size == 0)
             entry->stem = id;
     } else if (id != GF_STEM_NONE) {
@@ -120,7 +120,7 @@ static void words_add(struct gf_index_change *change, struct gf_index_column *co
 
     if (text.size == 0 && (column->field->flags & GF_FIELD_INDEXEMPTY))
         word_add(change, column, text);
-    while (gf_next_word(&text, &change->budget, room, &word)) {
+    while (gf_next_word(&text, change->budget, room, &word)) {
         if (!gf_schema_is_stop_word(change->index->schema, word))
             word_add(change, column, word);
     }
@@ -133,10 +133,10 @@ static void tags_add(struct gf_index_change *change, struct gf_index_column *col
     char room[GF_TAG_ROOM_SIZE];
     uint32_t id;
 
-    while (text.data && gf_budget_is_open(&change->budget)) {
-        struct gf_bytes tag = gf_next_tag(&text, field->separator, &change->budget);
+    while (text.data && gf_budget_is_open(change->budget)) {
+        struct gf_bytes tag = gf_next_tag(&text, field->separator, change->budget);
 
-        tag = gf_tag_term(tag, field->flags & GF_FIELD_CASESENSITIVE, &change->budget, room);
+        tag = gf_tag_term(tag, field->flags & GF_FIELD_CASESENSITIVE, change->budget, room);
         if (tag.size > 0 || (field->flags & GF_FIELD_INDEXEMPTY))
             term_add(change, column, tag, &id);
     }
@@ -147,7 +147,7 @@ static void strings_add(struct gf_index_change *change, struct gf_index_column *
 {
     const char *at = strings.data, *end = at + strings.size;
 
-    while (at < end && gf_budget_step(&change->budget, 1)) {
+    while (at < end && gf_budget_step(change->budget, 1)) {
         if (column->field->type == GF_FIELD_TAG) {
             tags_add(change, column, gf_section_next(&at));
         } else {
@@ -179,13 +179,26 @@ static bool rows_sort(struct gf_rows *rows, struct gf_pace *pace)
     return true;
 }
 
+/* The sort needs a second set of rows. */
+static bool occurrences_sort(struct gf_index_change *change)
+{
+    struct gf_rows *rows = &change->index->occurrences;
+    bool is_sorted;
+
+    if (!gf_budget_take(change->budget, rows->count * rows->size))
+        return false;
+    is_sorted = rows_sort(rows, change->budget->pace);
+    gf_budget_give(change->budget, rows->count * rows->size);
+    return gf_index_change_require(change, is_sorted);
+}
+
 static void frequency_note(struct gf_index_change *change, const struct gf_field *field)
 {
     uint64_t most = 0;
 
     for (uint64_t i = 0; i < change->index->occurrences.count; i++) {
         most += id_at(change, i) == id_at(change, i - most);
-        gf_pace_step(change->budget.pace, 1);
+        gf_pace_step(change->budget->pace, 1);
     }
     change->frequency_max = fmax(change->frequency_max, (double)most * repeats_of(field));
 }
@@ -195,18 +208,17 @@ void gf_text_column_add(struct gf_index_change *change, struct gf_index_column *
 {
     const struct gf_field *field = column->field;
     struct gf_rows *rows = &change->index->occurrences;
-    struct gf_budget *budget = &change->budget;
+    struct gf_budget *budget = change->budget;
 
     if (!(field->flags & GF_FIELD_NOINDEX))
         strings_add(change, column, strings);
-    if (gf_budget_is_open(budget) &&
-        gf_index_change_require(change, rows_sort(rows, budget->pace)) &&
-        field->type == GF_FIELD_TEXT)
+    if (occurrences_sort(change) && field->type == GF_FIELD_TEXT)
         frequency_note(change, field);
     if (!gf_occurrences_write(&change->index->draft, rows, position_in(change, field), budget)) {
         for (uint64_t i = 0; i < rows->count; i++)
             term_remove(change, column, id_at(change, i));
     }
+    gf_budget_give(budget, rows->count * rows->size);
     if (rows->capacity >= GF_ROWS_CHUNK)
         gf_rows_deinit(rows, budget->pace);
     rows->count = 0;
@@ -228,15 +240,15 @@ void gf_text_column_add_sort_text(struct gf_index_change *change, const struct g
                                   struct gf_bytes strings)
 {
     struct gf_buf *draft = &change->index->draft;
-    size_t begin = gf_section_begin(draft, &change->budget);
+    size_t begin = gf_section_begin(draft, change->budget);
 
-    if (strings.size > 0 && gf_section_append(draft, GF_BYTES("+"), &change->budget)) {
+    if (strings.size > 0 && gf_section_append(draft, GF_BYTES("+"), change->budget)) {
         if (field->flags & GF_FIELD_UNF)
-            gf_section_append(draft, gf_section_next(&strings.data), &change->budget);
+            gf_section_append(draft, gf_section_next(&strings.data), change->budget);
         else
-            folded_append(draft, gf_section_next(&strings.data), &change->budget);
+            folded_append(draft, gf_section_next(&strings.data), change->budget);
     }
-    gf_section_end(draft, begin, &change->budget);
+    gf_section_end(draft, begin, change->budget);
 }
 
 void gf_text_column_remove(struct gf_index_change *change, struct gf_index_column *column,
@@ -250,6 +262,6 @@ void gf_text_column_remove(struct gf_index_change *change, struct gf_index_colum
 
         if (is_first && gf_occurrences_of(&staying, id).count == 0)
             term_remove(change, column, id);
-        gf_pace_step(change->budget.pace, 1);
+        gf_pace_step(change->budget->pace, 1);
     }
 }

@@ -204,6 +204,7 @@ bool gf_selection_confirm_value(const struct gf_selection *selection,
 {
     const struct gf_query_tree *tree = &selection->tree;
     struct gf_budget *budget = &tree->work->budget;
+    struct gf_budget room = gf_budget_unlimited(budget->pace);
     struct gf_extract extract = {0};
     struct gf_index *index;
     bool is_match;
@@ -211,11 +212,12 @@ bool gf_selection_confirm_value(const struct gf_selection *selection,
     if (tree->root->kind == GF_CLAUSE_ALL)
         return true;
     index = gf_index_create(tree->options.schema, 0);
-    if (!index || !gf_extract_read(&extract, tree->options.schema, object, now_ms, budget->pace))
+    room.bytes_left = budget->bytes_left;
+    if (!index)
         gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
-    if (gf_budget_step(budget, extract.values.size) &&
-        !gf_index_put(index, GF_BYTES(""), 0, &extract, budget->pace))
-        gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    else if (!gf_extract_read(&extract, tree->options.schema, object, now_ms, &room) ||
+        !gf_budget_step(budget, extract.values.size) || !gf_index_put(index, GF_BYTES(""), 0, &extract, &room))
+        gf_budget_close(budget, room.end);
     is_match = gf_budget_is_open(budget) && has_match(tree, index);
     gf_extract_deinit(&extract);
     gf_index_destroy(index, budget->pace);

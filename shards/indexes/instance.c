@@ -124,6 +124,7 @@ static struct gf_instance *instance_of(struct gf_task *writer)
 
 static void writer_resumed(struct gf_task *writer)
 {
+    gf_allowance_look(&instance_of(writer)->allowance, writer->worker);
     if (writer->worker->indexes->has_left)
         (void)gf_budget_close(&writer->budget, GF_BUDGET_CANCELLED);
 }

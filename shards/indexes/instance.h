@@ -8,6 +8,7 @@
 
 #include "modules/index/index.h"
 #include "modules/keyspace/observer.h"
+#include "shards/indexes/allowance.h"
 #include "shards/indexes/task.h"
 
 enum gf_instance_entry {
@@ -35,6 +36,7 @@ struct gf_instance {
     struct gf_observer observer;
     struct gf_marks *marks; /* in the order of gf_worker.owned; owned */
     struct gf_task writer;
+    struct gf_allowance allowance;
     struct gf_timer delay;      /* from the first mark to the pass */
     struct gf_list waiting;     /* readers, oldest first */
     uint64_t passes_count;      /* that have begun */

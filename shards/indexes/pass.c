@@ -15,6 +15,8 @@
 #define KEY_STEPS 8u        /* for a lookup */
 #define EVICTION_NS 200000u /* between two looks at whether eviction has caught up */
 
+#define NO_ROOM "The document needs more memory than maxmemory leaves"
+
 struct pass {
     struct gf_instance *instance;
     struct gf_task *task;
@@ -37,8 +39,8 @@ static bool pass_step(struct pass *pass, uint32_t count)
 /* ---- memory ---------------------------------------------------------------------------------- */
 
 /* Writes stop by what is resident, and the index only by what is accounted, with an overdraft. So
- * the last writes that a full server has taken still fit into the index. */
-static bool has_room(struct gf_worker *worker)
+ * the last writes that a full server has taken still fit into the index. `copied` bytes of a document do not count: its allowance limits them. */
+static bool has_room(struct gf_worker *worker, size_t copied)
 {
     uint64_t limit = worker->settings.maxmemory;
     bool may_evict = !(worker->attention & GF_ATTENTION_PAUSE);
@@ -47,7 +49,7 @@ static bool has_room(struct gf_worker *worker)
         return true;
     return !worker->headroom.is_exhausted &&
            (limit == 0 ||
-            (uint64_t)gf_server_memory(worker->server) <= limit + limit / OVERDRAFT_PART);
+            (uint64_t)gf_server_memory(worker->server) <= limit + limit / OVERDRAFT_PART + copied);
 }
 
 /* It may evict, so no key is open. */
@@ -57,7 +59,7 @@ static bool room_await(struct pass *pass)
 
     while (worker->maxmemory.is_waiting && pass_step(pass, 1))
         gf_task_wait(pass->task, EVICTION_NS);
-    return has_room(worker);
+    return has_room(worker, pass->extract.values.capacity);
 }
 
 /* While there is garbage, no key is evicted and no write is refused (memory/maxmemory.h). */
@@ -68,7 +70,33 @@ static void garbage_count(const struct gf_instance *instance, int change)
 
 /* ---- one key --------------------------------------------------------------------------------- */
 
-/* Returns whether the key is a document. Then `extract` has it, unless the pass is starved. */
+/* Without memory it ends the allowance's budget. */
+static void document_read(struct pass *pass, const struct gf_task_key *key)
+{
+    struct gf_allowance *allowance = &pass->instance->allowance;
+
+    gf_allowance_begin(allowance, &pass->task->pace);
+    gf_extract_read(&pass->extract, pass->instance->schema, key->object, key->now_ms, &allowance->budget);
+}
+
+/* Returns false if it has to wait for memory. */
+static bool document_put(struct pass *pass, struct gf_bytes key)
+{
+    struct gf_instance *instance = pass->instance;
+    struct gf_budget *budget = &instance->allowance.budget;
+    struct gf_budget unlimited = gf_budget_unlimited(budget->pace);
+    uint32_t partition = pass->marks->partition;
+
+    if (gf_budget_is_open(budget) && gf_index_put(instance->index, key, partition, &pass->extract, budget))
+        return true;
+    gf_extract_deinit(&pass->extract);
+    gf_allowance_look(&instance->allowance, instance->worker);
+    pass->extract.failure = NO_ROOM;
+    return gf_allowance_is_outgrown(&instance->allowance, instance->worker) &&
+           gf_index_put(instance->index, key, partition, &pass->extract, &unlimited);
+}
+
+/* Returns whether the key is a document. Then it has been read, unless the pass is starved. */
 static bool key_read(struct pass *pass, struct gf_bytes name)
 {
     const struct gf_schema *schema = pass->instance->schema;
@@ -85,8 +113,7 @@ static bool key_read(struct pass *pass, struct gf_bytes name)
     pass->marks->is_void |= key.keyspace != pass->marks->keyspace;
     is_document = key.object && gf_schema_takes(schema, key.object);
     if (is_document && !pass->is_starved)
-        pass->is_starved =
-            !gf_extract_read(&pass->extract, schema, key.object, key.now_ms, &pass->task->pace);
+        document_read(pass, &key);
     gf_task_close(pass->task);
     return is_document;
 }
@@ -101,7 +128,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
     (void)gf_dict_remove(&pass->marks->pending, key);
     if (key_read(pass, key)) {
         if (!pass->is_starved && room_await(pass) &&
-            gf_index_put(index, key, pass->marks->partition, &pass->extract, pace))
+            document_put(pass, key))
             return;
         pass->is_starved = true;
         gf_marks_add_pending(pass->marks, key);
@@ -231,13 +258,14 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     struct gf_worker *worker = instance->worker;
     struct pass pass = {.instance = instance,
                         .task = &instance->writer,
-                        .is_starved = instance->is_starved && !has_room(worker)};
+                        .is_starved = instance->is_starved && !has_room(worker, 0)};
     bool is_whole = true;
 
     if (!instance->index)
         instance->index = gf_index_create(instance->schema, worker->server->hash_seed);
     if (!instance->index)
         return GF_PASS_STARVED;
+    gf_allowance_look(&instance->allowance, worker);
     expired_mark(&pass);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         is_whole &= partition_index(&pass, &instance->marks[i]);

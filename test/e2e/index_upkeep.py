@@ -274,6 +274,17 @@ class Memory(Case):
             self.assertEqual(self.count(), self.must("DBSIZE"))
         self.assertLess(self.count(), self.COUNT)
 
+    def test_a_huge_document_is_left_out(self):
+        self.start()
+        self.must("HSET", "huge", "t", "x " * (2 << 20))
+        self.must("HSET", "small", "t", "x")
+        limit = self.info("used_memory") * 2 + (16 << 20)
+        self.must("CONFIG", "SET", "maxmemory", limit)
+        self.must("FT.CREATE", "i", "SCHEMA", "t", "TEXT", *(word for name in "abcd" for word in ("t", "AS", name, "TEXT")))
+        self.assertTrue(eventually(lambda: "more memory than maxmemory" in str(self.must("FT.INFO", "i")), 60))
+        self.assertEqual(self.count("x"), 1)
+        self.assertLess(self.info("used_memory_peak"), limit * 1.4)
+
     def test_a_cache_evicts(self):
         limit = self.overfill("--maxmemory-policy", "allkeys-lru")
         self.assertTrue(eventually(lambda: self.totals() == {self.must("DBSIZE")}, 30))

@@ -53,10 +53,11 @@ static const struct gf_object *object_of(struct exec_fixture *exec, bool is_json
 static bool put_with(struct gf_index *index, struct gf_bytes key, const struct gf_extract *extract,
                      int64_t allocations)
 {
+    struct gf_budget budget = gf_budget_unlimited(NULL);
     bool is_put;
 
     allocations_left = allocations;
-    is_put = gf_index_put(index, key, 0, extract, NULL);
+    is_put = gf_index_put(index, key, 0, extract, &budget);
     allocations_left = INT64_MAX;
     GF_ASSERT((gf_index_find(index, key) != GF_NO_DOC) == (is_put && !extract->failure));
     gf_index_check(index);
@@ -67,6 +68,7 @@ static bool put_with(struct gf_index *index, struct gf_bytes key, const struct g
 static void documents_put(struct gf_index *index, struct exec_fixture *exec, struct gf_bytes lines)
 {
     const struct gf_schema *schema = gf_index_schema(index);
+    struct gf_budget budget = gf_budget_unlimited(NULL);
     struct gf_extract extracts[2] = {0};
 
     for (uint32_t count = 0; lines.size > 0;) {
@@ -76,7 +78,7 @@ static void documents_put(struct gf_index *index, struct exec_fixture *exec, str
 
         if (!object)
             continue;
-        GF_ASSERT(gf_extract_read(&extracts[count % 2], schema, object, exec->now_ms, NULL));
+        GF_ASSERT(gf_extract_read(&extracts[count % 2], schema, object, exec->now_ms, &budget));
         for (int64_t allocations = 0; allocations < FAILURES_MAX; allocations++) {
             if (count % 2 == 1)
                 GF_ASSERT(put_with(index, key, &extracts[0], INT64_MAX));

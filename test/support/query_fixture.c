@@ -73,6 +73,7 @@ void query_fixture_deinit(struct query_fixture *fixture)
 
 void query_put(struct query_fixture *fixture, const char *text)
 {
+    struct gf_budget budget = gf_budget_unlimited(NULL);
     struct gf_extract extract = {0};
     struct line line = {0};
     struct gf_index *part;
@@ -84,8 +85,8 @@ void query_put(struct query_fixture *fixture, const char *text)
     exec_run_words(&fixture->exec, line.words, line.count, NULL);
     key = line.words[1];
     part = fixture->parts[(uint8_t)key.data[key.size - 1] % fixture->parts_count];
-    is_indexed = gf_extract_read(&extract, fixture->schema, value_find(fixture, key), 0, NULL) &&
-                 !extract.failure && gf_index_put(part, key, 0, &extract, NULL);
+    is_indexed = gf_extract_read(&extract, fixture->schema, value_find(fixture, key), 0, &budget) &&
+                 !extract.failure && gf_index_put(part, key, 0, &extract, &budget);
     GF_ASSERT(is_indexed);
     gf_extract_deinit(&extract);
     line_deinit(&line);

@@ -59,10 +59,11 @@ static inline uint32_t fixture_follow(struct index_fixture *f, const char *name)
 {
     const struct gf_object *object = exec_find(&f->exec, name);
     struct gf_bytes key = gf_bytes_of(name);
+    struct gf_budget budget = gf_budget_unlimited(f->pace);
 
     if (object) {
-        GF_ASSERT(gf_extract_read(&f->extract, f->schema, object, f->exec.now_ms, f->pace));
-        GF_ASSERT(gf_index_put(f->index, key, (uint32_t)key.size, &f->extract, f->pace));
+        GF_ASSERT(gf_extract_read(&f->extract, f->schema, object, f->exec.now_ms, &budget));
+        GF_ASSERT(gf_index_put(f->index, key, (uint32_t)key.size, &f->extract, &budget));
     } else {
         gf_index_remove(f->index, key, f->pace);
     }

@@ -203,3 +203,23 @@ Test(index_model, random_changes)
     cr_expect_lt(fixture_figure(&f, GF_INDEX_DOCS_SIZE), 256);
     fixture_deinit(&f);
 }
+
+Test(index_model, an_update_may_run_out_of_room_anywhere)
+{
+    bool is_put = false;
+
+    fixture_init(&f, "i SCHEMA t TEXT SORTABLE t AS g TAG n NUMERIC n AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+    for (uint64_t size = 0; !is_put; size++) {
+        struct gf_budget room = {.steps_left = UINT64_MAX, .bytes_left = size};
+
+        exec_run(&f.exec, "DEL k");
+        fixture_set(&f, "k", "t", "running,old");
+        exec_run(&f.exec, "HSET k t running,words,running,antidisestablishmentarianism n 1234");
+        cr_assert(gf_extract_read(&f.extract, f.schema, exec_find(&f.exec, "k"), 0, &f.budget));
+        is_put = gf_index_put(f.index, GF_BYTES("k"), 1, &f.extract, &room);
+        cr_assert_eq(room.end, is_put ? GF_BUDGET_OPEN : GF_BUDGET_NO_BYTES);
+        cr_assert_eq(fixture_figure(&f, GF_INDEX_INVERTED_SIZE) > 0, is_put);
+        gf_index_check(f.index);
+    }
+    fixture_deinit(&f);
+}
