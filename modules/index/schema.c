@@ -10,7 +10,7 @@
 #define PREFIXES_MAX 1024u /* a write compares its key with each */
 
 const char *const gf_schema_flag_names[GF_SCHEMA_FLAGS_COUNT] = {
-    "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS", "SKIPINITIALSCAN",
+    "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS",
 };
 
 static const struct gf_bytes any_prefix = {.data = ""};
@@ -112,8 +112,14 @@ static const struct {
     {"INDEXALL", index_all_read},
     {"FILTER", NULL},
     {"PAYLOAD_FIELD", NULL},
+    {"SKIPINITIALSCAN", NULL}, /* an index is rebuilt from all keys at each start */
     {"TEMPORARY", NULL},
 };
+
+static bool option_refuse(struct gf_schema_reader *reader, const char *name)
+{
+    return gf_schema_fail(reader, "%s is not supported", name);
+}
 
 static bool option_read(struct gf_schema_reader *reader)
 {
@@ -131,7 +137,7 @@ static bool option_read(struct gf_schema_reader *reader)
         if (!gf_args_skip_if(&reader->args, options[i].name))
             continue;
         if (!options[i].read)
-            return gf_schema_fail(reader, "%s is not supported", options[i].name);
+            return option_refuse(reader, options[i].name);
         return gf_schema_expect(reader, options[i].name, 1) && options[i].read(reader);
     }
     return gf_schema_fail(reader, "Unknown argument `%s`", gf_args_next(&reader->args).data);
@@ -240,7 +246,8 @@ struct gf_schema *gf_schema_create(const struct gf_bytes *words, uint32_t count,
 
 static bool action_read(struct gf_schema_reader *reader)
 {
-    gf_args_skip_if(&reader->args, "SKIPINITIALSCAN");
+    if (gf_args_skip_if(&reader->args, "SKIPINITIALSCAN"))
+        return option_refuse(reader, "SKIPINITIALSCAN");
     if (!gf_args_skip_if(&reader->args, "SCHEMA"))
         return gf_schema_fail(reader, "ALTER must be followed by SCHEMA");
     if (!gf_args_skip_if(&reader->args, "ADD"))

@@ -59,7 +59,6 @@ enum gf_schema_flag {
     GF_SCHEMA_NOOFFSETS = 1u << 2,
     GF_SCHEMA_NOHL = 1u << 3,
     GF_SCHEMA_MAXTEXTFIELDS = 1u << 4,
-    GF_SCHEMA_SKIPINITIALSCAN = 1u << 5,
 };
 
 struct gf_schema {

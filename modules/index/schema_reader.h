@@ -13,7 +13,7 @@ struct gf_schema_reader {
 
 /* The names of the flags, by the number of their bit. */
 #define GF_FIELD_FLAGS_COUNT 8u
-#define GF_SCHEMA_FLAGS_COUNT 6u
+#define GF_SCHEMA_FLAGS_COUNT 5u
 extern const char *const gf_field_flag_names[GF_FIELD_FLAGS_COUNT];
 extern const char *const gf_schema_flag_names[GF_SCHEMA_FLAGS_COUNT];
 

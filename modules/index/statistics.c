@@ -145,11 +145,9 @@ static void field_reply(struct gf_reply *reply, const struct gf_field *field)
 
 static void put_schema(struct map *map, const struct gf_schema *schema)
 {
-    uint32_t options = schema->flags & ~(uint32_t)GF_SCHEMA_SKIPINITIALSCAN;
-
     gf_reply_bulk(entry(map, "index_name"), schema->name);
-    gf_reply_array(entry(map, "index_options"), (uint64_t)__builtin_popcount(options));
-    flag_names_reply(map->reply, options, gf_schema_flag_names);
+    gf_reply_array(entry(map, "index_options"), (uint64_t)__builtin_popcount(schema->flags));
+    flag_names_reply(map->reply, schema->flags, gf_schema_flag_names);
     definition_reply(entry(map, "index_definition"), schema);
     gf_reply_array(entry(map, "attributes"), schema->fields_count);
     for (uint32_t i = 0; i < schema->fields_count; i++)

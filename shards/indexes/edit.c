@@ -49,17 +49,12 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
 
 /* ---- indexes --------------------------------------------------------------------------------- */
 
-/* Takes the schema, which is NULL after an error. An index is rebuilt from the keys at each start,
- * so it could not leave the older ones out. */
+/* Takes the schema, which is NULL after an error. */
 static void schema_put(struct gf_indexes_edit *edit, const struct gf_schema *schema)
 {
     if (!schema)
         return;
     edit->error[0] = '\0';
-    if (schema->flags & GF_SCHEMA_SKIPINITIALSCAN)
-        gf_indexes_edit_fail(edit,
-                             "ERR SKIPINITIALSCAN is not supported: an index has all its keys");
-    else
         setting_put(edit, GF_DEFINITION_INDEX, schema->words, schema->words_count);
     gf_schema_release(schema);
 }
