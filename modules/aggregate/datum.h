@@ -27,6 +27,7 @@ struct gf_datum {
         double number;
         const char *text; /* never NULL */
         const struct gf_datum *items;
+        uint32_t column; /* in the missing result of an expression: which one the row lacks */
     };
 };
 

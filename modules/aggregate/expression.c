@@ -15,7 +15,7 @@ static double number_of(struct gf_work *work, struct gf_datum datum)
 }
 
 /* Negative, zero or positive; NaN if the two have no order. As in Redis, a text beside a number is
- * a number, and a list beside a text is an empty text. */
+ * a number, a list beside a text is an empty text, and nan equals every number. */
 static double difference_of(struct gf_work *work, struct gf_datum a, struct gf_datum b)
 {
     double x, y;
@@ -27,7 +27,7 @@ static double difference_of(struct gf_work *work, struct gf_datum a, struct gf_d
         return a.kind == GF_DATUM_TEXT ? a.length : -(double)b.length;
     if (!gf_datum_to_number(a, &x) || !gf_datum_to_number(b, &y))
         return NAN;
-    return x == y ? 0 : x - y;
+    return (x > y) - (x < y);
 }
 
 /* For < and >, a value that is no number beside a number is an error. */
@@ -83,6 +83,19 @@ static double operate(struct gf_work *work, struct gf_datum a, enum gf_operator 
     return NAN;
 }
 
+static bool is_missing(struct gf_datum datum)
+{
+    return datum.kind == GF_DATUM_MISSING;
+}
+
+/* Joins the value of a chain so far, and the value `b` of its next operand. */
+static struct gf_datum operands_join(struct gf_work *work, struct gf_datum a, const struct gf_expression *operand, struct gf_datum b)
+{
+    if (operand->sign == GF_OPERATOR_AND || !(is_missing(a) || is_missing(b)))
+        return gf_datum_of_number(operate(work, a, operand->sign, b));
+    return is_missing(a) ? a : b;
+}
+
 static struct gf_datum chain_evaluate(const struct gf_expression *first, const struct gf_datum *row,
                                       struct gf_scratch *scratch)
 {
@@ -95,8 +108,7 @@ static struct gf_datum chain_evaluate(const struct gf_expression *first, const s
         if (it->sign == (truth ? GF_OPERATOR_OR : GF_OPERATOR_AND))
             left = gf_datum_of_number(truth);
         else
-            left = gf_datum_of_number(
-                operate(work, left, it->sign, gf_expression_evaluate(it, row, scratch)));
+            left = operands_join(work, left, it, gf_expression_evaluate(it, row, scratch));
     }
     return left;
 }
@@ -114,11 +126,27 @@ static struct gf_datum call_evaluate(const struct gf_expression *node, const str
         values[call.count++] = gf_expression_evaluate(it, row, scratch);
         if (!gf_work_ok(scratch->work))
             return GF_NULL_DATUM;
+        if (is_missing(values[call.count - 1]))
+            return values[call.count - 1];
     }
     return gf_apply_function_call(&call);
 }
 
-/* The result may be missing. */
+/* NOT, NEGATIVE and CASE: the value of the first operand decides. */
+static struct gf_datum first_evaluate(const struct gf_expression *node, const struct gf_datum *row, struct gf_scratch *scratch)
+{
+    struct gf_datum value = gf_expression_evaluate(node->operands, row, scratch);
+    const struct gf_expression *then = node->operands->next;
+
+    if (is_missing(value))
+        return value;
+    if (node->kind == GF_EXPRESSION_NOT)
+        return gf_datum_of_number(!gf_datum_is_true(value));
+    if (node->kind == GF_EXPRESSION_NEGATIVE)
+        return gf_datum_of_number(-number_of(scratch->work, value));
+    return gf_expression_evaluate(gf_datum_is_true(value) ? then : then->next, row, scratch);
+}
+
 static struct gf_datum node_evaluate(const struct gf_expression *node, const struct gf_datum *row,
                                      struct gf_scratch *scratch)
 {
@@ -130,22 +158,19 @@ static struct gf_datum node_evaluate(const struct gf_expression *node, const str
     case GF_EXPRESSION_CONSTANT:
         return node->constant;
     case GF_EXPRESSION_COLUMN:
+        if (is_missing(row[node->column]))
+ return (struct gf_datum){.kind = GF_DATUM_MISSING, .column = node->column};
         return row[node->column];
     case GF_EXPRESSION_CHAIN:
         return chain_evaluate(first, row, scratch);
-    case GF_EXPRESSION_NOT:
-        return gf_datum_of_number(!gf_datum_is_true(gf_expression_evaluate(first, row, scratch)));
-    case GF_EXPRESSION_NEGATIVE:
-        return gf_datum_of_number(
-            -number_of(scratch->work, gf_expression_evaluate(first, row, scratch)));
+case GF_EXPRESSION_NOT:
+case GF_EXPRESSION_NEGATIVE:
+case GF_EXPRESSION_CASE:
+return first_evaluate(node, row, scratch);
     case GF_EXPRESSION_CALL:
         return call_evaluate(node, row, scratch);
     case GF_EXPRESSION_EXISTS:
         return gf_datum_of_number(gf_datum_exists(node_evaluate(first, row, scratch)));
-    case GF_EXPRESSION_CASE:
-        if (gf_datum_is_true(gf_expression_evaluate(first, row, scratch)))
-            return gf_expression_evaluate(first->next, row, scratch);
-        return gf_expression_evaluate(first->next->next, row, scratch);
     }
     return GF_NULL_DATUM;
 }
@@ -155,14 +180,6 @@ struct gf_datum gf_expression_evaluate(const struct gf_expression *node, const s
 {
     struct gf_datum value = node_evaluate(node, row, scratch);
 
-    if (value.kind == GF_DATUM_MISSING) {
-        GF_ASSERT(node->kind == GF_EXPRESSION_COLUMN);
-        gf_work_fail(scratch->work,
-                     "Could not find the value for a parameter name, consider using EXISTS if "
-                     "applicable for %.*s",
-                     GF_WORK_QUOTE(node->name));
-        return GF_NULL_DATUM;
-    }
     /* This pays for one pass of the parent over the text. */
     gf_work_step(scratch->work, value.length / GF_DATUM_STEP_SIZE);
     return value;

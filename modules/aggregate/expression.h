@@ -52,7 +52,6 @@ struct gf_expression {
     struct gf_expression *next; /* operand of the same parent */
     union {
         struct gf_datum constant;
-        struct gf_bytes name; /* of the column */
         const struct gf_apply_function *function;
     };
 };
@@ -70,7 +69,7 @@ const struct gf_expression *gf_expression_parse(struct gf_work *work, struct gf_
                                                 const struct gf_expression_names *names);
 
 /* gf_expression_evaluate - the result may point into the row, the tree and the scratch memory. It
- * means nothing if the work has failed. */
+ * is missing if a column that it needs is. It means nothing if the work has failed. */
 struct gf_datum gf_expression_evaluate(const struct gf_expression *node, const struct gf_datum *row,
                                        struct gf_scratch *scratch);
 

@@ -159,10 +159,8 @@ static struct gf_expression *column_parse(struct parser *parser)
 {
     struct gf_expression *node = node_create(parser, GF_EXPRESSION_COLUMN, NULL);
 
-    if (node) {
-        node->name = word_next(parser, 0);
-        node->column = parser->names->column(parser->names->context, node->name);
-    }
+    if (node)
+ node->column = parser->names->column(parser->names->context, word_next(parser, 0));
     return node;
 }
 

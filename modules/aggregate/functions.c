@@ -122,10 +122,12 @@ static struct gf_datum run_substr(const struct gf_apply_call *call)
     struct gf_datum text = call->arguments[0];
     double offset, count, left;
 
-    if (!gf_datum_to_number(call->arguments[1], &offset))
-        return wrong_type(call, 1);
-    if (!gf_datum_to_number(call->arguments[2], &count))
-        return wrong_type(call, 2);
+    for (uint32_t i = 1; i < call->count; i++) {
+        if (call->arguments[i].kind != GF_DATUM_NUMBER)
+            return wrong_type(call, i);
+    }
+    offset = call->arguments[1].number;
+    count = call->arguments[2].number;
     offset = trunc(offset) + (offset <= -1 ? text.length : 0);
     if (!(offset >= 0 && offset < text.length))
         return text_view(call, "", 0);

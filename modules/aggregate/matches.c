@@ -134,7 +134,7 @@ static struct gf_datum loaded_value(struct gf_aggregate_matches *matches,
     if (content->kind == GF_LOADED_NULL)
         return GF_NULL_DATUM;
     is_numeric = content->kind == GF_LOADED_NUMBER ||
-                 (column->field && column->field->type == GF_FIELD_NUMERIC);
+                 (!column->is_text && column->field && column->field->type == GF_FIELD_NUMERIC);
     if (is_numeric && gf_bytes_parse_double(text, &number))
         return gf_datum_of_number(number);
     return gf_scratch_text(matches->scratch, text);

@@ -25,6 +25,7 @@ struct pipeline {
     bool filters;                /* before the split */
     struct gf_search_wire *wire; /* of a part; NULL on the origin */
     uint64_t sent_count;
+    struct gf_bytes lacking; /* the name of a property for want of which a row was left out */
 };
 
 static bool is_kind(const struct step *step, enum gf_stage_kind kind)
@@ -56,6 +57,50 @@ static bool pipeline_init(struct pipeline *line, struct gf_aggregate_plan *plan,
     return gf_work_ok(work);
 }
 
+/* ---- missing properties ---------------------------------------------------------------------- */
+
+/* Without GROUPBY and SORTBY, Redis answers rows as it makes them. */
+static bool streams(const struct pipeline *line)
+{
+    return line->plan->output == &line->plan->documents && !is_kind(line->page, GF_STAGE_SORT) && !line->plan->counts;
+}
+
+static void lack_report(struct pipeline *line, struct gf_bytes name)
+{
+    gf_work_fail(line->work, GF_AGGREGATE_LACK " for %.*s", GF_WORK_QUOTE(name));
+}
+
+/* In a stream, a row that lacks a property gets the number of that column in place of its key. It
+ * still counts for LIMIT, so that pages do not overlap, and the origin leaves it out. */
+static bool is_incomplete(const struct pipeline *line, const struct gf_datum *row)
+{
+    return streams(line) && row[GF_KEY_PROPERTY].kind == GF_DATUM_NUMBER;
+}
+
+/* APPLY or FILTER. Returns whether the row goes on. */
+static bool expression_take(struct pipeline *line, const struct gf_stage *stage, struct gf_datum *row)
+{
+    struct gf_datum value = gf_expression_evaluate(stage->expression, row, &line->scratch);
+
+    if (value.kind == GF_DATUM_MISSING && streams(line))
+        row[GF_KEY_PROPERTY] = gf_datum_of_number(value.column);
+    else if (value.kind == GF_DATUM_MISSING)
+        lack_report(line, stage->layout->columns[value.column].name);
+    else if (stage->kind == GF_STAGE_APPLY)
+        row[stage->column] = value;
+    else
+        return gf_datum_is_true(value);
+    return true;
+}
+
+/* `column` may come from another node. */
+static void lack_note(struct pipeline *line, double column)
+{
+    line->plan->result.lacks_rows = true;
+    if (column >= 0 && column < line->plan->documents.width)
+        line->lacking = line->plan->documents.columns[(uint32_t)column].name;
+}
+
 /* ---- rows ------------------------------------------------------------------------------------ */
 
 /* Only the origin skips rows: a part cannot know which of its rows come first. */
@@ -75,10 +120,8 @@ static bool step_take(struct pipeline *line, struct step *step, struct gf_datum 
     case GF_STAGE_LOAD_ALL:
         return true;
     case GF_STAGE_APPLY:
-        row[stage->column] = gf_expression_evaluate(stage->expression, row, &line->scratch);
-        return true;
     case GF_STAGE_FILTER:
-        return gf_datum_is_true(gf_expression_evaluate(stage->expression, row, &line->scratch));
+        return is_incomplete(line, row) || expression_take(line, stage, row);
     case GF_STAGE_LIMIT:
         return index >= offset_of(line, step) && index < stage->order.limit;
     case GF_STAGE_SORT:
@@ -102,6 +145,8 @@ static void row_push(struct pipeline *line, struct step *step, struct gf_datum *
     if (goes_on && line->wire) {
         gf_datums_put(line->wire, row, line->plan->documents.width);
         line->sent_count++;
+    } else if (goes_on && is_incomplete(line, row)) {
+lack_note(line, row[GF_KEY_PROPERTY].number);
     } else if (goes_on) {
         gf_aggregate_result_add(line->plan, row);
     }
@@ -222,14 +267,13 @@ static void totals_set(const struct pipeline *line, uint64_t unsent_count)
 {
     struct gf_aggregate_plan *plan = line->plan;
     struct gf_aggregate_result *result = &plan->result;
-    bool streams = plan->output == &plan->documents && !is_kind(line->page, GF_STAGE_SORT);
     uint64_t until_first = line->page ? line->page->stage->offset + 1 : 1;
 
     result->total = result->rows_left;
     if (line->page)
         result->total = line->page->seen_count + (line->page == line->split ? unsent_count : 0);
     result->resp2_total = result->total;
-    if (streams && !plan->counts && until_first < result->total)
+    if (streams(line) && until_first < result->total)
         result->resp2_total = until_first;
 }
 
@@ -245,5 +289,7 @@ bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *a
     for (struct step *step = line.split; step && gf_work_step(line.work, 1); step = step->next)
         step_finish(&line, step);
     totals_set(&line, unsent_count);
+    if (plan->result.lacks_rows && plan->result.rows_left == 0)
+ lack_report(&line, line.lacking);
     return gf_work_ok(line.work);
 }

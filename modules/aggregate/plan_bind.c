@@ -157,6 +157,20 @@ static void load_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
         field_bind(plan, &stage->words);
 }
 
+/* As in Redis, LOAD * gives an expression the strings of a hash, unless they are SORTABLE. */
+static uint32_t operand_column(void *context, struct gf_bytes name)
+{
+    struct gf_aggregate_plan *plan = context;
+    uint32_t width = plan->output->width, index = column_of(plan, name);
+
+    if (plan->loads_all && plan->output->width > width) {
+        struct gf_property *added = &plan->output->columns[index];
+
+        added->is_text = added->field && !(added->field->flags & GF_FIELD_SORTABLE);
+    }
+    return index;
+}
+
 static struct gf_bytes parameter_of(void *context, struct gf_bytes name)
 {
     struct gf_aggregate_plan *plan = context;
@@ -179,7 +193,7 @@ static uint32_t terms_column_add(void *context)
 
 static void expression_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
 {
-    struct gf_expression_names names = {column_of, parameter_of, terms_column_add, plan};
+    struct gf_expression_names names = {operand_column, parameter_of, terms_column_add, plan};
     struct gf_bytes text = gf_args_next(&stage->words);
     struct gf_property column = {.name = stage->alias.size ? stage->alias : text};
     struct gf_work *work = plan->base.work;
@@ -205,6 +219,8 @@ static void sort_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
 
         key->column = column_of(plan, property_next(work, "SORTBY", &stage->words));
         key->descends = descends_next(&stage->words);
+        if (gf_work_ok(work))
+            plan->output->columns[key->column].is_text = false;
     }
 }
 

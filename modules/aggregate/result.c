@@ -100,7 +100,7 @@ static void resp2_reply(struct gf_reply *reply, struct gf_loader *loader, uint64
 }
 
 static void resp3_reply(struct gf_reply *reply, struct gf_loader *loader, uint64_t count,
-                        uint64_t total)
+                        const struct gf_aggregate_result *result)
 {
     gf_results_begin(reply, count);
     for (uint64_t i = 0; i < count; i++) {
@@ -109,7 +109,7 @@ static void resp3_reply(struct gf_reply *reply, struct gf_loader *loader, uint64
         row_reply(reply, loader);
         gf_results_end_row(reply);
     }
-    gf_results_end(reply, total);
+    gf_results_end(reply, result->total, result->lacks_rows ? GF_AGGREGATE_LACK : NULL);
 }
 
 void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, struct gf_reply *reply,
@@ -123,7 +123,7 @@ void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, stru
     if (reply->resp == 2)
         resp2_reply(reply, &loader, count, result->resp2_total);
     else
-        resp3_reply(reply, &loader, count, result->total);
+        resp3_reply(reply, &loader, count, result);
     GF_ASSERT(gf_loader_ok(&loader));
     result->offset = result->rows.size - gf_loader_left(&loader);
     result->rows_left -= count;

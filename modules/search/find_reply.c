@@ -144,7 +144,7 @@ static void maps_reply(const struct gf_find *find, struct gf_reply *reply)
         row_reply(find, &find->page.rows[i], reply);
         gf_results_end_row(reply);
     }
-    gf_results_end(reply, find->total);
+    gf_results_end(reply, find->total, NULL);
 }
 
 void gf_find_reply(struct gf_search_plan *plan, struct gf_reply *reply)

@@ -24,10 +24,12 @@ void gf_results_end_row(struct gf_reply *reply)
     gf_reply_array(reply, 0);
 }
 
-void gf_results_end(struct gf_reply *reply, uint64_t total)
+void gf_results_end(struct gf_reply *reply, uint64_t total, const char *warning)
 {
     gf_reply_status(reply, GF_BYTES("total_results"));
     gf_reply_int(reply, (int64_t)total);
     gf_reply_status(reply, GF_BYTES("warning"));
-    gf_reply_array(reply, 0);
+    gf_reply_array(reply, warning != NULL);
+ if (warning)
+ gf_reply_status(reply, gf_bytes_of(warning));
 }

@@ -202,7 +202,7 @@ Test(aggregate, mistakes_are_named)
     expect("* APPLY strlen(1)", "Invalid type for argument 0");
     expect("* APPLY format('%s')", "Not enough arguments");
     expect("* APPLY @g+1", "convert value to a number");
-    expect("* FILTER @odd", "consider using EXISTS if applicable for odd");
+    expect("* FILTER @odd GROUPBY 0", "consider using EXISTS if applicable for odd");
     expect("* SORTBY 1 @nope", "`nope` not loaded nor in schema");
     expect("* GROUPBY 1 g", "Did you mean `@g`?");
     expect("* GROUPBY 2 @g @g", "more than once");
@@ -295,4 +295,21 @@ Test(aggregate, a_budget_may_end_at_any_step)
             fixture.budget.steps_left++;
         cr_expect(whole[0] == '[' && strcmp(got, whole) == 0, "%s", got);
     }
+}
+
+Test(aggregate, missing_properties)
+{
+    expect("* FILTER @n<3 APPLY -abs(@odd)+3 AS x APPLY strlen(to_str(@x)) AS y", "[1 [n 1 odd 1 x 2 y 1]]");
+    expect("* FILTER @n==2 APPLY @odd||1", "if applicable for odd");
+    expect("* APPLY !@odd SORTBY 1 @n", "if applicable for odd");
+    expect_value("@odd&&1", "0");
+    expect_value("1&&@odd", "0");
+}
+
+Test(aggregate, types_of_operands)
+{
+    expect("* LOAD * FILTER @n==11 APPLY strlen(@n) AS x", "x 2]]");
+    expect("* LOAD * FILTER @n>0 SORTBY 2 @n DESC MAX 1", "n 11]]");
+    expect("* APPLY substr('ab','0',1)", "Invalid type for argument 1");
+    expect_value("(inf-inf)==0", "1");
 }
