@@ -9,6 +9,7 @@ gf_library(modules
   aggregate/expression_parse.c
   aggregate/functions.c
   aggregate/groups.c
+  aggregate/index_filter.c
   aggregate/matches.c
   aggregate/pipeline.c
   aggregate/plan_bind.c

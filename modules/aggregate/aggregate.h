@@ -19,7 +19,7 @@ struct gf_aggregate_result {
     uint64_t rows_left;
     uint64_t total;       /* rows before the last LIMIT */
     uint64_t resp2_total; /* the first element of a RESP2 reply */
-    bool lacks_rows; /* an expression has needed a property that they do not have */
+    bool lacks_rows;      /* an expression has needed a property that they do not have */
 };
 
 struct gf_aggregate_cursor gf_aggregate_cursor(const struct gf_search_plan *plan);

@@ -89,10 +89,13 @@ static bool is_missing(struct gf_datum datum)
 }
 
 /* Joins the value of a chain so far, and the value `b` of its next operand. */
-static struct gf_datum operands_join(struct gf_work *work, struct gf_datum a, const struct gf_expression *operand, struct gf_datum b)
+static struct gf_datum operands_join(struct gf_work *work, struct gf_datum a,
+                                     const struct gf_expression *operand, struct gf_datum b)
 {
     if (operand->sign == GF_OPERATOR_AND || !(is_missing(a) || is_missing(b)))
         return gf_datum_of_number(operate(work, a, operand->sign, b));
+    if (operand->is_lenient && operand->sign <= GF_OPERATOR_GREATER)
+        return gf_datum_of_number(operand->sign == GF_OPERATOR_OR && gf_datum_is_true(b));
     return is_missing(a) ? a : b;
 }
 
@@ -133,12 +136,13 @@ static struct gf_datum call_evaluate(const struct gf_expression *node, const str
 }
 
 /* NOT, NEGATIVE and CASE: the value of the first operand decides. */
-static struct gf_datum first_evaluate(const struct gf_expression *node, const struct gf_datum *row, struct gf_scratch *scratch)
+static struct gf_datum first_evaluate(const struct gf_expression *node, const struct gf_datum *row,
+                                      struct gf_scratch *scratch)
 {
     struct gf_datum value = gf_expression_evaluate(node->operands, row, scratch);
     const struct gf_expression *then = node->operands->next;
 
-    if (is_missing(value))
+    if (is_missing(value) && (!node->is_lenient || node->kind == GF_EXPRESSION_NEGATIVE))
         return value;
     if (node->kind == GF_EXPRESSION_NOT)
         return gf_datum_of_number(!gf_datum_is_true(value));
@@ -159,14 +163,14 @@ static struct gf_datum node_evaluate(const struct gf_expression *node, const str
         return node->constant;
     case GF_EXPRESSION_COLUMN:
         if (is_missing(row[node->column]))
- return (struct gf_datum){.kind = GF_DATUM_MISSING, .column = node->column};
+            return (struct gf_datum){.kind = GF_DATUM_MISSING, .column = node->column};
         return row[node->column];
     case GF_EXPRESSION_CHAIN:
         return chain_evaluate(first, row, scratch);
-case GF_EXPRESSION_NOT:
-case GF_EXPRESSION_NEGATIVE:
-case GF_EXPRESSION_CASE:
-return first_evaluate(node, row, scratch);
+    case GF_EXPRESSION_NOT:
+    case GF_EXPRESSION_NEGATIVE:
+    case GF_EXPRESSION_CASE:
+        return first_evaluate(node, row, scratch);
     case GF_EXPRESSION_CALL:
         return call_evaluate(node, row, scratch);
     case GF_EXPRESSION_EXISTS:

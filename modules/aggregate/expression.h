@@ -46,6 +46,7 @@ enum gf_expression_kind {
 struct gf_expression {
     enum gf_expression_kind kind;
     enum gf_operator sign; /* before this operand of a chain */
+    bool is_lenient;       /* as in gf_expression_names */
     uint32_t column;
     uint32_t operands_count; /* of a call */
     struct gf_expression *operands;
@@ -62,6 +63,7 @@ struct gf_expression_names {
     struct gf_bytes (*parameter)(void *context, struct gf_bytes name);
     uint32_t (*terms_column)(void *context); /* for GF_MATCHED_TERMS */
     void *context;
+    bool is_lenient; /* a missing value is false, and so is every comparison with it */
 };
 
 /* gf_expression_parse - the tree borrows the text. NULL: the work has failed. */

@@ -112,7 +112,8 @@ static struct gf_expression *node_create(struct parser *parser, enum gf_expressi
     struct gf_expression *node = gf_work_alloc(parser->work, 1, sizeof(*node));
 
     if (node)
-        *node = (struct gf_expression){.kind = kind, .operands = operands};
+        *node = (struct gf_expression){
+            .kind = kind, .operands = operands, .is_lenient = parser->names->is_lenient};
     return node;
 }
 
@@ -160,7 +161,7 @@ static struct gf_expression *column_parse(struct parser *parser)
     struct gf_expression *node = node_create(parser, GF_EXPRESSION_COLUMN, NULL);
 
     if (node)
- node->column = parser->names->column(parser->names->context, word_next(parser, 0));
+        node->column = parser->names->column(parser->names->context, word_next(parser, 0));
     return node;
 }
 

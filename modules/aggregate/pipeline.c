@@ -62,7 +62,8 @@ static bool pipeline_init(struct pipeline *line, struct gf_aggregate_plan *plan,
 /* Without GROUPBY and SORTBY, Redis answers rows as it makes them. */
 static bool streams(const struct pipeline *line)
 {
-    return line->plan->output == &line->plan->documents && !is_kind(line->page, GF_STAGE_SORT) && !line->plan->counts;
+    return line->plan->output == &line->plan->documents && !is_kind(line->page, GF_STAGE_SORT) &&
+           !line->plan->counts;
 }
 
 static void lack_report(struct pipeline *line, struct gf_bytes name)
@@ -78,7 +79,8 @@ static bool is_incomplete(const struct pipeline *line, const struct gf_datum *ro
 }
 
 /* APPLY or FILTER. Returns whether the row goes on. */
-static bool expression_take(struct pipeline *line, const struct gf_stage *stage, struct gf_datum *row)
+static bool expression_take(struct pipeline *line, const struct gf_stage *stage,
+                            struct gf_datum *row)
 {
     struct gf_datum value = gf_expression_evaluate(stage->expression, row, &line->scratch);
 
@@ -146,7 +148,7 @@ static void row_push(struct pipeline *line, struct step *step, struct gf_datum *
         gf_datums_put(line->wire, row, line->plan->documents.width);
         line->sent_count++;
     } else if (goes_on && is_incomplete(line, row)) {
-lack_note(line, row[GF_KEY_PROPERTY].number);
+        lack_note(line, row[GF_KEY_PROPERTY].number);
     } else if (goes_on) {
         gf_aggregate_result_add(line->plan, row);
     }
@@ -290,6 +292,6 @@ bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *a
         step_finish(&line, step);
     totals_set(&line, unsent_count);
     if (plan->result.lacks_rows && plan->result.rows_left == 0)
- lack_report(&line, line.lacking);
+        lack_report(&line, line.lacking);
     return gf_work_ok(line.work);
 }

@@ -25,7 +25,7 @@ enum gf_property_origin {
 struct gf_property {
     struct gf_bytes name;
     bool is_hidden; /* it has no name, and no reply shows it */
-    bool is_text; /* although its field is NUMERIC */
+    bool is_text;   /* although its field is NUMERIC */
     /* From dialect 3 on, stages use the first match of a JSON path, and the reply shows all: */
     bool shows_next; /* the reply has the value of the next column under this name ... */
     bool is_array;   /* ... which is hidden, and has this flag */

@@ -193,7 +193,8 @@ static uint32_t terms_column_add(void *context)
 
 static void expression_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
 {
-    struct gf_expression_names names = {operand_column, parameter_of, terms_column_add, plan};
+    struct gf_expression_names names = {operand_column, parameter_of, terms_column_add, plan,
+                                        false};
     struct gf_bytes text = gf_args_next(&stage->words);
     struct gf_property column = {.name = stage->alias.size ? stage->alias : text};
     struct gf_work *work = plan->base.work;

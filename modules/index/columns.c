@@ -10,7 +10,7 @@
 #include "core/hash.h"
 #include "modules/index/held.h"
 
-#define HASHED_SIZE 65536u /* bytes between two pauses */
+#define HASHED_SIZE 65536u    /* bytes between two pauses */
 #define VECTOR_ENTRY_SIZE 32u /* bytes beside its elements and links; an estimate */
 
 /* The sections of a record after its key. They may end early: the rest counts as empty. */
@@ -113,8 +113,7 @@ static void old_terms_remove(struct gf_index_change *change, struct fields fresh
         struct gf_bytes section = fields_next(&old, column->field);
         struct gf_bytes kept = fields_next(&fresh, column->field);
 
-        if (gf_field_has_terms(column->field) &&
-            !gf_doc_bytes_equal(section, kept, change->budget))
+        if (gf_field_has_terms(column->field) && !gf_doc_bytes_equal(section, kept, change->budget))
             gf_text_column_remove(change, column, section, kept);
     }
 }
@@ -139,7 +138,8 @@ static uint64_t vectors_size(const struct gf_vectors_options *options, struct gf
 {
     uint64_t links_size = options->hnsw ? 3 * sizeof(uint32_t) * options->m : 0;
 
-    return values.size + values.size / gf_vector_size(&options->space) * (VECTOR_ENTRY_SIZE + links_size);
+    return values.size +
+           values.size / gf_vector_size(&options->space) * (VECTOR_ENTRY_SIZE + links_size);
 }
 
 static void vectors_set(struct gf_index_change *change, struct gf_vectors *vectors,
@@ -178,7 +178,8 @@ static void column_add(struct gf_index_change *change, struct gf_index_column *c
     if (gf_field_has_terms(column->field)) {
         strings_add(change, column, values, old);
     } else if (column->vectors) {
-        if (gf_section_add(draft, GF_BYTES(""), change->budget) && gf_budget_take(change->budget, vectors_size(&column->field->vector, values)))
+        if (gf_section_add(draft, GF_BYTES(""), change->budget) &&
+            gf_budget_take(change->budget, vectors_size(&column->field->vector, values)))
             vectors_set(change, column->vectors, values);
     } else if (gf_section_add(draft, values, change->budget) &&
                !gf_doc_bytes_equal(old, values, change->budget)) {

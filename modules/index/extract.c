@@ -273,11 +273,25 @@ bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
     gf_sections_reset(&extract->values);
     extract->expire_ms = gf_object_expire_ms(object);
     extract->failure = NULL;
+    extract->is_rejected = false;
     settings_read(&reading, schema);
     fields_read(&reading, schema);
-    if (reading.budget.end == GF_BUDGET_NO_MEMORY || (reading.budget.end == GF_BUDGET_NO_BYTES && room < EXTRACT_SIZE_MAX))
+    if (reading.budget.end == GF_BUDGET_NO_MEMORY ||
+        (reading.budget.end == GF_BUDGET_NO_BYTES && room < EXTRACT_SIZE_MAX))
         return gf_budget_close(budget, reading.budget.end);
     return gf_budget_take(budget, extract->values.size);
+}
+
+void gf_extract_depend(struct gf_extract *extract, const struct gf_locator *locator,
+                       const struct gf_object *object, uint64_t now_ms)
+{
+    struct gf_exec x = {.now_ms = now_ms};
+    struct reading reading = {.extract = extract,
+                              .hash = {.x = &x, .object = (struct gf_object *)object}};
+    struct gf_bytes text;
+
+    if (gf_object_type(object) == GF_TYPE_HASH)
+        (void)hash_find(&reading, locator, &text);
 }
 
 void gf_extract_deinit(struct gf_extract *extract)

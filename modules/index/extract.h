@@ -17,6 +17,7 @@ struct gf_extract {
     uint64_t expire_ms; /* the first expiry of the key or of a field that was read; 0: none */
     float score;
     uint8_t language;
+    bool is_rejected;    /* by the schema's FILTER; it has no values then */
     const char *failure; /* why the value cannot be indexed; or NULL */
 };
 
@@ -25,6 +26,10 @@ struct gf_extract {
 bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
                      const struct gf_object *object, uint64_t now_ms, struct gf_budget *budget);
 void gf_extract_deinit(struct gf_extract *extract);
+
+/* gf_extract_depend - the extract also expires with this field, if the object is a hash. */
+void gf_extract_depend(struct gf_extract *extract, const struct gf_locator *locator,
+                       const struct gf_object *object, uint64_t now_ms);
 
 /* gf_index_parse_point - "longitude,latitude", or with a space. False if it is not on the grid. */
 bool gf_index_parse_point(struct gf_bytes text, struct gf_geo_point *ret_point);

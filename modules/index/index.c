@@ -182,8 +182,7 @@ uint32_t gf_index_pop_due(struct gf_index *index, uint64_t now_ms)
 static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pace)
 {
     struct gf_budget budget = gf_budget_unlimited(pace);
-    struct gf_index_change change = {
-        .index = index, .budget = &budget, .doc = doc};
+    struct gf_index_change change = {.index = index, .budget = &budget, .doc = doc};
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
     struct gf_tree_probe pair = key_pair(index, gf_index_key(index, doc), doc);
 
@@ -280,7 +279,7 @@ static bool doc_fill(struct gf_index_change *change, const struct gf_extract *ex
     struct gf_index *index = change->index;
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, change->doc)];
 
-    if (extract->failure)
+    if (extract->failure || extract->is_rejected)
         return gf_docset_insert(&members->failed, change->doc, &index->docs_size);
     if (!gf_columns_write(change, extract))
         return false;
@@ -305,13 +304,14 @@ bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partitio
     struct gf_index_change change = {
         .index = index,
         .budget = budget,
-.columns_size = index->columns_size,
+        .columns_size = index->columns_size,
         .language = extract->language,
     };
 
     gf_pace_step(pace, DOC_STEPS);
-    if (extract->failure) {
+    if (extract->failure)
         failure_count(index, key, extract->failure);
+    if (extract->failure || extract->is_rejected) {
         gf_index_remove(index, key, pace);
         if (extract->expire_ms == 0)
             return true;

@@ -19,7 +19,7 @@ void gf_index_destroy(struct gf_index *index, struct gf_pace *pace);
 
 const struct gf_schema *gf_index_schema(const struct gf_index *index);
 
-/* gf_index_put - adds or updates a document. An extract with a failure is counted, and removes it.
+/* gf_index_put - adds or updates a document. A rejected or failed extract removes it.
  * Returns false if the budget has ended: the key is then not in the index, and may be put again.
  *
  * budget     pays for working memory and for growth. Its steps are unlimited. A pause may lower

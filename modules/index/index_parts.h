@@ -43,7 +43,8 @@ struct gf_index_column {
     struct gf_vectors *vectors; /* owned; or NULL */
 };
 
-/* A failed document is only kept if an expiry may end its failure. Its record has just the key. */
+/* A failed or rejected document is only kept if an expiry may admit it.
+ * Its record has just the key. */
 struct gf_index_members {
     struct gf_docset docs;
     struct gf_docset failed;
@@ -75,7 +76,7 @@ struct gf_index {
 struct gf_index_change {
     struct gf_index *index;
     struct gf_budget *budget; /* only a lack of memory ends it */
-size_t columns_size; /* of the index, as far as the budget has paid for it */
+    size_t columns_size;      /* of the index, as far as the budget has paid for it */
     uint32_t doc;
     uint8_t language;
     bool keeps_terms;  /* its strings are the same as before */
@@ -117,7 +118,8 @@ static inline bool gf_index_change_require(struct gf_index_change *change, bool 
                       : gf_budget_close(change->budget, GF_BUDGET_NO_MEMORY);
 }
 
-/* gf_index_change_pay - takes the growth of the columns from the budget. Returns whether it is open. */
+/* gf_index_change_pay - takes the growth of the columns from the budget.
+ * Returns whether it is open. */
 static inline bool gf_index_change_pay(struct gf_index_change *change)
 {
     size_t before = change->columns_size, now = change->index->columns_size;

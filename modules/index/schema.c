@@ -8,6 +8,7 @@
 #include "modules/index/tokens.h"
 
 #define PREFIXES_MAX 1024u /* a write compares its key with each */
+#define FILTER_SIZE_MAX 4096u
 
 const char *const gf_schema_flag_names[GF_SCHEMA_FLAGS_COUNT] = {
     "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS",
@@ -89,6 +90,13 @@ static bool score_field_read(struct gf_schema_reader *reader)
     return true;
 }
 
+static bool filter_read(struct gf_schema_reader *reader)
+{
+    reader->schema->filter = gf_args_next(&reader->args);
+    return reader->schema->filter.size <= FILTER_SIZE_MAX ||
+           gf_schema_fail(reader, "FILTER is limited to %u bytes", FILTER_SIZE_MAX);
+}
+
 /* The set of all documents is always kept. */
 static bool index_all_read(struct gf_schema_reader *reader)
 {
@@ -110,7 +118,7 @@ static const struct {
     {"SCORE", score_read},
     {"SCORE_FIELD", score_field_read},
     {"INDEXALL", index_all_read},
-    {"FILTER", NULL},
+    {"FILTER", filter_read},
     {"PAYLOAD_FIELD", NULL},
     {"SKIPINITIALSCAN", NULL}, /* an index is rebuilt from all keys at each start */
     {"TEMPORARY", NULL},

@@ -68,6 +68,7 @@ struct gf_schema {
     uint8_t language;
     uint32_t flags; /* enum gf_schema_flag; the index stores the same with any of them */
     double score;
+    struct gf_bytes filter; /* the expression, not yet checked; `data` is NULL without one */
     struct gf_locator language_field; /* the identifier is empty if there is none */
     struct gf_locator score_field;    /* the same */
     const struct gf_bytes *prefixes;  /* at least one, which may be empty */

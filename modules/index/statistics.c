@@ -100,6 +100,8 @@ static void definition_reply(struct gf_reply *reply, const struct gf_schema *sch
 
     gf_reply_bulk_text(entry(&map, "key_type"), schema->is_json ? "JSON" : "HASH");
     list_reply(entry(&map, "prefixes"), schema->prefixes, schema->prefixes_count);
+    if (schema->filter.data)
+        gf_reply_bulk(entry(&map, "filter"), schema->filter);
     if (schema->language != GF_LANGUAGE_ENGLISH)
         gf_reply_bulk_text(entry(&map, "default_language"), gf_language_name(schema->language));
     if (schema->language_field.identifier.size > 0)

@@ -56,7 +56,8 @@ static bool occurrence_add(struct gf_index_change *change, struct gf_index_colum
         return gf_index_change_require(change, false);
     }
     *row = (uint64_t)id << 32 | position_in(change, column->field);
-    return gf_budget_take(change->budget, sizeof(*row)) && gf_index_change_pay(change) && gf_budget_step(change->budget, TERM_STEPS);
+    return gf_budget_take(change->budget, sizeof(*row)) && gf_index_change_pay(change) &&
+           gf_budget_step(change->budget, TERM_STEPS);
 }
 
 static bool term_add(struct gf_index_change *change, struct gf_index_column *column,
@@ -90,8 +91,7 @@ static void stem_add(struct gf_index_change *change, struct gf_index_column *col
 
     if (id == GF_STEM_UNKNOWN) {
         id = stem_compute(change, column, word);
-        if (gf_budget_is_open(change->budget) &&
-            index->schema->language_field.identifier.size == 0)
+        if (gf_budget_is_open(change->budget) && index->schema->language_field.identifier.size == 0)
             entry->stem = id;
     } else if (id != GF_STEM_NONE) {
         if (gf_index_change_require(

@@ -30,6 +30,6 @@ void gf_results_end(struct gf_reply *reply, uint64_t total, const char *warning)
     gf_reply_int(reply, (int64_t)total);
     gf_reply_status(reply, GF_BYTES("warning"));
     gf_reply_array(reply, warning != NULL);
- if (warning)
- gf_reply_status(reply, gf_bytes_of(warning));
+    if (warning)
+        gf_reply_status(reply, gf_bytes_of(warning));
 }

@@ -216,7 +216,8 @@ bool gf_selection_confirm_value(const struct gf_selection *selection,
     if (!index)
         gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
     else if (!gf_extract_read(&extract, tree->options.schema, object, now_ms, &room) ||
-        !gf_budget_step(budget, extract.values.size) || !gf_index_put(index, GF_BYTES(""), 0, &extract, &room))
+             !gf_budget_step(budget, extract.values.size) ||
+             !gf_index_put(index, GF_BYTES(""), 0, &extract, &room))
         gf_budget_close(budget, room.end);
     is_match = gf_budget_is_open(budget) && has_match(tree, index);
     gf_extract_deinit(&extract);

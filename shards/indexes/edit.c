@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "modules/aggregate/index_filter.h"
 #include "shards/indexes/definition.h"
 #include "shards/indexes/indexes.h"
 #include "shards/worker.h"
@@ -55,6 +56,7 @@ static void schema_put(struct gf_indexes_edit *edit, const struct gf_schema *sch
     if (!schema)
         return;
     edit->error[0] = '\0';
+    if (gf_index_filter_check(schema, edit->error))
         setting_put(edit, GF_DEFINITION_INDEX, schema->words, schema->words_count);
     gf_schema_release(schema);
 }

@@ -5,6 +5,7 @@
 
 #include "core/hash.h"
 #include "core/text.h"
+#include "modules/aggregate/index_filter.h"
 #include "shards/indexes/definition.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -76,8 +77,9 @@ static struct gf_instance *instance_for(struct gf_worker *worker, const struct g
         return old;
     if (gf_bytes_is(it->kind, GF_DEFINITION_INDEX))
         schema = gf_schema_create(it->words, it->words_count, error);
-    if (schema)
+    if (schema && gf_index_filter_check(schema, error))
         return gf_instance_create(worker, schema, hash_of(it->line));
+    gf_schema_release(schema);
     gf_log_line(GF_LOG_WARNING, "search-indexes: `%.*s` is ignored: %s",
                 (int)gf_text_head(it->line, 60).size, it->line.data, error);
     return NULL;

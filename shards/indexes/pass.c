@@ -1,6 +1,7 @@
 /* Brings an index up to date with its marks. See pass.h. */
 #include "shards/indexes/pass.h"
 
+#include "modules/aggregate/index_filter.h"
 #include "shards/indexes/backlog.h"
 #include "shards/indexes/marks.h"
 #include "shards/requests/execute.h"
@@ -20,6 +21,7 @@
 struct pass {
     struct gf_instance *instance;
     struct gf_task *task;
+    struct gf_index_filter filter;
     struct gf_extract extract;
     bool is_starved;
     bool has_backlog;
@@ -39,7 +41,8 @@ static bool pass_step(struct pass *pass, uint32_t count)
 /* ---- memory ---------------------------------------------------------------------------------- */
 
 /* Writes stop by what is resident, and the index only by what is accounted, with an overdraft. So
- * the last writes that a full server has taken still fit into the index. `copied` bytes of a document do not count: its allowance limits them. */
+ * the last writes that a full server has taken still fit into the index. `copied` bytes of a
+ * document do not count: its allowance limits them. */
 static bool has_room(struct gf_worker *worker, size_t copied)
 {
     uint64_t limit = worker->settings.maxmemory;
@@ -57,6 +60,8 @@ static bool room_await(struct pass *pass)
 {
     struct gf_worker *worker = pass->task->worker;
 
+    if (pass->extract.is_rejected && pass->extract.expire_ms == 0)
+        return true; /* the index keeps nothing of it */
     while (worker->maxmemory.is_waiting && pass_step(pass, 1))
         gf_task_wait(pass->task, EVICTION_NS);
     return has_room(worker, pass->extract.values.capacity);
@@ -76,7 +81,8 @@ static void document_read(struct pass *pass, const struct gf_task_key *key)
     struct gf_allowance *allowance = &pass->instance->allowance;
 
     gf_allowance_begin(allowance, &pass->task->pace);
-    gf_extract_read(&pass->extract, pass->instance->schema, key->object, key->now_ms, &allowance->budget);
+    gf_index_filter_read(&pass->filter, &pass->extract, key->object, key->now_ms,
+                         &allowance->budget);
 }
 
 /* Returns false if it has to wait for memory. */
@@ -87,7 +93,8 @@ static bool document_put(struct pass *pass, struct gf_bytes key)
     struct gf_budget unlimited = gf_budget_unlimited(budget->pace);
     uint32_t partition = pass->marks->partition;
 
-    if (gf_budget_is_open(budget) && gf_index_put(instance->index, key, partition, &pass->extract, budget))
+    if (gf_budget_is_open(budget) &&
+        gf_index_put(instance->index, key, partition, &pass->extract, budget))
         return true;
     gf_extract_deinit(&pass->extract);
     gf_allowance_look(&instance->allowance, instance->worker);
@@ -127,8 +134,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
     gf_backlog_note(pass->instance, pass->changes_left);
     (void)gf_dict_remove(&pass->marks->pending, key);
     if (key_read(pass, key)) {
-        if (!pass->is_starved && room_await(pass) &&
-            document_put(pass, key))
+        if (!pass->is_starved && room_await(pass) && document_put(pass, key))
             return;
         pass->is_starved = true;
         gf_marks_add_pending(pass->marks, key);
@@ -263,7 +269,7 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
 
     if (!instance->index)
         instance->index = gf_index_create(instance->schema, worker->server->hash_seed);
-    if (!instance->index)
+    if (!instance->index || !gf_index_filter_init(&pass.filter, instance->schema, &pass.task->pace))
         return GF_PASS_STARVED;
     gf_allowance_look(&instance->allowance, worker);
     expired_mark(&pass);
@@ -271,6 +277,7 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
         is_whole &= partition_index(&pass, &instance->marks[i]);
     gf_backlog_end(instance);
     gf_extract_deinit(&pass.extract);
+    gf_index_filter_deinit(&pass.filter);
     instance->writer.is_urgent = pass.has_backlog;
     if (is_whole)
         return GF_PASS_WHOLE;

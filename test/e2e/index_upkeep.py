@@ -162,6 +162,37 @@ class Keys(Case):
             self.must(*words)
             self.assertEqual(self.count("@n:[1 1]"), count, words)
 
+    def test_filters(self):
+        self.start("--command-slice-elements", 5)
+        self.client.pipeline([("HSET", "a", "n", 9, "t", "x"), ("HSET", "b", "n", 10, "t", "y"), ("HSET", "c", "n", 0),
+                              ("JSON.SET", "j", "$", '{"n":9}'), ("JSON.SET", "k", "$", '{"n":10}')])
+        for expression, keys in (("@m > 9", b"bk"), ("@m > '10'", b"a"), ("@t != 'x'", b"b"), ("!(@t == 'x')", b"bcjk"),
+                                 ("@t == 'x' || @m < 1", b"ac"), ("!(@t < 5)", b"cjk"), ("strlen(@m) == 2", b"b"),
+                                 ("@__key >= 'c'", b"cjk"), ("0", b"")):
+            found = []
+            for kind, field in (("HASH", "n"), ("JSON", "$.n")):
+                self.must("FT.CREATE", "i", "ON", kind, "FILTER", expression, "SCHEMA", field, "AS", "m", "NUMERIC")
+                found += self.must("FT.SEARCH", "i", "*", "NOCONTENT")[1:]
+                self.must("FT.DROPINDEX", "i")
+            self.assertEqual(b"".join(sorted(found)), keys, expression)
+        for expression in ("", "@n >", "$p", "matched_terms()", "(" * 999, "1+" * 3000 + "1"):
+            self.assertTrue(self.client.call("FT.CREATE", "i", "FILTER", expression, *SCHEMA).is_error())
+
+    def test_a_filter_follows_writes_and_expiry(self):
+        self.start()
+        self.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        self.must("FT.CREATE", "i", "FILTER", "!exists(@hidden)", *SCHEMA)
+        self.fill(3)
+        for count, *words in ((2, "HSET", "d:0", "hidden", 1), (3, "RENAME", "d:1", "d:0")):
+            self.must(*words)
+            self.fill(3)
+            self.assertEqual(self.count(), count)
+        self.client.pipeline([("HSET", "d:0", "hidden", 1), ("HPEXPIRE", "d:0", 80, "FIELDS", 1, "hidden")])
+        self.assertTrue(eventually(lambda: self.count() == 3))
+        self.must("HSET", "d:0", "hidden", "x" * (9 << 20))
+        self.assertEqual(self.count(), 2)
+        self.assertIn("FILTER needs too much", str(self.must("FT.INFO", "i")))
+
     def test_expiry_before_anything_is_freed(self):
         self.start()
         self.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)

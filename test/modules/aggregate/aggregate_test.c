@@ -299,7 +299,8 @@ Test(aggregate, a_budget_may_end_at_any_step)
 
 Test(aggregate, missing_properties)
 {
-    expect("* FILTER @n<3 APPLY -abs(@odd)+3 AS x APPLY strlen(to_str(@x)) AS y", "[1 [n 1 odd 1 x 2 y 1]]");
+    expect("* FILTER @n<3 APPLY -abs(@odd)+3 AS x APPLY strlen(to_str(@x)) AS y",
+           "[1 [n 1 odd 1 x 2 y 1]]");
     expect("* FILTER @n==2 APPLY @odd||1", "if applicable for odd");
     expect("* APPLY !@odd SORTBY 1 @n", "if applicable for odd");
     expect_value("@odd&&1", "0");

@@ -208,7 +208,8 @@ Test(index_model, an_update_may_run_out_of_room_anywhere)
 {
     bool is_put = false;
 
-    fixture_init(&f, "i SCHEMA t TEXT SORTABLE t AS g TAG n NUMERIC n AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+    fixture_init(&f, "i SCHEMA t TEXT SORTABLE t AS g TAG n NUMERIC n AS v VECTOR HNSW 6 TYPE "
+                     "FLOAT32 DIM 1 DISTANCE_METRIC L2");
     for (uint64_t size = 0; !is_put; size++) {
         struct gf_budget room = {.steps_left = UINT64_MAX, .bytes_left = size};
 
