@@ -17,10 +17,18 @@ struct gf_match_terms {
     struct gf_subset ids; /* of terms, not of documents */
 };
 
+/* A word in a TEXT field that its clause does not name. It matches nothing, but scores count it. */
+struct gf_match_elsewhere {
+    struct gf_match_elsewhere *next;
+    const struct gf_field *field;
+    struct gf_term term;
+};
+
 /* What is known of one clause in this part. */
 struct gf_match_state {
     struct gf_subset docs; /* of a TERM; of an AND if `is_alternative` */
     struct gf_match_terms *terms;
+    struct gf_match_elsewhere *elsewhere;
     uint64_t estimate;                  /* of its matches: not fewer than there are */
     double rarity;                      /* of a TERM: its inverse document frequency */
     struct gf_subset positions;         /* of its words in one document */

@@ -44,6 +44,22 @@ static uint64_t length_of(const struct gf_match *match, const struct gf_subset *
     return length;
 }
 
+/* The visible documents that have the term of a clause in any field. */
+static uint64_t having_count(const struct gf_match *match, const struct gf_match_state *state,
+                             const struct gf_subset *visible)
+{
+    struct gf_subset having = gf_subset_view(&state->docs.docs);
+    uint64_t count;
+
+    for (const struct gf_match_elsewhere *other = state->elsewhere; other; other = other->next)
+        gf_subset_unite(&having, gf_subset_view(other->term.docs), match->work);
+    count = gf_match_is_all(match, visible)
+                ? having.docs.count
+                : gf_docset_count_common(&having.docs, &visible->docs, &match->work->budget);
+    gf_subset_deinit(&having, match->work);
+    return count;
+}
+
 void gf_score_count(struct gf_match *match, struct gf_match_filter filter, uint64_t *statistics)
 {
     struct gf_subset visible = gf_subset_view(gf_index_all(match->index));
@@ -52,12 +68,8 @@ void gf_score_count(struct gf_match *match, struct gf_match_filter filter, uint6
     gf_match_keep(match, &visible, filter);
     statistics[GF_SCORE_DOCS] = visible.docs.count;
     statistics[GF_SCORE_LENGTH] = length_of(match, &visible);
-    for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(work, 1); i++) {
-        const struct gf_docset *docs = &match->states[i].docs.docs;
-
-        statistics[GF_SCORE_CLAUSES + i] =
-            filter.test ? gf_docset_count_common(docs, &visible.docs, &work->budget) : docs->count;
-    }
+    for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(work, 1); i++)
+        statistics[GF_SCORE_CLAUSES + i] = having_count(match, &match->states[i], &visible);
     gf_subset_deinit(&visible, work);
 }
 

@@ -48,17 +48,41 @@ static void field_look_up(const struct gf_match *match, const struct gf_clause *
         gf_subset_own(&look_up.state->terms->ids, match->work);
 }
 
-void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause)
+static void elsewhere_look_up(const struct gf_match *match, const struct gf_clause *clause,
+                              const struct gf_field *field)
+{
+    struct gf_match_state *state = gf_match_state(match, clause);
+    struct gf_match_elsewhere found = {.next = state->elsewhere, .field = field};
+
+    if (!gf_index_term(match->index, field, clause->term.pattern.text, &found.term))
+        return;
+    state->elsewhere = gf_work_alloc(match->work, 1, sizeof(found));
+    if (state->elsewhere)
+        *state->elsewhere = found;
+}
+
+static void texts_look_up(const struct gf_match *match, const struct gf_clause *clause)
 {
     const struct gf_schema *schema = match->tree->options.schema;
+
+    for (uint32_t i = 0; i < schema->fields_count && gf_work_step(match->work, 1); i++) {
+        const struct gf_field *field = &schema->fields[i];
+
+        if (gf_text_fields_has(clause->term.texts, field))
+            field_look_up(match, clause, field);
+        else if (field->type == GF_FIELD_TEXT && !clause->term.is_pattern)
+            elsewhere_look_up(match, clause, field);
+    }
+}
+
+void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause)
+{
     struct gf_subset *docs = &gf_match_state(match, clause)->docs;
 
     if (clause->field)
         field_look_up(match, clause, clause->field);
     else
-        for (uint32_t i = 0; i < schema->fields_count && gf_work_step(match->work, 1); i++)
-            if (gf_text_fields_has(clause->term.texts, &schema->fields[i]))
-                field_look_up(match, clause, &schema->fields[i]);
+        texts_look_up(match, clause);
     if (!docs->is_view)
         gf_subset_own(docs, match->work);
 }
@@ -89,6 +113,19 @@ static uint32_t occurrences_find(const struct gf_match *match, const struct gf_m
     return count;
 }
 
+static double frequency_elsewhere(const struct gf_match *match,
+                                  const struct gf_match_elsewhere *other, uint32_t doc)
+{
+    double frequency = 0;
+
+    for (; other && gf_work_step(match->work, 1); other = other->next) {
+        struct gf_occurrences all = gf_index_occurrences(match->index, other->field, doc);
+
+        frequency += other->field->weight * gf_occurrences_of(&all, other->term.id).count;
+    }
+    return frequency;
+}
+
 double gf_words_frequency(const struct gf_match *match, const struct gf_clause *clause,
                           uint32_t doc)
 {
@@ -99,7 +136,7 @@ double gf_words_frequency(const struct gf_match *match, const struct gf_clause *
         return gf_docset_has(&state->docs.docs, doc);
     for (const struct gf_match_terms *terms = state->terms; terms; terms = terms->next)
         frequency += terms->field->weight * occurrences_find(match, terms, doc, NULL);
-    return frequency;
+    return frequency > 0 ? frequency + frequency_elsewhere(match, state->elsewhere, doc) : 0;
 }
 
 static void positions_add(const struct gf_match *match, const struct gf_clause *clause,

@@ -3,7 +3,7 @@
 
 #include "modules/query/match.h"
 
-/* gf_words_look_up - fills `docs` and `terms` in the state of a TERM. */
+/* gf_words_look_up - fills `docs`, `terms` and `elsewhere` in the state of a TERM. */
 void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause);
 
 /* gf_words_apply - whether the words below a clause count for a match of its parent. */
@@ -16,7 +16,8 @@ static inline bool gf_words_apply(const struct gf_match *match, const struct gf_
            (!state->is_alternative || gf_docset_has(&state->docs.docs, doc));
 }
 
-/* gf_words_frequency - the occurrences of a TERM, each with its field's weight. A tag has one. */
+/* gf_words_frequency - the occurrences of a TERM, each with its field's weight. A tag has one.
+ * If the fields of the clause have a word, all other fields count too, as in RediSearch. */
 double gf_words_frequency(const struct gf_match *match, const struct gf_clause *clause,
                           uint32_t doc);
 

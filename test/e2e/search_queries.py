@@ -171,6 +171,11 @@ class AgainstAScan(SearchCase):
             both = [bm25(word, texts[key]) for word in ("red", "dog")]
             self.assertAlmostEqual(score, 3 * bm25("fox", texts[key]) + all(both) * sum(both))
 
+        reply = self.search("~@u:fox", "WITHSCORES", "NOCONTENT", "LIMIT", 0, 40)
+        self.assertEqual(reply[0], 40)
+        for key, score in zip(reply[1::2], reply[2::2]):
+            self.assertAlmostEqual(float(score), ("fox" in words_of(docs[key], "u")) * bm25("fox", texts[key]))
+
 
 class DuringWrites(SearchCase):
     def test_no_row_contradicts_its_query(self):
