@@ -104,7 +104,7 @@ struct gf_query_tree {
     struct gf_clause *distances[GF_QUERY_DISTANCES_MAX]; /* with a name; `nearest` is the first */
     uint32_t distances_count;
     uint32_t clauses_count;
-    bool is_ranked; /* matches differ in score: by words, weights, optional clauses or SCORER */
+    bool is_ranked; /* matches differ in score: by words, weights, optional clauses or options */
 };
 
 bool gf_query_parse(struct gf_query_tree *tree, struct gf_bytes text);

@@ -252,7 +252,8 @@ struct gf_search_plan *gf_find_parse(struct gf_work *work, const struct gf_searc
 
     while (gf_args_left(&args) > 0 && gf_work_step(work, 2))
         option_read(find, &args);
-    if (gf_work_ok(work) && gf_selection_compile(find->selection, false) && plan_resolve(find))
+    if (gf_work_ok(work) && gf_selection_compile(find->selection, find->with_scores) &&
+        plan_resolve(find))
         return &find->plan;
     gf_find_destroy(&find->plan);
     return NULL;

@@ -167,6 +167,8 @@ bool gf_selection_compile(struct gf_selection *selection, bool scored)
     if (!gf_query_parse(&selection->tree, selection->plan->request.words[2]))
         return false;
     selection->is_scored = scored;
+    selection->tree.is_ranked |= scored && gf_scorer_is_standard(selection->scorer) &&
+                                 selection->tree.options.schema->texts_count > 0;
     if (!selection->tree.is_ranked)
         selection->scorer = GF_SCORER_DOCSCORE;
     return true;

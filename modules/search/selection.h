@@ -24,7 +24,7 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args);
 
 /* gf_selection_compile - parses the query, which is the request's third word.
  *
- * scored     whether hits need their scores
+ * scored     whether the client asks for scores; then BM25STD also ranks a query without words
  */
 bool gf_selection_compile(struct gf_selection *selection, bool scored);
 

@@ -221,7 +221,7 @@ class Replies(SearchCase):
 
     def test_resp3(self):
         reply = self.search(*"* SORTBY n DESC LIMIT 0 1 WITHSCORES WITHSORTKEYS RETURN 1 g".split(),
-                            client=self.connect(protocol=3))
+                            "SCORER", "DOCSCORE", client=self.connect(protocol=3))
         row = {b"id": b"b", b"score": b"1", b"sortkey": b"#3", b"extra_attributes": {b"g": b"y"}, b"values": []}
         self.assertEqual(reply, {b"attributes": [], b"format": b"STRING", b"results": [row],
                                  b"total_results": 2, b"warning": []})

@@ -138,6 +138,13 @@ Test(search_find, a_named_scorer_also_scores_a_query_without_words)
     expect_reply("@n:[0 0],WITHSCORES,SCORER,BM25STD", "k0\r\n$1\r\n0\r");
 }
 
+Test(search_find, scores_that_are_asked_for_are_those_of_the_default_scorer)
+{
+    fill(&fixture, "k", 2);
+    expect_reply("*,WITHSCORES", "\n1.15789");
+    expect_reply("@g:{k0},WITHSCORES", "\n0.80259");
+}
+
 static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
 {
     (void)bytes;
