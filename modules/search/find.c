@@ -111,6 +111,8 @@ static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
         part_merge(find, i, answers[i]);
     if (reorders)
         find->page = page_reorder(find->page, find->order);
+    else if (find->order == GF_PAGE_UNORDERED && find->total <= GF_FIND_FEW)
+        find->page = page_reorder(find->page, GF_PAGE_ASCENDING);
     gf_page_sort(&find->page);
     page_cut(&find->page, find->offset, find->limit);
     distances_charge(find);

@@ -18,6 +18,9 @@
 #include "modules/search/page.h"
 #include "modules/search/selection_parts.h"
 
+/* So few matches go by key if nothing else orders them. A part sends them all, for any page. */
+#define GF_FIND_FEW 10u
+
 enum gf_find_round {
     GF_FIND_STATISTICS,
     GF_FIND_ROWS,
@@ -81,6 +84,8 @@ static inline uint64_t gf_find_rows_needed(const struct gf_find *find, uint64_t 
 {
     uint64_t nearest = gf_selection_nearest(find->selection), end = find->offset + find->limit;
 
+    if (find->order == GF_PAGE_UNORDERED && count <= GF_FIND_FEW && end > 0)
+        return count;
     count = count < nearest ? count : nearest;
     return count < end || gf_find_reorders_nearest(find) ? count : end;
 }

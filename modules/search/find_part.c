@@ -217,6 +217,8 @@ static bool loads_eagerly(const struct sender *sender, uint64_t count, uint64_t 
 {
     const struct gf_find *find = sender->find;
 
+    if (find->order == GF_PAGE_UNORDERED && count > find->offset + find->limit)
+        return false;
     if (find->offset == 0 && total * find->plan.request.parts_count <= find->limit)
         return true;
     if (find->order == GF_PAGE_UNORDERED && sender->host->part > 0 && total >= PLENTY * count)

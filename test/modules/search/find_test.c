@@ -145,6 +145,21 @@ Test(search_find, scores_that_are_asked_for_are_those_of_the_default_scorer)
     expect_reply("@g:{k0},WITHSCORES", "\n0.80259");
 }
 
+Test(search_find, a_few_matches_go_by_key_on_any_page)
+{
+    char line[32], row[32];
+
+    for (int i = 9; i >= 0; i--) {
+        (void)snprintf(line, sizeof(line), "k%d,n,1", i);
+        query_put(&fixture, line);
+    }
+    for (int i = 0; i < 10; i++) {
+        (void)snprintf(line, sizeof(line), "*,LIMIT,%d,1", i);
+        (void)snprintf(row, sizeof(row), "*3\r\n:10\r\n$2\r\nk%d\r\n*2", i);
+        expect_reply(line, row);
+    }
+}
+
 static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
 {
     (void)bytes;
