@@ -11,6 +11,7 @@ struct gf_content_source {
     const struct gf_locator *locator; /* a field's, or `own`; NULL: no document has this value */
     struct gf_locator own;
     bool is_sortable;
+    bool is_key;
 };
 
 static void text_clear(struct gf_content *content)
@@ -40,6 +41,8 @@ const struct gf_content_source *gf_content_source(struct gf_content *content, st
     if (field) {
         source->locator = &field->locator;
         source->is_sortable = field->flags & GF_FIELD_SORTABLE;
+    } else if (gf_bytes_equal(name, GF_BYTES("__key"))) {
+        source->is_key = true;
     } else if ((is_path || !schema->is_json) && gf_locator_init(&source->own, schema, name)) {
         source->locator = &source->own;
         source->next = content->sources;
@@ -64,6 +67,7 @@ bool gf_content_open(struct gf_content *content, struct gf_search_host *host, st
     if (!gf_work_step(content->plan->work, 4 + key.size / GF_PACE_STEP_SIZE))
         return false;
     content->host = host;
+    content->key = key;
     content->object = host->open(host, key);
     if (content->object && !still_matches(content))
         gf_content_close(content);
@@ -81,11 +85,11 @@ static bool value_load(struct gf_content *content, const struct gf_content_sourc
                        bool wants_all, struct gf_bytes *ret_value)
 {
     text_clear(content);
-    content->kind = GF_LOADED_NOTHING;
+    content->kind = source->is_key ? GF_LOADED_STRING : GF_LOADED_NOTHING;
     if (source->locator)
         content->kind = gf_locator_load(source->locator, content->object, content->host->now_ms,
                                         wants_all, &content->plan->work->budget, &content->text);
-    *ret_value = gf_buf_bytes(&content->text);
+    *ret_value = source->is_key ? content->key : gf_buf_bytes(&content->text);
     if (content->kind == GF_LOADED_BOOLEAN && !source->is_sortable) { /* as in RediSearch */
         *ret_value = gf_bytes_is(*ret_value, "true") ? GF_BYTES("1") : GF_BYTES("0");
         content->kind = GF_LOADED_NUMBER;

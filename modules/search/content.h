@@ -4,7 +4,7 @@
 #include "modules/index/extract.h"
 #include "modules/search/engine.h"
 
-/* Where a value comes from: an attribute of the schema, a field of a hash, or a JSON path. */
+/* Where a value comes from: a field of the schema or of a hash, a JSON path, or "__key". */
 struct gf_content_source;
 
 /* Reads the values of one query, a key at a time. Zeroed but for the first three: ready. */
@@ -13,6 +13,7 @@ struct gf_content {
     const struct gf_selection *selection; /* which a value must still match; or NULL */
     uint32_t dialect;                     /* from 3 on, a path gives an array of all its matches */
     struct gf_content_source *sources;    /* owned */
+    struct gf_bytes key;                  /* the open one; borrowed */
     struct gf_search_host *host;          /* of the open key */
     const struct gf_object *object;       /* of the open key */
     bool may_be_newer;                    /* the open key, than what the index showed */

@@ -160,6 +160,12 @@ Test(search_find, a_few_matches_go_by_key_on_any_page)
     }
 }
 
+Test(search_find, the_key_can_be_returned_as_a_field)
+{
+    fill(&fixture, "k", 1);
+    expect_reply("*,RETURN,3,__key,AS,id", "id\r\n$2\r\nk0");
+}
+
 static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
 {
     (void)bytes;
