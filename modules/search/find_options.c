@@ -8,7 +8,7 @@
 
 static void limit_read(struct gf_find *find, struct gf_args *args)
 {
-    int64_t offset = gf_args_next_i64(args), limit = gf_args_next_i64(args);
+    int64_t offset = gf_selection_next_integer(args), limit = gf_selection_next_integer(args);
     struct gf_work *work = find->plan.work;
 
     if (args->error != GF_MSG_NONE || offset < 0 || limit < 0)

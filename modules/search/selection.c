@@ -1,4 +1,6 @@
 /* The options that say how a query is read and matched. */
+#include <math.h>
+
 #include "modules/search/selection_parts.h"
 
 #define WORD_SIZE_MAX (1u << 20) /* so no word of a request takes long to read or compare */
@@ -35,6 +37,20 @@ void gf_selection_check_option(struct gf_work *work, const struct gf_args *args,
         gf_work_fail(work, "Bad arguments for %s: %s", name,
                      args->error == GF_MSG_SYNTAX ? "Expected an argument, but none provided"
                                                   : "Could not convert argument to expected type");
+}
+
+int64_t gf_selection_next_integer(struct gf_args *args)
+{
+    struct gf_bytes word = gf_args_next(args);
+    int64_t integer;
+    double number;
+
+    if (gf_bytes_parse_i64(word, &integer))
+        return integer;
+    if (gf_bytes_parse_double(word, &number) && fabs(number) < 0x1p63 && number == floor(number))
+        return (int64_t)number;
+    gf_args_fail(args, GF_MSG_NOT_INTEGER);
+    return 0;
 }
 
 struct gf_args gf_selection_next_list(struct gf_args *args)
@@ -83,7 +99,7 @@ static void params_read(struct gf_selection *selection, struct gf_args *args)
 
 static void timeout_read(struct gf_selection *selection, struct gf_args *args)
 {
-    selection->plan->timeout_ms = gf_args_next_i64(args);
+    selection->plan->timeout_ms = gf_selection_next_integer(args);
     if (selection->plan->timeout_ms < 0)
         gf_work_fail(selection->plan->work, "TIMEOUT requires a non negative integer");
 }

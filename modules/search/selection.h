@@ -22,6 +22,9 @@ struct gf_selection *gf_selection_create(struct gf_search_plan *plan);
  */
 bool gf_selection_option(struct gf_selection *selection, struct gf_args *args);
 
+/* gf_selection_next_integer - also takes "2500.0", as redis-py sends times. 0 after a mistake. */
+int64_t gf_selection_next_integer(struct gf_args *args);
+
 /* gf_selection_compile - parses the query, which is the request's third word.
  *
  * scored     whether the client asks for scores; then BM25STD also ranks a query without words

@@ -166,6 +166,15 @@ Test(search_find, the_key_can_be_returned_as_a_field)
     expect_reply("*,RETURN,3,__key,AS,id", "id\r\n$2\r\nk0");
 }
 
+Test(search_find, a_whole_number_may_have_a_point)
+{
+    fill(&fixture, "k", 2);
+    expect_reply("*,TIMEOUT,500.0,LIMIT,1.0,1e1", "k1");
+    expect_reply("*,LIMIT,0,1.5", "LIMIT needs");
+    expect_reply("*,TIMEOUT,1e19", "Could not convert");
+    expect_reply("*,TIMEOUT", "none provided");
+}
+
 static void write_between_rounds(struct query_fixture *written, struct gf_buf *bytes)
 {
     (void)bytes;
