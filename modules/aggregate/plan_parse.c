@@ -35,9 +35,11 @@ static struct gf_bytes word_next(struct parser *parser)
 
 static uint64_t number_next(struct parser *parser, int64_t min)
 {
-    int64_t number = 0;
+    struct gf_bytes word = word_next(parser);
+    struct gf_args one = {.words = &word, .count = 1};
+    int64_t number = gf_selection_next_integer(&one);
 
-    if (!gf_bytes_parse_i64(word_next(parser), &number))
+    if (one.error != GF_MSG_NONE)
         gf_aggregate_refuse(parser->work, parser->clause,
                             "Could not convert argument to expected type");
     else if (number < min)

@@ -313,4 +313,5 @@ Test(aggregate, types_of_operands)
     expect("* LOAD * FILTER @n>0 SORTBY 2 @n DESC MAX 1", "n 11]]");
     expect("* APPLY substr('ab','0',1)", "Invalid type for argument 1");
     expect_value("(inf-inf)==0", "1");
+    expect("* LIMIT 0 0.0", "[12]");
 }
