@@ -23,6 +23,7 @@ WORDS = ("allkeys resetkeys allchannels resetchannels +@all +@all +@all allcomma
          ">one >two <one nopass resetpass off skip-sanitize-payload +select|1 +echo|A").split()
 DATABASES = ["db=0", "db=1,0", "db=2,0,1", "db=1", "alldbs", "resetdbs", "db=x", "db=-1", "db=0,"]
 MISTAKES = ["bogus", "+bogus", "-@bogus", "#12", "%X~a", "%RR~a", "-select|1", "+config|bogus", "(on)", "!12"]
+CATEGORIES_OF_MODULES = (b"json", b"search", b"bloom")   # which the reference has not loaded
 REQUESTS_PER_USER = 40
 
 
@@ -42,7 +43,8 @@ class Comparison:
         self.admin, self.user = Pair(servers), Pair(servers)
         theirs, ours = (command_docs.read(client) for client in self.admin.clients)
         self.commands = {name: arguments for name, arguments in ours.items() if name in theirs}
-        self.categories = [name.decode() for name in plain(self.admin.call("ACL", "CAT")[1])]
+        self.categories = [name.decode() for name in plain(self.admin.call("ACL", "CAT")[1])
+                           if name not in CATEGORIES_OF_MODULES]
         self.words = WORDS + (DATABASES if self.admin.call("ACL", "SETUSER", "u", "alldbs")[0] == OK else [])
         self.differences = []
         self.denied = self.allowed = 0
