@@ -54,13 +54,16 @@ static uint64_t rules_of(const struct gf_worker *worker, uint64_t user)
 /* A cursor whose portion may be lost ends, so that no client takes the rest for the whole. */
 static void portion_reply(struct cursor *cursor, struct gf_runner *runner, struct gf_reply *reply)
 {
+    /* As in Redis, a full portion is never the last. */
+    bool is_last = cursor->result.rows_left < cursor->portion_count;
+
     cursor->is_busy = true;
     gf_reply_array(reply, 2);
     gf_aggregate_reply(&cursor->result, cursor->portion_count, reply, &runner->task.pace);
-    gf_reply_int(reply, cursor->result.rows_left > 0 ? (int64_t)cursor->id : 0);
+    gf_reply_int(reply, is_last ? 0 : (int64_t)cursor->id);
     cursor->is_busy = false;
     cursor->expires_ns = runner->task.worker->core->now_ns + cursor->idle_max_ms * 1000000u;
-    if (cursor->result.rows_left == 0 || !gf_work_ok(&runner->work) || gf_reply_is_cut(reply))
+    if (is_last || !gf_work_ok(&runner->work) || gf_reply_is_cut(reply))
         cursor_destroy(cursor);
 }
 
@@ -116,7 +119,7 @@ bool gf_cursor_open(struct gf_origin *origin)
         !gf_aggregate_cursor(origin->plan).is_wanted)
         return false;
     cursor = cursor_create(origin, gf_aggregate_cursor(origin->plan));
-    if (cursor->result.rows_left <= cursor->portion_count || cursors_fit(&origin->runner))
+    if (cursor->result.rows_left < cursor->portion_count || cursors_fit(&origin->runner))
         portion_reply(cursor, &origin->runner, &origin->reply);
     else
         cursor_destroy(cursor);

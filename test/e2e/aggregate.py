@@ -98,6 +98,11 @@ class Hashes(ServerCase):
             rows += rows_of(portion)
         self.assertEqual(sorted(int(row["id"]) for row in rows), list(range(COUNT)))
 
+    def test_a_full_portion_is_not_the_last(self):
+        _, cursor = self.ask("*", f"WITHCURSOR COUNT {COUNT}")
+        portion, cursor = resp.plain(self.client.call("FT.CURSOR", "READ", "sales", cursor))
+        self.assertEqual((rows_of(portion), cursor), ([], 0))
+
     def test_resp3(self):
         self.client = self.connect(protocol=3)
         self.assertEqual(self.ask("*", "GROUPBY 1 @shop SORTBY 1 @shop MAX 1"), {
