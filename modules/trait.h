@@ -38,6 +38,7 @@ enum gf_trait {
     GF_TELLS_USE = 1u << 19, /* it tells when, or how often, its key was used */
     GF_TOUCHES = 1u << 20,   /* it counts as an access in spite of CLIENT NO-TOUCH */
     GF_FLUSHES = 1u << 21,
+    GF_MAKES_INDEX = 1u << 28, /* which a later flush of its transaction drops */
     GF_ROUTED_ONLY = 1u << 30, /* its "key" only chooses a partition: the cursor of CLUSTERSCAN */
 
     /* Users. */

@@ -121,7 +121,7 @@ gf_library(shards
 
   indexes/allowance.c
   indexes/backlog.c
-    indexes/definition.c
+  indexes/definition.c
   indexes/edit.c
   indexes/indexes.c
   indexes/instance.c

@@ -4,6 +4,7 @@
  * one core decides them in turn, and in a spread cluster it only proposes the new value.
  */
 #include "core/text.h"
+#include "modules/trait.h"
 #include "shards/catalog/change.h"
 #include "shards/commands/config_apply.h"
 #include "shards/indexes/edit.h"
@@ -209,6 +210,7 @@ static void ft_list(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "FT.CREATE", .run = ft_create, .flags = EDIT_FLAGS | GF_GROWS, .arity = -5,
+        .traits = GF_MAKES_INDEX,
         .since = "8.0.0", .group = "search", .complexity = "O(N) in the background, N = keys",
         .summary = "Defines an index over hashes or JSON documents.",
         GF_ARGS(WORD("index"),

@@ -22,8 +22,8 @@ struct gf_settings;
 struct gf_worker;
 
 struct gf_novelty {
-    const char
-        *name; /* as in COMMAND LIST: "set", "config|set". "bf." is all writes that begin so */
+    /* As in COMMAND LIST: "set", "config|set". With a final dot: all writes that begin so. */
+    const char *name;
     uint8_t version;
     bool is_loaded; /* the command is a module's, by which the simulator plays a later release */
     /* Whether these words use what is new. NULL: the whole command is. */

@@ -2,6 +2,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
 #include "shards/log/draft.h"
@@ -18,8 +19,6 @@
 #include "shards/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#include <string.h>
 
 /* Adds what one command needs to the union: partitions of `plan`, each once. */
 static void union_add(struct gf_plan *all, const struct gf_plan *plan, uint8_t *seen)
@@ -278,7 +277,7 @@ static bool goes_as_script(const struct gf_worker *worker, const struct gf_trans
          i++) {
         const struct gf_command *command = transaction->commands[i].command;
 
-        if (gf_may_drop_indexes(worker, command) || strcmp(command->name, "FT.CREATE") == 0)
+        if (gf_may_drop_indexes(worker, command) || (command->traits & GF_MAKES_INDEX))
             return true;
     }
     if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))
