@@ -174,3 +174,17 @@ bool gf_index_filter_read(const struct gf_index_filter *filter, struct gf_extrac
     }
     return gf_budget_is_open(budget);
 }
+
+bool gf_index_filter_takes(const struct gf_schema *schema, const struct gf_object *object,
+                           uint64_t now_ms, struct gf_budget *budget)
+{
+    struct gf_extract verdict = {0};
+    struct gf_index_filter filter;
+
+    if (!gf_index_filter_init(&filter, schema, budget->pace))
+        return gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    if (filter.expression)
+        key_judge(&filter, &verdict, object, now_ms, budget);
+    gf_index_filter_deinit(&filter);
+    return !verdict.is_rejected;
+}

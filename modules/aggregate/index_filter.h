@@ -25,3 +25,8 @@ void gf_index_filter_deinit(struct gf_index_filter *filter);
 bool gf_index_filter_read(const struct gf_index_filter *filter, struct gf_extract *extract,
                           const struct gf_object *object, uint64_t now_ms,
                           struct gf_budget *budget);
+
+/* gf_index_filter_takes - whether a value of the schema's type passes its FILTER. For single keys:
+ * it parses the expression each time. */
+bool gf_index_filter_takes(const struct gf_schema *schema, const struct gf_object *object,
+                           uint64_t now_ms, struct gf_budget *budget);

@@ -1,6 +1,7 @@
 /* Gives an engine this core's index, its values and the user's rights. See host.h. */
 #include "shards/search/host.h"
 
+#include "modules/aggregate/index_filter.h"
 #include "shards/clients/permit.h"
 #include "shards/indexes/indexes.h"
 #include "shards/indexes/marks.h"
@@ -42,6 +43,32 @@ static bool key_may_read(struct gf_search_host *callbacks, struct gf_bytes key)
     return gf_rights_allow_finding(host->user, &host->rights, key, false);
 }
 
+/* The marks of a partition that is away must not be read. */
+static bool key_may_have_changed(struct gf_search_host *callbacks)
+{
+    const struct gf_host *host = host_of(callbacks);
+    const struct gf_instance *instance = host->instance;
+    const struct gf_worker *worker = instance->worker;
+    const struct gf_marks *marks = gf_marks_of(instance, host->key.partition);
+
+    return host->stamp == 0 || instance->is_dropped ||
+           gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core) ||
+           gf_locks_is_away(&worker->locks, marks->partition) ||
+           !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
+           gf_marks_may_have_seen(marks, host->key.key, host->key.hash, host->stamp);
+}
+
+/* A write since the match may have taken the open key out of the index's FILTER. */
+static bool key_is_rejected(struct gf_host *host)
+{
+    const struct gf_schema *schema = host->instance->schema;
+
+    return schema->filter.data && gf_schema_takes(schema, host->key.object) &&
+           key_may_have_changed(&host->host) &&
+           !gf_index_filter_takes(schema, host->key.object, host->key.now_ms,
+                                  &host->runner->work.budget);
+}
+
 /* The key may come from another node's question, so it may be any key. */
 static const struct gf_object *key_open(struct gf_search_host *callbacks, struct gf_bytes key)
 {
@@ -60,29 +87,15 @@ static const struct gf_object *key_open(struct gf_search_host *callbacks, struct
         gf_runner_fail(host->runner, GF_SEARCH_UNSETTLED);
         return NULL;
     }
-    if (!host->key.object)
-        gf_task_close(task);
-    return host->key.object;
+    if (host->key.object && !key_is_rejected(host))
+        return host->key.object;
+    gf_task_close(task);
+    return NULL;
 }
 
 static void key_close(struct gf_search_host *callbacks)
 {
     gf_task_close(&host_of(callbacks)->runner->task);
-}
-
-/* The marks of a partition that is away must not be read. */
-static bool key_may_have_changed(struct gf_search_host *callbacks)
-{
-    const struct gf_host *host = host_of(callbacks);
-    const struct gf_instance *instance = host->instance;
-    const struct gf_worker *worker = instance->worker;
-    const struct gf_marks *marks = gf_marks_of(instance, host->key.partition);
-
-    return host->stamp == 0 || instance->is_dropped ||
-           gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core) ||
-           gf_locks_is_away(&worker->locks, marks->partition) ||
-           !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
-           gf_marks_may_have_seen(marks, host->key.key, host->key.hash, host->stamp);
 }
 
 /* A core that does not know the user yet must not answer as if it had no documents. */

@@ -179,14 +179,20 @@ class AgainstAScan(SearchCase):
 
 class DuringWrites(SearchCase):
     def test_no_row_contradicts_its_query(self):
-        self.create("SCHEMA state TAG turn NUMERIC")
+        self.check_all_open("SCHEMA state TAG turn NUMERIC", "@state:{open}")
+
+    def test_no_row_contradicts_the_filter_of_its_index(self):
+        self.check_all_open("FILTER @state=='open' SCHEMA turn NUMERIC", "*")
+
+    def check_all_open(self, definition, query):
+        self.create(definition)
         writer = self.connect()
         for turn in range(25):
             writes = [("HSET", key, "turn", turn, "state", "open" if key < 50 else state)
                       for state in ("open", "closed") * 2 for key in range(100)]
             writer.pipeline(writes[:100])
             writer.send_raw(b"".join(map(encode, writes)))
-            small, large = (self.search("@state:{open}", "RETURN", 1, "state", "LIMIT", 0, count)
+            small, large = (self.search(query, "RETURN", 1, "state", "LIMIT", 0, count)
                             for count in (30, 100))
             self.assertEqual({row[1] for row in small[2::2] + large[2::2]}, {b"open"})
             self.assertLessEqual(set(range(50)), set(map(int, large[1::2])))
