@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support.fixture import ServerCase, run
-from support.resp import OK, encode, plain
+from support.resp import OK, plain
 
 WORDS = "red read bread fox box boxer dog dig whale".split()
 TAGS = ["x", "xy", "New York", "a|b", "é"]
@@ -178,6 +178,8 @@ class AgainstAScan(SearchCase):
 
 
 class DuringWrites(SearchCase):
+    options = ("--command-slice-elements", 1)   # so that writes come between a match and its rows
+
     def test_no_row_contradicts_its_query(self):
         self.check_all_open("SCHEMA state TAG turn NUMERIC", "@state:{open}")
 
@@ -186,18 +188,18 @@ class DuringWrites(SearchCase):
 
     def check_all_open(self, definition, query):
         self.create(definition)
-        writer = self.connect()
-        for turn in range(25):
-            writes = [("HSET", key, "turn", turn, "state", "open" if key < 50 else state)
-                      for state in ("open", "closed") * 2 for key in range(100)]
-            writer.pipeline(writes[:100])
-            writer.send_raw(b"".join(map(encode, writes)))
-            small, large = (self.search(query, "RETURN", 1, "state", "LIMIT", 0, count)
-                            for count in (30, 100))
-            self.assertEqual({row[1] for row in small[2::2] + large[2::2]}, {b"open"})
-            self.assertLessEqual(set(range(50)), set(map(int, large[1::2])))
-            for _ in writes:
-                writer.read()
+        reader = self.connect()
+        for turn in range(30):
+            self.client.pipeline([("HSET", key, "turn", turn, "state", "open") for key in range(200)])
+            self.assertEqual(self.search(query, "LIMIT", 0, 0), [200])
+            count = (30, 200)[turn % 2]     # the values of a large page take a round of their own
+            reader.send("FT.SEARCH", "i", query, "RETURN", 1, "state", "LIMIT", 0, count)
+            self.client.pipeline([("HSET", key, "turn", -1, "state", "open" if key < 50 else "closed")
+                                  for key in range(200)])
+            page = plain(reader.read())
+            self.assertLessEqual({row[1] for row in page[2::2]}, {b"open"})
+            if count == 200:
+                self.assertLessEqual(set(range(50)), set(map(int, page[1::2])))
 
 
 class Replies(SearchCase):
