@@ -3,8 +3,7 @@
 
 #include <math.h>
 
-#include "core/alloc.h"
-#include "core/extent.h"
+#include "core/alloc_paced.h"
 #include "core/murmur.h"
 
 /* These are RedisBloom's to the last digit: the size of a layer depends on them. */
@@ -12,8 +11,7 @@
 #define LN2 0.693147180559945
 #define LN2_SQUARED 0.480453013918201
 
-#define CLEARED_AT_ONCE 65536u /* bytes */
-#define SERIES_TERMS 13        /* each is below 3 % of the one before */
+#define SERIES_TERMS 13 /* each is below 3 % of the one before */
 
 /* libm's log differs between processors, and replicas must not. This is the series of atanh. */
 static double logarithm(double number)
@@ -54,22 +52,6 @@ static bool may_follow(const struct gf_bloom *bloom, const struct gf_bloom_shape
            bloom->size + shape->size <= GF_BLOOM_SIZE_MAX;
 }
 
-/* As gf_alloc_zero_try, with pauses: that clears reused memory, and all above 1 GB, in one go. */
-static char *zeroes_allocate(size_t size, struct gf_pace *pace)
-{
-    char *block = gf_alloc_try(GF_MEMORY_DATA, size);
-
-    if (!block)
-        return NULL;
-    if (gf_extent_holds(block) && gf_extent_clean_offset(block) < size)
-        size = gf_extent_clean_offset(block);
-    for (; size > CLEARED_AT_ONCE; size -= CLEARED_AT_ONCE) {
-        memset(block + size - CLEARED_AT_ONCE, 0, CLEARED_AT_ONCE);
-        gf_pace_step(pace, CLEARED_AT_ONCE / GF_PACE_STEP_SIZE);
-    }
-    return memset(block, 0, size);
-}
-
 bool gf_bloom_allocate(struct gf_bloom *bloom, const struct gf_bloom_shape *shape,
                        struct gf_budget *budget)
 {
@@ -83,7 +65,7 @@ bool gf_bloom_allocate(struct gf_bloom *bloom, const struct gf_bloom_shape *shap
     if (!layers)
         return false;
     bloom->layers = layers;
-    bits = zeroes_allocate(shape->size, budget->pace);
+    bits = gf_alloc_zero_paced(GF_MEMORY_DATA, shape->size, budget->pace);
     if (!bits)
         return false;
     layers[bloom->allocated++] = (struct gf_bloom_layer){.shape = *shape, .bits = bits};

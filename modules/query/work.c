@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "core/alloc.h"
+#include "core/alloc_paced.h"
 
 #define BLOCK_SIZE 8000u           /* enough for all of a small query */
 #define SMALL_MAX (BLOCK_SIZE / 4) /* a larger allocation gets a block of its own */
@@ -53,8 +53,8 @@ const char *gf_work_error(const struct gf_work *work)
 {
     static const char *const texts[] = {
         [GF_BUDGET_OPEN] = NULL,
-        [GF_BUDGET_NO_STEPS] = "ERR the query takes too much work",
-        [GF_BUDGET_NO_BYTES] = "ERR the query takes too much memory",
+        [GF_BUDGET_NO_STEPS] = "ERR the query takes too much work (search-max-steps)",
+        [GF_BUDGET_NO_BYTES] = "ERR the query takes too much memory (search-max-memory)",
         [GF_BUDGET_NO_MEMORY] = "OOM no memory for the query",
         [GF_BUDGET_CANCELLED] = "Timeout limit was reached",
     };
@@ -68,7 +68,8 @@ static char *block_add(struct gf_work *work, size_t size, bool zeroed)
 
     if (!gf_budget_take(&work->budget, size))
         return NULL;
-    block = (zeroed ? gf_alloc_zero_try : gf_alloc_try)(GF_MEMORY_OTHER, sizeof(*block) + size);
+    block = zeroed ? gf_alloc_zero_paced(GF_MEMORY_OTHER, sizeof(*block) + size, work->budget.pace)
+                   : gf_alloc_try(GF_MEMORY_OTHER, sizeof(*block) + size);
     if (!block) {
         gf_budget_close(&work->budget, GF_BUDGET_NO_MEMORY);
         return NULL;

@@ -44,7 +44,7 @@ bool gf_work_fail(struct gf_work *work, const char *format, ...)
 /* gf_work_error - one line for the client, also for a budget that has ended; NULL if all is ok. */
 const char *gf_work_error(const struct gf_work *work);
 
-/* gf_work_alloc - `count` zeroed elements, aligned to 8 bytes; or NULL. */
+/* gf_work_alloc - `count` zeroed elements, aligned to 8 bytes; or NULL. It may pause. */
 void *gf_work_alloc(struct gf_work *work, size_t count, size_t size);
 
 /* gf_work_grow - room for one more element, in an array of `count` that only this function has

@@ -176,7 +176,7 @@ static void changed_rows_sort(struct gf_find *find)
     struct gf_page *page = &find->page;
     bool has_changed = false;
 
-    for (uint64_t i = 0; i < page->count && gf_work_ok(page->work); i++) {
+    for (uint64_t i = 0; i < page->count && gf_work_step(page->work, 1); i++) {
         struct gf_bytes text;
         double number;
 
