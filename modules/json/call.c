@@ -12,9 +12,12 @@
 /* What a command may use: a base, and more for each byte of its documents and values. */
 #define STEPS_BASE 10000000u
 #define STEPS_PER_BYTE 8u
-#define BASE_MIB 64u
+#define BASE_SIZE (64u << 20)
 #define BYTES_PER_BYTE 16u
 #define WRITE_COPIES 4u /* of proto-max-bulk-len, at most */
+/* Under maxmemory it is at most a part of that, and some copies of what the command works on. */
+#define MAXMEMORY_PARTS 8u
+#define CAPPED_COPIES 5u /* the text of packed floats is so much longer */
 
 #define EDITS_ROOM 8
 #define SLACK_PART 64u
@@ -34,27 +37,46 @@ uint64_t gf_json_size_max(const struct gf_json_call *call)
 static void budget_init(struct gf_json_call *call)
 {
     struct gf_exec *x = call->x;
-    uint64_t mib = gf_exec_has_room(x, BASE_MIB << 20) ? BASE_MIB : x->space->value_mib_max;
+    uint64_t cap = x->space->value_mib_max > 0
+                       ? ((uint64_t)x->space->value_mib_max << 20) / MAXMEMORY_PARTS
+                       : INT64_MAX;
     uint64_t size_max =
         x->limits->bulk_size_max < GF_DOC_SIZE_MAX ? x->limits->bulk_size_max : GF_DOC_SIZE_MAX;
 
     call->budget = (struct gf_budget){
         .pace = x->pace.pause ? &x->pace : NULL,
         .steps_left = x->may_postpone ? x->at_once : STEPS_BASE,
-        .bytes_left = mib << 20,
+        .bytes_left = cap < BASE_SIZE ? cap : BASE_SIZE,
     };
+    call->bytes_below_cap = cap - call->budget.bytes_left;
+    call->largest_size = 0;
     call->bytes_in_reserve = size_max * (x->command->flags & GF_WRITE ? WRITE_COPIES : 1);
     if (is_replayed(x))
         call->budget.steps_left = call->budget.bytes_left = INT64_MAX;
+}
+
+/* A read may name one key many times, so only its largest document counts. */
+static void cap_raise(struct gf_json_call *call, uint64_t size)
+{
+    if (call->x->command->flags & GF_WRITE) {
+        call->bytes_below_cap += size * CAPPED_COPIES;
+    } else if (size > call->largest_size) {
+        call->bytes_below_cap += (size - call->largest_size) * CAPPED_COPIES;
+        call->largest_size = size;
+    }
 }
 
 void gf_json_allow(struct gf_json_call *call, uint64_t size)
 {
     uint64_t bytes = size * BYTES_PER_BYTE;
 
+    cap_raise(call, size);
+    if (bytes > call->bytes_below_cap)
+        bytes = call->bytes_below_cap;
     if (bytes > call->bytes_in_reserve)
         bytes = call->bytes_in_reserve;
     call->bytes_in_reserve -= bytes;
+    call->bytes_below_cap -= bytes;
     gf_budget_give(&call->budget, bytes);
     if (!call->x->may_postpone)
         call->budget.steps_left += size * STEPS_PER_BYTE;

@@ -21,6 +21,8 @@ struct gf_json_call {
     struct gf_exec *x;
     struct gf_budget budget;
     uint64_t bytes_in_reserve; /* that the budget may still gain from large inputs */
+    uint64_t bytes_below_cap;  /* ... as far as maxmemory goes */
+    uint64_t largest_size;     /* of the documents that a read has opened */
 
     struct gf_place place;
     struct gf_object *object; /* NULL: the key does not exist */

@@ -168,6 +168,12 @@ class Limits(Case):
         self.configure("maxmemory", "64mb")
         self.check_refused("OOM", 100 * MB)
 
+    def test_a_reply_is_a_small_part_of_maxmemory(self):
+        self.check(OK, "JSON.SET", "k", "$", json.dumps("x" * MB))
+        self.configure("maxmemory", "256mb")
+        self.assertEqual(len(self.ask("JSON.MGET", *["k"] * 10, "$")), 10)
+        self.check_error("ERR the result is too large", "JSON.MGET", *["k"] * 50, "$")
+
     def test_work(self):
         self.check(OK, "JSON.SET", "k", "$", "[" * 30 + "]" * 30)
         self.check_error("ERR the command takes too much work",
