@@ -1,16 +1,49 @@
 /* Gives an engine this core's index, its values and the user's rights. See host.h. */
 #include "shards/search/host.h"
 
+#include <stdio.h>
+
 #include "modules/aggregate/index_filter.h"
+#include "modules/index/statistics.h"
 #include "shards/clients/permit.h"
 #include "shards/indexes/indexes.h"
 #include "shards/indexes/marks.h"
 #include "shards/search/layout.h"
 #include "shards/server.h"
 
+/* What matching may take without TIMEOUT. A query that reads all of an index takes a small part. */
+#define MATCH_STEPS_BASE 10000000u
+#define MATCH_STEPS_PER_BYTE 2u /* of the core's index */
+
 static struct gf_host *host_of(struct gf_search_host *host)
 {
     return gf_container(host, struct gf_host, host);
+}
+
+/* So a query that explodes on a small index ends long before search-timeout. */
+static void steps_withhold(struct gf_host *host)
+{
+    struct gf_budget *budget = &host->runner->work.budget;
+    struct gf_index_statistics own = {0};
+    uint64_t steps;
+
+    gf_index_add_statistics(host->instance->index, &own);
+    steps = MATCH_STEPS_BASE + MATCH_STEPS_PER_BYTE * (own.figures[GF_INDEX_DOCS_SIZE] +
+                                                       own.figures[GF_INDEX_INVERTED_SIZE] +
+                                                       own.figures[GF_INDEX_VECTORS_SIZE]);
+    host->withheld_steps =
+        !host->has_timeout && budget->steps_left > steps ? budget->steps_left - steps : 0;
+    budget->steps_left -= host->withheld_steps;
+}
+
+static void steps_return(struct gf_host *host)
+{
+    struct gf_work *work = &host->runner->work;
+
+    work->budget.steps_left += host->withheld_steps;
+    if (host->withheld_steps > 0 && work->budget.end == GF_BUDGET_NO_STEPS)
+        snprintf(work->error, sizeof(work->error),
+                 "ERR the query takes too much work; give it a TIMEOUT to let it run");
 }
 
 static struct gf_index *index_enter(struct gf_search_host *callbacks)
@@ -23,6 +56,7 @@ static struct gf_index *index_enter(struct gf_search_host *callbacks)
         host->stamp = host->instance->worker->indexes->stamp;
         host->runner->entered = host->instance;
         host->runner->blocks_since_ns = 0;
+        steps_withhold(host);
         return host->instance->index;
     }
     gf_runner_fail(host->runner,
@@ -32,6 +66,7 @@ static struct gf_index *index_enter(struct gf_search_host *callbacks)
 
 static void index_leave(struct gf_search_host *callbacks)
 {
+    steps_return(host_of(callbacks));
     host_of(callbacks)->runner->entered = NULL;
     gf_instance_leave(host_of(callbacks)->instance);
 }
@@ -169,6 +204,7 @@ static void engine_run(struct gf_host *host, const struct gf_search_order *order
 
     if (!plan)
         return;
+    host->has_timeout = plan->timeout_ms >= 0;
     (void)order->engine->answer(plan, &host->host, order->question, answer); /* the work tells */
     if (!given)
         order->engine->destroy(plan);

@@ -27,9 +27,11 @@ struct gf_host {
     struct gf_instance *instance; /* held */
     struct gf_user *user;         /* held; NULL: it may do everything */
     struct gf_rights_request rights;
-    struct gf_task_key key; /* between `open` and `close` */
-    uint64_t stamp;         /* gf_indexes.stamp at `enter`; 0 before */
-    bool takes_starved;     /* for gf_instance_enter; an engine may set it */
+    struct gf_task_key key;  /* between `open` and `close` */
+    uint64_t stamp;          /* gf_indexes.stamp at `enter`; 0 before */
+    uint64_t withheld_steps; /* from the budget, between `enter` and `leave` */
+    bool has_timeout;        /* the query has one of its own */
+    bool takes_starved;      /* for gf_instance_enter; an engine may set it */
 };
 
 /* gf_host_parse - the order's plan, in the runner's work; or NULL. */

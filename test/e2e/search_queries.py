@@ -236,6 +236,8 @@ class Replies(SearchCase):
 
 
 class Explosions(SearchCase):
+    options = ("--search-timeout", 0)
+
     def setUp(self):
         super().setUp()
         self.create("SCHEMA t TEXT g TAG v " + FIELDS["v"])
@@ -252,6 +254,8 @@ class Explosions(SearchCase):
             self.check_error("Syntax error: the query is nested", "FT.SEARCH", "i", opener * 100000 + "x",
                              "DIALECT", dialect)
         self.check_error("ERR a query or one", "FT.SEARCH", "i", "x " * 600000)
+        self.check_error("ERR the query takes too much work; give it a TIMEOUT", "FT.SEARCH", "i",
+                         "%%%w123%%% " * 20000)
         self.check_error("Timeout limit", "FT.SEARCH", "i", "%%%w123%%% " * 20000, "TIMEOUT", 20)
         self.check_error("Error parsing vector", "FT.SEARCH", "i", "absent=>[KNN 1 @v $v]",
                          "PARAMS", 2, "v", struct.pack("<d", math.nan), "DIALECT", 2)
