@@ -20,6 +20,7 @@ struct gf_budget {
     uint64_t steps_left;  /* a step is an element of the pace: some 20 to 100 ns */
     uint64_t bytes_left;
     enum gf_budget_end end;
+    bool is_for_client; /* its scratch memory obeys the limit on the buffers of all clients */
 };
 
 static inline struct gf_budget gf_budget_unlimited(struct gf_pace *pace)

@@ -68,6 +68,13 @@ static bool budget_allows(const struct gf_reply *reply, size_t size)
     return core->may_buffer(core, reply->budgeted, size);
 }
 
+bool gf_reply_may_buffer(size_t size)
+{
+    struct gf_core *core = gf_core_here();
+
+    return !core || !core->may_buffer || core->may_buffer(core, GF_BUDGET_CLIENT, size);
+}
+
 /* may_grow - whether `size` more bytes are wanted. Cuts a reply that would exceed its budget. */
 static bool may_grow(struct gf_reply *reply, size_t size)
 {

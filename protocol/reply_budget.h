@@ -37,6 +37,10 @@ static inline bool gf_reply_is_cut(const struct gf_reply *reply)
     return reply->discard && reply->budgeted != GF_BUDGET_NONE;
 }
 
+/* gf_reply_may_buffer - whether a client's reply could have `size` bytes now. For a command that
+ * prepares its result elsewhere. Always true outside a server. */
+bool gf_reply_may_buffer(size_t size);
+
 /* gf_reply_cut - give the reply up, because a part of it was cut elsewhere. */
 void gf_reply_cut(struct gf_reply *reply);
 

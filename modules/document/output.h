@@ -13,8 +13,14 @@
 struct gf_doc_output {
     struct gf_buf buf;        /* at most GF_DOC_SIZE_MAX bytes; not for gf_buf's functions */
     struct gf_budget *budget; /* borrowed */
-    bool is_on_heap;          /* buf.data is from gf_alloc(GF_MEMORY_DATA) */
+    bool is_on_heap;          /* buf.data is from gf_alloc */
+    bool is_scratch; /* it will not be stored, so it counts as a buffer and evicts little */
 };
+
+static inline enum gf_memory_kind gf_doc_output_kind(const struct gf_doc_output *out)
+{
+    return out->is_scratch ? GF_MEMORY_BUFFERS : GF_MEMORY_DATA;
+}
 
 /* gf_doc_output_in - an output that allocates nothing until the caller's `room` is full. */
 static inline struct gf_doc_output gf_doc_output_in(void *room, size_t size,
@@ -27,10 +33,10 @@ static inline struct gf_doc_output gf_doc_output_in(void *room, size_t size,
 static inline void gf_doc_output_deinit(struct gf_doc_output *out)
 {
     if (out->is_on_heap) {
-        gf_free(GF_MEMORY_DATA, out->buf.data);
+        gf_free(gf_doc_output_kind(out), out->buf.data);
         gf_budget_give(out->budget, out->buf.capacity);
     }
-    *out = (struct gf_doc_output){.budget = out->budget};
+    *out = (struct gf_doc_output){.budget = out->budget, .is_scratch = out->is_scratch};
 }
 
 static inline struct gf_bytes gf_doc_output_bytes(const struct gf_doc_output *out)

@@ -47,6 +47,7 @@ static void budget_init(struct gf_json_call *call)
         .pace = x->pace.pause ? &x->pace : NULL,
         .steps_left = x->may_postpone ? x->at_once : STEPS_BASE,
         .bytes_left = cap < BASE_SIZE ? cap : BASE_SIZE,
+        .is_for_client = !is_replayed(x),
     };
     call->bytes_below_cap = cap - call->budget.bytes_left;
     call->largest_size = 0;
@@ -114,6 +115,7 @@ void gf_json_run(struct gf_exec *x, bool (*body)(struct gf_json_call *call))
     call.values_depth = 0;
     call.edits = gf_doc_output_in(edits, sizeof(edits), &call.budget);
     call.results = gf_doc_output_in(results, sizeof(results), &call.budget);
+    call.edits.is_scratch = call.results.is_scratch = true;
     call.error[0] = '\0';
     budget_init(&call);
     if (!body(&call))

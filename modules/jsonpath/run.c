@@ -71,7 +71,7 @@ static bool stride_next(struct stride *stride, struct gf_budget *budget)
 static bool backwards_run(const struct gf_jsonpath_sink *to, struct stride *stride,
                           const struct gf_jsonpath_tree *next)
 {
-    struct gf_doc_output noted = {.budget = to->run->budget};
+    struct gf_doc_output noted = {.budget = to->run->budget, .is_scratch = true};
     struct gf_doc_node *nodes = gf_doc_output_extend(&noted, (size_t)stride->left * sizeof(*nodes));
     size_t count = 0;
     bool goes_on = nodes != NULL;

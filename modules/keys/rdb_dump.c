@@ -121,7 +121,7 @@ static uint32_t document_dump(const struct gf_object *object, struct gf_chain *c
                               struct gf_pace *pace)
 {
     struct gf_budget budget = gf_budget_unlimited(pace);
-    struct gf_doc_output text = {.budget = &budget};
+    struct gf_doc_output text = {.budget = &budget, .is_scratch = true};
     bool has_memory = gf_doc_print(&text, gf_doc_root(gf_object_bytes(object))) &&
                       (!gf_reserve_is_capped() || gf_reserve_promise(text.buf.size, 0));
 

@@ -23,7 +23,7 @@ void gf_work_rewind(struct gf_work *work, struct gf_work_mark mark)
 
         work->blocks = block->next;
         gf_budget_give(&work->budget, block->size);
-        gf_free(GF_MEMORY_OTHER, block);
+        gf_free(GF_MEMORY_BUFFERS, block);
         gf_pace_step(work->budget.pace, 1);
     }
     work->free = mark.free;
@@ -68,8 +68,9 @@ static char *block_add(struct gf_work *work, size_t size, bool zeroed)
 
     if (!gf_budget_take(&work->budget, size))
         return NULL;
-    block = zeroed ? gf_alloc_zero_paced(GF_MEMORY_OTHER, sizeof(*block) + size, work->budget.pace)
-                   : gf_alloc_try(GF_MEMORY_OTHER, sizeof(*block) + size);
+    block = zeroed
+                ? gf_alloc_zero_paced(GF_MEMORY_BUFFERS, sizeof(*block) + size, work->budget.pace)
+                : gf_alloc_try(GF_MEMORY_BUFFERS, sizeof(*block) + size);
     if (!block) {
         gf_budget_close(&work->budget, GF_BUDGET_NO_MEMORY);
         return NULL;

@@ -174,6 +174,17 @@ class Limits(Case):
         self.assertEqual(len(self.ask("JSON.MGET", *["k"] * 10, "$")), 10)
         self.check_error("ERR the result is too large", "JSON.MGET", *["k"] * 50, "$")
 
+    @unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory resident")
+    def test_many_large_results_do_not_empty_a_cache(self):
+        with start_server("--maxmemory", "128mb", "--maxmemory-policy", "allkeys-lru") as server:
+            clients = [self.enterContext(server.client(60)) for _ in range(40)]
+            for key, client in enumerate(clients):
+                client.call("JSON.SET", key, "$", "[" * 100 + json.dumps("x" * 20000) + "]" * 100)
+            for key, client in enumerate(clients):
+                client.send("JSON.GET", key, "$..*..*")
+            self.assertTrue(all(client.read().is_error() for client in clients))
+            self.assertEqual(plain(clients[0].call("DBSIZE")), len(clients))
+
     def test_work(self):
         self.check(OK, "JSON.SET", "k", "$", "[" * 30 + "]" * 30)
         self.check_error("ERR the command takes too much work",
