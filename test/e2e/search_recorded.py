@@ -187,7 +187,7 @@ def main():
     chosen = parser.parse_args(rest)
     if chosen.file == parser.get_default("file") and not os.path.exists(chosen.file):
         print(f"skipped: there is no {chosen.file}; set GF_TEST_DATA")
-        return 0
+        return 77   # ctest counts it as skipped
     with Server(binary, cores=chosen.cores) as server, server.client(60) as client:
         totals = compare(client, chosen)
     print(f"{totals['same']} of {sum(totals.values())} answers are the same: {dict(totals)}")
