@@ -322,19 +322,28 @@ class Options(Case):
         self.tls.swap(Certificate(self.tls.ca, key=("-newkey", "rsa:2048")))
         self.start("--tls-ciphersuites", "TLS_AES_128_GCM_SHA256")
         self.assertEqual(self.connect().sock.cipher()[:2], ("TLS_AES_128_GCM_SHA256", "TLSv1.3"))
-        ciphers = ["DHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES256-GCM-SHA384"]
+        ciphers = ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES256-GCM-SHA384"]
         self.context.set_ciphers(":".join(reversed(ciphers)))
         self.configure("tls-protocols", "TLSv1.1 TLSv1.2", "tls-ciphers", ":".join(ciphers))
         self.assertEqual(self.connect().sock.cipher()[:2], (ciphers[1], "TLSv1.2"))
+        self.configure("tls-prefer-server-ciphers", "yes")
+        self.assertEqual(self.connect().sock.cipher()[0], ciphers[0])
+        self.configure("tls-protocols", "", "tls-groups", "P-521")
+        self.assertIn("secp521r1", self.handshake("-groups", "P-256:P-521"))
+
+    def test_diffie_hellman_parameters(self):
+        cipher = "DHE-RSA-AES128-GCM-SHA256"
+        self.tls.swap(Certificate(self.tls.ca, key=("-newkey", "rsa:2048")))
+        self.start("--tls-protocols", "TLSv1.2")
         parameters = os.path.join(self.server.directory, "dh")
         openssl("genpkey", "-genparam", "-algorithm", "DH", "-pkeyopt", "group:ffdhe3072", "-out", parameters)
-        self.configure("tls-prefer-server-ciphers", "yes", "tls-dh-params-file", parameters)
-        self.assertEqual(self.connect().sock.cipher()[0], ciphers[0])
-        show = ["openssl", "s_client", "-connect", f"127.0.0.1:{self.port}", "-cipher", ciphers[0],
-                "-groups", "P-256:P-521"]
-        self.assertIn("Temp Key: DH, 3072 bits", shell(show)[1])
-        self.configure("tls-protocols", "", "tls-groups", "P-521")
-        self.assertIn("secp521r1", shell(show)[1])
+        self.configure("tls-dh-params-file", parameters)
+        if cipher not in shell(["openssl", "ciphers"])[1].split(":"):
+            self.skipTest("the system's OpenSSL has no DHE ciphers")
+        self.assertIn("Temp Key: DH, 3072 bits", self.handshake("-cipher", cipher, "-groups", "P-256:P-521"))
+
+    def handshake(self, *options):
+        return shell(["openssl", "s_client", "-connect", f"127.0.0.1:{self.port}", *options])[1]
 
     def test_mistakes_stop_a_start_and_change_nothing_in_a_running_server(self):
         self.start()
