@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Running the server: starting, stopping, doing nothing, and holding very many connections."""
 
+import contextlib
 import os
 import re
 import resource
@@ -539,9 +540,11 @@ class Starting(unittest.TestCase):
 
     def test_port_that_is_still_in_use(self):
         """A server that was killed may have it for a moment."""
-        port = free_port()
         with socket.socket() as other:
-            other.bind(("127.0.0.1", port))
+            # Without SO_REUSEADDR, the closed connections of an earlier test still hold a port.
+            while not (port := other.getsockname()[1]):
+                with contextlib.suppress(OSError):
+                    other.bind(("127.0.0.1", free_port()))
             threading.Timer(0.3, other.close).start()
             with start_server(port=port) as server, server.client() as client:
                 self.assertEqual(client.call("PING"), resp.PONG)
