@@ -17,7 +17,7 @@ enum { INDEX = 2, ID, COUNT_TOKEN, COUNT };
 struct cursor {
     struct gf_link link; /* gf_searches.cursors */
     uint64_t id;
-    uint64_t index_id;
+    const struct gf_schema *schema; /* held; an index that is created again has another */
     uint64_t user;
     uint64_t rules; /* a digest of the user's */
     uint64_t portion_count;
@@ -40,6 +40,7 @@ static struct cursor *cursor_next(const struct gf_worker *worker, const struct c
 static void cursor_destroy(struct cursor *cursor)
 {
     gf_list_remove(&cursor->link);
+    gf_schema_release(cursor->schema);
     gf_buf_deinit(&cursor->result.rows);
     gf_free(GF_MEMORY_OTHER, cursor);
 }
@@ -84,7 +85,7 @@ static struct cursor *cursor_create(struct gf_origin *origin, struct gf_aggregat
 
     *cursor = (struct cursor){
         .id = id_create(worker->core),
-        .index_id = origin->order.index_id,
+        .schema = gf_schema_acquire(origin->plan->request.schema),
         .user = origin->order.user,
         .rules = rules_of(worker, origin->order.user),
         .portion_count = wish.count,
@@ -144,7 +145,7 @@ static struct cursor *cursor_find(const struct gf_origin *origin, const struct g
     uint64_t id = number_at(origin, ID);
 
     for (struct cursor *it = NULL; instance && (it = cursor_next(worker, it));) {
-        if (it->id == id && it->index_id == instance->id && it->user == origin->order.user &&
+        if (it->id == id && it->schema == instance->schema && it->user == origin->order.user &&
             it->rules == rules_of(worker, it->user) && !it->is_busy)
             return it;
     }
@@ -226,15 +227,23 @@ uint64_t gf_cursors_count(const struct gf_instance *instance)
     uint64_t count = 0;
 
     for (const struct cursor *it = NULL; (it = cursor_next(instance->worker, it));)
-        count += it->index_id == instance->id;
+        count += it->schema == instance->schema;
     return count;
+}
+
+static bool is_over(const struct gf_worker *worker, const struct cursor *cursor)
+{
+    const struct gf_instance *instance = gf_indexes_find(worker, cursor->schema->name);
+
+    return cursor->expires_ns <= worker->core->now_ns || !instance ||
+           instance->schema != cursor->schema;
 }
 
 void gf_cursors_tick(struct gf_worker *worker)
 {
     for (struct cursor *it = cursor_next(worker, NULL), *next; it; it = next) {
         next = cursor_next(worker, it);
-        if (!it->is_busy && it->expires_ns <= worker->core->now_ns)
+        if (!it->is_busy && is_over(worker, it))
             cursor_destroy(it);
     }
 }

@@ -17,6 +17,6 @@ void gf_cursor_delete(struct gf_exec *x);
 /* gf_cursors_count - of this index, on its core. */
 uint64_t gf_cursors_count(const struct gf_instance *instance);
 
-/* gf_cursors_tick - frees those that have been idle for too long. */
+/* gf_cursors_tick - frees those that have been idle for too long, or whose index is gone. */
 void gf_cursors_tick(struct gf_worker *worker);
 void gf_cursors_deinit(struct gf_worker *worker);

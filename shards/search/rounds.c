@@ -7,6 +7,7 @@
 #include "modules/aggregate/aggregate.h"
 #include "shards/indexes/indexes.h"
 #include "shards/placement/directory.h"
+#include "shards/search/commands.h"
 #include "shards/search/cursor.h"
 #include "shards/search/nodes.h"
 #include "shards/worker.h"
@@ -55,6 +56,14 @@ static void fail_unknown(struct gf_origin *origin)
         gf_runner_fail(&origin->runner, GF_INDEX_UNKNOWN);
 }
 
+/* A query may start over on whatever its name means now. A deletion may not. */
+static bool would_drop_another(const struct gf_search_order *order,
+                               const struct gf_instance *instance)
+{
+    return order->engine == &gf_drop_engine && order->index_id != 0 &&
+           order->index_id != instance->id;
+}
+
 static void attempt_run(struct gf_origin *origin)
 {
     const struct gf_instance *instance = gf_indexes_find(origin->conn->worker, origin->words[1]);
@@ -63,6 +72,10 @@ static void attempt_run(struct gf_origin *origin)
 
     if (!instance) {
         fail_unknown(origin);
+        return;
+    }
+    if (would_drop_another(&origin->order, instance)) {
+        gf_runner_fail(&origin->runner, "ERR the index or its alias changed during the deletion");
         return;
     }
     schema = gf_schema_acquire(instance->schema);

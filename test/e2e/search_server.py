@@ -41,6 +41,12 @@ def figure(client, name):
     return int(info[info.index(name) + 1])
 
 
+def cursors_count(client):
+    info = ask(client, "FT.INFO i")
+    stats = info[info.index(b"cursor_stats") + 1]
+    return int(stats[stats.index(b"index_total") + 1])
+
+
 class Case(unittest.TestCase):
     """Each test begins with the index `i` of COUNT documents."""
 
@@ -162,11 +168,28 @@ class OneNode(Everywhere, Case):
         self.check(f"FT.CURSOR DEL i {cursor}", b"OK")
         self.check(f"FT.CURSOR DEL i {cursor}", b"Cursor does not exist")
         cursor = ask(self.client, f"{CURSOR} MAXIDLE 1")[1]
-        self.assertTrue(eventually(
-            lambda: ask(self.client, f"FT.CURSOR READ i {cursor} COUNT 1") == b"Cursor not found",
-            30, pause=0.2))
+        self.assertTrue(eventually(lambda: cursors_count(self.client) == 0, 30))
+        self.check(f"FT.CURSOR READ i {cursor}", b"Cursor not found")
         self.configure("search-max-cursors", 0)
         self.assertIn(b"too many cursors", ask(self.client, CURSOR))
+
+    def test_a_cursor_ends_with_its_index(self):
+        create, start = "FT.CREATE j SCHEMA n NUMERIC", "FT.AGGREGATE j * WITHCURSOR COUNT 1"
+        cursor = ask_all(self.client, create, start)[1][1]
+        self.assertEqual(ask_all(self.client, "FT.DROPINDEX j", create), [b"OK"] * 2)
+        self.check(f"FT.CURSOR READ j {cursor}", b"Cursor not found")
+        self.configure("search-max-cursors", 1)
+        self.assertTrue(eventually(lambda: isinstance(ask(self.client, start), list), 30))
+
+    def test_a_deletion_does_not_follow_its_alias(self):
+        old_count, dropper = 20000, self.connect()
+        ask_all(self.client, "FT.CREATE old PREFIX 1 old: SCHEMA n NUMERIC", "FT.ALIASADD live old",
+                *(f"HSET old:{n} n 1" for n in range(old_count)))
+        dropper.send("FT.DROPINDEX", "live", "DD")
+        self.assertTrue(eventually(lambda: ask(self.client, "DBSIZE") < COUNT + old_count, 60, pause=0))
+        self.check("FT.ALIASUPDATE live i", b"OK")
+        self.assertRegex(plain(dropper.read()), b"^OK|changed during the deletion")
+        self.check("FT.SEARCH i * LIMIT 0 0", [COUNT])
 
     def test_monitor_slowlog_and_rest(self):
         monitor = self.connect()
