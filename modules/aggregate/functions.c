@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <math.h>
+#include <stdio.h>
 #include <time.h> /* tidy: allow determinism - only the calendar, never the clock */
 
 #include "modules/index/lookup.h"
@@ -311,6 +312,25 @@ static bool time_text(const struct gf_apply_call *call, struct gf_bytes text, ch
     return gf_work_step(call->scratch->work, SLOW_STEPS + text.size);
 }
 
+/* Replaces each %s, for which strftime would use the local time zone. Returns whether that fits. */
+static bool seconds_expand(char *format, double seconds)
+{
+    for (char *at = format; (at = strchr(at, '%')) && at[1];) {
+        char rest[TIME_TEXT_MAX];
+        int size;
+
+        if (at[1] != 's') {
+            at += 2;
+            continue;
+        }
+        size = snprintf(rest, sizeof(rest), "%lld%s", (long long)seconds, at + 2);
+        if (size >= TIME_TEXT_MAX - (at - format))
+            return false;
+        memcpy(at, rest, (size_t)size + 1);
+    }
+    return true;
+}
+
 static struct gf_datum run_timefmt(const struct gf_apply_call *call)
 {
     char format[TIME_TEXT_MAX], text[TIME_TEXT_MAX];
@@ -320,7 +340,7 @@ static struct gf_datum run_timefmt(const struct gf_apply_call *call)
     if (call->count > 1 && call->arguments[1].kind != GF_DATUM_TEXT)
         return wrong_type(call, 1);
     if (!gf_datum_to_number(call->arguments[0], &seconds) || !(fabs(seconds) < TIME_MAX) ||
-        !time_text(call, text_or(call, 1, "%FT%TZ"), format))
+        !time_text(call, text_or(call, 1, "%FT%TZ"), format) || !seconds_expand(format, seconds))
         return GF_NULL_DATUM;
     date = date_of(seconds);
     if (strftime(text, sizeof(text), format, &date) == 0)
@@ -331,11 +351,12 @@ static struct gf_datum run_timefmt(const struct gf_apply_call *call)
 static struct gf_datum run_parsetime(const struct gf_apply_call *call)
 {
     char format[TIME_TEXT_MAX], text[TIME_TEXT_MAX];
-    struct tm date = {0};
+    struct tm date = {.tm_mday = 1};
 
     if (!time_text(call, gf_datum_text(call->arguments[0]), text) ||
         !time_text(call, text_or(call, 1, "%FT%TZ"), format) || !strptime(text, format, &date))
         return GF_NULL_DATUM;
+    date.tm_sec -= (int)date.tm_gmtoff; /* %z and %s set it */
     return gf_datum_of_number((double)timegm(&date));
 }
 

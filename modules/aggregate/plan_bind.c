@@ -102,9 +102,19 @@ static uint32_t column_of(void *context, struct gf_bytes name)
     return gf_work_fail(work, "Property `%.*s` not loaded nor in schema", GF_WORK_QUOTE(name));
 }
 
+/* To sort, group or reduce by. A NUMERIC field is then a number, also after LOAD *. */
+static uint32_t typed_column(struct gf_aggregate_plan *plan, struct gf_bytes name)
+{
+    uint32_t index = column_of(plan, name);
+
+    if (gf_work_ok(plan->base.work))
+        plan->output->columns[index].is_text = false;
+    return index;
+}
+
 static uint32_t column_next(struct gf_aggregate_plan *plan, struct gf_args *words)
 {
-    return column_of(plan, without_at(gf_args_next(words)));
+    return typed_column(plan, without_at(gf_args_next(words)));
 }
 
 /* Returns whether the next word is DESC. It skips that, or ASC. */
@@ -142,6 +152,20 @@ static void field_bind(struct gf_aggregate_plan *plan, struct gf_args *words)
     loaded_add(plan, identifier, name);
 }
 
+/* Earlier stages keep the index's texts in lower case. From here on, rows have the originals. */
+static void originals_add(struct gf_aggregate_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->documents.width && gf_work_ok(plan->base.work); i++) {
+        struct gf_property *column = &plan->documents.columns[i];
+
+        if (column->origin == GF_PROPERTY_INDEXED && !column->is_hidden &&
+            column->field->type != GF_FIELD_NUMERIC) {
+            column->is_hidden = true;
+            loaded_add(plan, column->name, column->name);
+        }
+    }
+}
+
 static void load_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
 {
     struct gf_work *work = plan->base.work;
@@ -150,6 +174,7 @@ static void load_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
         gf_work_fail(work, "LOAD cannot be applied after projectors or reducers");
     if (stage->kind == GF_STAGE_LOAD_ALL && !plan->loads_all) {
         plan->loads_all = true;
+        originals_add(plan);
         column_add(&plan->documents, work,
                    (struct gf_property){.origin = GF_PROPERTY_ALL_FIELDS, .is_hidden = true});
     }
@@ -218,10 +243,8 @@ static void sort_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
     while (keys && gf_args_left(&stage->words) > 0 && gf_work_step(work, 1)) {
         struct gf_best_key *key = &keys[stage->order.keys_count++];
 
-        key->column = column_of(plan, property_next(work, "SORTBY", &stage->words));
+        key->column = typed_column(plan, property_next(work, "SORTBY", &stage->words));
         key->descends = descends_next(&stage->words);
-        if (gf_work_ok(work))
-            plan->output->columns[key->column].is_text = false;
     }
 }
 
@@ -292,7 +315,7 @@ static void group_bind(struct gf_aggregate_plan *plan, struct gf_stage *stage)
     while (grouping->keys && gf_args_left(&stage->words) > 0 && gf_work_ok(work)) {
         struct gf_property key = {.name = property_next(work, "GROUPBY", &stage->words)};
 
-        grouping->keys[grouping->keys_count++] = column_of(plan, key.name);
+        grouping->keys[grouping->keys_count++] = typed_column(plan, key.name);
         column_add(&grouping->layout, work, key);
     }
     for (uint32_t i = 0; i < grouping->clauses_count && gf_work_ok(work); i++) {

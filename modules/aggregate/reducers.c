@@ -253,6 +253,8 @@ static struct gf_datum quantile_result(const struct gf_reduction *r)
     struct gf_distinct_entry *first = ((struct gf_distinct *)r->state)->first;
     struct pile rest = {.first = first, .pivot = first};
     double rank = 0; /* within `rest`, from 1 */
+    /* Slightly less, because in doubles 0.55 * 100 is above 55. */
+    double fraction = r->reducer->parameter * (1 - 0x1p-51);
 
     while (rest.pivot) {
         struct pile piles[2] = {0};
@@ -261,7 +263,7 @@ static struct gf_datum quantile_result(const struct gf_reduction *r)
         piles_fill(r, rest, piles);
         up_to_pivot = piles[0].weight + (double)rest.pivot->count;
         if (rank == 0)
-            rank = fmax(1, ceil(r->reducer->parameter * (up_to_pivot + piles[1].weight)));
+            rank = fmax(1, ceil(fraction * (up_to_pivot + piles[1].weight)));
         if (rank > piles[0].weight && rank <= up_to_pivot)
             return rest.pivot->row[0];
         rest = piles[rank > up_to_pivot];

@@ -136,5 +136,34 @@ class Json(Hashes):
                          [{"id": str(COUNT - 1)}])
 
 
+class Edges(ServerCase):
+    def setUp(self):
+        super().setUp()
+        self.client.call("FT.DROPINDEX", "i")
+        self.check(resp.OK, *"FT.CREATE i SCHEMA n NUMERIC t TEXT SORTABLE".split())
+        self.client.pipeline([("HSET", n, "n", n, "t", "Red") for n in range(1, 101)])
+
+    def first(self, line):
+        return rows_of(resp.plain(self.client.call("FT.AGGREGATE", "i", "*", *line.split())))[0]
+
+    def test_a_filter_leaves_numbers_numbers(self):
+        for rest in ("1 @n SORTBY 2 @n DESC", "0 REDUCE FIRST_VALUE 4 @n BY @n DESC AS n"):
+            self.assertEqual(self.first(f"LOAD * FILTER @n>0 GROUPBY {rest}"), {"n": "100"})
+
+    def test_each_percentile(self):
+        for n in range(1, 101):
+            self.assertEqual(self.first(f"GROUPBY 0 REDUCE QUANTILE 2 @n {n / 100} AS n"), {"n": str(n)})
+
+    def test_a_late_load_has_the_original_text(self):
+        self.assertEqual(self.first("SORTBY 2 @t @n LOAD *"), {"n": "1", "t": "Red"})
+
+    def test_times_are_in_utc(self):
+        for call, value in (("timefmt(7,'%s/%%s/%H/%s')", "7/%s/00/7"), ("parsetime('7','%s')", "7"),
+                            ("parsetime('1970T03+0200','%YT%H%z')", "3600"),
+                            ("parsetime('1970-02','%Y-%m')", str(31 * 86400))):
+            self.assertEqual(self.first(f"APPLY {call} AS x"), {"x": value}, call)
+
+
 if __name__ == "__main__":
+    os.environ["TZ"] = "EST5"  # the server's; no answer may depend on it
     run()
