@@ -136,7 +136,8 @@ static struct gf_bytes presence_note(struct gf_index_change *change, struct gf_i
 
 static uint64_t vectors_size(const struct gf_vectors_options *options, struct gf_bytes values)
 {
-    uint64_t links_size = options->hnsw ? 3 * sizeof(uint32_t) * options->m : 0;
+    uint64_t m = options->m < GF_VECTORS_M_MAX ? options->m : GF_VECTORS_M_MAX;
+    uint64_t links_size = options->hnsw ? 3 * sizeof(uint32_t) * m : 0;
 
     return values.size +
            values.size / gf_vector_size(&options->space) * (VECTOR_ENTRY_SIZE + links_size);

@@ -249,7 +249,7 @@ void gf_index_reply_info(struct gf_reply *reply, const struct gf_schema *schema,
                    schema->stop_words->count);
     put_ratio(&map, "total_index_memory_sz_mb", size, MEGABYTE);
     gf_reply_double(entry(&map, "total_indexing_time"), 0);
-    put_count(&map, "number_of_uses", figures[GF_INDEX_USES]);
+    put_count(&map, "number_of_uses", 0);
     failures_reply(entry(&map, "Index Errors"), statistics);
     map_close(&map);
 }

@@ -13,7 +13,6 @@ enum gf_index_figure {
     GF_INDEX_INVERTED_SIZE,
     GF_INDEX_VECTORS_SIZE,
     GF_INDEX_UNSCANNED, /* the server's: keys that the first scan has yet to see */
-    GF_INDEX_USES,      /* the server's: queries */
     GF_INDEX_CURSORS,   /* the server's */
     GF_INDEX_FIGURES,
 };

@@ -7,6 +7,8 @@
 #include "core/half.h"
 #include "modules/vectors/sums.h"
 
+#define SQUARE_TINY 1e-30 /* of a length; below it, products underflow in floats */
+
 const char *const gf_vector_type_names[] = {
     [GF_VECTOR_FLOAT32] = "FLOAT32", [GF_VECTOR_FLOAT64] = "FLOAT64",
     [GF_VECTOR_FLOAT16] = "FLOAT16", [GF_VECTOR_BFLOAT16] = "BFLOAT16",
@@ -93,8 +95,11 @@ struct gf_vector gf_vector_of(const struct gf_vector_space *space, const char *d
 {
     struct gf_vector vector = {.data = data};
 
-    if (space->metric == GF_VECTOR_COSINE)
-        vector.square = gf_vector_sum(space, GF_VECTOR_PRODUCT, data, data);
+    if (space->metric != GF_VECTOR_COSINE)
+        return vector;
+    vector.square = gf_vector_sum(space, GF_VECTOR_PRODUCT, data, data);
+    if (vector.square < SQUARE_TINY)
+        vector.square = gf_vector_sum_doubles(space, GF_VECTOR_PRODUCT, data, data);
     return vector;
 }
 
@@ -115,7 +120,10 @@ static double distance_unrounded(const struct gf_vector_space *space, struct gf_
 
     if (space->metric == GF_VECTOR_L2)
         return gf_vector_sum(space, GF_VECTOR_SQUARED_DIFFERENCE, a.data, b.data);
-    product = gf_vector_sum(space, GF_VECTOR_PRODUCT, a.data, b.data);
+    if (space->metric == GF_VECTOR_COSINE && (a.square < SQUARE_TINY || b.square < SQUARE_TINY))
+        product = gf_vector_sum_doubles(space, GF_VECTOR_PRODUCT, a.data, b.data);
+    else
+        product = gf_vector_sum(space, GF_VECTOR_PRODUCT, a.data, b.data);
     return 1 - (space->metric == GF_VECTOR_IP ? product : cosine(product, a.square, b.square));
 }
 

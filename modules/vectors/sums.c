@@ -155,11 +155,16 @@ __attribute__((target("avx2"))) static double sum_avx2(const struct gf_vector_sp
 #define SUM_FASTEST gf_vector_sum_portable
 #endif
 
+double gf_vector_sum_doubles(const struct gf_vector_space *space, enum gf_vector_term term,
+                             const char *a, const char *b)
+{
+    return sum_doubles(space->type, (struct operands){a, b, space->dim, term});
+}
+
 double gf_vector_sum(const struct gf_vector_space *space, enum gf_vector_term term, const char *a,
                      const char *b)
 {
     double sum = SUM_FASTEST(space, term, a, b);
 
-    return isfinite(sum) ? sum
-                         : sum_doubles(space->type, (struct operands){a, b, space->dim, term});
+    return isfinite(sum) ? sum : gf_vector_sum_doubles(space, term, a, b);
 }

@@ -16,3 +16,7 @@ double gf_vector_sum(const struct gf_vector_space *space, enum gf_vector_term te
  * after an overflow. */
 double gf_vector_sum_portable(const struct gf_vector_space *space, enum gf_vector_term term,
                               const char *a, const char *b);
+
+/* gf_vector_sum_doubles - slower; for terms that are too large or too small for a float. */
+double gf_vector_sum_doubles(const struct gf_vector_space *space, enum gf_vector_term term,
+                             const char *a, const char *b);

@@ -9,6 +9,7 @@
 #include "modules/vectors/space.h"
 
 #define GF_VECTORS_M_DEFAULT 16u
+#define GF_VECTORS_M_MAX 64u
 #define GF_VECTORS_EF_CONSTRUCTION_DEFAULT 200u
 #define GF_VECTORS_EF_RUNTIME_DEFAULT 128u
 #define GF_VECTORS_EPSILON_DEFAULT 0.01

@@ -9,7 +9,6 @@
 #include "modules/vectors/vectors.h"
 
 #define GF_VECTORS_M_MIN 8u /* with fewer links, removals tear the graph apart */
-#define GF_VECTORS_M_MAX 64u
 #define GF_VECTORS_LINKS_MAX (2 * GF_VECTORS_M_MAX)
 #define GF_VECTORS_EF_MAX 4096u
 

@@ -142,6 +142,20 @@ class Vectors(ServerCase):
         info = plain(self.client.call("FT.INFO", "i"))
         self.assertEqual(int(info[info.index(b"hash_indexing_failures") + 1]), len(bad))
 
+    def test_the_cosine_of_a_tiny_vector(self):
+        for algorithm in ("FLAT", "HNSW"):
+            self.create(f"SCHEMA v {field(algorithm, metric='COSINE')}")
+            self.client.call("HSET", 0, "v", blob([2 ** -90] * DIM))
+            for size in (1, 2 ** -90):
+                self.assertEqual(self.search("*=>[KNN 1 @v $q AS d]", blob([size] * DIM)), [(0, 0)])
+
+    def test_a_huge_m_costs_no_more_than_the_largest(self):
+        self.check(OK, "CONFIG", "SET", "maxmemory", "1gb")
+        self.create(f"SCHEMA v {field(tuning='M 1000000000')}")
+        self.client.call("HSET", 0, "v", blob(ORIGIN))
+        self.assertEqual(self.search("*=>[KNN 1 @v $q AS d]", blob(ORIGIN)), [(0, 0)])
+        self.check(OK, "CONFIG", "SET", "maxmemory", 0)
+
 
 if __name__ == "__main__":
     run()
