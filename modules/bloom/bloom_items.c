@@ -243,7 +243,7 @@ static void add_with(struct gf_exec *x, const struct gf_place *place,
         struct gf_reply_open open = gf_reply_array_open(x->reply);
 
         gf_reply_close(x->reply, open, items_add(x, bloom));
-        /* The log takes the whole value of a failed command, and not its words. */
+        /* An error among the items is no failure: the log would then take the whole filter. */
         x->reply->failed = false;
     } else {
         (void)items_add(x, bloom);

@@ -124,7 +124,7 @@ static bool memory_body(struct gf_json_call *call)
     static const struct gf_json_verb verb = {.kinds = GF_JSON_ANY_KIND, .visit = memory_visit};
 
     call->x->args->index = 2;
-    if (!gf_json_begin(call))
+    if (!gf_json_begin(call) || !gf_json_words_end(call))
         return false;
     if (call->object)
         return gf_json_verb_run(call, &verb, NULL);

@@ -76,7 +76,9 @@ static bool item_accepts(const struct gf_regex_code *item, int32_t character)
     if (!has && item->ignores_case) {
         int32_t upper = utf8proc_toupper(character);
 
-        has = item_has(item, upper) || item_has(item, utf8proc_tolower(upper));
+        has = item_has(item, upper) || item_has(item, utf8proc_tolower(upper)) ||
+              (item->op == GF_REGEX_RANGE && item->number == item->last &&
+               utf8proc_toupper(item->number) == upper);
     }
     return has != item->is_negated;
 }

@@ -62,15 +62,24 @@ class Compliance(ServerCase):
         self.assertEqual(names, [])
 
 
+class Paths(ServerCase):
+    def test_a_letter_with_two_lower_cases(self):
+        self.check(resp.OK, "JSON.SET", "k", "$", '["ΟΔΟΣ"]'.encode())
+        self.check(resp.bulk('["ΟΔΟΣ"]'.encode()), "JSON.GET", "k", '$[?@ =~ "(?i)οδος"]'.encode())
+
+    def test_no_word_may_follow_the_path(self):
+        self.check_error("ERR", "JSON.DEBUG", "MEMORY", "missing", "$", "x")
+
+
 class Explosions(ServerCase):
     def test_they_are_errors_and_change_nothing(self):
         deep = "[" * 128 + "1" + "]" * 128
         self.check(resp.OK, "JSON.SET", "k", "$", deep)
-        for path in ("$" + "..*" * 9,
-                     "$" + "..[?@==1 && $" * 31 + "]" * 31,
-                     "$[?" + "(" * 9999,
-                     "$[?search('a', '(a{999}){999}')]"):
-            self.check_error("ERR", "JSON.DEL", "k", path, client=self.connect(timeout=60))
+        for path, error in (("$" + "..*" * 9, "the result is too large"),
+                            ("$" + "..[?@==1 && $" * 31 + "]" * 31, "the command takes too much work"),
+                            ("$[?" + "(" * 9999, "invalid JSONPath at offset 35: nested"),
+                            ("$[?search('a', '(a{999}){999}')]", "the command takes too much work")):
+            self.check_error(f"ERR {error}", "JSON.DEL", "k", path, client=self.connect(timeout=60))
         self.check(resp.bulk(deep), "JSON.GET", "k")
 
 
