@@ -49,11 +49,11 @@ def same(a, b):
     if isinstance(a, list) and isinstance(b, list):
         return same_in_any_order(a, b)
     x, y = number_of(a), number_of(b)
-    if x is None or y is None:
+    if x is None or y is None or a.startswith("#") != b.startswith("#"):
         return False
     if x.is_integer() and y.is_integer():
         return x == y
-    return math.isclose(x, y, rel_tol=1e-6, abs_tol=1e-6) or (math.isnan(x) and math.isnan(y))
+    return math.isclose(x, y, rel_tol=0, abs_tol=1e-6) or (math.isnan(x) and math.isnan(y))
 
 
 def same_in_any_order(these, those):
@@ -145,7 +145,7 @@ def load(client, head):
     client.call("FLUSHALL")
     for command, reply in zip(head["setup"], replies(client, head["setup"])):
         if reply.is_error():
-            print(f"setup: {ascii(command)[:200]}: {reply}")
+            sys.exit(f"setup: {ascii(command)[:200]}: {reply}")
 
 
 def show(case, kind, reply, width):
