@@ -169,6 +169,14 @@ gf_library(modules
   bloom/bloom_items.c
   bloom/filter.c
   bloom/filter_pieces.c
+  revisions/call.c
+  revisions/inspect.c
+  revisions/lock.c
+  revisions/paths.c
+  revisions/read.c
+  revisions/tree.c
+  revisions/type.c
+  revisions/write.c
 
   geo/geo.c
   geo/geo_query.c

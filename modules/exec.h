@@ -19,6 +19,7 @@
 struct gf_keyspace;
 struct gf_exec;
 struct gf_scan_trip;
+struct gf_strict;
 
 /* Who listens. Made by whoever runs the command; never NULL in an exec. */
 struct gf_events {
@@ -46,6 +47,7 @@ struct gf_wait {
      * returned, and frees the block. */
     const struct gf_bytes *words;
     uint32_t words_count;
+    uint32_t progress; /* in and out: the command's own; 0 at first, and after its key has moved */
 };
 
 /* Where a command finds the keyspaces of its keys: one partition's for most, or several's. */
@@ -85,15 +87,18 @@ struct gf_exec {
     const struct gf_limits *limits;     /* options that commands obey */
     const struct gf_registry *registry; /* every command's row, for COMMAND */
     struct gf_lookups *lookups;         /* counts what is found and what is not; or NULL */
-    struct gf_scan_trip *trip; /* SCAN over several cores (modules/arguments/scan.h); or NULL */
-    struct gf_events *events;  /* who listens to changes */
-    struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not (EXEC) */
-    struct gf_pace pace;       /* zero: it runs in one go */
-    uint32_t at_once;          /* more elements than these are many: gf_exec_is_long */
-    bool may_postpone;         /* ... and then it can be run again, so that it can pause */
-    bool postponed;            /* set: it has to be */
-    bool changed;              /* set by gf_exec_changed */
-    bool in_script;            /* may change its answer, but never its effect */
+    union {
+        struct gf_scan_trip *trip; /* SCAN over several cores (arguments/scan.h); or NULL */
+        struct gf_strict *strict;  /* a strict command (strict.h) */
+    };
+    struct gf_events *events; /* who listens to changes */
+    struct gf_wait *wait;     /* a blocking command may wait; NULL: it may not (EXEC) */
+    struct gf_pace pace;      /* zero: it runs in one go */
+    uint32_t at_once;         /* more elements than these are many: gf_exec_is_long */
+    bool may_postpone;        /* ... and then it can be run again, so that it can pause */
+    bool postponed;           /* set: it has to be */
+    bool changed;             /* set by gf_exec_changed */
+    bool in_script;           /* may change its answer, but never its effect */
 };
 
 /* Options that commands obey, the same on every replica. */

@@ -15,9 +15,10 @@
 #define VERSION_OBSERVER 6u /* the first with `observer` and `more_flags` */
 
 static const char *const groups[] = {
-    "generic", "string",       "list",       "set",       "sorted-set",  "hash",    "pubsub",
-    "server",  "transactions", "connection", "scripting", "hyperloglog", "cluster", "geo",
-    "stream",  "bitmap",       "module",     "sentinel",  "json",        "search",  "bf",
+    "generic", "string", "list",         "set",          "sorted-set", "hash",
+    "pubsub",  "server", "transactions", "connection",   "scripting",  "hyperloglog",
+    "cluster", "geo",    "stream",       "bitmap",       "module",     "sentinel",
+    "json",    "search", "bf",           "coordination",
 };
 
 static bool group_is_known(const char *group)

@@ -12,6 +12,8 @@ enum gf_trait {
     GF_ENDS_TRANSACTION = 1u << 2,
     GF_WATCHES = 1u << 3,
     GF_SELECTS = 1u << 4, /* it chooses the database of the commands behind it */
+    GF_STRICT = 1u << 27, /* its answer always waits for the commit (strict.h) */
+    GF_GUARDS = 1u << 31, /* with GF_STRICT: if it fails, the commands behind it do not run */
 
     /* Messages. */
     GF_SUBSCRIBES = 1u << 5,

@@ -312,6 +312,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_throttle_init(&worker->throttle);
     gf_client_memory_init(worker);
     gf_list_init(&worker->epoch.waiting);
+    gf_list_init(&worker->epoch.answers);
+    gf_list_init(&worker->epoch.answers_later);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_denials_init(&worker->denials);
     for (uint32_t kind = 0; kind < GF_SLOWLOG_KINDS; kind++)

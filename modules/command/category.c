@@ -37,6 +37,7 @@ static const struct category {
     {.name = "@json", .group = "json"},
     {.name = "@search", .group = "search"},
     {.name = "@bloom", .group = "bf"},
+    {.name = "@coordination", .group = "coordination"},
 };
 
 _Static_assert(GF_COUNT(categories) <= GF_CATEGORIES_MAX, "a category is a bit");

@@ -212,6 +212,12 @@ static bool policy_is_volatile(enum gf_eviction_policy policy)
            policy == GF_VOLATILE_TTL || policy == GF_VOLATILE_LRM;
 }
 
+static bool may_evict(enum gf_eviction_policy policy, const struct gf_object *object)
+{
+    return (!policy_is_volatile(policy) || (object->flags & GF_OBJECT_EXPIRE)) &&
+           !gf_object_is_unevictable(object);
+}
+
 /* The least counter first, then the longest unused. */
 static uint64_t lfu_score(const struct gf_keyspace_context *context, const struct gf_object *object,
                           uint64_t now_ms)
@@ -285,7 +291,7 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (policy_is_volatile(policy) && !(object->flags & GF_OBJECT_EXPIRE))
+            if (!may_evict(policy, object))
                 continue;
             ret_victims[sampled++] =
                 (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
@@ -306,7 +312,7 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
     if (!gf_table_find_hash(&keyspace->table, victim->hash, &place))
         return 0;
     object = gf_bucket_object(place.bucket, place.slot);
-    if (policy_is_volatile(policy) && !(object->flags & GF_OBJECT_EXPIRE))
+    if (!may_evict(policy, object))
         return 0;
     if (object_score(keyspace, policy, object, now_ms) < victim->score)
         return 0;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/random.h"
+#include "modules/keyspace/keyspace_parts.h"
 
 #define EVICTIONS_PER_MOVE 8u /* evictions for each page that may be emptied */
 #define FILL_TRIES 64u        /* samples of buckets that may all be empty before giving up */
@@ -26,13 +27,14 @@ uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keys
     case GF_ALLKEYS_LRM:
     case GF_ALLKEYS_LFU:
     case GF_ALLKEYS_RANDOM:
-        return gf_keyspace_count(keyspace);
+        return gf_keyspace_count(keyspace) - keyspace->unevictable_counts[0] -
+               keyspace->unevictable_counts[1];
     case GF_VOLATILE_LRU:
     case GF_VOLATILE_LRM:
     case GF_VOLATILE_LFU:
     case GF_VOLATILE_RANDOM:
     case GF_VOLATILE_TTL:
-        return gf_keyspace_volatile_count(keyspace);
+        return gf_keyspace_volatile_count(keyspace) - keyspace->unevictable_counts[1];
     case GF_NOEVICTION:
         return 0;
     }

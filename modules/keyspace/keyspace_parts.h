@@ -33,9 +33,16 @@ struct gf_keyspace {
     struct gf_buf observers;                /* with their states (observer.c) */
     uint64_t observed_initials;             /* bits for the first bytes of their prefixes */
     uint8_t heeds[UINT8_MAX + 1];           /* enum gf_heed, by gf_object_form */
+    uint64_t unevictable_counts[2];         /* objects without an expiry, and with one */
 };
 
-/* When an object needs gf_keyspace_heed. One test serves `going_count` and the observers, so other
+/* gf_object_is_unevictable - a tree of revisions has made promises, such as locks. */
+static inline bool gf_object_is_unevictable(const struct gf_object *object)
+{
+    return gf_object_type(object) == GF_TYPE_REVISIONS;
+}
+
+/* When an object needs gf_keyspace_heed. One test serves the counts and the observers, so other
  * objects pay nothing for the observers. */
 enum gf_heed {
     GF_HEED_NEW = 1u << 0,   /* a put has stored it */

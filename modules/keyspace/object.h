@@ -35,6 +35,7 @@ enum gf_type_id {
      * with an encoding that no stream has. */
     GF_TYPE_JSON = GF_TYPES_MAX,
     GF_TYPE_BLOOM,
+    GF_TYPE_REVISIONS,
     GF_TYPE_PLUGIN_EXTENDED_FIRST = 20, /* more types from outside the tree */
     GF_TYPE_IDS = 23
 };

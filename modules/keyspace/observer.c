@@ -88,6 +88,8 @@ void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object, in
 {
     if (gf_object_goes(object))
         keyspace->going_count += (uint64_t)count;
+    else if (gf_object_is_unevictable(object))
+        keyspace->unevictable_counts[gf_object_expire_ms(object) != 0] += (uint64_t)count;
     if (attachments_count(keyspace) > 0)
         gf_keyspace_changed(keyspace, object);
 }
@@ -96,7 +98,7 @@ void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object, in
 
 static uint8_t heeds_of(const struct gf_object *object, uint32_t types)
 {
-    if (gf_object_goes(object))
+    if (gf_object_goes(object) || gf_object_is_unevictable(object))
         return GF_HEED_NEW | GF_HEED_KNOWN;
     if (!(types >> gf_object_type(object) & 1))
         return 0;
@@ -160,9 +162,12 @@ void gf_keyspace_begin_observers(struct gf_keyspace *keyspace)
 {
     const struct gf_heap *heap = keyspace->heap;
     const uint8_t first_going = gf_object_form(&(struct gf_object){.encoding = GF_ENCODING_GOES});
+    const struct gf_object tree = {.type = GF_TYPE_STREAM,
+                                   .encoding = GF_TYPE_REVISIONS - (GF_TYPES_MAX - 1)};
 
     GF_ASSERT(first_going == sizeof(keyspace->heeds) / 2);
     memset(keyspace->heeds + first_going, GF_HEED_NEW | GF_HEED_KNOWN, first_going);
+    keyspace->heeds[gf_object_form(&tree)] = heeds_of(&tree, 0);
     for (uint32_t i = 0; i < heap->observers_count; i++)
         gf_observer_attach(heap->observers[i], keyspace, heap->observers[i]->create());
 }

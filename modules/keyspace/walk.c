@@ -233,6 +233,7 @@ bool gf_keyspace_clear_slice(struct gf_keyspace *keyspace, uint32_t budget)
     }
     keyspace->volatile_count = 0;
     keyspace->going_count = 0;
+    keyspace->unevictable_counts[0] = keyspace->unevictable_counts[1] = 0;
     keyspace->expire_sum_ms = 0;
     return keyspace->table.count == 0 && !gf_heap_free_slice(keyspace->heap, budget);
 }
@@ -257,6 +258,7 @@ void gf_keyspace_check(const struct gf_keyspace *keyspace)
 {
     uint64_t volatile_count = 0;
     uint64_t going_count = 0;
+    uint64_t unevictable_counts[2] = {0};
     __extension__ unsigned __int128 expire_sum_ms = 0;
 
     gf_table_check(&keyspace->table);
@@ -270,11 +272,15 @@ void gf_keyspace_check(const struct gf_keyspace *keyspace)
 
             volatile_count += (object->flags & GF_OBJECT_EXPIRE) != 0;
             going_count += gf_object_goes(object);
+            unevictable_counts[gf_object_expire_ms(object) != 0] +=
+                gf_object_is_unevictable(object);
             expire_sum_ms += gf_object_expire_ms(object);
         }
     }
     GF_ASSERT(volatile_count == keyspace->volatile_count);
     GF_ASSERT(going_count == keyspace->going_count);
+    GF_ASSERT(unevictable_counts[0] == keyspace->unevictable_counts[0]);
+    GF_ASSERT(unevictable_counts[1] == keyspace->unevictable_counts[1]);
     GF_ASSERT(expire_sum_ms == keyspace->expire_sum_ms);
     gf_slab_check(&keyspace->heap->slab);
 }

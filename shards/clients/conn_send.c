@@ -111,6 +111,14 @@ static void leaving_settled(struct gf_worker *worker, struct gf_settle *settle)
     conn_send_leaving(gf_container(settle, struct gf_conn, settle));
 }
 
+/* Later answers leave behind these, and need not wait for later epochs. */
+static bool leaving_waits(struct gf_conn *conn)
+{
+    if (gf_epochs_are_on(conn->worker))
+        conn->position = 0;
+    return gf_epochs_wait(conn->worker, &conn->settle);
+}
+
 /* What has collected begins its way. */
 static void conn_leave(struct gf_conn *conn)
 {
@@ -123,7 +131,7 @@ static void conn_leave(struct gf_conn *conn)
     conn->send.sent = 0;
     conn->settle.position = conn->position;
     conn->settle.done = leaving_settled;
-    if (GF_LIKELY(conn->position == 0) || !gf_durable_wait(conn->worker, &conn->settle))
+    if (GF_LIKELY(conn->position == 0) || !leaving_waits(conn))
         conn_send_leaving(conn);
 }
 

@@ -443,6 +443,11 @@ uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash)
     return mark > durable->changed ? mark : durable->changed;
 }
 
+uint64_t gf_durable_certain_key(const struct gf_worker *worker, uint64_t hash)
+{
+    return worker->durable.sync ? gf_durable_seen_key(worker, hash) : gf_durable_certain(worker);
+}
+
 uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, bool changed)
 {
     bool one_key = gf_command_has_one_key(run->command);
@@ -548,6 +553,7 @@ void gf_durable_stop(struct gf_worker *worker)
         return;
     for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
         GF_ASSERT(gf_list_empty(&durable->waits[i]));
+    gf_timer_stop(worker->core, &worker->epoch.timer);
     gf_loading_stop(worker);
     gf_archive_leave(worker);
     gf_free(GF_MEMORY_OTHER, durable->readers);

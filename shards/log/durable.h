@@ -8,6 +8,8 @@
  *     write ---> runs ---> entry ............... on the disk
  *                  '-----> answer .... waits ........'------> leaves
  *
+ * The answer of a strict command (modules/strict.h) waits with `async`, too.
+ *
  * So a command runs at once and only once, nothing waits for a write but the answers that know of
  * it, and all answers of one sync leave together.
  *
@@ -167,8 +169,10 @@ uint64_t gf_durable_changes(const struct gf_worker *worker);
 uint64_t gf_durable_certain(const struct gf_worker *worker);
 uint64_t gf_durable_seen(const struct gf_worker *worker);
 
-/* gf_durable_seen_key - the same for an answer that speaks of the key with this hash only. */
+/* gf_durable_seen_key - the same for an answer that speaks of the key with this hash only.
+ * gf_durable_certain_key - ... and waits without `sync`, too. */
 uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash);
+uint64_t gf_durable_certain_key(const struct gf_worker *worker, uint64_t hash);
 
 /* gf_durable_settled_on - the log of that core is settled at least so far. */
 uint64_t gf_durable_settled_on(const struct gf_worker *worker, uint16_t core);

@@ -9,6 +9,7 @@
 #include "shards/worker.h"
 
 #define SEGMENT_PART 64u /* an epoch is large when it fills this part of a segment: 1 MiB */
+#define LOOK_NS 100000u  /* between two looks at whether answers may leave */
 
 /* ---- the start ----------------------------------------------------------------------------- */
 
@@ -230,4 +231,52 @@ void gf_epochs_limit(struct gf_worker *worker)
 
     if (size > worker->settings.durability_segment_size / SEGMENT_PART)
         epochs_close(worker);
+}
+
+/* ---- answers that wait for one --------------------------------------------------------------- */
+
+static void answers_look(struct gf_timer *timer)
+{
+    struct gf_epoch_core *here = gf_container(timer, struct gf_epoch_core, timer);
+    struct gf_worker *worker = gf_container(here, struct gf_worker, epoch);
+    struct gf_link *link;
+
+    while (gf_epochs_are_safe(worker, here->awaited) &&
+           (link = gf_list_pop_front(&here->answers))) {
+        struct gf_settle *settle = gf_container(link, struct gf_settle, link);
+
+        if (!gf_durable_wait(worker, settle))
+            settle->done(worker, settle);
+    }
+    if (gf_list_empty(&here->answers)) {
+        here->awaited = gf_epochs_last(worker);
+        while ((link = gf_list_pop_front(&here->answers_later)))
+            gf_list_push_back(&here->answers, link);
+    }
+    if (!gf_list_empty(&here->answers)) {
+        epochs_close(worker);
+        gf_timer_start(worker->core, timer, LOOK_NS);
+    }
+}
+
+bool gf_epochs_wait(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_epoch_core *here = &worker->epoch;
+    uint64_t last = gf_epochs_last(worker);
+
+    if (last != 0 && gf_durable_written(worker) == 0)
+        settle->position = 0; /* it is of gf_epochs_tie_all, and this log has no batch yet */
+    if (gf_epochs_are_safe(worker, last))
+        return gf_durable_wait(worker, settle);
+    gf_list_push_back(last <= here->awaited ? &here->answers : &here->answers_later, &settle->link);
+    here->timer.fired = answers_look;
+    if (gf_timer_is_idle(&here->timer))
+        gf_timer_start(worker->core, &here->timer, 0);
+    return true;
+}
+
+uint64_t gf_epochs_tie_all(struct gf_worker *worker)
+{
+    raise_to(&worker->server->epochs.tied, atomic_load(&worker->server->epochs.current));
+    return 1;
 }

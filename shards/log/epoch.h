@@ -72,6 +72,10 @@ struct gf_epoch_core {
     bool decided;            /* it is counted in gf_epochs.decided                       */
     _Atomic uint32_t guests; /* of this core, that are under way: the epoch does not end */
     struct gf_list waiting;  /* gf_epoch_guest.link: for the next one                    */
+    struct gf_list answers;  /* gf_settle.link: they wait until `awaited` is safe */
+    struct gf_list answers_later; /* ... or a later epoch */
+    uint64_t awaited;
+    struct gf_timer timer; /* while answers wait */
 };
 
 /* gf_epochs_learn - a core has read a log that knows of these two. gf_epochs_start - every core has
@@ -104,6 +108,15 @@ void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
  * gf_epochs_are_safe - nothing is lost of it any more, nor of those before. */
 uint64_t gf_epochs_last(const struct gf_worker *worker);
 bool gf_epochs_are_safe(const struct gf_worker *worker, uint64_t last);
+
+/* gf_epochs_wait - gf_durable_wait for an answer. Where there are epochs, only a strict command's
+ * answer waits (modules/strict.h). A start could discard its write along with an earlier one over
+ * several cores, so it also waits until the epochs so far are safe, and ends them early.
+ *
+ * gf_epochs_tie_all - the next such wait covers all that any core has written until now. Returns a
+ * position for it. */
+bool gf_epochs_wait(struct gf_worker *worker, struct gf_settle *settle);
+uint64_t gf_epochs_tie_all(struct gf_worker *worker);
 
 /* gf_epochs_need_old_files - a log for older versions cannot say SAFE again when it is written
  * anew, and some core may still depend on what it said in the run before. */

@@ -68,6 +68,8 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
             return false;
         x.keyspace = gf_partition_keyspace(worker->replay.partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+        x.strict = &worker->replay.partitions[*space->given]->strict;
+        x.strict->is_full = false;
         if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
             gf_expiry_replay_key(worker->replay.partitions[*space->given], x.db, key, x.now_ms,
                                  worker->replay.pace);

@@ -12,6 +12,7 @@
 #include "core/list.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
+#include "modules/strict.h"
 #include "shards/map/key_table.h"
 
 struct gf_event_bus;
@@ -37,6 +38,7 @@ struct gf_partition {
     struct gf_move_notes *move_notes; /* while it moves to another node; or NULL; borrowed */
     uint64_t evictable;               /* keys, as its own core last counted them */
     _Atomic uint32_t *node_garbage;   /* counted with those of all partitions; borrowed */
+    struct gf_strict strict;
 };
 
 void gf_partition_init(struct gf_partition *partition, uint16_t id, uint16_t owner,

@@ -119,6 +119,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "set", .version = 2, .applies = compares_value},
     {.name = "json.", .version = 2},
     {.name = "bf.", .version = 2},
+    {.name = "rev.", .version = 2},
     {.name = "delex", .version = 2},
     {.name = "delifeq", .version = 2},
     {.name = "msetex", .version = 2},

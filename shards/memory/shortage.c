@@ -113,6 +113,17 @@ static void keys_count(struct gf_worker *worker)
     atomic_store_explicit(&worker->maxmemory.held_evictable, evictable, memory_order_relaxed);
 }
 
+/* Otherwise it is buffers that fill a cache without keys, and refusing would not empty them. */
+static bool may_hold_unevictable(const struct gf_worker *worker)
+{
+    const struct shortage_partition *partitions = worker->maxmemory.shortage->partitions;
+    bool holds = !gf_eviction_takes_all(worker);
+
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        holds |= partitions[worker->owned[i]].keys > partitions[worker->owned[i]].evictable;
+    return holds;
+}
+
 static struct gf_need need_find(struct gf_worker *worker)
 {
     uint64_t missing = gf_maxmemory_missing_size(worker);
@@ -127,7 +138,7 @@ static struct gf_need need_find(struct gf_worker *worker)
     if (missing == 0 || lag_ms == UINT64_MAX)
         return need;
     if (keys == 0) {
-        if (gf_maxmemory_is_exceeded(worker) && !gf_eviction_takes_all(worker))
+        if (gf_maxmemory_is_exceeded(worker) && may_hold_unevictable(worker))
             need.flags |= GF_SHORTAGE_MEMORY;
         return need;
     }

@@ -292,6 +292,11 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
         gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
         return GF_ADMIT_REFUSE;
     }
+    if ((a->command->traits & GF_GUARDS) && a->conn->transaction->has_effects) {
+        gf_reply_error_text(a->reply, "ERR REV.CHECK guards only the commands behind it. Put it "
+                                      "before the writes of the transaction");
+        return GF_ADMIT_REFUSE;
+    }
     if (gf_transaction_ends(a->command) || was_queued_elsewhere(a) || a->conn->session.is_internal)
         return GF_ADMIT_GO;
     for (uint32_t i = 0; i < a->words_count; i++)

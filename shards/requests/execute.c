@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/strict.h"
 #include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
@@ -171,19 +172,45 @@ static inline void run_touching(struct gf_worker *worker, struct gf_run *run, st
         run_timed(worker, run, x);
 }
 
+/* In a transaction, it is the commit that waits. A run that blocks has told nobody anything. */
+static __attribute__((noinline)) void run_strict(struct gf_worker *worker, struct gf_run *run,
+                                                 struct gf_exec *x)
+{
+    struct gf_record_notes notes;
+    bool answers;
+
+    x->strict = &worker->partitions[run->partition]->strict;
+    x->strict->is_full = !run->admitted && !gf_worker_has_room(worker, 0);
+    gf_record_begin(worker, run, x, &notes);
+    run_touching(worker, run, x);
+    gf_record_end(worker, run, x, &notes);
+    answers = !run->staged && !(run->wait && run->wait->waits);
+    if (x->changed)
+        gf_durable_changed(worker, &run->key_hash);
+    if (answers && x->changed)
+        run->position = gf_durable_written(worker);
+    else if (answers)
+        run->position = gf_durable_certain_key(worker, run->key_hash);
+}
+
 /* What it changes goes to the log. */
 static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
-    bool writes = (run->command->flags & GF_WRITE) != 0;
     struct gf_record_notes notes;
 
-    if (writes)
+    if (!(run->command->flags & GF_WRITE)) {
+        run_touching(worker, run, x);
+    } else if (GF_UNLIKELY(gf_command_is_strict(run->command))) {
+        run_strict(worker, run, x);
+        return;
+    } else {
         gf_record_begin(worker, run, x, &notes);
-    run_touching(worker, run, x);
-    if (writes && GF_UNLIKELY(run->slice != NULL) && run->slice->drafts)
-        gf_record_end_draft(worker, run, x, &notes, &run->slice->drafts);
-    else if (writes)
-        gf_record_end(worker, run, x, &notes);
+        run_touching(worker, run, x);
+        if (GF_UNLIKELY(run->slice != NULL) && run->slice->drafts)
+            gf_record_end_draft(worker, run, x, &notes, &run->slice->drafts);
+        else
+            gf_record_end(worker, run, x, &notes);
+    }
     run->position = worker->durable.sync ? gf_durable_answers(worker, run, x->changed) : 0;
 }
 
@@ -348,7 +375,8 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         else
             gf_answer_parked(conn, request);
     }
-    if (GF_UNLIKELY(run.position > conn->position) && !conn->session.hasty)
+    if (GF_UNLIKELY(run.position > conn->position) &&
+        (!conn->session.hasty || gf_command_is_strict(run.command)))
         conn->position = run.position;
     if (GF_UNLIKELY(run.postponed))
         gf_route_to_slices(conn, ahead, words);

@@ -191,7 +191,7 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
     }
     request->settle.position = request->position;
     request->settle.done = request_settled;
-    if (gf_durable_wait(worker, &request->settle))
+    if (gf_epochs_wait(worker, &request->settle))
         gf_detached_begin(worker, &request->message);
     else
         request_return(worker, request);

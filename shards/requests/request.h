@@ -28,7 +28,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "core/mesh.h"
-#include "modules/module.h"
+#include "modules/strict.h"
 #include "shards/log/durable.h"
 #include "shards/map/lock.h"
 #include "shards/map/message.h"
@@ -218,7 +218,8 @@ static inline bool gf_request_writes(const struct gf_request *request)
 /* gf_request_wait_for - the answer must wait until the disk has the log up to `position`. */
 static inline void gf_request_wait_for(struct gf_request *request, uint64_t position)
 {
-    if (GF_UNLIKELY(position > request->position) && !request->hasty)
+    if (GF_UNLIKELY(position > request->position) &&
+        (!request->hasty || (request->command && gf_command_is_strict(request->command))))
         request->position = position;
 }
 

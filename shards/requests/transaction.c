@@ -98,6 +98,9 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
         .command = command, .words = gf_words_copy(words, count), .words_count = count};
     transaction->flags |= command->flags;
     transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
+    transaction->has_strict |= gf_command_is_strict(command);
+    transaction->has_effects |=
+        (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !(command->key_flags & GF_KEY_RO);
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }

@@ -59,6 +59,8 @@ struct gf_transaction {
     uint32_t flags;     /* enum gf_command_flag of any of them                    */
     uint32_t queue_db;  /* of the next one; kept only for a user with limits */
     bool has_scripts;   /* or compound commands */
+    bool has_strict;    /* commands (modules/strict.h) */
+    bool has_effects;   /* it is too late for a command with GF_GUARDS */
     bool is_over_nodes; /* its EXEC has a coordinator (spread/) */
     bool broken;        /* a command was refused                                  */
     /* From EXEC on: */

@@ -266,12 +266,12 @@ static bool may_log_draft(const struct gf_worker *worker, const struct gf_queued
 }
 
 /* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
- * draft cannot be logged without pauses. */
+ * draft cannot be logged without pauses. Only that way knows strict commands and guards. */
 static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
 {
     bool needs_pauses = false;
 
-    if (transaction->is_over_nodes)
+    if (transaction->is_over_nodes || transaction->has_strict)
         return true;
     for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
          i++) {

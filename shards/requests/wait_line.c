@@ -131,7 +131,10 @@ static void line_make_ready(struct gf_worker *worker, struct gf_wait_line *line)
         return;
     }
     gf_list_push_back(&waiting->ready, &line->ready_link);
-    waiting->due = true;
+    if (line->eager > 0)
+        waiting->due = true;
+    else if (!gf_op_is_deferred(&waiting->serve_later))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &waiting->serve_later);
 }
 
 static bool line_is_busy(const struct gf_wait_line *line)
@@ -195,6 +198,7 @@ void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bo
 
         place->line = line ? line : line_create(worker, place);
         place->line->needs_key += gf_waiter_acquire(place->waiter)->needs_key;
+        place->line->eager += !place->waiter->is_lazy;
         place_insert(place);
         if (!place->line->next)
             place->line->next = &place->link;
@@ -229,6 +233,7 @@ void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place)
     gf_list_remove(&place->link);
     place->line = NULL;
     line->needs_key -= place->waiter->needs_key;
+    line->eager -= !place->waiter->is_lazy;
     if (gf_list_empty(&line->places))
         line_destroy(worker, line);
     gf_waiter_release(place->waiter);
@@ -275,7 +280,8 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     struct gf_waiter *waiter = place->waiter;
 
     place->round = place->line->round;
-    if (waiter->command->flags & GF_WRITE) /* a reader takes nothing from those behind it */
+    /* A reader takes nothing from those behind it. */
+    if ((waiter->command->flags & GF_WRITE) && !waiter->is_lazy)
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     if (waiter->pops)
@@ -341,6 +347,12 @@ void gf_waiters_serve(struct gf_worker *worker)
     waiting->due = false;
 }
 
+static void serve_later_done(struct gf_op *op, int result)
+{
+    (void)result; /* always GF_OK */
+    gf_waiters_serve(gf_container(op, struct gf_worker, waiting.serve_later));
+}
+
 /* ---- loans --------------------------------------------------------------------------------- */
 
 void gf_waiters_lend(struct gf_worker *worker)
@@ -384,8 +396,10 @@ static struct gf_worker *worker_of(struct gf_event_sink *sink)
 
 static void line_changed(struct gf_worker *worker, struct gf_wait_line *line, bool barren)
 {
+    if (barren && line->eager == 0)
+        return;
     line->round++;
-    worker->waiting.readied += !barren;
+    worker->waiting.readied += !barren && line->eager > 0;
     if (!barren)
         line->round_fertile = line->round;
     line_make_ready(worker, line);
@@ -442,6 +456,7 @@ void gf_waiters_init(struct gf_worker *worker)
     struct gf_waiting *waiting = &worker->waiting;
 
     gf_list_init(&waiting->ready);
+    waiting->serve_later.done = serve_later_done;
     waiting->none = gf_keyspace_create(&worker->partitions[worker->owned[0]]->context);
     waiting->sink = (struct gf_event_sink){
         .wanted_lent = GF_EVENT_CHANGED,
@@ -457,6 +472,7 @@ void gf_waiters_deinit(struct gf_worker *worker)
     GF_ASSERT(worker->waiting.lines == 0);
     GF_ASSERT(worker->waiting.clients == 0);
     GF_ASSERT(atomic_load(&worker->waiting.alive) == 0);
+    gf_core_defer_cancel(worker->core, &worker->waiting.serve_later);
     gf_events_remove(&worker->events, &worker->waiting.sink);
     gf_keyspace_destroy(worker->waiting.none);
 }

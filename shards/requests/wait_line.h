@@ -25,6 +25,7 @@ struct gf_wait_line {
     uint32_t round_served;         /* when `next` began at the front                          */
     uint32_t behind;               /* places that get a turn when the key is missing, too     */
     uint32_t needs_key;            /* ... and so do the places of such waiters                */
+    uint32_t eager;                /* places of waiters that are not lazy                     */
     struct gf_link ready_link;     /* gf_waiting.ready, or gf_partition.waited_ready; or free */
     struct gf_link *next;          /* while it is ready: the place to look at next; or NULL   */
     struct gf_wait_place *stalled; /* whose turn is not over; or NULL                         */

@@ -19,6 +19,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define NS_PER_MS UINT64_C(1000000)
+
 static uint32_t index_of(const struct gf_wait_place *place)
 {
     return (uint32_t)(place - place->waiter->places);
@@ -93,7 +95,7 @@ static bool ticket_take(struct gf_worker *worker, struct gf_waiter *waiter, bool
 {
     struct gf_driver *driver = worker->core->driver;
     uint32_t ticket = atomic_load(&waiter->ticket) & (GF_TICKET_LATE | GF_TICKET_SPENT);
-    bool hung_up = ticket == GF_TICKET_LATE && waiter->handle >= 0 &&
+    bool hung_up = ticket == GF_TICKET_LATE && !waiter->is_lazy && waiter->handle >= 0 &&
                    driver->ops->hung_up(driver, waiter->handle);
 
     if (!gf_waiter_take(waiter, all_keys))
@@ -224,6 +226,19 @@ void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
     gf_plan_deinit(&plan);
 }
 
+/* Returns whether its home has to set the timer. A lazy waiter keeps one that fires soon enough. */
+static bool retry_note(const struct gf_worker *worker, struct gf_waiter *waiter, uint32_t retry_ms)
+{
+    uint64_t at_ns = worker->core->now_ns + retry_ms * NS_PER_MS;
+    uint64_t told_ns = atomic_load(&waiter->retry_at_ns);
+
+    if (waiter->is_lazy && (retry_ms == 0 || (told_ns != 0 && told_ns <= at_ns + NS_PER_MS)))
+        return false;
+    atomic_store(&waiter->retry_at_ns, at_ns);
+    atomic_store(&waiter->retry_ms, retry_ms);
+    return retry_ms > 0;
+}
+
 /* The command found nothing: the waiter is in line at all its keys from now on. */
 static void all_wait(struct gf_worker *worker, struct gf_request *request,
                      const struct gf_wait *wait)
@@ -244,8 +259,8 @@ static void all_wait(struct gf_worker *worker, struct gf_request *request,
     }
     if (!waiter->has_waited && !waiter->pops)
         waiter->timeout_ms = wait->timeout_ms;
-    atomic_store(&waiter->retry_ms, wait->retry_ms);
-    if (!waiter->has_waited || wait->retry_ms > 0)
+    waiter->progress = wait->progress;
+    if (retry_note(worker, waiter, wait->retry_ms) || !waiter->has_waited)
         request->wait_step = GF_WAIT_BLOCKED;
     waiter->has_waited = true;
     (void)ticket_give_back(request);
@@ -262,6 +277,7 @@ static bool all_run(struct gf_worker *worker, struct gf_request *request)
         return true;
     wait.over = (atomic_load(&waiter->ticket) & GF_TICKET_OVER) != 0;
     wait.again = waiter->has_waited;
+    wait.progress = waiter->progress;
     done = command_run(worker, request, &wait);
     if (wait.waits) {
         all_wait(worker, request, &wait);

@@ -79,7 +79,8 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
     waiter->since_us =
         waiter->returns ? conn->session.waited_since_us : conn->worker->core->wall_us;
     waiter->type = type_that_serves(request->command);
-    waiter->needs_key = strcmp(request->command->name, "XREADGROUP") == 0;
+    waiter->is_lazy = gf_command_is_strict(request->command);
+    waiter->needs_key = waiter->is_lazy || strcmp(request->command->name, "XREADGROUP") == 0;
     waiter->request = request;
     waiter->places_count = count;
     places_init(waiter, key_words);

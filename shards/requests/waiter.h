@@ -99,7 +99,8 @@ struct gf_waiter {
     uint8_t type;      /* enum gf_type_id that can serve it; GF_TYPE_IDS: any       */
     bool pops;         /* GF_POPS, and its words are valid                           */
     bool on_one_key;   /* ... and it has no destination                              */
-    bool needs_key;    /* XREADGROUP: it fails when its key goes                     */
+    bool needs_key;    /* XREADGROUP, or a strict one: it fails when its key goes    */
+    bool is_lazy;      /* it takes nothing, so one run in a turn of the core will do */
     bool is_scout;     /* see gf_waiter_start_scout                                  */
 
     /* Of the core that has TAKEN the ticket. */
@@ -109,7 +110,9 @@ struct gf_waiter {
     uint64_t timeout_ms; /* 0: for ever                                             */
     bool has_waited;     /* a run on all keys has found nothing                     */
     bool hung_up;
-    _Atomic uint32_t retry_ms; /* gf_wait.retry_ms of the last run; its home reads it */
+    _Atomic uint32_t retry_ms;    /* gf_wait.retry_ms of the last run; its home reads it */
+    _Atomic uint64_t retry_at_ns; /* what its home was told of that; 0 when the timer has fired */
+    uint32_t progress;            /* gf_wait.progress */
 
     /* Of its home. */
     struct gf_timer timer;

@@ -87,7 +87,7 @@ static bool needs_last_run(const struct gf_waiter *waiter)
         return true;
     if (strcmp(waiter->command->name, "XREAD") == 0)
         return (atomic_load(&waiter->ticket) & GF_TICKET_ALL_KEYS) != 0;
-    return !(waiter->command->flags & GF_POPS) && !waiter->needs_key;
+    return waiter->is_lazy || (!(waiter->command->flags & GF_POPS) && !waiter->needs_key);
 }
 
 /* Returns whether it was still waiting. It may be freed afterwards. */
@@ -195,6 +195,7 @@ static void retry_fired(struct gf_timer *timer)
         gf_timer_start(worker->core, timer, PAUSED_RETRY_NS);
         return;
     }
+    atomic_store(&waiter->retry_at_ns, 0);
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     gf_waiter_want_all(worker, waiter, 0);
     gf_waiters_after(worker);

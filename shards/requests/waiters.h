@@ -14,14 +14,15 @@
  *
  * The timer, CLIENT UNBLOCK and a disconnect end the wait on the connection's core, whatever is
  * locked elsewhere. The timer has three exceptions. A command never times out before it has seen
- * its keys. An XREAD that was woken in time still reads. The command of a loaded module gets a last
- * run, in which it words its own answer.
+ * its keys. An XREAD that was woken in time still reads. A strict command, or one of a loaded
+ * module, gets a last run, in which it words its own answer.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/driver.h"
 #include "core/list.h"
 #include "shards/map/events.h"
 
@@ -56,6 +57,7 @@ struct gf_waiting {
     uint32_t readied;         /* lines that changes on this core have made ready; wraps */
     bool due;                 /* `ready` may hold a line                                  */
     bool serving;
+    struct gf_op serve_later; /* for lines that have only lazy waiters */
 };
 
 void gf_waiters_init(struct gf_worker *worker);

@@ -189,7 +189,9 @@ static void jobs_finish(struct gf_hold *hold)
     if (hold->worker->scripts->collector == batch)
         collector_resign(hold->worker);
     while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
-        gf_request_wait_for(job->request, batch->position);
+        job->request->hasty &= !job->is_strict;
+        if (job->is_strict || hold->worker->durable.sync)
+            gf_request_wait_for(job->request, batch->position);
         gf_job_finish(hold->worker, job);
     }
 }

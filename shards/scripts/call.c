@@ -61,6 +61,8 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         gf_reply_end(&reply);
         return;
     }
+    if (GF_UNLIKELY(gf_command_is_strict(call->command)) && worker->record.on)
+        batch->job->is_strict = batch->hold.txn.terms.is_strict = true;
     if (late)
         gf_late_keys_before(&batch->hold, call);
     gf_run_command(worker, &run);

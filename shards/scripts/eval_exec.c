@@ -1,5 +1,6 @@
 /* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
- * So is one that must pause although it has a session command (requests/transaction_start.c).
+ * So is one with strict commands, and one that must pause although it has a session command
+ * (requests/transaction_start.c).
  */
 #include "core/assert.h"
 #include "core/core.h"
@@ -56,7 +57,8 @@ static void script_run(struct gf_batch *batch, struct gf_job *job, const struct 
     gf_program_release(script.program);
 }
 
-static void command_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+static void command_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
+                        struct gf_chain *reply)
 {
     struct gf_request *request = job->request;
     struct gf_conn *conn = job->conn;
@@ -67,7 +69,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         .db = request->db,
         .resp = request->resp,
         .budget = GF_BUDGET_CLIENT,
-        .reply = &request->reply,
+        .reply = reply,
     };
     enum gf_txn_verdict verdict = GF_TXN_GO;
 
@@ -82,6 +84,19 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         request->resp = conn->session.resp;
     }
     GF_ASSERT(verdict == GF_TXN_GO); /* it has the keys, or the token */
+}
+
+/* The reply tells whether it has passed, because it may come from another node. */
+static bool guard_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+{
+    struct gf_chain reply = {0};
+    bool has_passed;
+
+    command_run(batch, job, queued, &reply);
+    has_passed = gf_chain_size(&reply) == strlen("+OK\r\n");
+    gf_chain_splice(&job->request->reply, &reply);
+    gf_chain_clear(&reply);
+    return has_passed;
 }
 
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
@@ -104,17 +119,25 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
         job->roams && !job->is_over_nodes ? gf_hold_want_token(hold) : GF_TXN_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
     bool admitted = exec_has_room(hold->worker, transaction);
+    bool is_fenced = false;
 
     if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction, job->request))
         return verdict;
     hold->may_restart = false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
         if (gf_slice_is_over(&hold->slice))
             gf_eval_yield(&hold->slice, 0);
-        if (is_script(&transaction->commands[i]))
-            script_run(batch, job, &transaction->commands[i], admitted);
+        if (is_fenced)
+            gf_chain_append(&job->request->reply,
+                            GF_BYTES("-FENCED not run, because a REV.CHECK has failed\r\n"));
+        else if (is_script(queued))
+            script_run(batch, job, queued, admitted);
+        else if (queued->command->traits & GF_GUARDS)
+            is_fenced = !guard_run(batch, job, queued);
         else
-            command_run(batch, job, &transaction->commands[i]);
+            command_run(batch, job, queued, &job->request->reply);
     }
     transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
     return GF_TXN_GO;

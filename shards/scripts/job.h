@@ -42,6 +42,7 @@ struct gf_job {
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;
+    bool is_strict;          /* it has called a strict command (modules/strict.h) on this node */
     uint32_t denials_logged; /* by attempts of its script that began again */
 
     uint32_t keys_count;

@@ -415,6 +415,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     bool is_known = true;
 
     c->round.token = NULL;
+    c->has_written |= batch->job->is_strict; /* so the logs confirm its reads on other nodes, too */
     (void)gf_coordinator_fail(c, verdict);
     if (c->failure == GF_TXN_GO && (!c->own || own_confirm(c))) {
         if (c->has_written && has_logs)

@@ -105,7 +105,7 @@ static uint64_t staged_append(struct gf_worker *worker, const struct gf_particip
     bool is_replicated = gf_record_is_replicated(&worker->record);
 
     if (!p->staged && is_replicated)
-        return gf_durable_seen(worker);
+        return p->terms->is_strict ? gf_durable_certain(worker) : gf_durable_seen(worker);
     gf_epoch_join(worker, joint->epoch);
     if (joint->number != 0 && is_replicated)
         gf_open_joints_add(worker, joint, p->staged);
@@ -171,6 +171,8 @@ static bool commit(struct gf_worker *worker, struct gf_participant *p)
         if (worker->durable.sync) {
             gf_embargo_logged(worker, &p->staged);
             p->position = keys_mark(worker, p);
+        } else if (p->terms->is_strict) {
+            p->position = gf_durable_certain(worker);
         }
     }
     gf_participant_release(worker, p);

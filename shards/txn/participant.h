@@ -58,6 +58,7 @@ struct gf_txn_terms {
     bool changes;    /* ... KEYS or SCAN could see half of it */
     bool is_logged;  /* it may stage changes, and so keeps its locks until the commit */
     bool waits;      /* with `sync`, a participant comes back when the disk has what it has seen */
+    bool is_strict;  /* it has run a strict command (modules/strict.h) */
     bool is_patient; /* no BUSY while it holds nothing */
     bool is_wide;    /* other cores lend all their free partitions when asked */
     bool may_restart;

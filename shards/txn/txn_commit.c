@@ -93,6 +93,12 @@ static void staged_deal(struct gf_txn *txn)
 
 /* ---- the rounds ------------------------------------------------------------------------------ */
 
+/* With epochs, a strict transaction releases its keys first, and only its answer waits. */
+static bool is_sync(const struct gf_txn *txn)
+{
+    return txn->worker->durable.sync || (txn->terms.is_strict && !gf_epochs_are_on(txn->worker));
+}
+
 static void committed(struct gf_txn *txn)
 {
     bool is_in_epoch = txn->terms.joint.epoch != 0;
@@ -106,7 +112,9 @@ static void committed(struct gf_txn *txn)
         p->is_prepared = false;
     }
     gf_joint_deinit(&txn->terms.joint);
-    txn->has_travelled = txn->is_prepared = false;
+    if (txn->terms.is_strict && gf_epochs_are_on(txn->worker))
+        txn->position = gf_epochs_tie_all(txn->worker);
+    txn->has_travelled = txn->is_prepared = txn->terms.is_strict = false;
     if (is_in_epoch)
         gf_epoch_leave(txn->worker);
     txn->done(txn);
@@ -124,7 +132,7 @@ static void writers_prepare(struct gf_txn *txn)
     for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
         if (p->staged)
             p->next = GF_STEP_PREPARE;
-        else if (!txn->worker->durable.sync && gf_participant_holds(p))
+        else if (!is_sync(txn) && gf_participant_holds(p))
             p->next = GF_STEP_COMMIT;
     }
     gf_txn_send(txn, writers_prepared);
@@ -136,7 +144,7 @@ static void readers_prepare(struct gf_txn *txn)
     bool has_readers = false;
 
     for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
-        if (txn->worker->durable.sync && !p->staged && gf_participant_holds(p)) {
+        if (is_sync(txn) && !p->staged && gf_participant_holds(p)) {
             p->next = GF_STEP_PREPARE;
             has_readers = true;
         }
@@ -185,7 +193,7 @@ void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done)
     has_remote = staged_collect(txn);
     if (joint->staged)
         staged_deal(txn);
-    if (joint->number != 0 || (worker->durable.sync && txn->terms.is_logged && has_remote)) {
+    if (joint->number != 0 || (is_sync(txn) && txn->terms.is_logged && has_remote)) {
         readers_prepare(txn);
         return;
     }

@@ -174,6 +174,7 @@ static void run_row(struct exec_fixture *fixture, const struct gf_command *row,
         .limits = &fixture->limits,
         .registry = fixture->registry,
         .events = &fixture->events,
+        .strict = gf_command_is_strict(row) ? &fixture->strict : NULL,
     };
 
     if (gf_command_keys(row, args->words, args->count, &key_index, 1) > 0) {

@@ -13,6 +13,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/registry.h"
+#include "modules/strict.h"
 
 #define EXEC_PARTITIONS 4
 #define EXEC_DATABASES 16
@@ -24,12 +25,13 @@ struct exec_fixture {
     uint32_t db;   /* selected database */
     uint8_t resp;  /* 2 or 3 */
     struct gf_limits limits;
-    struct gf_events events; /* nobody listens */
+    struct gf_events events;            /* nobody listens */
     struct gf_keyspace_context context; /* lfu settings; the rest is set by init */
 
     /* The fixture's own: */
     struct gf_registry *registry;
     struct gf_space space;
+    struct gf_strict strict;
     struct gf_keyspace *keyspaces[EXEC_DATABASES][EXEC_PARTITIONS];
     struct gf_buf answer; /* of the last command, with a zero behind it */
     uint32_t commands;    /* run so far */

@@ -1,0 +1,23 @@
+/* What the server gives a strict command: one whose row has the trait GF_STRICT.
+ *
+ * The answer of such a command is never taken back by a crash or a failover. It waits for the
+ * commit whatever `durability` says, and so does that of a script or transaction that calls it.
+ * The command has one key, and tells the log its effects with GF_EXEC_DID. So it may depend on this
+ * struct, which differs between nodes.
+ */
+#pragma once
+
+#include "modules/module.h"
+#include "modules/trait.h"
+
+/* One for each partition. gf_exec.strict is NULL where there is no log. */
+struct gf_strict {
+    uint64_t highest; /* of the revisions and lease ids that this process has seen there */
+    bool is_full;     /* as this run begins, a command with GF_GROWS would be refused */
+};
+
+/* The flag comes first because the hot path has `flags` at hand, and `traits` is far from it. */
+static inline bool gf_command_is_strict(const struct gf_command *command)
+{
+    return (command->flags & GF_INEXACT) && (command->traits & GF_STRICT);
+}
