@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/resp.h"
 #include "shards/requests/merge.h"
@@ -273,7 +274,7 @@ static struct gf_party *party_of_queued(const struct gf_coordinator *c, const st
     return party;
 }
 
-/* No command of an EXEC depends on another one's reply. So this one takes those behind it along. */
+/* This command takes those behind it along, up to a guard: only its reply decides what runs. */
 static void queued_send(struct gf_coordinator *c, struct gf_call call)
 {
     const struct gf_transaction *transaction = c->batch->job->transaction;
@@ -296,6 +297,8 @@ static void queued_send(struct gf_coordinator *c, struct gf_call call)
         size += gf_words_size(call.words, call.words_count);
         c->queued_index++;
         c->ahead_count++;
+        if (call.command->traits & GF_GUARDS)
+            break;
     }
     (void)gf_coordinator_await(c);
 }
