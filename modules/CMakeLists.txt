@@ -171,7 +171,9 @@ gf_library(modules
   bloom/filter_pieces.c
   revisions/call.c
   revisions/inspect.c
+  revisions/load.c
   revisions/lock.c
+  revisions/part.c
   revisions/paths.c
   revisions/read.c
   revisions/tree.c

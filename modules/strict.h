@@ -12,7 +12,7 @@
 
 /* One for each partition. gf_exec.strict is NULL where there is no log. */
 struct gf_strict {
-    uint64_t highest; /* of the revisions and lease ids that this process has seen there */
+    uint64_t highest; /* revision that this process has seen there: new trees start above it */
     bool is_full;     /* as this run begins, a command with GF_GROWS would be refused */
 };
 

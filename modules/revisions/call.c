@@ -84,9 +84,11 @@ static uint64_t expiry_steps(const struct gf_exec *x, const struct gf_rev_tree *
 static void highest_note(const struct gf_rev_call *call)
 {
     const struct gf_rev_head *head = &call->tree->head;
-    uint64_t highest = head->revision > head->last_lease ? head->revision : head->last_lease;
+    uint64_t highest = head->revision + GF_REV_LEASE_OFFSET > head->last_lease
+                           ? head->revision
+                           : head->last_lease - GF_REV_LEASE_OFFSET;
 
-    if (highest > call->x->strict->highest && highest < EXACT_MAX)
+    if (highest > call->x->strict->highest && highest < GF_REV_START_MAX)
         call->x->strict->highest = highest;
 }
 
@@ -130,12 +132,20 @@ bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
 }
 
 /* The gap above a deleted tree keeps a watcher of that one from going on in the new one. */
+uint64_t gf_rev_unused(const struct gf_exec *x)
+{
+    uint64_t now_us = x->now_ms * 1000;
+
+    if (now_us > GF_REV_START_MAX)
+        return GF_REV_START_MAX;
+    return now_us > x->strict->highest ? now_us : x->strict->highest + 1;
+}
+
 bool gf_rev_make(struct gf_rev_call *call)
 {
     struct gf_exec *x = call->x;
     const struct gf_place *place = &call->place;
-    uint64_t now_us = x->now_ms * 1000;
-    uint64_t start = now_us > x->strict->highest ? now_us : x->strict->highest + 1;
+    uint64_t start = gf_rev_unused(x);
     struct gf_value value = {.type = GF_TYPE_REVISIONS};
 
     if (call->tree)
@@ -144,7 +154,7 @@ bool gf_rev_make(struct gf_rev_call *call)
         gf_rev_tree_create(&(struct gf_rev_head){.start = start,
                                                  .oldest = start,
                                                  .revision = start,
-                                                 .last_lease = start,
+                                                 .last_lease = start + GF_REV_LEASE_OFFSET,
                                                  .size_limit = SIZE_DEFAULT,
                                                  .history_limit = HISTORY_DEFAULT});
     call->is_new = gf_keyspace_put(place->keyspace, place->hash, place->key, &value, 0, x->now_ms);

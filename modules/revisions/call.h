@@ -20,11 +20,16 @@
 #define GF_REV_WRITES .key_flags = (GF_KEY_RW | GF_KEY_UPDATE)
 
 /* clang-format off */
-#define GF_REV_KEY {.name = "key", .type = GF_ARG_KEY}
-#define GF_REV_PATH {.name = "path", .type = GF_ARG_STRING}
+#define GF_REV_KEY_ARG {.name = "key", .type = GF_ARG_KEY}
+#define GF_REV_PATH_ARG {.name = "path", .type = GF_ARG_STRING}
 #define GF_REV_OPTION(word, what, kind) \
     {.name = (what), .type = GF_ARG_##kind, .token = (word), .flags = GF_ARG_OPTIONAL}
 /* clang-format on */
+
+/* Lease ids start so far above revisions that one is never taken for a token. Both stay exact in a
+ * double for trees that start before GF_REV_START_MAX, the year 2112. */
+#define GF_REV_LEASE_OFFSET UINT64_C(3000000000000000)
+#define GF_REV_START_MAX (UINT64_C(1) << 52)
 
 #define GF_REV_UNSET UINT64_MAX /* an option's number, if it was not given */
 
@@ -60,6 +65,9 @@ const struct gf_rev_entry *gf_rev_at(const struct gf_rev_call *call, uint32_t ha
 
 /* gf_rev_under - the paths with a prefix; none without a tree. */
 struct gf_rev_walk gf_rev_under(const struct gf_rev_call *call, struct gf_bytes prefix);
+
+/* gf_rev_unused - a start above those of all revisions and leases that this key can have had. */
+uint64_t gf_rev_unused(const struct gf_exec *x);
 
 /* gf_rev_matches - whether IFREV holds. `entry` is NULL for an absent path. */
 bool gf_rev_matches(const struct gf_rev_entry *entry, uint64_t revision);

@@ -113,7 +113,7 @@ static const struct gf_command commands[] = {
         GF_REV_ROW, GF_REV_READS, .traits = GF_STRICT,
         .complexity = "O(log N); in a list, per lease or lock",
         .summary = "The figures of a tree, its leases, or its locks with holders and waiters.",
-        GF_ARGS(GF_REV_KEY,
+        GF_ARGS(GF_REV_KEY_ARG,
                 {.name = "list", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "leases", .type = GF_ARG_TOKEN, .token = "LEASES"},
                          {.name = "locks", .type = GF_ARG_TOKEN, .token = "LOCKS"})},

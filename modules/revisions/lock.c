@@ -193,7 +193,7 @@ static const struct gf_command commands[] = {
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT,
         .complexity = "O(log N); for REVOKE, per path of the lease",
         .summary = "Grants, renews or revokes a lease of a tree, or tells its time left.",
-        GF_ARGS(GF_REV_KEY,
+        GF_ARGS(GF_REV_KEY_ARG,
                 {.name = "action", .type = GF_ARG_ONEOF,
                  GF_ARGS({.name = "milliseconds", .type = GF_ARG_INTEGER, .token = "GRANT"},
                          {.name = "id", .type = GF_ARG_INTEGER, .token = "RENEW"},
@@ -204,7 +204,7 @@ static const struct gf_command commands[] = {
         .name = "REV.LOCK", .run = lock, .flags = GF_REV_FLAGS | GF_BLOCKING, .arity = -5,
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(log N)",
         .summary = "Takes a fair lock for a lease, and answers its fencing token.",
-        GF_ARGS(GF_REV_KEY, GF_REV_PATH, {.name = "id", .type = GF_ARG_INTEGER, .token = "LEASE"},
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_PATH_ARG, {.name = "id", .type = GF_ARG_INTEGER, .token = "LEASE"},
                 GF_REV_OPTION("VALUE", "value", STRING), GF_REV_OPTION("QUEUE", "queue", TOKEN),
                 GF_REV_OPTION("BLOCK", "milliseconds", INTEGER)),
     },
@@ -212,7 +212,7 @@ static const struct gf_command commands[] = {
         .name = "REV.CHECK", .run = check, .flags = GF_REV_FLAGS, .arity = 4,
         GF_REV_ROW, GF_REV_READS, .traits = GF_STRICT | GF_GUARDS, .complexity = "O(log N)",
         .summary = "Stops a script or transaction unless a token still holds its lock.",
-        GF_ARGS(GF_REV_KEY, GF_REV_PATH, {.name = "token", .type = GF_ARG_INTEGER}),
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_PATH_ARG, {.name = "token", .type = GF_ARG_INTEGER}),
     },
 };
 /* clang-format on */

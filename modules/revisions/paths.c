@@ -80,6 +80,18 @@ uint32_t gf_rev_paths_find(const struct gf_rev_paths *paths, struct gf_bytes pat
     return entry && entry->path_size == path.size ? walk.handle : 0;
 }
 
+static bool is_used(const struct gf_rev_paths *paths, uint32_t handle)
+{
+    return handle != 0 && paths->cells[handle].next_free % 2 == 0;
+}
+
+uint32_t gf_rev_paths_used_from(const struct gf_rev_paths *paths, uint32_t handle)
+{
+    while (handle <= paths->last_handle && !is_used(paths, handle))
+        handle++;
+    return handle <= paths->last_handle ? handle : 0;
+}
+
 uint64_t gf_rev_paths_count(const struct gf_rev_paths *paths, uint64_t list)
 {
     return gf_tree_rank(&paths->lists, list + 1) - gf_tree_rank(&paths->lists, list);
@@ -107,7 +119,7 @@ static uint32_t handle_acquire(struct gf_rev_paths *paths)
     uint32_t handle = paths->first_free;
 
     if (handle != 0) {
-        paths->first_free = paths->cells[handle].next_free;
+        paths->first_free = (uint32_t)(paths->cells[handle].next_free / 2);
         return handle;
     }
     if (paths->last_handle + 1 >= paths->capacity) {
@@ -168,16 +180,16 @@ void gf_rev_paths_remove(struct gf_rev_paths *paths, uint32_t handle)
     if (entry->lease != 0)
         gf_rev_paths_unlist(paths, entry->lease, handle);
     gf_rev_entry_release(entry);
-    paths->cells[handle].next_free = paths->first_free;
+    paths->cells[handle].next_free = 2 * (uintptr_t)paths->first_free + 1;
     paths->first_free = handle;
 }
 
 bool gf_rev_paths_deinit_slice(struct gf_rev_paths *paths, uint64_t *budget)
 {
-    for (; paths->first_free != 0 && *budget > 0; --*budget)
-        paths->cells[handle_acquire(paths)].entry = NULL;
-    for (; paths->last_handle != 0 && *budget > 0; --*budget)
-        gf_rev_entry_release(paths->cells[paths->last_handle--].entry);
+    for (; paths->last_handle != 0 && *budget > 0; paths->last_handle--, --*budget) {
+        if (is_used(paths, paths->last_handle))
+            gf_rev_entry_release(paths->cells[paths->last_handle].entry);
+    }
     if (paths->last_handle != 0)
         return false;
     gf_tree_deinit(&paths->lists, &paths->held, NULL);

@@ -17,8 +17,8 @@ struct gf_rev_paths {
     struct gf_tree lists;
     union gf_rev_cell {
         struct gf_rev_entry *entry; /* one reference */
-        uint32_t next_free;
-    } * cells; /* by handle, from 1; owned */
+        uintptr_t next_free;        /* twice that handle, plus 1 */
+    } * cells;                      /* by handle, from 1; owned */
     uint32_t last_handle;
     uint32_t capacity;
     uint32_t first_free; /* or 0 */
@@ -43,6 +43,8 @@ static inline struct gf_rev_entry *gf_rev_paths_at(const struct gf_rev_paths *pa
 
 /* gf_rev_paths_find - the path's handle, or 0. */
 uint32_t gf_rev_paths_find(const struct gf_rev_paths *paths, struct gf_bytes path);
+/* gf_rev_paths_used_from - the lowest handle in use from this one on, or 0. */
+uint32_t gf_rev_paths_used_from(const struct gf_rev_paths *paths, uint32_t handle);
 uint64_t gf_rev_paths_count(const struct gf_rev_paths *paths, uint64_t list);
 
 /* gf_rev_paths_put - the entry replaces that of `handle`; with 0, its path is new. It joins the

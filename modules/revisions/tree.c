@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/buf.h"
+#include "modules/revisions/part.h"
 
 struct wait {
     struct gf_id key;
@@ -12,8 +13,7 @@ struct wait {
 /* The first record whose key begins with `major`; or NULL. */
 static void *first_of(const struct gf_id_tree *records, uint64_t major)
 {
-    struct gf_id *key =
-        gf_id_cursor_at(records, gf_id_tree_seek(records, (struct gf_id){major, 0}));
+    struct gf_id *key = gf_rev_seek(records, major, 0);
 
     return key && key->ms == major ? key : NULL;
 }
@@ -48,20 +48,24 @@ void gf_rev_tree_remember(struct gf_rev_tree *tree, struct gf_rev_entry *entry)
     tree->history_size += gf_rev_entry_size(entry);
 }
 
+void gf_rev_tree_forget(struct gf_rev_tree *tree, uint64_t oldest, struct gf_pace *pace)
+{
+    const struct gf_rev_record *first;
+
+    tree->head.oldest = oldest;
+    while ((first = gf_id_tree_first(&tree->history)) && first->key.ms <= oldest) {
+        tree->history_size -= gf_rev_entry_size(first->entry);
+        record_remove(&tree->history, first);
+        gf_pace_step(pace, 1);
+    }
+}
+
 void gf_rev_tree_trim(struct gf_rev_tree *tree, struct gf_pace *pace)
 {
-    struct gf_rev_head *head = &tree->head;
+    const struct gf_rev_head *head = &tree->head;
 
-    while (tree->history_size > head->history_limit && head->oldest + 1 < head->revision) {
-        const struct gf_rev_record *first;
-
-        head->oldest++;
-        while ((first = gf_id_tree_first(&tree->history))->key.ms == head->oldest) {
-            tree->history_size -= gf_rev_entry_size(first->entry);
-            record_remove(&tree->history, first);
-            gf_pace_step(pace, 1);
-        }
-    }
+    while (tree->history_size > head->history_limit && head->oldest + 1 < head->revision)
+        gf_rev_tree_forget(tree, head->oldest + 1, pace);
 }
 
 /* ---- the queues of locks --------------------------------------------------------------------- */
@@ -120,7 +124,17 @@ bool gf_rev_tree_set(struct gf_rev_tree *tree, uint32_t handle, struct gf_rev_en
     tree->head.revision++;
     tree->size += gf_rev_entry_size(entry) - old_size;
     gf_rev_tree_remember(tree, entry);
+    gf_rev_patch_path(tree, GF_REV_PATH, entry);
     return true;
+}
+
+void gf_rev_tree_drop_path(struct gf_rev_tree *tree, uint32_t handle)
+{
+    const struct gf_rev_entry *entry = gf_rev_paths_at(&tree->paths, handle);
+
+    gf_rev_patch_path(tree, GF_REV_PATH_GONE, entry);
+    tree->size -= gf_rev_entry_size(entry);
+    gf_rev_paths_remove(&tree->paths, handle);
 }
 
 /* The history has the path's deletion. A waiter whose lease is due is passed over. */
@@ -140,8 +154,7 @@ static void path_vacate(struct gf_rev_tree *tree, uint32_t handle, struct gf_rev
         gf_rev_tree_dequeue(tree, handle, lease);
         gf_pace_step(moment.pace, GF_REV_CHANGE_STEPS);
     }
-    tree->size -= gf_rev_entry_size(gf_rev_paths_at(&tree->paths, handle));
-    gf_rev_paths_remove(&tree->paths, handle);
+    gf_rev_tree_drop_path(tree, handle);
 }
 
 uint64_t gf_rev_tree_delete(struct gf_rev_tree *tree, struct gf_rev_walk walk, uint64_t count,
@@ -189,6 +202,7 @@ void gf_rev_tree_grant(struct gf_rev_tree *tree, const struct gf_rev_lease *leas
     added->deadline_ms = lease->deadline_ms;
     (void)gf_id_tree_add(&tree->deadlines, deadline_of(lease));
     tree->size += GF_REV_LEASE_SIZE;
+    gf_rev_patch_lease(tree, GF_REV_LEASE, lease);
 }
 
 void gf_rev_tree_renew(struct gf_rev_tree *tree, struct gf_rev_lease *lease, uint64_t now_ms)
@@ -198,16 +212,22 @@ void gf_rev_tree_renew(struct gf_rev_tree *tree, struct gf_rev_lease *lease, uin
     (void)gf_id_tree_remove(&tree->deadlines, deadline_of(lease));
     lease->deadline_ms = now_ms + lease->granted_ms;
     (void)gf_id_tree_add(&tree->deadlines, deadline_of(lease));
+    gf_rev_patch_lease(tree, GF_REV_LEASE, lease);
+}
+
+void gf_rev_tree_drop_lease(struct gf_rev_tree *tree, const struct gf_rev_lease *lease)
+{
+    gf_rev_patch_lease(tree, GF_REV_LEASE_GONE, lease);
+    (void)gf_id_tree_remove(&tree->deadlines, deadline_of(lease));
+    (void)gf_id_tree_remove(&tree->leases, lease->key);
+    tree->size -= GF_REV_LEASE_SIZE;
 }
 
 uint64_t gf_rev_tree_revoke(struct gf_rev_tree *tree, uint64_t id, struct gf_rev_moment moment)
 {
-    const struct gf_rev_lease *lease = gf_rev_tree_lease(tree, id);
     const struct wait *wait;
 
-    (void)gf_id_tree_remove(&tree->deadlines, deadline_of(lease));
-    (void)gf_id_tree_remove(&tree->leases, lease->key);
-    tree->size -= GF_REV_LEASE_SIZE;
+    gf_rev_tree_drop_lease(tree, gf_rev_tree_lease(tree, id));
     while ((wait = first_of(&tree->waits, id))) {
         gf_rev_tree_dequeue(tree, (uint32_t)wait->key.seq, id);
         gf_pace_step(moment.pace, GF_REV_CHANGE_STEPS);

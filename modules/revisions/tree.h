@@ -53,6 +53,7 @@ struct gf_rev_tree {
     uint64_t last_ticket;        /* keeps records in the order of their arrival */
     uint64_t size;               /* of paths, leases and waiters */
     uint64_t history_size;
+    struct gf_tap *tap; /* while it is saved in pieces (part.h); or NULL */
 };
 
 /* When a change happens. pace is NULL, or the change may pause. */
@@ -83,8 +84,16 @@ uint64_t gf_rev_tree_delete(struct gf_rev_tree *tree, struct gf_rev_walk walk, u
 /* gf_rev_tree_trim - drops the oldest revisions until the history fits. The last one stays. */
 void gf_rev_tree_trim(struct gf_rev_tree *tree, struct gf_pace *pace);
 
-/* gf_rev_tree_remember - takes an entry for the end of the history. */
+/* gf_rev_tree_remember - takes an entry for the end of the history.
+ * gf_rev_tree_forget - the history begins after the revision `oldest`. */
 void gf_rev_tree_remember(struct gf_rev_tree *tree, struct gf_rev_entry *entry);
+void gf_rev_tree_forget(struct gf_rev_tree *tree, uint64_t oldest, struct gf_pace *pace);
+
+/* gf_rev_seek - the first record whose key is at least (major, minor); or NULL. */
+static inline void *gf_rev_seek(const struct gf_id_tree *records, uint64_t major, uint64_t minor)
+{
+    return gf_id_cursor_at(records, gf_id_tree_seek(records, (struct gf_id){major, minor}));
+}
 
 /* gf_rev_record_next - the entry at a cursor, which then moves on; NULL at the end, or when the
  * first part of the record's key is above `last`. */
@@ -111,5 +120,9 @@ bool gf_rev_tree_is_queued(const struct gf_rev_tree *tree, uint32_t handle, uint
 /* gf_rev_tree_enqueue - `entry` is what the lock will become. Returns as gf_rev_tree_set. */
 bool gf_rev_tree_enqueue(struct gf_rev_tree *tree, uint32_t handle, struct gf_rev_entry *entry);
 void gf_rev_tree_dequeue(struct gf_rev_tree *tree, uint32_t handle, uint64_t lease);
+
+/* For a tree that is being loaded: these remove one thing, and nothing that depends on it. */
+void gf_rev_tree_drop_path(struct gf_rev_tree *tree, uint32_t handle);
+void gf_rev_tree_drop_lease(struct gf_rev_tree *tree, const struct gf_rev_lease *lease);
 
 void gf_rev_tree_check(const struct gf_rev_tree *tree);

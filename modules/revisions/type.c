@@ -1,233 +1,158 @@
-/* A tree as a value of the keyspace: saved, loaded, copied and measured.
- *
- *     saved tree   FORMAT, the six numbers of its head, parts, END
- *     part         LEASE id granted deadline
- *                  PATH, WAITER or CHANGE: revision created lease is_lock path value
- *
- * Parts come in the order of those four words, so each refers only to earlier ones.
- */
+/* A tree as a value of the keyspace: saved, loaded, copied and measured. */
 #include "modules/revisions/type.h"
 
-#include "core/assert.h"
 #include "core/hash.h"
-#include "modules/keyspace/dump.h"
-#include "modules/keyspace/keyspace.h"
-#include "modules/revisions/tree.h"
+#include "modules/revisions/load.h"
 
-#define FORMAT 1u
-#define NUMBER_MAX (UINT64_C(1) << 62)
+/* ---- all parts, in an order that is the same on every replica -------------------------------- */
 
-enum kind { END, LEASE, PATH, WAITER, CHANGE };
+typedef void part_take(void *context, struct gf_rev_part part);
 
-struct part {
-    uint64_t kind;
-    uint64_t numbers[4];
-    struct gf_bytes path, value;
-};
-
-static uint32_t numbers_count(const struct part *part)
-{
-    return part->kind == LEASE ? 3 : 4;
-}
-
-/* ---- from a tree to its parts ---------------------------------------------------------------- */
-
-struct visitor {
-    void (*take)(void *context, const struct part *part);
-    void *context;
-};
-
-static void entry_visit(const struct gf_rev_entry *entry, enum kind kind, struct visitor visitor)
-{
-    struct part part = {kind,
-                        {entry->revision, entry->created, entry->lease, entry->is_lock},
-                        gf_rev_path(entry),
-                        gf_rev_value(entry)};
-
-    visitor.take(visitor.context, &part);
-}
-
-static void tree_visit(const struct gf_rev_tree *tree, struct visitor visitor)
+static void body_visit(const struct gf_rev_tree *tree, part_take *take, void *context)
 {
     struct gf_rev_walk paths = gf_rev_walk_of(&tree->paths, GF_REV_ALL, GF_BYTES(""));
-    struct gf_rev_walk locks = gf_rev_walk_of(&tree->paths, GF_REV_LOCKS, GF_BYTES(""));
     struct gf_id_cursor cursor = gf_id_tree_seek(&tree->leases, GF_ID_MIN);
     const struct gf_rev_lease *lease;
     const struct gf_rev_entry *entry;
 
-    for (; (lease = gf_id_cursor_at(&tree->leases, cursor)); gf_id_cursor_next(&cursor)) {
-        struct part part = {
-            LEASE, {lease->id, lease->granted_ms, lease->deadline_ms}, GF_BYTES(""), GF_BYTES("")};
-
-        visitor.take(visitor.context, &part);
-    }
+    for (; (lease = gf_id_cursor_at(&tree->leases, cursor)); gf_id_cursor_next(&cursor))
+        take(context, gf_rev_part_of_lease(GF_REV_LEASE, lease));
     while ((entry = gf_rev_walk_next(&paths)))
-        entry_visit(entry, PATH, visitor);
-    while (gf_rev_walk_next(&locks)) {
-        cursor = gf_id_tree_seek(&tree->queues, (struct gf_id){locks.handle, 0});
-        while ((entry = gf_rev_record_next(&tree->queues, &cursor, locks.handle)))
-            entry_visit(entry, WAITER, visitor);
-    }
+        take(context, gf_rev_part_of_entry(GF_REV_PATH, entry));
     cursor = gf_id_tree_seek(&tree->history, GF_ID_MIN);
     while ((entry = gf_rev_record_next(&tree->history, &cursor, UINT64_MAX)))
-        entry_visit(entry, CHANGE, visitor);
+        take(context, gf_rev_part_of_entry(GF_REV_CHANGE, entry));
 }
 
-/* ---- from parts to a tree -------------------------------------------------------------------- */
-
-static uint64_t history_end(const struct gf_rev_tree *tree)
+static void waiters_visit(const struct gf_rev_tree *tree, part_take *take, void *context)
 {
-    const struct gf_rev_record *last = gf_id_tree_last(&tree->history);
+    struct gf_rev_walk locks = gf_rev_walk_of(&tree->paths, GF_REV_LOCKS, GF_BYTES(""));
+    const struct gf_rev_entry *entry;
 
-    return last ? last->entry->revision : tree->head.oldest;
-}
+    while (tree->queues.count > 0 && gf_rev_walk_next(&locks)) {
+        struct gf_id_cursor queue = gf_id_tree_seek(&tree->queues, (struct gf_id){locks.handle, 0});
 
-static bool lease_add(struct gf_rev_tree *tree, const uint64_t *numbers)
-{
-    struct gf_rev_lease lease = {
-        .id = numbers[0], .granted_ms = numbers[1], .deadline_ms = numbers[2]};
-
-    if (lease.id <= tree->head.start || lease.id > tree->head.last_lease || lease.granted_ms == 0 ||
-        lease.granted_ms > GF_REV_LEASE_MS_MAX || lease.deadline_ms > NUMBER_MAX ||
-        gf_rev_tree_lease(tree, lease.id))
-        return false;
-    gf_rev_tree_grant(tree, &lease);
-    return true;
-}
-
-/* These three take the entry if they return true. */
-static bool path_add(struct gf_rev_tree *tree, struct gf_rev_entry *entry)
-{
-    bool needs_lease = entry->is_lock || entry->lease != 0;
-
-    if (entry->created == 0 || (needs_lease && !gf_rev_tree_lease(tree, entry->lease)) ||
-        gf_rev_paths_find(&tree->paths, gf_rev_path(entry)) != 0 ||
-        !gf_rev_paths_put(&tree->paths, 0, entry))
-        return false;
-    tree->size += gf_rev_entry_size(entry);
-    gf_rev_entry_release(entry);
-    return true;
-}
-
-static bool waiter_add(struct gf_rev_tree *tree, struct gf_rev_entry *entry)
-{
-    uint32_t handle = gf_rev_paths_find(&tree->paths, gf_rev_path(entry));
-    const struct gf_rev_entry *lock = gf_rev_paths_at(&tree->paths, handle);
-
-    return lock && lock->is_lock && entry->is_lock && entry->lease != lock->lease &&
-           gf_rev_tree_lease(tree, entry->lease) &&
-           !gf_rev_tree_is_queued(tree, handle, entry->lease) &&
-           gf_rev_tree_enqueue(tree, handle, entry);
-}
-
-static bool change_add(struct gf_rev_tree *tree, struct gf_rev_entry *entry)
-{
-    if (entry->revision <= tree->head.oldest || entry->revision - history_end(tree) > 1)
-        return false;
-    gf_rev_tree_remember(tree, entry);
-    return true;
-}
-
-/* Returns false: the part does not fit the tree, or there is no memory. */
-static bool part_add(struct gf_rev_tree *tree, const struct part *part)
-{
-    const struct gf_rev_entry head = {.revision = part->numbers[0],
-                                      .created = part->numbers[1],
-                                      .lease = part->numbers[2],
-                                      .is_lock = part->numbers[3] != 0};
-    struct gf_rev_entry *entry;
-
-    if (part->kind == LEASE)
-        return lease_add(tree, part->numbers);
-    if (part->path.size > GF_REV_PATH_SIZE_MAX || part->value.size > GF_REV_VALUE_SIZE_MAX ||
-        head.created > head.revision || head.revision > tree->head.revision ||
-        head.lease > tree->head.last_lease)
-        return false;
-    entry = gf_rev_entry_create(&head, part->path, part->value);
-    if (entry && ((part->kind == PATH && path_add(tree, entry)) ||
-                  (part->kind == WAITER && waiter_add(tree, entry)) ||
-                  (part->kind == CHANGE && change_add(tree, entry))))
-        return true;
-    gf_rev_entry_release(entry);
-    return false;
-}
-
-/* ---- saving and loading ---------------------------------------------------------------------- */
-
-static void part_save(void *saver, const struct part *part)
-{
-    gf_save_u64(saver, part->kind);
-    for (uint32_t i = 0; i < numbers_count(part); i++)
-        gf_save_u64(saver, part->numbers[i]);
-    if (part->kind != LEASE) {
-        gf_save_bytes(saver, part->path);
-        gf_save_bytes(saver, part->value);
+        while ((entry = gf_rev_record_next(&tree->queues, &queue, locks.handle)))
+            take(context, gf_rev_part_of_entry(GF_REV_WAITER, entry));
     }
 }
 
-static void tree_save(const struct gf_object *object, struct gf_saver *saver)
-{
-    const struct gf_rev_tree *tree = gf_object_pointer(object);
+/* ---- saving ---------------------------------------------------------------------------------- */
 
-    gf_save_u64(saver, FORMAT);
+static void part_save(void *saver, struct gf_rev_part part)
+{
+    gf_rev_part_save(saver, part);
+}
+
+static void rest_save(const struct gf_rev_tree *tree, struct gf_saver *saver)
+{
     gf_save_u64(saver, tree->head.start);
     gf_save_u64(saver, tree->head.oldest);
     gf_save_u64(saver, tree->head.revision);
     gf_save_u64(saver, tree->head.last_lease);
     gf_save_u64(saver, tree->head.size_limit);
     gf_save_u64(saver, tree->head.history_limit);
-    tree_visit(tree, (struct visitor){part_save, saver});
-    gf_save_u64(saver, END);
+    waiters_visit(tree, part_save, saver);
+    gf_save_u64(saver, GF_PIECE_END);
 }
 
-static bool head_load(struct gf_loader *loader, struct gf_rev_head *head)
+static void tree_save(const struct gf_object *object, struct gf_saver *saver)
 {
-    head->start = gf_load_u64(loader);
-    head->oldest = gf_load_u64(loader);
-    head->revision = gf_load_u64(loader);
-    head->last_lease = gf_load_u64(loader);
-    head->size_limit = gf_load_u64(loader);
-    head->history_limit = gf_load_u64(loader);
-    return head->start > 0 && head->start <= head->oldest && head->oldest <= head->revision &&
-           head->start <= head->last_lease && head->last_lease <= NUMBER_MAX &&
-           head->size_limit <= GF_REV_LIMIT_MAX && head->history_limit <= GF_REV_LIMIT_MAX;
+    body_visit(gf_object_pointer(object), part_save, saver);
+    gf_save_u64(saver, GF_PIECE_END);
+    rest_save(gf_object_pointer(object), saver);
 }
 
-static bool parts_load(struct gf_loader *loader, struct gf_rev_tree *tree)
+/* Saves the part at a tap's cursor, or passes on to the next kind. Returns false at the end. */
+static bool next_save(const struct gf_rev_tree *tree, uint64_t *cursor, struct gf_saver *saver)
 {
-    struct part part = {0};
+    const struct gf_rev_record *change;
+    const struct gf_rev_lease *lease;
+    uint32_t handle;
 
-    while ((part.kind = gf_load_u64(loader)) != END) {
-        for (uint32_t i = 0; i < numbers_count(&part); i++)
-            part.numbers[i] = gf_load_u64(loader);
-        if (part.kind != LEASE) {
-            part.path = gf_load_bytes(loader);
-            part.value = gf_load_bytes(loader);
-        }
-        if (!gf_loader_ok(loader) || !part_add(tree, &part) || tree->size > GF_REV_LIMIT_MAX)
+    if (cursor[0] >= GF_REV_CHANGE) {
+        change = gf_rev_seek(&tree->history, cursor[0] - GF_REV_CHANGE, cursor[1]);
+        if (!change)
             return false;
+        gf_rev_part_save(saver, gf_rev_part_of_entry(GF_REV_CHANGE, change->entry));
+        cursor[0] = GF_REV_CHANGE + change->key.ms;
+        cursor[1] = change->key.seq + 1;
+    } else if (cursor[0] == GF_REV_LEASE && (lease = gf_rev_seek(&tree->leases, cursor[1], 0))) {
+        gf_rev_part_save(saver, gf_rev_part_of_lease(GF_REV_LEASE, lease));
+        cursor[1] = lease->id + 1;
+    } else if (cursor[0] == GF_REV_PATH &&
+               (handle = gf_rev_paths_used_from(&tree->paths, (uint32_t)cursor[1])) != 0) {
+        gf_rev_part_save(saver,
+                         gf_rev_part_of_entry(GF_REV_PATH, gf_rev_paths_at(&tree->paths, handle)));
+        cursor[1] = handle + 1;
+    } else {
+        cursor[0]++;
+        cursor[1] = 0;
     }
-    /* A tree near NUMBER_MAX can only shrink, and by more than its revision then grows. So whatever
-     * becomes of a loaded tree can be loaded, too. */
-    return gf_loader_ok(loader) && history_end(tree) == tree->head.revision &&
-           tree->head.revision <= NUMBER_MAX - tree->size;
+    return true;
+}
+
+/* The history needs no patches: it grows behind the cursor, and the head says where it begins. */
+static bool piece_save(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
+                       size_t end)
+{
+    bool has_more = true;
+
+    while (has_more && gf_chain_size(saver->chain) < end)
+        has_more = next_save(value->pointer, gf_tap_cursor(tap), saver);
+    gf_save_u64(saver, GF_PIECE_END);
+    if (!has_more)
+        rest_save(value->pointer, saver);
+    return !has_more;
+}
+
+static void tap_attach(void *tree, struct gf_tap *tap)
+{
+    ((struct gf_rev_tree *)tree)->tap = tap;
+}
+
+/* ---- loading --------------------------------------------------------------------------------- */
+
+static void *draft_create(uint64_t hash_seed)
+{
+    (void)hash_seed;
+    return gf_rev_tree_create(&(struct gf_rev_head){0});
+}
+
+static bool draft_load(struct gf_value *draft, uint64_t kind, struct gf_loader *loader)
+{
+    struct gf_rev_part part = gf_rev_part_load(loader, kind);
+
+    return gf_loader_ok(loader) && kind != GF_REV_WAITER && gf_rev_load_part(draft->pointer, part);
+}
+
+static bool draft_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    return gf_rev_load_rest(draft->pointer, loader);
 }
 
 static bool tree_load(struct gf_loader *loader, struct gf_value *ret_value)
 {
-    struct gf_rev_tree *tree;
-    struct gf_rev_head head;
+    struct gf_value draft = {.type = GF_TYPE_REVISIONS, .pointer = draft_create(0)};
+    uint64_t kind = gf_load_u64(loader);
 
-    if (gf_load_u64(loader) != FORMAT || !head_load(loader, &head))
-        return false;
-    tree = gf_rev_tree_create(&head);
-    if (!parts_load(loader, tree)) {
-        gf_rev_tree_destroy(tree);
+    while (kind != GF_PIECE_END && draft_load(&draft, kind, loader))
+        kind = gf_load_u64(loader);
+    if (kind != GF_PIECE_END || !draft_finish(loader, &draft)) {
+        gf_rev_tree_destroy(draft.pointer);
         return false;
     }
-    *ret_value = (struct gf_value){.type = GF_TYPE_REVISIONS, .pointer = tree};
+    *ret_value = draft;
     return true;
 }
+
+const struct gf_piece_type gf_rev_pieces = {
+    .attach = tap_attach,
+    .save = piece_save,
+    .create = draft_create,
+    .load = draft_load,
+    .finish = draft_finish,
+};
 
 /* ---- the rest of the type -------------------------------------------------------------------- */
 
@@ -237,13 +162,12 @@ struct copy {
     bool has_failed;
 };
 
-static void part_copy(void *context, const struct part *part)
+static void part_copy(void *context, struct gf_rev_part part)
 {
     struct copy *copy = context;
 
-    copy->has_failed = copy->has_failed || !part_add(copy->tree, part);
-    gf_pace_step(copy->pace,
-                 GF_REV_CHANGE_STEPS + (uint32_t)(part->value.size / GF_PACE_STEP_SIZE));
+    copy->has_failed = copy->has_failed || !gf_rev_load_part(copy->tree, part);
+    gf_pace_step(copy->pace, GF_REV_CHANGE_STEPS + (uint32_t)(part.value.size / GF_PACE_STEP_SIZE));
 }
 
 static void *tree_copy(const void *value, struct gf_pace *pace)
@@ -251,20 +175,21 @@ static void *tree_copy(const void *value, struct gf_pace *pace)
     const struct gf_rev_tree *tree = value;
     struct copy copy = {.tree = gf_rev_tree_create(&tree->head), .pace = pace};
 
-    tree_visit(tree, (struct visitor){part_copy, &copy});
+    body_visit(tree, part_copy, &copy);
+    waiters_visit(tree, part_copy, &copy);
     if (!copy.has_failed)
         return copy.tree;
     gf_rev_tree_destroy(copy.tree);
     return NULL;
 }
 
-static void part_digest(void *context, const struct part *part)
+static void part_digest(void *context, struct gf_rev_part part)
 {
     uint64_t *digest = context;
 
-    *digest = gf_hash64(part->numbers, sizeof(part->numbers), *digest + part->kind);
-    *digest = gf_hash64(part->path.data, part->path.size, *digest);
-    *digest = gf_hash64(part->value.data, part->value.size, *digest);
+    *digest = gf_hash64(part.numbers, sizeof(part.numbers), *digest + part.kind);
+    *digest = gf_hash64(part.path.data, part.path.size, *digest);
+    *digest = gf_hash64(part.value.data, part.value.size, *digest);
 }
 
 static uint64_t tree_digest(const struct gf_object *object, uint64_t seed)
@@ -275,7 +200,8 @@ static uint64_t tree_digest(const struct gf_object *object, uint64_t seed)
 #ifdef GF_VERIFY_ENABLED
     gf_rev_tree_check(tree);
 #endif
-    tree_visit(tree, (struct visitor){part_digest, &digest});
+    body_visit(tree, part_digest, &digest);
+    waiters_visit(tree, part_digest, &digest);
     return digest;
 }
 

@@ -1,4 +1,4 @@
-/* REV.SET, REV.DEL and REV.LIMIT. */
+/* REV.SET, REV.DEL, REV.LIMIT and REV.BUMP. */
 #include "modules/revisions/call.h"
 #include "modules/revisions/type.h"
 
@@ -94,20 +94,58 @@ static void limit(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
+static void tree_bump(struct gf_rev_tree *tree, uint64_t revision, struct gf_pace *pace)
+{
+    struct gf_rev_head *head = &tree->head;
+
+    gf_rev_tree_expire(tree, (struct gf_rev_moment){UINT64_MAX, pace});
+    head->revision = revision > head->revision ? revision : head->revision + 1;
+    if (head->last_lease < revision + GF_REV_LEASE_OFFSET)
+        head->last_lease = revision + GF_REV_LEASE_OFFSET;
+    gf_rev_tree_forget(tree, head->revision, pace);
+}
+
+/* The log names the revision, because gf_rev_unused differs between nodes. */
+static void bump(struct gf_exec *x)
+{
+    struct gf_rev_call call = gf_rev_call_of(x);
+    char text[GF_I64_TEXT_MAX];
+    struct gf_bytes words[] = {GF_BYTES("REV.BUMP"), call.place.key, {.data = text}};
+    uint64_t revision = GF_REV_UNSET;
+
+    if (gf_args_left(x->args) > 0)
+        revision = (uint64_t)gf_args_next_range(x->args, 0, GF_REV_START_MAX, GF_MSG_NOT_INTEGER);
+    if (!gf_rev_open(&call))
+        return;
+    if (!call.tree) {
+        gf_reply_int(x->reply, 0);
+        return;
+    }
+    if (!gf_rev_begin(&call, gf_rev_type.length(call.tree)) || !gf_rev_fits(&call, 0, 0))
+        return;
+
+    if (revision == GF_REV_UNSET)
+        revision = gf_rev_unused(x);
+    tree_bump(call.tree, revision, &x->pace);
+    words[2].size = gf_u64_format(text, revision);
+    gf_rev_changed_as(&call, "rev.bump", words, GF_COUNT(words));
+    gf_reply_int(x->reply, (int64_t)call.tree->head.revision);
+}
+
 /* clang-format off */
 static const struct gf_command commands[] = {
     {
         .name = "REV.SET", .run = set, .flags = GF_REV_FLAGS | GF_GROWS, .arity = -4,
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(log N)",
         .summary = "Sets a path of a tree, and answers the new revision.",
-        GF_ARGS(GF_REV_KEY, GF_REV_PATH, {.name = "value", .type = GF_ARG_STRING},
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_PATH_ARG, {.name = "value", .type = GF_ARG_STRING},
                 GF_REV_OPTION("IFREV", "revision", INTEGER), GF_REV_OPTION("LEASE", "id", INTEGER)),
     },
     {
         .name = "REV.DEL", .run = del, .flags = GF_REV_FLAGS, .arity = -3,
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(log N) per path",
         .summary = "Deletes paths of a tree in one revision, or releases a lock.",
-        GF_ARGS(GF_REV_KEY, GF_REV_PATH,
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_PATH_ARG,
                 {.name = "which", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "prefix", .type = GF_ARG_TOKEN, .token = "PREFIX"},
                          {.name = "revision", .type = GF_ARG_INTEGER, .token = "IFREV"})}),
@@ -117,8 +155,15 @@ static const struct gf_command commands[] = {
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT,
         .complexity = "O(N), N = changes that leave the history",
         .summary = "Sets how large a tree and its history may grow.",
-        GF_ARGS(GF_REV_KEY, GF_REV_OPTION("SIZE", "size", INTEGER),
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_OPTION("SIZE", "size", INTEGER),
                 GF_REV_OPTION("HISTORY", "history", INTEGER)),
+    },
+    {
+        .name = "REV.BUMP", .run = bump, .flags = GF_REV_FLAGS | GF_DANGEROUS, .arity = -2,
+        GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(N log N)",
+        .summary = "After a restore: raises a tree's revision, and ends its leases and watches.",
+        GF_ARGS(GF_REV_KEY_ARG,
+                {.name = "revision", .type = GF_ARG_INTEGER, .flags = GF_ARG_OPTIONAL}),
     },
 };
 /* clang-format on */
@@ -127,6 +172,7 @@ const struct gf_module gf_revisions_module = {
     .abi = GF_MODULE_ABI,
     .name = "revisions",
     .type = &gf_rev_type,
+    .pieces = &gf_rev_pieces,
     .commands = commands,
     .commands_count = GF_COUNT(commands),
 };

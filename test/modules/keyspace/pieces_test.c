@@ -6,6 +6,7 @@
 
 #include "core/random.h"
 #include "modules/registry.h"
+#include "modules/revisions/tree.h"
 #include "support/exec_fixture.h"
 #include "support/exec_reload.h"
 
@@ -17,7 +18,7 @@
 #define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* In a command, '#' stands for a number below 400, '?' for one below 3, '@' for 300 bytes, and '&'
- * for one of three long strings. */
+ * for one of three long strings. '%' stands for one of the latest leases of a tree. */
 struct script {
     const char *const *fills;
     const char *const *changes;
@@ -64,6 +65,14 @@ static uint64_t draw(uint64_t limit)
     return gf_random_next(&seed) % limit;
 }
 
+static uint64_t lease_draw(void)
+{
+    const struct gf_object *object = exec_find(&fixture, "k");
+    const struct gf_rev_tree *tree = object ? gf_object_pointer(object) : NULL;
+
+    return tree ? tree->head.last_lease - draw(20) : 1;
+}
+
 static void run_one_of(const char *const *patterns)
 {
     static char line[3 * LONG_SIZE];
@@ -76,6 +85,8 @@ static void run_one_of(const char *const *patterns)
         if (*at == '&') {
             memset(line + size, 'a' + (int)draw(3), LONG_SIZE);
             size += LONG_SIZE;
+        } else if (*at == '%') {
+            size += gf_u64_format(line + size, lease_draw());
         } else if (strchr("#?@", *at)) {
             size += (size_t)snprintf(line + size, sizeof(line) - size, "%0*u", *at == '@' ? 300 : 1,
                                      (unsigned)draw(*at == '?' ? 3 : 400));
@@ -228,6 +239,18 @@ Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
     script_run(&(struct script){
         .fills = COMMANDS("BF.MADD k ## ## ## ##", "BF.ADD k ##"),
         .changes = COMMANDS("BF.MADD k ## ## ## ## ## ## ## ##", "BF.LOADCHUNK k # #"),
+    });
+}
+
+Test(pieces, tree_of_revisions_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("REV.SET k p# #", "REV.SET k p# # LEASE %", "REV.LEASE k GRANT #",
+                          "REV.LOCK k l? LEASE % VALUE # QUEUE"),
+        .changes = COMMANDS("REV.SET k p# @", "REV.SET k p# # LEASE %", "REV.DEL k p?? PREFIX",
+                            "REV.LEASE k GRANT #", "REV.LEASE k RENEW %", "REV.LEASE k REVOKE %",
+                            "REV.LOCK k l? LEASE % QUEUE", "REV.LOCK k l? LEASE %", "REV.DEL k l?",
+                            "REV.SET k l? # LEASE %", "REV.LIMIT k HISTORY #??"),
     });
 }
 
