@@ -105,17 +105,33 @@ static bool stream_await(struct gf_attempt *attempt, const struct gf_source_appl
     return true;
 }
 
+static bool streams_await(struct gf_source_copy *copy)
+{
+    for (uint32_t i = 0; i < copy->appliers_count; i++) {
+        if (!stream_await(&copy->attempt, &copy->appliers[i]))
+            return false;
+    }
+    return true;
+}
+
+static bool is_resharding(struct gf_source_copy *copy)
+{
+    for (uint32_t i = 0; copy->primaries.is_cluster && i < copy->primaries.count; i++) {
+        if (gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Clearing `cuts_over` answers the order. After any wait, it may stand for the next order. */
 static void cut_over(struct gf_source_copy *copy)
 {
-    for (uint32_t i = 0; i < copy->appliers_count && copy->cuts_over; i++)
-        copy->cuts_over = stream_await(&copy->attempt, &copy->appliers[i]);
-    for (uint32_t i = 0; copy->primaries.is_cluster && i < copy->primaries.count && copy->cuts_over;
-         i++)
-        copy->cuts_over =
-            !gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]);
+    if (!streams_await(copy) || is_resharding(copy)) {
+        copy->cuts_over = false;
+        return;
+    }
     primaries_watch(copy);
-    if (copy->cuts_over)
-        (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_DONE, "all is applied");
+    (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_DONE, "all is applied");
 }
 
 static void copy_run(struct gf_routine *routine)

@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import os
 import socket
+import socketserver
 import subprocess
 import sys
 import threading
@@ -72,6 +73,24 @@ def load(source, prefix="key:"):
     finally:
         ends.set()
         thread.join()
+
+
+@contextlib.contextmanager
+def slow_port(source):
+    """A second port of the source, on which each answer is late. It takes one request at a time."""
+    def serve(caller, *_):
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", source.port)) as answerer:
+            while request := caller.recv(1 << 16):
+                answerer.sendall(request)
+                time.sleep(0.3 * PATIENCE)
+                caller.sendall(answerer.recv(1 << 16))
+
+    with socketserver.TCPServer(("127.0.0.1", 0), serve) as proxy:
+        threading.Thread(target=proxy.serve_forever).start()
+        try:
+            yield proxy.server_address[1]
+        finally:
+            proxy.shutdown()
 
 
 def snapshot(records=b""):
@@ -545,6 +564,16 @@ class Clusters(Case):
         call(sources[1], "ACL", "SETUSER", "default", "+@all")
         call(sources[1], "CLUSTER", "SETSLOT", 8000, "STABLE")
         self.cut_over(server, sources[0])
+
+    def test_a_repeated_cut_over_is_checked_again(self):
+        """The second order comes while the source is still being asked who has the slots."""
+        sources = self.redis_cluster()
+        with slow_port(sources[0]) as port, start_server() as server:
+            order(server, "127.0.0.1", port)
+            wait_for(server, state="following")
+            call(sources[1], "CLUSTER", "SETSLOT", 8000, "MIGRATING", call(sources[2], "CLUSTER", "MYID").value)
+            for _ in range(2):
+                self.assertIn(b"is moving slots", call(server, "REPLICAOF", "NO", "ONE").value)
 
     def test_a_redis_cluster_into_one_leader(self):
         with Cluster(election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
