@@ -166,8 +166,7 @@ struct gf_command {
     /* Does this request read keys that only data tells (SORT with BY)? It is given every partition
      * then. Its first key must be where key_first says, and is only read. NULL: none does. */
     bool (*finds_more)(const struct gf_bytes *words, uint32_t count);
-    uint32_t key_flags;  /* enum gf_key_flag of all keys, unless key_specs says more */
-    uint32_t more_flags; /* enum gf_more_flag */
+    uint32_t key_flags; /* enum gf_key_flag of all keys, unless key_specs says more */
     /* key_flags of this request, where they depend on it (GF_KEY_VARIABLE: SET with GET). */
     uint32_t (*find_key_flags)(const struct gf_bytes *words, uint32_t count);
     const struct gf_key_spec *key_specs;
@@ -187,7 +186,8 @@ struct gf_command {
     /* Rows whose name is the second word. A row with these and without `run` may be there in
      * several modules: its subcommands are all of theirs, the rest is the first one's. */
     const struct gf_command *subcommands;
-    uint32_t subcommands_count;
+    uint16_t subcommands_count;
+    uint16_t more_flags; /* enum gf_more_flag; in a released module, the count's upper half: 0 */
     /* For the server's own rows. In a module that is loaded, these bytes are ignored. */
     uint32_t traits;
 };

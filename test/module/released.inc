@@ -80,6 +80,16 @@ VALUE(GF_OBJECT_LARGE, 8)
 VALUE(GF_VOLATILE_TTL, 7)
 VALUE(GF_MADE_OVER_EXPIRED, 2)
 
+/* A module may fill these without naming the fields, so new ones go to the end, not into gaps. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+const struct gf_command released_command = {
+    "name", NULL, 1, 1, 1, 1, 1, 1, GF_MERGE_OK, NULL, NULL, 1, NULL, NULL, 1, "since", "group",
+    "complexity", "summary", "categories", "deprecated", "replaced", "tips", NULL, 1, NULL, 1, NULL, 1};
+const struct gf_type released_type = {"name", 1, NULL};
+const struct gf_module released_module = {1, "name", &released_type, &released_command, 1};
+#pragma GCC diagnostic pop
+
 FUNCTION(struct gf_memory_account *, gf_memory_account_use, (struct gf_memory_account *))
 FUNCTION(void, gf_memory_add, (enum gf_memory_kind, int64_t))
 FUNCTION(void *, gf_alloc, (enum gf_memory_kind, size_t))
