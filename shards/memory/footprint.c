@@ -13,13 +13,17 @@
 #define KIB ((uint64_t)1 << 10)
 #define MIB ((uint64_t)1 << 20)
 
-#define PROCESS_SIZE (4 * MIB) /* code, and the first pages of data */
+#define PROCESS_SIZE (4 * MIB) /* what of the code counts under any limit, and the first data */
 #define CORE_SIZE (1 * MIB)    /* rings to other cores, the fewest receive buffers, a stack */
 #define CORE_LOG_SIZE (1 * MIB)
 #define PARTITION_SIZE (1 * KIB)
 #define PARTITION_LOG_SIZE (1 * KIB)
+#define CODE_SIZE (10 * MIB)    /* resident, with the libraries and their tables */
+#define WORKING_SIZE (15 * MIB) /* of a small limit, for keys and buffers */
 
 /* Parts of maxmemory, for all cores together. */
+#define OUTSIDE_PART 4
+#define OUTSIDE_PART_MAX 2
 #define TURN_PART 16 /* up to TURN_SIZE for each core */
 #define RECEIVE_PART 32
 #define REQUESTS_PART 32
@@ -66,6 +70,24 @@ bool gf_footprint_fits(const struct gf_worker *worker, size_t size)
            worker->settings.maxmemory;
 }
 
+/* What is resident beyond the accounts while the allocator is not fragmented. */
+static uint64_t usual_outside_size(const struct gf_worker *worker)
+{
+    return CODE_SIZE + worker->core->count * CORE_SIZE;
+}
+
+uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
+{
+    uint64_t limit = worker->settings.maxmemory;
+    uint64_t size = usual_outside_size(worker);
+
+    if (size > limit / OUTSIDE_PART_MAX)
+        size = limit / OUTSIDE_PART_MAX;
+    if (size + WORKING_SIZE > limit)
+        size = limit > WORKING_SIZE ? limit - WORKING_SIZE : 0;
+    return size > limit / OUTSIDE_PART ? size : limit / OUTSIDE_PART;
+}
+
 /* This core's share of a part of maxmemory; SIZE_MAX without a limit. */
 static size_t share_of(const struct gf_worker *worker, uint32_t part)
 {
@@ -103,7 +125,7 @@ void gf_footprint_limit_allocator(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
     uint64_t limit = worker->settings.maxmemory;
-    uint64_t usual = PROCESS_SIZE + worker->core->count * CORE_SIZE + limit / SPARSE_PART;
+    uint64_t usual = usual_outside_size(worker) + limit / SPARSE_PART;
 
     memory->is_sparse = limit != 0 && (uint64_t)memory->outside > usual &&
                         (memory->is_sparse || memory->has_garbage);

@@ -40,11 +40,10 @@
 #define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
 #define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
 #define SPARE_PART_MAX 2
-#define OUTSIZE_PART 32    /* a buffer of this size evicts nothing */
-#define PASSING_PART_MAX 4 /* all other buffers evict no more */
-#define OVERDRAFT_PART 4   /* that replies may take beyond the limit */
-#define MODEST_PART 16     /* an output below this may take twice the overdraft */
-#define OUTSIDE_PART_MAX 4
+#define OUTSIZE_PART 32        /* a buffer of this size evicts nothing */
+#define PASSING_PART_MAX 4     /* all other buffers evict no more */
+#define OVERDRAFT_PART 4       /* that replies may take beyond the limit */
+#define MODEST_PART 16         /* an output below this may take twice the overdraft */
 #define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
 #define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
 #define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
@@ -200,7 +199,7 @@ static int64_t node_room(const struct gf_worker *worker)
     const struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t limit = memory_limit(worker);
     int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
-    int64_t outside = at_most(memory->outside, limit / OUTSIDE_PART_MAX);
+    int64_t outside = at_most(memory->outside, (int64_t)gf_footprint_outside_size_max(worker));
 
     if (memory->blind)
         return room;

@@ -153,6 +153,13 @@ class Cache(unittest.TestCase):
         self.set_keys("key", 20000)
         self.assertGreater(self.keys(), 500)
 
+    def test_code_counts_in_full_under_a_modest_limit(self):
+        """If the program outgrows this, measure CODE_SIZE of shards/memory/footprint.c again."""
+        self.start(limit=28 * MB)
+        self.set_keys("key", 40000)
+        self.assertTrue(eventually(lambda: self.server.rss_bytes() < 1.02 * 28 * MB, PATIENT_SECONDS))
+        self.assertGreater(self.keys(), 12000)
+
     def test_a_small_limit_that_comes_later_holds_keys(self):
         self.start(limit=0)
         self.write(20, lambda i: ("SET", "large", b"x" * MB))
