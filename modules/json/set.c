@@ -26,6 +26,14 @@ static void argument_set_aside(struct gf_json_call *call)
     call->values = empty;
 }
 
+static void merged_write(struct gf_doc_output *out, struct gf_doc_node target,
+                         const struct gf_doc_output *patch)
+{
+    if (target.kind == GF_DOC_OBJECT)
+        gf_json_reserve(out, target.size + patch->buf.size);
+    gf_doc_merge(out, target, gf_doc_at(patch->buf.data));
+}
+
 static bool match_merge(void *context, struct gf_doc_node match)
 {
     struct gf_json_call *call = context;
@@ -33,9 +41,7 @@ static bool match_merge(void *context, struct gf_doc_node match)
 
     argument_set_aside(call);
     offset = call->values.buf.size;
-    if (match.kind == GF_DOC_OBJECT)
-        gf_json_reserve(&call->values, match.size + call->results.buf.size);
-    gf_doc_merge(&call->values, match, gf_doc_at(call->results.buf.data));
+    merged_write(&call->values, match, &call->results);
     return gf_json_replace(call, match, offset);
 }
 
@@ -43,8 +49,10 @@ static bool member_add(void *context, struct gf_doc_node parent)
 {
     struct gf_json_call *call = context;
     struct gf_bytes name;
+    bool has_name = gf_jsonpath_last_name(&call->path, &name);
 
-    if (!gf_jsonpath_last_name(&call->path, &name) || parent.kind != GF_DOC_OBJECT)
+    GF_ASSERT(has_name);
+    if (parent.kind != GF_DOC_OBJECT)
         return false;
     if (!gf_doc_check_utf8(name, &call->budget))
         return gf_json_fail(call, "ERR the name of a member must be UTF-8");
@@ -162,9 +170,11 @@ static bool merge_body(struct gf_json_call *call)
     if (!gf_jsonpath_is_root(&call->path))
         return edits_plan(call, match_merge, ALWAYS) &&
                outcome_answer(call, gf_json_commit(call, event) > 0);
-    if (call->object)
-        match_merge(call, gf_doc_root(call->document));
-    return outcome_answer(call, gf_json_store(call, &call->values, event));
+    if (!call->object)
+        return outcome_answer(call, gf_json_store(call, &call->values, event));
+    call->results.is_scratch = false; /* it is still empty, and becomes the document */
+    merged_write(&call->results, gf_doc_root(call->document), &call->values);
+    return outcome_answer(call, gf_json_store(call, &call->results, event));
 }
 
 /* ---- JSON.DEL and JSON.CLEAR ----------------------------------------------------------------- */
@@ -176,12 +186,8 @@ static bool count_answer(struct gf_json_call *call, size_t count)
     return gf_json_is_ok(call);
 }
 
-static bool match_remove(void *context, struct gf_doc_node match)
+static bool match_remove(void *call, struct gf_doc_node match)
 {
-    struct gf_json_call *call = context;
-
-    if (gf_doc_start(match) == call->document.data)
-        return gf_json_fail(call, "ERR only the path $ removes the root");
     return gf_json_edit(call, (struct gf_doc_edit){.node = match, .action = GF_DOC_REMOVE});
 }
 

@@ -171,6 +171,7 @@ static struct gf_jsonpath_tree *query_parse(struct parser *p, bool is_legacy)
     if (!query)
         return NULL;
     query->is_absolute = is_legacy || gf_rest_take(&p->rest, 1).data[0] == '$';
+    query->is_cached = query->is_absolute;
     for (end = &query->first; (is_legacy && !query->first) || segment_follows(p);) {
         struct gf_jsonpath_tree *segment = *end = segment_parse(p);
 
@@ -215,6 +216,21 @@ static bool pattern_needs_unicode(const struct gf_jsonpath_tree *pattern)
            memmem(pattern->literal.body, pattern->literal.size, "(?", 2);
 }
 
+/* A node of constant operands takes their place in the cache, which is small. But a relation asks
+ * for its right side once for each value on its left. */
+static struct gf_jsonpath_tree *constant_mark(struct gf_jsonpath_tree *node)
+{
+    if (!node)
+        return NULL;
+    for (const struct gf_jsonpath_tree *operand = node->first; operand; operand = operand->next)
+        if (!operand->is_cached && operand->kind != GF_JSONPATH_LITERAL)
+            return node;
+    node->is_cached = true;
+    for (struct gf_jsonpath_tree *operand = node->first; operand; operand = operand->next)
+        operand->is_cached &= node->first->is_plural;
+    return node;
+}
+
 static struct gf_jsonpath_tree *call_create(struct parser *p,
                                             const struct gf_jsonpath_function *function,
                                             struct gf_jsonpath_tree *first)
@@ -227,8 +243,7 @@ static struct gf_jsonpath_tree *call_create(struct parser *p,
     if (function->takes_pattern && pattern_needs_unicode(first->next))
         p->path->needs_unicode = true;
     call->function = function;
-    call->is_absolute = first->is_absolute && !first->next;
-    return call;
+    return constant_mark(call);
 }
 
 static struct gf_jsonpath_tree *call_parse(struct parser *p, struct gf_bytes name)
@@ -309,7 +324,8 @@ chain_parse(struct parser *p, enum gf_jsonpath_kind kind, const char *signs,
         if (!(is_logical ? as_test(p, last) : as_value(p, last)))
             return NULL;
         if (!sign)
-            return parent_create(p, kind, first);
+            return is_logical ? parent_create(p, kind, first)
+                              : constant_mark(parent_create(p, kind, first));
         last->next = operand_parse(p);
     }
     return NULL;

@@ -12,6 +12,8 @@ struct pairing {
 
 static struct gf_doc_node evaluate(struct gf_jsonpath_call *call,
                                    const struct gf_jsonpath_tree *node, struct gf_doc_node current);
+static bool relation_holds(struct gf_jsonpath_run *run, const struct gf_jsonpath_tree *relation,
+                           struct gf_doc_node current);
 
 static struct gf_doc_node first_find(struct gf_jsonpath_run *run,
                                      const struct gf_jsonpath_tree *query,
@@ -83,6 +85,8 @@ static struct gf_doc_node compute(struct gf_jsonpath_call *call,
         return first_find(call->run, node, current);
     case GF_JSONPATH_CALL:
         return call_evaluate(call, node, current);
+    case GF_JSONPATH_RELATION: /* as with a query, any value means true */
+        return relation_holds(call->run, node, current) ? call->run->root : GF_JSONPATH_NOTHING;
     default:
         return arithmetic_evaluate(call, node, current);
     }
@@ -94,7 +98,7 @@ static struct gf_doc_node evaluate(struct gf_jsonpath_call *call,
 {
     if (!gf_budget_step(call->run->budget, 1))
         return GF_JSONPATH_NOTHING;
-    for (size_t i = 0; node->is_absolute && i < GF_JSONPATH_CACHED; i++) {
+    for (size_t i = 0; node->is_cached && i < GF_JSONPATH_CACHED; i++) {
         struct gf_jsonpath_constant *constant = &call->run->constants[i];
 
         if (!constant->operand) {
@@ -163,9 +167,9 @@ bool gf_jsonpath_test(struct gf_jsonpath_run *run, const struct gf_jsonpath_tree
 {
     if (!gf_budget_step(run->budget, 1))
         return false;
-    switch (test->kind) {
-    case GF_JSONPATH_QUERY:
+    if (test->kind == GF_JSONPATH_QUERY || test->is_cached)
         return evaluate(&(struct gf_jsonpath_call){.run = run}, test, current).body != NULL;
+    switch (test->kind) {
     case GF_JSONPATH_NOT:
         return !gf_jsonpath_test(run, test->first, current);
     case GF_JSONPATH_AND:

@@ -37,7 +37,8 @@ struct gf_jsonpath_tree {
     struct gf_jsonpath_tree *owned; /* a list of all nodes, which begins at the root */
     uint8_t kind;                   /* enum gf_jsonpath_kind */
     char sign;                      /* of the operator in front of an operand */
-    bool is_absolute;               /* a query that begins with $, or a function of it alone */
+    bool is_absolute;               /* a query that begins with $ */
+    bool is_cached;                 /* it does not depend on @, so a run computes it once */
     bool is_plural;                 /* a query that is not singular */
     union {
         int64_t index;

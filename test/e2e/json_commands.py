@@ -185,6 +185,22 @@ class Limits(Case):
             self.assertTrue(all(client.read().is_error() for client in clients))
             self.assertEqual(plain(clients[0].call("DBSIZE")), len(clients))
 
+    def test_a_filter_computes_its_constants_once(self):
+        self.check(OK, "JSON.SET", "k", "$", json.dumps(["a"] * 20000 + [7]))
+        for test in ("@ == index($,-1)", "@ == index($, length($) - 1)", "7 in $ && @ == 7",
+                     "$.* == last($) && @ == 7", "8 in $ || @ == 7", "@ == index($, @ - 8)",
+                     " || ".join(["@ == abs(index($,-1))"] * 8)):
+            self.assertEqual(self.ask("JSON.GET", "k", f"$[?{test}]"), b"[7]", test)
+
+    @unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory resident")
+    def test_a_merge_at_the_root_makes_one_copy(self):
+        with start_server("--durability", "none") as server, server.client(60) as client:
+            client.call("JSON.SET", "k", "$", json.dumps({"a": [0] * 400}))
+            self.assertEqual(client.call("JSON.SET", "k", "$.a[*]", json.dumps("x" * (MB // 10))), OK)
+            before = server.peak_rss_bytes()
+            self.assertEqual(client.call("JSON.MERGE", "k", "$", '{"b":1}'), OK)
+            self.assertLess(server.peak_rss_bytes() - before, 60 * MB)
+
     def test_work(self):
         self.check(OK, "JSON.SET", "k", "$", "[" * 30 + "]" * 30)
         self.check_error("ERR the command takes too much work",

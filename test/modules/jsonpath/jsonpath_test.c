@@ -223,8 +223,9 @@ Test(jsonpath, explosions_end_the_budget)
     check_long("$`[0,0]`.a", 60, ENDED);
     check_long("$`..[?@==1 && $`.a`]`", 30, ENDED);
     document = expand(&texts[0], "[`1,`1]", 9999);
-    check("$[?$[*]==2]", ENDED);
-    check("$[?2 in $]", ENDED);
+    check("$[?$[*]!=@]", ENDED);
+    check("$[?@+1 in $]", ENDED);
+    check("$[?$[*]==2 || 2 in $]", "");
     check("$[::-1]", ENDED);
     check("$[?@!=$[-1] || @>avg($)]", "");
     document = expand(&texts[0], "[\"`a`\"]", 9999);
