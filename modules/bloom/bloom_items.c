@@ -300,7 +300,8 @@ static void insert(struct gf_exec *x)
 
 static const struct gf_command commands[] = {
     {
-        .name = "BF.RESERVE", .run = reserve, .arity = -4, GF_BLOOM_ROW, ADDS, .complexity = "O(1)",
+        .name = "BF.RESERVE", .run = reserve, .arity = -4, GF_BLOOM_ROW, ADDS,
+        .complexity = "O(N), N = bytes of the filter",
         .summary = "Makes an empty Bloom filter.",
         GF_ARGS(KEY, {.name = "error-rate", .type = GF_ARG_DOUBLE},
                 {.name = "capacity", .type = GF_ARG_INTEGER}, GROWTH),

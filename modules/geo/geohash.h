@@ -99,5 +99,6 @@ bool gf_geo_area_has(const struct gf_geo_area *area, struct gf_geo_point point,
 
 /* gf_geo_area_cells - the cell of the center and its neighbours, as many of them as the area can
  * reach into; in the order in which places are found: center, north, south, east, west, north-east,
- * north-west, south-east, south-west. Those that are of no use have steps 0. */
+ * north-west, south-east, south-west. Those that are of no use have steps 0.
+ * As in Redis, they may leave out parts of an area that reaches over a pole. */
 void gf_geo_area_cells(const struct gf_geo_area *area, struct gf_geo_cell cells[GF_GEO_CELLS]);
