@@ -247,6 +247,36 @@ class OneNode(BrowserCase):
         self.assertEqual(self.call("DBSIZE"), resp.number(2))
 
 
+class Trees(BrowserCase):
+    def test_a_reader_sees_paths_locks_and_leases(self):
+        def rev(command, *words):
+            return resp.plain(call(server, "REV." + command, "app", *words))
+
+        port = free_port()
+        server = self.enterContext(start_server("--http-port", port))
+        for i in range(21):
+            revision = rev("SET", f"/config/魚{i:02}", MARKUP)
+        holder, *waiters = (rev("LEASE", "GRANT", 2 * 86400_000) for _ in range(7))
+        token = rev("LOCK", "/locks/report", "LEASE", holder, "VALUE", "ann")
+        for lease in waiters:
+            rev("LOCK", "/locks/report", "LEASE", lease, "QUEUE")
+        call(server, "ACL", "SETUSER", "reader", "on", ">secret", "%R~app", "+@read")
+        call(server, "CONFIG", "SET", "requirepass", "other")
+        self.open(port, "keys")
+        self.enter("#user", "reader")
+        self.enter("#password", "secret\n")
+        self.click("#key-list", "app")
+        self.sees("#key", f"revision {token}", "of 32 MiB", "22 paths", f"/config/魚19 {MARKUP}",
+                  f"/locks/report {holder} ann {token} {waiters[0]}", "and 1 more", "7 leases", f"{holder} 2 d 2 d 1")
+        self.enter("#key input", "/none\n")
+        self.sees("#key", "No paths.")
+        self.enter("#key input", "/config/魚\n")
+        self.click("#key", "Next")
+        self.sees("#key table", f"/config/魚20 {MARKUP} {revision}")
+        self.assertNotRegex(self.text("#key table"), "魚19|/locks")
+        self.check_looks("tree")
+
+
 class Clusters(BrowserCase):
     def test_one_leader(self):
         with Cluster(start=False) as cluster:

@@ -65,6 +65,8 @@ export function valueOf(reply) {
   return reply;
 }
 
+export const inPairs = list => list.flatMap((item, i) => i % 2 ? [] : [[item, list[i + 1]]]);
+
 export const call = async (words, db) => valueOf((await pipeline([words], db))[0]);
 
 // A user without a password gets in with any. With neither, the browser's certificate may choose the user.

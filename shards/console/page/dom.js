@@ -1,4 +1,5 @@
 // Building blocks of the views. Strings only ever become text nodes, never markup.
+import { readable } from './bytes.js';
 import { percent } from './format.js';
 
 export const $ = id => document.getElementById(id);
@@ -13,6 +14,7 @@ export function element(selector, ...children) {
 }
 
 export const code = text => element('code', text);
+export const cell = bytes => code(readable(bytes));
 export const note = text => element('p.note', text);
 export const badge = (text, tone) => element(`span.badge.${tone}`, text);
 
@@ -27,7 +29,7 @@ export function meter(share, tone = 'teal', text = percent(share)) {
 export function table(headings, rows, ifEmpty = 'Nothing here.') {
   if (rows.length === 0) return element('p.empty', ifEmpty);
   const row = (tag, cells) => element('tr', ...cells.map(
-    (cell, i) => element(headings[i].startsWith('>') ? `${tag}.right` : tag, cell)));
+    (it, i) => element(headings[i].startsWith('>') ? `${tag}.right` : tag, it)));
   return element('div.scroll', element('table',
     element('thead', row('th', headings.map(text => text.replace('>', '')))),
     element('tbody', ...rows.map(cells => row('td', cells)))));

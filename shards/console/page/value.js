@@ -1,18 +1,17 @@
 // One key and its value, a page at a time.
-import { call, pipeline, valueOf } from './api.js';
+import { call, inPairs, pipeline, valueOf } from './api.js';
 import { readable } from './bytes.js';
-import { badge, code, element, note, pager, panel, table } from './dom.js';
+import { badge, cell, element, note, pager, panel, table } from './dom.js';
 import { plural, seconds, size } from './format.js';
+import { treeContent } from './tree.js';
 
 const PAGE_ITEMS = 100;
 const PAGE_BYTES = 16384;
 const DOCUMENT_BYTES = 262144;
 
-const cell = bytes => code(readable(bytes));
-const inPairs = list => list.flatMap((item, i) => i % 2 ? [] : [[item, list[i + 1]]]);
-
 // read(ask, at, length) returns the page that begins at `at`, and where the next one does. The
 // first begins at 0. ask(command, ...words) runs a command on the key.
+// A type with content(ask, at, show) lays itself out, and calls show(at) to turn to another page.
 export const TYPES = {
   string: {
     length: 'STRLEN',
@@ -83,6 +82,7 @@ export const TYPES = {
       return [table(['Filter', '>Value'], inPairs((await ask('BF.INFO')).map(it => it ?? 'none')))];
     },
   },
+  revtree: { content: treeContent },
 };
 
 export function typeBadge(type) {
@@ -92,6 +92,7 @@ export function typeBadge(type) {
 
 async function content(db, key, type, at) {
   const ask = (command, ...words) => call([...command.split(' '), key, ...words], db);
+  if (type.content) return type.content(ask, at, next => showValue(db, key, next));
   const length = await ask(type.length);
   const [page, next] = await type.read(ask, at, length);
   return [page, pager(plural(length, ...type.unit), next && (() => showValue(db, key, next)))];
