@@ -78,6 +78,19 @@ class Everywhere(unittest.TestCase):
             self.check_clients(port)
             self.assertEqual(client.ask("/api/cluster"), (200, {"health": "OK", "kind": "single"}))
 
+    def test_a_lock_and_a_watch(self):
+        port = free_port()
+        with start_server("--http-port", port, password="secret"), Rest(port) as client, Rest(port) as watcher:
+            lease = client.ask("/rev.lease/app/grant/3600000")[1]["result"]
+            token = client.ask("/", ["REV.LOCK", "app", "/lock", "LEASE", lease])[1]["result"]
+            guarded = [["REV.CHECK", "app", "/lock", token], ["INCR", "n"]]
+            self.assertEqual(client.ask("/multi-exec", guarded), (200, [{"result": "OK"}, {"result": 1}]))
+            watcher.send("/", ["REV.WATCH", "app", "/", "AFTER", token, "BLOCK", 0])
+            self.assertEqual(client.ask(f"/rev.del/app/%2Flock/ifrev/{token}"), (200, {"result": token + 1}))
+            self.assertEqual(watcher.receive(), (200, {"result": [token + 1, [["/lock", None, token + 1, 0, 0]]]}))
+            self.assertEqual([reply["error"][:6] for reply in client.ask("/multi-exec", guarded)[1]], ["FENCED"] * 2)
+            self.assertEqual(client.ask("/get/n"), (200, {"result": "1"}))
+
     def test_one_leader(self):
         cluster = self.form(Cluster)
         cluster.wait_ready()

@@ -179,6 +179,22 @@ for (const protocol of [2, 3]) {
       assert.equal(asked, before);
     });
 
+    test("revisions stay exact, and a failed REV.CHECK stops a transaction", async () => {
+      const rev = (name, ...words) => redis.call(`REV.${name}`, "app", ...words);
+      const lease = await rev("LEASE", "GRANT", 3600000);
+      const token = await rev("LOCK", "/lock", "LEASE", lease);
+      assert.ok(Number.isSafeInteger(token) && token > 1e15);
+      const write = (value) => redis.multi().call("REV.CHECK", "app", "/lock", token)
+        .set("guarded", value).exec();
+      assert.deepEqual(await write("in time"), [[null, "OK"], [null, "OK"]]);
+      assert.equal(await rev("DEL", "/lock", "IFREV", token), token + 1);
+      assert.deepEqual(await rev("WATCH", "/", "AFTER", token),
+                       [token + 1, [["/lock", null, token + 1, 0, 0]]]);
+      const errors = (await write("late")).map(([error]) => error);
+      assert.deepEqual(errors.map((error) => error.message.split(" ")[0]), ["FENCED", "FENCED"]);
+      assert.equal(await redis.get("guarded"), "in time");
+    });
+
     test("cluster client against one node", async () => {
       const cluster = new Cluster([{ host: "127.0.0.1", port: CLUSTER_PORT }],
                                   { redisOptions: { protocol } });

@@ -151,6 +151,22 @@ for (const RESP of [2, 3]) {
       });
     }
 
+    test("revisions stay exact, and a failed REV.CHECK stops a transaction", async () => {
+      const rev = (name, ...words) => client.sendCommand([`REV.${name}`, "app", ...words.map(String)]);
+      const lease = await rev("LEASE", "GRANT", 3600000);
+      const token = await rev("LOCK", "/lock", "LEASE", lease);
+      assert.ok(Number.isSafeInteger(token) && token > 1e15);
+      const write = (value) => client.multi().addCommand(["REV.CHECK", "app", "/lock", `${token}`])
+        .set("guarded", value).exec();
+      assert.deepEqual(await write("in time"), ["OK", "OK"]);
+      assert.equal(await rev("DEL", "/lock", "IFREV", token), token + 1);
+      assert.deepEqual(await rev("WATCH", "/", "AFTER", token),
+                       [token + 1, [["/lock", null, token + 1, 0, 0]]]);
+      const errors = await write("late").catch((error) => error.replies);
+      assert.deepEqual(errors.map((error) => error.message.split(" ")[0]), ["FENCED", "FENCED"]);
+      assert.equal(await client.get("guarded"), "in time");
+    });
+
     test("cluster client against one node", async () => {
       const cluster = createCluster({ rootNodes: [{ url: url(CLUSTER_PORT) }],
                                       RESP, defaults: { RESP } });
