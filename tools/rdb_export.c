@@ -48,7 +48,7 @@ static const char usage[] =
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Each key is as it was at one moment, but not all keys at the same one. Fields of hashes\n"
-    "keep their expiry with --version 12 or 80 only.\n"
+    "keep their expiry with --version 12 or 80 only. Trees of the REV commands are left out.\n"
     "status: 0 the file is complete, 1 there is none, 2 wrong arguments\n";
 
 struct export
@@ -67,6 +67,7 @@ struct export
     uint64_t keys;
     uint64_t libraries;
     uint64_t modules;
+    uint64_t trees;
     uint64_t expiring_hashes; /* whose fields have lost their expiry */
     uint32_t page_keys;       /* wanted */
 };
@@ -177,7 +178,9 @@ static bool key_read(struct export *export, struct gf_bytes key)
         return false;
     if (dump.number < 0 || strcmp(after.type, "none") == 0)
         return true; /* it is gone */
-    if (!type_is_exported(export, after.type))
+    if (strcmp(after.type, "revtree") == 0)
+        export->trees++;
+    else if (!type_is_exported(export, after.type))
         module_skip(export, key, after.type);
     else if (old_dump_convert(&export->old, &export->payload) != GF_PAYLOAD_EXPIRED)
         key_write(export, key, after.expire_ms);
@@ -372,6 +375,10 @@ static void summary_show(const struct export *export)
 {
     FILE *summary = export->file.fd == STDOUT_FILENO ? stderr : stdout;
 
+    if (export->trees > 0)
+        fprintf(stderr,
+                "left out: %" PRIu64 " trees, which Redis cannot hold; gofish-backup keeps them\n",
+                export->trees);
     if (export->quiet)
         return;
     fprintf(summary, "%s: %" PRIu64 " keys\n", export->path, export->keys);

@@ -34,6 +34,7 @@ struct gf_feed {
     struct gf_conn *conn; /* the replica's; NULL once it closes */
     struct gf_feed_terms terms;
     struct gf_bridge bridge;
+    bool has_met_tree; /* from then on, fetch.c asks for the type of each key first */
 
     struct gf_chain out;
     struct gf_pace pace;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/text.h"
+#include "modules/keyspace/payload.h"
 #include "protocol/rdb/payload.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
@@ -52,6 +53,26 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
     gf_rdb_reader_deinit(reader);
 }
 
+static void absence_hand_over(struct gf_fetch *fetch, uint32_t db, struct gf_bytes name)
+{
+    if (gf_fetch_has_database(fetch->feed, db))
+        fetch->take(fetch, &(struct gf_fetched){.db = db, .key.name = name});
+}
+
+/* A tree counts as absent, so the replica drops a value that the key had before. */
+static void tree_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes name)
+{
+    struct gf_bytes quoted = gf_text_head(name, QUOTED_MAX);
+
+    if (!fetch->feed->has_met_tree)
+        gf_incident_log(fetch->feed->worker, GF_INCIDENT_REPLICA_LOST,
+                        "SYNC: trees are left out, because Redis cannot hold them; "
+                        "the first is key '%.*s' of database %u",
+                        (int)quoted.size, quoted.data, db);
+    fetch->feed->has_met_tree = true;
+    absence_hand_over(fetch, db, name);
+}
+
 /* A transaction would do, too, but a server that is full takes none. */
 static void key_ask(struct gf_query *query, struct gf_bytes name)
 {
@@ -87,10 +108,12 @@ static void key_take(struct gf_fetch *fetch, struct gf_query *batch, struct gf_f
         gf_query_run(&retry);
         is_steady = key_read(&retry, fetched);
     }
-    if (fetched->payload.size > 0)
+    if (fetched->payload.size == 0)
+        absence_hand_over(fetch, fetched->db, fetched->key.name);
+    else if (gf_payload_is_own(fetched->payload) && fetched->payload.data[0] == GF_TYPE_REVISIONS)
+        tree_leave_out(fetch, fetched->db, fetched->key.name);
+    else
         value_hand_over(fetch, fetched);
-    else if (gf_fetch_has_database(feed, fetched->db))
-        fetch->take(fetch, fetched);
     gf_query_deinit(&retry);
     gf_pace_step(&feed->pace, 1 + (uint32_t)(fetched->payload.size / GF_PACE_STEP_SIZE));
 }
@@ -125,11 +148,40 @@ static void database_select(struct gf_feed *feed, uint32_t db)
     gf_query_deinit(&query);
 }
 
+/* Returns the names of the other keys, which lie in `others`. Without this, each renewal of a lease
+ * would cost a DUMP of its whole tree. */
+static struct gf_bytes trees_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names,
+                                       struct gf_buf *others)
+{
+    struct gf_query types = {.feed = fetch->feed};
+
+    for (struct gf_bytes rest = names; rest.size > 0;) {
+        struct gf_bytes name = gf_resp_next_text(&rest);
+
+        gf_query_add(&types, GF_QUERY_WORDS(GF_BYTES("TYPE"), name));
+    }
+    gf_query_run(&types);
+    while (names.size > 0 && gf_feed_is_on(fetch->feed)) {
+        struct gf_bytes name = gf_resp_next(&names);
+
+        if (gf_bytes_equal(gf_query_next(&types), GF_BYTES("+revtree\r\n")))
+            tree_leave_out(fetch, db, gf_resp_body(name));
+        else
+            gf_buf_add(others, name);
+        gf_pace_step(&fetch->feed->pace, 1);
+    }
+    gf_query_deinit(&types);
+    return gf_buf_bytes(others);
+}
+
 void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names)
 {
     struct gf_query sizes = {.feed = fetch->feed};
+    struct gf_buf others = {0};
 
     database_select(fetch->feed, db);
+    if (fetch->feed->has_met_tree)
+        names = trees_leave_out(fetch, db, names, &others);
     for (struct gf_bytes rest = names; rest.size > 0;) {
         struct gf_bytes name = gf_resp_next_text(&rest);
 
@@ -139,6 +191,7 @@ void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names)
     while (names.size > 0 && gf_feed_is_on(fetch->feed))
         batch_fetch(fetch, db, &names, &sizes);
     gf_query_deinit(&sizes);
+    gf_buf_deinit(&others);
 }
 
 void gf_fetch_database(struct gf_fetch *fetch, uint32_t db)

@@ -1,4 +1,5 @@
 /* Reads keys and libraries for a feed, on its fiber. What the replica cannot take fails the feed.
+ * Only trees of the REV commands are left out instead.
  *
  * It holds about a megabyte of values at a time, or one larger value.
  */
