@@ -349,7 +349,8 @@ bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *
     const struct gf_server *server = worker->server;
     uint32_t partition;
 
-    if (!gf_command_has_one_key(command))
+    /* A crash discards the new logs of a move until the first core has switched to them. */
+    if (!gf_command_has_one_key(command) || former_cores(worker) > 0)
         return false;
     partition = gf_router_partition(&server->router, words[command->key_first]);
     return atomic_load(&server->workers[server->router.owners[partition]].loading.serves);
