@@ -178,6 +178,7 @@ gf_library(modules
   revisions/read.c
   revisions/tree.c
   revisions/type.c
+  revisions/wake.c
   revisions/write.c
 
   geo/geo.c

@@ -47,7 +47,6 @@ struct gf_wait {
      * returned, and frees the block. */
     const struct gf_bytes *words;
     uint32_t words_count;
-    uint32_t progress; /* in and out: the command's own; 0 at first, and after its key has moved */
 };
 
 /* Where a command finds the keyspaces of its keys: one partition's for most, or several's. */

@@ -10,10 +10,21 @@
 #include "modules/module.h"
 #include "modules/trait.h"
 
+/* What a blocked command waits for (revisions/wake.h). Zero at first, and after a move. */
+struct gf_interest {
+    uint64_t start;       /* of the tree at its last run; 0: there was none */
+    uint64_t deadline_ms; /* its timer is set for this one */
+    uint64_t path_hash;   /* of its prefix, or its lock */
+    uint64_t after, seen; /* of a watch: nothing for it lies between these revisions */
+    uint64_t lease;       /* of a lock; 0 for a watch */
+    uint32_t handle;
+};
+
 /* One for each partition. gf_exec.strict is NULL where there is no log. */
 struct gf_strict {
     uint64_t highest; /* revision that this process has seen there: new trees start above it */
     bool is_full;     /* as this run begins, a command with GF_GROWS would be refused */
+    struct gf_interest *interest; /* of this run, if it has gf_exec.wait */
 };
 
 /* The flag comes first because the hot path has `flags` at hand, and `traits` is far from it. */

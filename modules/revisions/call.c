@@ -241,13 +241,16 @@ bool gf_rev_may_wait(const struct gf_rev_call *call, uint64_t block_ms)
     return block_ms != GF_REV_UNSET && call->x->wait && !call->x->wait->over;
 }
 
-void gf_rev_wait(const struct gf_rev_call *call, uint64_t block_ms)
+void gf_rev_wait(const struct gf_rev_call *call, uint64_t block_ms, struct gf_interest interest)
 {
     struct gf_exec *x = call->x;
 
     (void)gf_exec_wait(x, block_ms);
-    if (call->tree && call->tree->leases.count > 0) {
-        uint64_t left_ms = gf_rev_tree_deadline_ms(call->tree) - x->now_ms;
+    interest.start = call->tree ? call->tree->head.start : 0;
+    interest.deadline_ms = call->tree ? gf_rev_tree_deadline_ms(call->tree) : UINT64_MAX;
+    *x->strict->interest = interest;
+    if (interest.deadline_ms != UINT64_MAX) {
+        uint64_t left_ms = interest.deadline_ms - x->now_ms;
 
         x->wait->retry_ms = left_ms < UINT32_MAX ? (uint32_t)left_ms : UINT32_MAX;
     }

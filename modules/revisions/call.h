@@ -105,6 +105,6 @@ void gf_rev_changed_as(struct gf_rev_call *call, const char *event, const struct
                        uint32_t count);
 
 /* gf_rev_may_wait - `block_ms` is not GF_REV_UNSET, the command may block, and has time left.
- * gf_rev_wait - it then runs again after a change, and when the next lease is due. */
+ * gf_rev_wait - it then runs again after a change of interest, and when the next lease is due. */
 bool gf_rev_may_wait(const struct gf_rev_call *call, uint64_t block_ms);
-void gf_rev_wait(const struct gf_rev_call *call, uint64_t block_ms);
+void gf_rev_wait(const struct gf_rev_call *call, uint64_t block_ms, struct gf_interest interest);

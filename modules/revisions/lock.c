@@ -2,6 +2,7 @@
  *
  * Their rows lack GF_GROWS, so that a full server still renews leases and hands locks over. */
 #include "modules/revisions/call.h"
+#include "modules/revisions/wake.h"
 
 /* ---- leases ---------------------------------------------------------------------------------- */
 
@@ -137,7 +138,10 @@ static void lock_contend(struct gf_rev_call *call, struct request *request)
         gf_rev_changed(call, NULL);
     }
     if (blocks)
-        gf_rev_wait(call, request->block_ms);
+        gf_rev_wait(call, request->block_ms,
+                    (struct gf_interest){.path_hash = gf_rev_prefix_hash(draft->path),
+                                         .lease = draft->lease,
+                                         .handle = draft->handle});
     else
         gf_reply_null(call->x->reply);
 }

@@ -1,5 +1,6 @@
 /* REV.GET and REV.WATCH: the paths as they are, and their changes. */
 #include "modules/revisions/call.h"
+#include "modules/revisions/wake.h"
 
 #define READ_AGAIN ". Read the paths again with REV.GET, and watch after the revision of its reply"
 
@@ -156,26 +157,16 @@ static void changes_reply(const struct gf_rev_call *call, const struct watch *wa
     }
 }
 
-/* The client would repeat its request after a failover. So it gets a newer revision once its own is
- * in the older half of a history that is being trimmed, or soon will be. */
-static bool is_falling_behind(const struct gf_rev_tree *tree, uint64_t after)
-{
-    const struct gf_rev_head *head = &tree->head;
-
-    return after < head->oldest || (tree->history_size > head->history_limit / 2 &&
-                                    head->revision - after > after - head->oldest);
-}
-
 static void watch_tree(struct gf_rev_call *call, struct watch *watch)
 {
     struct gf_exec *x = call->x;
     const struct gf_rev_head *head = &call->tree->head;
-    bool is_from_start = watch->after == 0;
+    bool has_searched = x->wait && x->strict->interest->start == head->start;
     struct found found = {0};
 
-    if (is_from_start)
+    if (watch->after == 0)
         watch->after = head->start;
-    watch->seen = watch->after + (x->wait ? x->wait->progress : 0);
+    watch->seen = has_searched ? x->strict->interest->seen : watch->after;
     if (x->may_postpone)
         found = changes_find(call, watch, x->at_once);
     if (!gf_rev_begin(call, found.steps))
@@ -190,15 +181,15 @@ static void watch_tree(struct gf_rev_call *call, struct watch *watch)
     if (!x->may_postpone || x->changed || found.steps > x->at_once)
         found = changes_find(call, watch, UINT64_MAX);
 
-    /* Progress counts from AFTER, and 0 would mean another revision in a tree that is made anew. */
     if (found.count > 0 || !gf_rev_may_wait(call, watch->block_ms) ||
-        is_falling_behind(call->tree, watch->after) ||
-        (is_from_start && found.last > head->start)) {
+        gf_rev_is_falling_behind(call->tree, watch->after)) {
         changes_reply(call, watch, found);
         return;
     }
-    x->wait->progress = (uint32_t)(found.last - watch->after);
-    gf_rev_wait(call, watch->block_ms);
+    gf_rev_wait(call, watch->block_ms,
+                (struct gf_interest){.path_hash = gf_rev_prefix_hash(watch->prefix),
+                                     .after = watch->after,
+                                     .seen = found.last});
 }
 
 static void watch_command(struct gf_exec *x)
@@ -213,7 +204,7 @@ static void watch_command(struct gf_exec *x)
     else if (watch.after != 0)
         gf_reply_error_text(x->reply, "COMPACTED the tree does not exist any more" READ_AGAIN);
     else if (gf_rev_may_wait(&call, watch.block_ms))
-        gf_rev_wait(&call, watch.block_ms);
+        gf_rev_wait(&call, watch.block_ms, (struct gf_interest){0});
     else
         changes_reply(&call, &watch, (struct found){0});
 }

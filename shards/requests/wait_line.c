@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/revisions/wake.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -293,16 +294,19 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
 }
 
 /* The next place in this pass that is due for a turn; or NULL. */
-static struct gf_wait_place *line_next(const struct gf_worker *worker, struct gf_wait_line *line)
+static struct gf_wait_place *line_next(const struct gf_worker *worker, struct gf_wait_line *line,
+                                       struct gf_rev_filter *filter)
 {
     const struct gf_object *value =
         line->next ? gf_wait_place_value(worker, place_of(line->next)) : NULL;
+    bool may_look = line->needs_key > 0 && !line_is_held(worker, line);
 
     while (line->next && (value || line->behind + line->needs_key > 0)) {
         struct gf_wait_place *place = place_of(line->next);
 
         line->next = gf_list_next(&line->places, line->next);
-        if (place_is_due(place, value))
+        if (place_is_due(place, value) && (!place->waiter->is_lazy || !may_look ||
+                                           gf_rev_wakes(&place->waiter->interest, value, filter)))
             return place;
     }
     return NULL;
@@ -320,10 +324,13 @@ static void line_rest(const struct gf_worker *worker, struct gf_wait_line *line)
 }
 
 /* One turn, or the end of a pass. Passes are repeated until one has changed nothing. */
-static void line_serve(struct gf_worker *worker, struct gf_wait_line *line)
+static void line_serve(struct gf_worker *worker, struct gf_wait_line *line,
+                       struct gf_rev_filter *filter)
 {
-    struct gf_wait_place *place = line->stalled ? NULL : line_next(worker, line);
+    struct gf_wait_place *place = line->stalled ? NULL : line_next(worker, line, filter);
 
+    if (!place || !place->waiter->is_lazy)
+        filter->tree = NULL; /* other commands may run */
     if (place) {
         place_begin_turn(worker, place);
     } else if (!line->stalled && line->round_served != line->round) {
@@ -336,13 +343,15 @@ static void line_serve(struct gf_worker *worker, struct gf_wait_line *line)
 void gf_waiters_serve(struct gf_worker *worker)
 {
     struct gf_waiting *waiting = &worker->waiting;
+    struct gf_rev_filter filter;
     struct gf_link *link;
 
     if (waiting->serving)
         return; /* the call further up comes to it */
     waiting->serving = true;
+    filter.tree = NULL;
     while ((link = gf_list_peek_front(&waiting->ready)))
-        line_serve(worker, gf_container(link, struct gf_wait_line, ready_link));
+        line_serve(worker, gf_container(link, struct gf_wait_line, ready_link), &filter);
     waiting->serving = false;
     waiting->due = false;
 }

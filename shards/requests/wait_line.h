@@ -4,6 +4,9 @@
  * ready. When the changing command is over, the partition's own core gives the waiters their turns
  * in order. If a turn is not over at once, the line stands still (is stalled) until it is.
  *
+ * The waiters of a tree are lazy: they take nothing from each other, so their line is served once
+ * in a turn of the core, and only those run whom the changes concern (modules/revisions/wake.h).
+ *
  * In a cluster, a failover could keep a pop, and lose the write that had emptied an earlier key of
  * it in another partition. So a line knows from which position of the log its key is missing
  * whatever is lost. A value that is served at once does not move that position: its push and its

@@ -259,7 +259,6 @@ static void all_wait(struct gf_worker *worker, struct gf_request *request,
     }
     if (!waiter->has_waited && !waiter->pops)
         waiter->timeout_ms = wait->timeout_ms;
-    waiter->progress = wait->progress;
     if (retry_note(worker, waiter, wait->retry_ms) || !waiter->has_waited)
         request->wait_step = GF_WAIT_BLOCKED;
     waiter->has_waited = true;
@@ -277,7 +276,8 @@ static bool all_run(struct gf_worker *worker, struct gf_request *request)
         return true;
     wait.over = (atomic_load(&waiter->ticket) & GF_TICKET_OVER) != 0;
     wait.again = waiter->has_waited;
-    wait.progress = waiter->progress;
+    if (waiter->is_lazy)
+        worker->partitions[request->partition]->strict.interest = &waiter->interest;
     done = command_run(worker, request, &wait);
     if (wait.waits) {
         all_wait(worker, request, &wait);

@@ -42,6 +42,7 @@ Test(release_data, documents_and_filters_wait)
 {
     cr_expect_eq(version_of("JSON.SET a $ 1"), 2);
     cr_expect_eq(version_of("JSON.MSET a $ 1"), 2);
+    cr_expect_eq(version_of("REV.SET a p v"), 2);
     cr_expect_eq(version_of("BF.ADD a 1"), 2);
     cr_expect_eq(version_of("BF.LOADCHUNK a 1 x"), 2);
     cr_expect_eq(version_of("RESTORE a 0 \020json\001Gchecksum"), 2);
