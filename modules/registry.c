@@ -299,6 +299,7 @@ void gf_registry_destroy(struct gf_registry *registry)
     if (--shared->users == 0) {
         gf_free(GF_MEMORY_OTHER, shared->rows);
         gf_free(GF_MEMORY_OTHER, shared->containers);
+        gf_free(GF_MEMORY_OTHER, shared->old_rows);
         gf_free(GF_MEMORY_OTHER, shared->renames);
         gf_free(GF_MEMORY_OTHER, shared);
     }

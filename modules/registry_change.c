@@ -2,8 +2,58 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/alloc.h"
 #include "core/error.h"
+#include "modules/place.h"
 #include "modules/registry_parts.h"
+#include "modules/row.h"
+
+#define KEYS_INSIDE 16u
+
+static bool has_extended_type(struct gf_exec *x)
+{
+    const struct gf_args *args = x->args;
+    uint32_t inside[KEYS_INSIDE];
+    uint32_t *indexes = args->count <= KEYS_INSIDE
+                            ? inside
+                            : gf_alloc(GF_MEMORY_OTHER, args->count * sizeof(*indexes));
+    uint32_t count = gf_command_keys(x->command, args->words, args->count, indexes, args->count);
+    bool has = false;
+
+    for (uint32_t i = 0; i < count && i < args->count && !has; i++) {
+        struct gf_place place = gf_place_of(x, x->db, args->words[indexes[i]]);
+        const struct gf_object *object =
+            gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
+
+        has = object && gf_object_type(object) >= GF_TYPES_MAX;
+    }
+    if (indexes != inside)
+        gf_free(GF_MEMORY_OTHER, indexes);
+    return has;
+}
+
+/* Older headers take a value with an extended type id for a stream (keyspace/object.h), and the
+ * functions of that type would crash on it. */
+static void old_row_run(struct gf_exec *x)
+{
+    if (x->keyspace && has_extended_type(x))
+        gf_reply_error(x->reply, GF_MSG_WRONGTYPE);
+    else
+        x->registry->shared->old_rows[gf_registry_row_id(x->registry, x->command)].run(x);
+}
+
+static void row_adapt(struct gf_registry_rows *shared, uint32_t id, const struct gf_module *module)
+{
+    struct gf_command *row = &shared->rows[id];
+
+    row->traits = 0; /* to a released module, these bytes are padding */
+    if (gf_module_knows_extended_ids(module) || !row->run || !gf_command_has_keys(row))
+        return;
+    if (!shared->old_rows)
+        shared->old_rows = gf_alloc(GF_MEMORY_OTHER, shared->capacity * sizeof(*shared->old_rows));
+    shared->old_rows[id].run = row->run;
+    row->run = old_row_run;
+}
 
 static bool module_has_row(const struct gf_module *module, const char *name)
 {
@@ -90,7 +140,7 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
     for (uint32_t i = first_top; i < more->count; i++)
         gf_registry_copy_subcommands(more, more->tops[i]);
     for (uint32_t i = first_row; i < more->shared->count; i++)
-        more->shared->rows[i].traits = 0; /* to a released module, these bytes are padding */
+        row_adapt(more->shared, i, module);
     *ret_registry = gf_registry_finish(more);
     return GF_OK;
 }

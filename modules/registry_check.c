@@ -246,6 +246,11 @@ const struct gf_observer *gf_module_observer(const struct gf_module *module)
     return module->abi >> ABI_VERSION_SHIFT >= VERSION_OBSERVER ? module->observer : NULL;
 }
 
+bool gf_module_knows_extended_ids(const struct gf_module *module)
+{
+    return module->abi >> ABI_VERSION_SHIFT >= VERSION_OBSERVER;
+}
+
 static bool pieces_are_complete(const struct gf_type *type, const struct gf_piece_type *pieces)
 {
     return type && pieces->save && pieces->load && pieces->finish &&

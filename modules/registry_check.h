@@ -25,3 +25,6 @@ int gf_registry_check_modules(const struct gf_module_list *list, char *ret_why, 
 
 /* gf_row_is_replaceable - of a built-in row: see GF_REPLACEABLE. */
 bool gf_row_is_replaceable(const struct gf_command *row);
+
+/* gf_module_knows_extended_ids - its headers had type ids from GF_TYPES_MAX on. */
+bool gf_module_knows_extended_ids(const struct gf_module *module);

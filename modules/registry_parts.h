@@ -33,10 +33,13 @@ struct gf_registry_rows {
     uint32_t users; /* registries */
     uint32_t count; /* in use, with subcommands and with what was removed */
     uint32_t capacity;
-    uint32_t built_in;         /* modules: the first ones of every registry */
-    uint32_t built_in_tops;    /* their top-level rows, which are the first */
-    struct gf_command *rows;   /* owned */
-    uint32_t *containers;      /* owned; by row: its container's, or GF_ROW_NONE */
+    uint32_t built_in;       /* modules: the first ones of every registry */
+    uint32_t built_in_tops;  /* their top-level rows, which are the first */
+    struct gf_command *rows; /* owned */
+    uint32_t *containers;    /* owned; by row: its container's, or GF_ROW_NONE */
+    struct gf_old_row {
+        void (*run)(struct gf_exec *x);
+    } * old_rows;              /* owned; by row (registry_change.c); or NULL */
     struct gf_rename *renames; /* owned; at most one for each row; NULL: none */
     uint32_t renames_count;
     const struct gf_type *types[GF_TYPE_IDS]; /* a type stays, too: its values wait to be freed */

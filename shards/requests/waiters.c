@@ -290,6 +290,7 @@ static bool pop_read_timeout(struct gf_waiter *waiter)
         .space = &space,
         .command = waiter->command,
         .limits = &worker->limits,
+        .registry = worker->plugins->registry,
         .events = &nobody,
         .wait = &wait,
     };

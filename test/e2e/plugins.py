@@ -205,6 +205,18 @@ class WhileRunning(ServerCase):
         with Server(binary(), "--load-module", released) as server, server.client() as client:
             self.assertEqual(client.call("TALLY.ADD", "t", "apples", 3), number(3))
 
+    def test_a_released_module_never_sees_a_newer_type(self):
+        """It would take the value for a stream. This variant words its own refusals differently."""
+        shutil.copy(os.path.join(os.path.dirname(SOURCE), "released.inc"), FOLDER)
+        module = build_variant("blind", {"const struct gf_module gf_module": '#include "released.inc"\n'
+                                                                            "const struct gf_module gf_module",
+                                         "GF_MODULE_ABI": "RELEASED_ABI", "GF_MSG_WRONGTYPE": "GF_MSG_SYNTAX"})
+        with Server(binary(), "--load-module", module, cores=2) as server, server.client() as client:
+            client.pipeline([("SET", "s", 1), ("JSON.SET", "j", "$", 1), ("REV.SET", "r", "a", 1)])
+            self.check_error("ERR syntax", "TALLY.GET", "s", "a", client=client)
+            self.check_error("WRONGTYPE", "TALLY.GET", "j", "a", client=client)
+            self.check_error("WRONGTYPE", "TALLY.ADDFROM", "t", "r", "a", client=client)
+
     def test_a_module_keeps_names_that_were_built_in_later(self):
         self.check(OK, "MODULE", "LOAD", build_variant("namesake", {
             '"TALLY.ADD"': '"BF.ADD"', '"TALLY.GET"': '"JSON.DEBUG"', '"TALLY.DEL"': '"DELEX"',
