@@ -164,6 +164,14 @@ class Watches(Case):
         self.assertEqual(plain(watcher.read()), [start + 2, [[b"/a/b", b"2", start + 2, start + 2, 0]]])
         self.assertEqual(self.ask("REV.WATCH", "t", "/x", "AFTER", start, "BLOCK", 10), [start + 2, []])
 
+    def test_each_of_many_watchers_gets_its_own_change(self):
+        start = self.ask("REV.SET", "t", "/other", 0)
+        watchers = [self.blocked("REV.WATCH", "t", f"/{i}/", "AFTER", start) for i in range(30)]
+        for i, watcher in enumerate(watchers):
+            noise = [("REV.SET", "t", f"/{i}{j:0999}", "") for j in range(10 * i if i % 10 == 9 else i)]
+            self.client.pipeline([("MULTI",), *noise, ("REV.SET", "t", f"/{i}/" + "x" * (i % 2), i), ("EXEC",)])
+            self.assertEqual([entry[1] for entry in plain(watcher.read())[1]], [b"%d" % i])
+
     def test_the_tree_comes_and_goes(self):
         for removal in (("DEL", "t"), ("FLUSHALL",), ("PEXPIRE", "t", 1), ("RENAME", "t", "u")):
             watcher = self.blocked("REV.WATCH", "t", "", "AFTER", 0)
