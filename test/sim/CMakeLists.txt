@@ -116,6 +116,16 @@ endforeach()
 add_subdirectory(search)
 gf_add_test(sim_search BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_search --seeds 1..3)
 
+add_subdirectory(revisions)
+set(sim_program sim_revisions)
+sim_test(sim_revisions        1..6     3..3)
+sim_test(sim_revisions_epochs 101..108 101..102 --episode single-async ${twice})
+gf_add_test(sim_revisions_seeds BUILDS release LIMIT 900 LABELS sim soak
+            COMMAND sim_revisions --seeds 7..36)
+gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim
+            COMMAND ${sim_script} finds $<TARGET_FILE:sim_revisions> 30 "an update is lost"
+                    --episode unfenced)
+
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
   return()

@@ -2,6 +2,7 @@
 #include "sim/outside/load.h"
 
 #include "sim/cluster/faults.h"
+#include "sim/cluster/scenes/stage.h"
 
 #define REWRITE_ROUNDS 30 /* between two rewrites, on average */
 
@@ -33,6 +34,16 @@ void sim_side_insist_either(struct sim_side side, const char *request, const cha
         sim_cluster_run(cluster, cluster->timeout_ns);
     }
     sim_fail(cluster->world, "%s still gets: %s", request, probe.text);
+}
+
+void sim_nodes_stop(struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_member_stop(&cluster->members[seat], SIM_LOAD_FOR_GOOD_NS);
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        SIM_RUN_UNTIL(cluster, SIM_LOAD_PATIENCE, !cluster->members[seat].runs);
+        SIM_CHECK(cluster->world, !cluster->members[seat].runs);
+    }
 }
 
 static void round_fire(struct sim_event *event)

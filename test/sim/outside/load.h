@@ -37,6 +37,9 @@ void sim_side_insist(struct sim_side side, const char *request, const char *expe
 void sim_side_insist_either(struct sim_side side, const char *request, const char *expected,
                             const char *repeated);
 
+/* sim_nodes_stop - stops all nodes for good, and waits for that. */
+void sim_nodes_stop(struct sim_cluster *cluster);
+
 void sim_load_start(struct sim_load *load);
 /* sim_load_stop - waits for the writes that are under way. */
 void sim_load_stop(struct sim_load *load);

@@ -134,16 +134,6 @@ static void flush_play(struct sim_side nodes)
     indexes_create(nodes);
 }
 
-static void nodes_stop(struct sim_cluster *cluster)
-{
-    for (uint32_t seat = 0; seat < cluster->size; seat++)
-        sim_member_stop(&cluster->members[seat], SIM_LOAD_FOR_GOOD_NS);
-    for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        SIM_RUN_UNTIL(cluster, SIM_LOAD_PATIENCE, !cluster->members[seat].runs);
-        SIM_CHECK(cluster->world, !cluster->members[seat].runs);
-    }
-}
-
 uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
 {
     enum shape shape = only ? shape_of(only) : (enum shape)(cluster->world->seed % SHAPES_COUNT);
@@ -168,6 +158,6 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
             flush_play(load.written);
         round_play(round);
     }
-    nodes_stop(cluster);
+    sim_nodes_stop(cluster);
     return sim_documents_judged();
 }

@@ -36,6 +36,8 @@ static void request_ended(struct sim_request *request, const struct sim_reply *r
     probe->is_answered =
         reply && reply->kind != SIM_REPLY_ERROR && probe->client.requests_count == 0;
     sim_cluster_say(probe->cluster, "probe gets: %s", reply ? probe->text : "the connection ends");
+    if (probe->client.requests_count == 0 && probe->ended)
+        probe->ended(probe, reply);
     if (probe->is_answered && probe->heard)
         probe->heard(probe, reply);
     gf_free(GF_MEMORY_OTHER, request);

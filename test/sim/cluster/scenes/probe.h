@@ -11,6 +11,8 @@ struct sim_probe {
     bool is_answered; /* the last command, and not with an error */
     char text[256];   /* the beginning of the reply, or of its first element */
     void (*heard)(struct sim_probe *probe, const struct sim_reply *reply); /* the answer; or NULL */
+    /* The same, but also for an error, and with NULL for a lost connection. */
+    void (*ended)(struct sim_probe *probe, const struct sim_reply *reply);
 };
 
 void sim_probe_open(struct sim_probe *probe, struct sim_member *member);
