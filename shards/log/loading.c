@@ -171,12 +171,26 @@ static void serve(struct gf_worker *worker)
     gf_server_say_ready(worker->server);
 }
 
+/* The clock may go on from the millisecond in which a deleted tree began, or from before it. */
+static void revisions_resume(struct gf_worker *worker)
+{
+    uint64_t floor_us = (worker->clock_watch.logged_ms + 1) * 1000;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_strict *strict = &worker->partitions[worker->owned[i]]->strict;
+
+        if (strict->highest < floor_us)
+            strict->highest = floor_us;
+    }
+}
+
 /* Everything is as it was: changes are written from now on. */
 static void loading_begin(struct gf_worker *worker)
 {
     worker->loading.commands = worker->replay.commands;
     gf_progress_loaded(worker);
     gf_clock_watch_resume(worker);
+    revisions_resume(worker);
     worker->durable.open = true;
     gf_record_start(worker);
     if (worker->server->move != GF_MOVE_FLATTEN)
