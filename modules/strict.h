@@ -20,15 +20,31 @@ struct gf_interest {
     uint32_t handle;
 };
 
+/* The gf_exec.wait of a strict command is always part of this. */
+struct gf_strict_wait {
+    struct gf_wait wait; /* first */
+    struct gf_interest interest;
+};
+
+static inline struct gf_interest *gf_interest_of(struct gf_wait *wait)
+{
+    return &((struct gf_strict_wait *)wait)->interest;
+}
+
 /* One for each partition. gf_exec.strict is NULL where there is no log. */
 struct gf_strict {
     uint64_t highest; /* revision that this process has seen there: new trees start above it */
     bool is_full;     /* as this run begins, a command with GF_GROWS would be refused */
-    struct gf_interest *interest; /* of this run, if it has gf_exec.wait */
 };
 
 /* The flag comes first because the hot path has `flags` at hand, and `traits` is far from it. */
 static inline bool gf_command_is_strict(const struct gf_command *command)
 {
     return (command->flags & GF_INEXACT) && (command->traits & GF_STRICT);
+}
+
+/* gf_command_is_strict_read - a read to its client. It writes only what the clock has made due. */
+static inline bool gf_command_is_strict_read(const struct gf_command *command)
+{
+    return gf_command_is_strict(command) && (command->key_flags & GF_KEY_RO);
 }

@@ -79,8 +79,24 @@ static uint64_t expiry_steps(const struct gf_exec *x, const struct gf_rev_tree *
     return steps;
 }
 
+/* The next change may push the oldest revision out of the history, and that can be a large one. */
+static uint64_t trim_steps(const struct gf_exec *x, const struct gf_rev_tree *tree)
+{
+    struct gf_id_cursor cursor = {.leaf = tree->history.first ? tree->history.first->next : NULL};
+    const struct gf_id *key;
+    uint64_t steps = 0;
+
+    while (x->may_postpone && steps <= x->at_once &&
+           (key = gf_id_cursor_at(&tree->history, cursor)) && key->ms == tree->head.oldest + 1) {
+        steps += cursor.leaf->count;
+        cursor.leaf = cursor.leaf->next;
+    }
+    return steps;
+}
+
 /* ---- the beginning --------------------------------------------------------------------------- */
 
+/* A later tree in this partition starts above the revisions and lease ids of this one. */
 static void highest_note(const struct gf_rev_call *call)
 {
     const struct gf_rev_head *head = &call->tree->head;
@@ -88,7 +104,7 @@ static void highest_note(const struct gf_rev_call *call)
                            ? head->revision
                            : head->last_lease - GF_REV_LEASE_OFFSET;
 
-    if (highest > call->x->strict->highest && highest < GF_REV_START_MAX)
+    if (highest > call->x->strict->highest && highest < EXACT_MAX - GF_REV_LEASE_OFFSET)
         call->x->strict->highest = highest;
 }
 
@@ -115,16 +131,20 @@ bool gf_rev_open(struct gf_rev_call *call)
     return true;
 }
 
-/* REV.INFO does nothing else, so it stands for the expiry in the log. */
+/* The log gets an expiry as REV.INFO, whose only effect is to end the leases that are due. */
 bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
 {
     const struct gf_bytes expiry[] = {GF_BYTES("REV.INFO"), call->place.key};
+    bool is_due;
 
     if (!call->tree)
         return true;
-    if (gf_exec_is_long(call->x, steps + expiry_steps(call->x, call->tree)))
+    is_due = gf_rev_tree_deadline_ms(call->tree) <= call->x->now_ms;
+    if (is_due || !gf_command_is_strict_read(call->x->command))
+        steps += expiry_steps(call->x, call->tree) + trim_steps(call->x, call->tree);
+    if (gf_exec_is_long(call->x, steps))
         return false;
-    if (gf_rev_tree_deadline_ms(call->tree) <= call->x->now_ms) {
+    if (is_due) {
         gf_rev_tree_expire(call->tree, gf_rev_now(call));
         gf_rev_changed_as(call, "rev.expired", expiry, GF_COUNT(expiry));
     }
@@ -132,20 +152,20 @@ bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
 }
 
 /* The gap above a deleted tree keeps a watcher of that one from going on in the new one. */
-uint64_t gf_rev_unused(const struct gf_exec *x)
+static uint64_t start_choose(const struct gf_exec *x)
 {
     uint64_t now_us = x->now_ms * 1000;
 
-    if (now_us > GF_REV_START_MAX)
-        return GF_REV_START_MAX;
-    return now_us > x->strict->highest ? now_us : x->strict->highest + 1;
+    if (now_us <= x->strict->highest)
+        return x->strict->highest + 1;
+    return now_us;
 }
 
 bool gf_rev_make(struct gf_rev_call *call)
 {
     struct gf_exec *x = call->x;
     const struct gf_place *place = &call->place;
-    uint64_t start = gf_rev_unused(x);
+    uint64_t start = start_choose(x);
     struct gf_value value = {.type = GF_TYPE_REVISIONS};
 
     if (call->tree)
@@ -248,7 +268,7 @@ void gf_rev_wait(const struct gf_rev_call *call, uint64_t block_ms, struct gf_in
     (void)gf_exec_wait(x, block_ms);
     interest.start = call->tree ? call->tree->head.start : 0;
     interest.deadline_ms = call->tree ? gf_rev_tree_deadline_ms(call->tree) : UINT64_MAX;
-    *x->strict->interest = interest;
+    *gf_interest_of(x->wait) = interest;
     if (interest.deadline_ms != UINT64_MAX) {
         uint64_t left_ms = interest.deadline_ms - x->now_ms;
 

@@ -13,7 +13,7 @@
 #include "modules/revisions/tree.h"
 #include "modules/strict.h"
 
-#define GF_REV_FLAGS (GF_WRITE | GF_INEXACT | GF_SLICED)
+#define GF_REV_FLAGS (GF_WRITE | GF_INEXACT | GF_SLICED | GF_POSTPONES)
 #define GF_REV_ROW                                                                                 \
     .group = "coordination", .since = "8.0.0", .key_first = 1, .key_last = 1, .key_step = 1
 #define GF_REV_READS .key_flags = GF_KEY_RO | GF_KEY_ACCESS, .categories = "@read|-@write"
@@ -27,9 +27,8 @@
 /* clang-format on */
 
 /* Lease ids start so far above revisions that one is never taken for a token. Both stay exact in a
- * double for trees that start before GF_REV_START_MAX, the year 2112. */
+ * double until the year 2160. */
 #define GF_REV_LEASE_OFFSET UINT64_C(3000000000000000)
-#define GF_REV_START_MAX (UINT64_C(1) << 52)
 
 #define GF_REV_UNSET UINT64_MAX /* an option's number, if it was not given */
 
@@ -55,7 +54,7 @@ static inline struct gf_rev_moment gf_rev_now(const struct gf_rev_call *call)
 bool gf_rev_option(struct gf_args *args, const char *word, int64_t min, uint64_t *ret_number);
 
 /* gf_rev_entry_steps, gf_rev_walk_steps - what it takes to answer an entry; or the first `count` of
- * a walk, as far as gf_exec_is_long has to know. */
+ * a walk, counted only until they make the command a long one. */
 uint32_t gf_rev_entry_steps(const struct gf_rev_entry *entry);
 uint64_t gf_rev_walk_steps(const struct gf_exec *x, struct gf_rev_walk walk, uint64_t count);
 
@@ -65,9 +64,6 @@ const struct gf_rev_entry *gf_rev_at(const struct gf_rev_call *call, uint32_t ha
 
 /* gf_rev_under - the paths with a prefix; none without a tree. */
 struct gf_rev_walk gf_rev_under(const struct gf_rev_call *call, struct gf_bytes prefix);
-
-/* gf_rev_unused - a start above those of all revisions and leases that this key can have had. */
-uint64_t gf_rev_unused(const struct gf_exec *x);
 
 /* gf_rev_matches - whether IFREV holds. `entry` is NULL for an absent path. */
 bool gf_rev_matches(const struct gf_rev_entry *entry, uint64_t revision);
@@ -95,8 +91,8 @@ struct gf_rev_draft {
 };
 bool gf_rev_store(struct gf_rev_call *call, const struct gf_rev_draft *draft);
 
-/* gf_rev_changed - after a change that the command's own words repeat. gf_rev_changed_as - after
- * one that these words repeat.
+/* gf_rev_changed - the tree has changed, and the log gets the command's words.
+ * gf_rev_changed_as - the log gets these words instead.
  *
  * event      the keyspace event's name; NULL: there is none, and no blocked client is woken
  */

@@ -132,8 +132,8 @@ bool gf_rev_load_rest(struct gf_rev_tree *tree, struct gf_loader *loader)
             return false;
     }
     gf_rev_tree_forget(tree, tree->head.oldest, loader->pace);
-    /* A tree near NUMBER_MAX can only shrink, and by more than its revision then grows. So whatever
-     * becomes of a loaded tree can be loaded, too. */
+    /* Past 2^53 a tree takes only deletions, and each lowers `size` by more than it raises the
+     * revision. So a tree that passes this test also passes it after any commands. */
     return kind == GF_PIECE_END && gf_loader_ok(loader) && tree->size <= GF_REV_LIMIT_MAX &&
            tree->head.revision <= NUMBER_MAX - tree->size && paths_are_sound(tree, loader->pace) &&
            history_is_whole(tree, loader->pace);

@@ -153,8 +153,6 @@ static void lock(struct gf_exec *x)
     struct gf_rev_draft *draft = &request.draft;
     const struct gf_rev_entry *holder;
 
-    if (gf_rev_may_wait(&call, request.block_ms))
-        x->may_postpone = false; /* in slices it could not block any more */
     if (!gf_rev_open(&call) || !gf_rev_begin(&call, 0) || !gf_rev_live_lease(&call, draft->lease))
         return;
 

@@ -12,8 +12,8 @@
 #include "modules/keyspace/piece_type.h"
 #include "modules/revisions/tree.h"
 
-/* Pieces have the first three in this order. A tap's cursor is such a kind, and the next lease's id
- * or path's handle; or else CHANGE plus a revision, and a ticket. */
+/* Pieces save the leases, then the paths, then the history. Meanwhile the tap's cursor is
+ * (LEASE, next id), (PATH, next handle), and (CHANGE + next revision, next ticket). */
 enum gf_rev_kind {
     GF_REV_LEASE = GF_PIECE_END + 1,
     GF_REV_PATH,

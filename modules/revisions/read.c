@@ -161,12 +161,12 @@ static void watch_tree(struct gf_rev_call *call, struct watch *watch)
 {
     struct gf_exec *x = call->x;
     const struct gf_rev_head *head = &call->tree->head;
-    bool has_searched = x->wait && x->strict->interest->start == head->start;
+    bool has_searched = x->wait && gf_interest_of(x->wait)->start == head->start;
     struct found found = {0};
 
     if (watch->after == 0)
         watch->after = head->start;
-    watch->seen = has_searched ? x->strict->interest->seen : watch->after;
+    watch->seen = has_searched ? gf_interest_of(x->wait)->seen : watch->after;
     if (x->may_postpone)
         found = changes_find(call, watch, x->at_once);
     if (!gf_rev_begin(call, found.steps))

@@ -137,7 +137,7 @@ void gf_rev_tree_drop_path(struct gf_rev_tree *tree, uint32_t handle)
     gf_rev_paths_remove(&tree->paths, handle);
 }
 
-/* The history has the path's deletion. A waiter whose lease is due is passed over. */
+/* Removes a path whose deletion is in the history already, or gives it to its first live waiter. */
 static void path_vacate(struct gf_rev_tree *tree, uint32_t handle, struct gf_rev_moment moment)
 {
     const struct gf_rev_record *first;

@@ -92,7 +92,7 @@ static bool next_save(const struct gf_rev_tree *tree, uint64_t *cursor, struct g
     return true;
 }
 
-/* The history needs no patches: it grows behind the cursor, and the head says where it begins. */
+/* The history needs no patches: it grows only at its end, and the head says where it begins. */
 static bool piece_save(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
                        size_t end)
 {

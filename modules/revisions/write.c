@@ -105,16 +105,11 @@ static void tree_bump(struct gf_rev_tree *tree, uint64_t revision, struct gf_pac
     gf_rev_tree_forget(tree, head->revision, pace);
 }
 
-/* The log names the revision, because gf_rev_unused differs between nodes. */
+/* A replay must reach the same revision, so only the clock decides it. */
 static void bump(struct gf_exec *x)
 {
     struct gf_rev_call call = gf_rev_call_of(x);
-    char text[GF_I64_TEXT_MAX];
-    struct gf_bytes words[] = {GF_BYTES("REV.BUMP"), call.place.key, {.data = text}};
-    uint64_t revision = GF_REV_UNSET;
 
-    if (gf_args_left(x->args) > 0)
-        revision = (uint64_t)gf_args_next_range(x->args, 0, GF_REV_START_MAX, GF_MSG_NOT_INTEGER);
     if (!gf_rev_open(&call))
         return;
     if (!call.tree) {
@@ -124,11 +119,8 @@ static void bump(struct gf_exec *x)
     if (!gf_rev_begin(&call, gf_rev_type.length(call.tree)) || !gf_rev_fits(&call, 0, 0))
         return;
 
-    if (revision == GF_REV_UNSET)
-        revision = gf_rev_unused(x);
-    tree_bump(call.tree, revision, &x->pace);
-    words[2].size = gf_u64_format(text, revision);
-    gf_rev_changed_as(&call, "rev.bump", words, GF_COUNT(words));
+    tree_bump(call.tree, (x->now_ms + 1) * 1000, &x->pace);
+    gf_rev_changed(&call, "rev.bump");
     gf_reply_int(x->reply, (int64_t)call.tree->head.revision);
 }
 
@@ -159,11 +151,10 @@ static const struct gf_command commands[] = {
                 GF_REV_OPTION("HISTORY", "history", INTEGER)),
     },
     {
-        .name = "REV.BUMP", .run = bump, .flags = GF_REV_FLAGS | GF_DANGEROUS, .arity = -2,
+        .name = "REV.BUMP", .run = bump, .flags = GF_REV_FLAGS | GF_DANGEROUS, .arity = 2,
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(N log N)",
         .summary = "After a restore: raises a tree's revision, and ends its leases and watches.",
-        GF_ARGS(GF_REV_KEY_ARG,
-                {.name = "revision", .type = GF_ARG_INTEGER, .flags = GF_ARG_OPTIONAL}),
+        GF_ARGS(GF_REV_KEY_ARG),
     },
 };
 /* clang-format on */

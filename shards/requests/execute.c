@@ -177,10 +177,11 @@ static __attribute__((noinline)) void run_strict(struct gf_worker *worker, struc
                                                  struct gf_exec *x)
 {
     struct gf_record_notes notes;
+    bool was_admitted = run->admitted && (!run->in_script || (run->command->flags & GF_GROWS));
     bool answers;
 
     x->strict = &worker->partitions[run->partition]->strict;
-    x->strict->is_full = !run->admitted && !gf_worker_has_room(worker, 0);
+    x->strict->is_full = !was_admitted && !gf_worker_has_room(worker, 0);
     gf_record_begin(worker, run, x, &notes);
     run_touching(worker, run, x);
     gf_record_end(worker, run, x, &notes);

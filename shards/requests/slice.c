@@ -158,6 +158,8 @@ static void slice_destroy(struct gf_sliced *slice)
 
     request->duration_ns += slice->run.duration_ns;
     gf_request_wait_for(request, slice->run.position);
+    if (slice->run.wait)
+        gf_waiters_ran_in_slices(slice->pace.worker, request);
     request->state = GF_REQUEST_DONE;
     gf_embargo_logged(slice->pace.worker, &slice->pace);
     gf_heap_unpin(slice->pace.worker->heap);
@@ -173,6 +175,7 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
     slice->request = request;
     gf_request_make_run(worker, request, &slice->reply, &slice->run);
     slice->run.slice = &slice->pace;
+    slice->run.wait = gf_waiters_wait_in_slices(request);
     slice->pace.yield = slice_yield;
     slice->pace.now_ms = gf_core_now_ms(worker->core);
     slice->run.postponed = gf_command_may_postpone(request->command);

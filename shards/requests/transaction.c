@@ -100,7 +100,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
     transaction->has_strict |= gf_command_is_strict(command);
     transaction->has_effects |=
-        (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !(command->key_flags & GF_KEY_RO);
+        (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !gf_command_is_strict_read(command);
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }

@@ -305,8 +305,9 @@ static struct gf_wait_place *line_next(const struct gf_worker *worker, struct gf
         struct gf_wait_place *place = place_of(line->next);
 
         line->next = gf_list_next(&line->places, line->next);
-        if (place_is_due(place, value) && (!place->waiter->is_lazy || !may_look ||
-                                           gf_rev_wakes(&place->waiter->interest, value, filter)))
+        if (place_is_due(place, value) &&
+            (!place->waiter->is_lazy || !may_look ||
+             gf_rev_wakes(&place->waiter->run.interest, value, filter)))
             return place;
     }
     return NULL;

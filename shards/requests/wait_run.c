@@ -265,28 +265,43 @@ static void all_wait(struct gf_worker *worker, struct gf_request *request,
     (void)ticket_give_back(request);
 }
 
-/* All its partitions are here. Returns as command_run. */
-static bool all_run(struct gf_worker *worker, struct gf_request *request)
+static void all_end(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_waiter *waiter = request->waiter;
-    struct gf_wait wait = {0};
-    bool done;
 
-    if (!ticket_take(worker, waiter, true))
-        return true;
-    wait.over = (atomic_load(&waiter->ticket) & GF_TICKET_OVER) != 0;
-    wait.again = waiter->has_waited;
-    if (waiter->is_lazy)
-        worker->partitions[request->partition]->strict.interest = &waiter->interest;
-    done = command_run(worker, request, &wait);
-    if (wait.waits) {
-        all_wait(worker, request, &wait);
-        return true;
+    if (waiter->run.wait.waits) {
+        all_wait(worker, request, &waiter->run.wait);
+        return;
     }
     ticket_close(request);
     for (uint32_t i = 0; i < waiter->places_count; i++)
         gf_wait_line_leave(worker, &waiter->places[i]);
+}
+
+/* All its partitions are here. Returns as command_run. */
+static bool all_run(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_waiter *waiter = request->waiter;
+    bool done;
+
+    if (!ticket_take(worker, waiter, true))
+        return true;
+    waiter->run.wait = (struct gf_wait){.over = atomic_load(&waiter->ticket) & GF_TICKET_OVER,
+                                        .again = waiter->has_waited};
+    done = command_run(worker, request, &waiter->run.wait);
+    if (done || !waiter->is_lazy)
+        all_end(worker, request);
     return done;
+}
+
+struct gf_wait *gf_waiters_wait_in_slices(const struct gf_request *request)
+{
+    return request->waiter && request->waiter->is_lazy ? &request->waiter->run.wait : NULL;
+}
+
+void gf_waiters_ran_in_slices(struct gf_worker *worker, struct gf_request *request)
+{
+    all_end(worker, request);
 }
 
 /* ---- on one key ---------------------------------------------------------------------------- */

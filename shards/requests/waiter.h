@@ -112,7 +112,7 @@ struct gf_waiter {
     bool hung_up;
     _Atomic uint32_t retry_ms;    /* gf_wait.retry_ms of the last run; its home reads it */
     _Atomic uint64_t retry_at_ns; /* what its home was told of that; 0 when the timer has fired */
-    struct gf_interest interest;  /* of a lazy one; only the core of its key uses it */
+    struct gf_strict_wait run;    /* of its last run on all keys; `interest` is of the key's core */
 
     /* Of its home. */
     struct gf_timer timer;

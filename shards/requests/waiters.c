@@ -100,7 +100,10 @@ static bool waiter_end(struct gf_waiter *waiter, enum gf_wait_end end)
 
     if (waiter->end < end)
         waiter->end = end;
-    if (last_run)
+    if (last_run && waiter->is_lazy && (worker->attention & GF_ATTENTION_PAUSE))
+        gf_timer_start(worker->core, &waiter->retry_timer,
+                       PAUSED_RETRY_NS); /* that run may write */
+    else if (last_run)
         gf_waiter_want_all(worker, waiter, 0);
     else if (!(before & GF_TICKET_SPENT))
         gf_waiter_released(waiter);
@@ -206,7 +209,7 @@ static void retry_start(struct gf_waiter *waiter)
     uint64_t retry_ms = atomic_load(&waiter->retry_ms);
 
     waiter->retry_timer.fired = retry_fired;
-    if (retry_ms > 0)
+    if (retry_ms > 0 && !(waiter->is_lazy && waiter->end == GF_WAIT_OVER))
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 

@@ -30,6 +30,7 @@ struct gf_conn;
 struct gf_message;
 struct gf_partition;
 struct gf_request;
+struct gf_wait;
 struct gf_worker;
 
 /* Why a wait ends without a change of its keys; the later in this list wins. */
@@ -92,6 +93,11 @@ void gf_waiters_leave(struct gf_conn *conn);
  * gf_waiters_ran - that request is done, and is released next. */
 bool gf_waiters_run(struct gf_worker *worker, struct gf_request *request);
 void gf_waiters_ran(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_waiters_wait_in_slices - a strict command can have much to do, and then still block. For it,
+ * this returns what its run needs, and gf_waiters_ran_in_slices must follow. Otherwise NULL. */
+struct gf_wait *gf_waiters_wait_in_slices(const struct gf_request *request);
+void gf_waiters_ran_in_slices(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_waiters_serve - the slow half of gf_waiters_after. */
 void gf_waiters_serve(struct gf_worker *worker);

@@ -171,7 +171,7 @@ enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf
         return hold->killed ? GF_TXN_KILLED : verdict;
     hold->may_restart = false;
     run->had_effect = true;
-    run->wrote |= (flags & GF_WRITE) != 0;
+    run->wrote |= (flags & GF_WRITE) && !gf_command_is_strict_read(call->command);
     if (hold->worker->record.on && (flags & GF_WRITE))
         run->written_size += gf_words_size(call->words, call->words_count) +
                              (size_t)call->words_count * WORD_LOG_SIZE;

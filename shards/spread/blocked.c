@@ -261,7 +261,8 @@ static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *jo
     call.command = blocked->command;
     call.words = blocked->words;
     call.words_count = blocked->words_count;
-    gf_coordinator_begin(batch, false)->wait = &wait;
+    /* A strict command comes here only for its last run, which must be on the owner of its key. */
+    gf_coordinator_begin(batch, false)->wait = gf_command_is_strict(call.command) ? NULL : &wait;
     verdict = gf_coordinator_end(batch, gf_call_on_keys(batch, &call));
     if (verdict == GF_TXN_GO && wait.waits && !gf_chain_is_cut(call.reply)) {
         wait_note(blocked, &wait);

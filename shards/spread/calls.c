@@ -335,7 +335,7 @@ static bool must_ask_for_room(const struct gf_coordinator *c, const struct gf_ca
 {
     const struct gf_eval_run *run = c->batch->run;
 
-    return run && !run->wrote && !c->has_written && (call->command->flags & GF_GROWS) &&
+    return run && !run->wrote && !c->is_admitted && (call->command->flags & GF_GROWS) &&
            !(run->script->program->flags & GF_SCRIPT_ALLOW_OOM);
 }
 

@@ -80,6 +80,8 @@ struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_pa
     gf_resp_put_number(out, call->db);
     gf_resp_put_number(out, call->resp);
     c->has_written |= (call->command->flags & GF_WRITE) != 0;
+    c->is_admitted |=
+        (call->command->flags & GF_WRITE) && !gf_command_is_strict_read(call->command);
     return out;
 }
 

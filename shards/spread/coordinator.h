@@ -21,7 +21,8 @@ struct gf_coordinator {
     bool has_all;
     bool has_token;
     bool has_written;
-    bool needs_room;             /* its next locks are refused above maxmemory */
+    bool is_admitted; /* ... by more than a strict read: it is not refused for room any more */
+    bool needs_room;  /* its next locks are refused above maxmemory */
     enum gf_txn_verdict failure; /* GO: none */
     uint64_t busy_ns;            /* when it last said that its script is busy */
     struct gf_wait *wait;        /* a blocking command may wait; or NULL */

@@ -218,7 +218,7 @@ static void copy_put(struct copies *copies, struct copy *copy)
     gf_resp_put_word(out, GF_BYTES("@put"));
     gf_resp_put_chain(out, &parcel);
     gf_resp_put_chain(out, &copy->events);
-    c->has_written = true;
+    c->has_written = c->is_admitted = true;
     (void)gf_coordinator_await(c);
     if (gf_resp_is(gf_coordinator_reply(c, party), '-'))
         (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);

@@ -246,6 +246,17 @@ class Locks(Case):
         self.assertTrue(eventually(lambda: self.figure("leases") == 0, 30))
         self.assertEqual([entry[1] for entry in self.ask("REV.WATCH", "t", "", "AFTER", 0)[1]], [b"", None])
 
+    def test_a_wait_that_ends_in_a_pause_changes_nothing(self):
+        self.lock(self.grant())
+        waiter = self.connect()
+        name = waiter.call("CLIENT", "ID").value
+        waiter.send("REV.LOCK", "t", "/l", "LEASE", self.grant(), "BLOCK", 0)
+        self.assertTrue(eventually(self.blocked_count, 30))
+        replies = self.client.pipeline([("CLIENT", "PAUSE", LONG_MS, "WRITE"), ("DUMP", "t"),
+                                        ("CLIENT", "UNBLOCK", name), ("DUMP", "t"), ("CLIENT", "UNPAUSE")])
+        self.assertEqual(replies[1], replies[3])
+        self.assertEqual([plain(waiter.read()), self.waiting()], [None, []])
+
     def test_only_the_holder_sets_its_value(self):
         lease = self.grant()
         token = self.lock(lease, "VALUE", "a")
@@ -269,14 +280,31 @@ class Locks(Case):
         self.assertEqual(self.ask("GET", KEYS[-1]), b"90")
 
 
+class SlicedWatches(Watches):
+    options = ("--command-slice-elements", 64)
+
+
+class SlicedLocks(Locks):
+    options = ("--command-slice-elements", 1)
+
+    def test_others_are_served_while_a_waiter_ends_many_leases(self):
+        lease = self.grant()
+        self.lock(self.grant())
+        self.ask("EVAL", "for i = 1, 20000 do redis.call('REV.LEASE', 't', 'GRANT', 1) end", 0)
+        before, waiter = self.info("stats"), self.blocked("REV.LOCK", "t", "/l", "LEASE", lease)
+        self.assertGreater(int(self.info("stats")["eventloop_cycles"]) - int(before["eventloop_cycles"]), 10000)
+        self.assertEqual(self.ask("REV.DEL", "t", "/l") + 1, waiter.read().value)
+
+
 class Fencing(Case):
     def test_over_cores(self):
         self.check_fencing()
 
     def test_a_check_behind_a_write_aborts_the_transaction(self):
-        replies = self.client.pipeline([("MULTI",), ("SET", "a", 1), ("REV.CHECK", "t", "/l", 1), ("EXEC",)])
-        self.expect_error("before the writes", replies[2])
-        self.expect_error("^EXECABORT", replies[3])
+        for write in ("SET a 1", "XREADGROUP GROUP g c STREAMS s >", "PUBLISH a b"):
+            replies = self.client.pipeline([("MULTI",), write.split(), ("REV.CHECK", "t", "/l", 1), ("EXEC",)])
+            self.expect_error("before the writes", replies[2])
+            self.expect_error("^EXECABORT", replies[3])
 
 
 class Servers(Talk, unittest.TestCase):
@@ -331,6 +359,7 @@ class Servers(Talk, unittest.TestCase):
 
     def check_trees_fill_the_memory(self):
         lease = self.grant()
+        token = self.ask("REV.SET", "t", "/guard", "")
         self.ask("EXPIRE", "t", 3600)
         self.client.pipeline([("SET", i, "v" * 10000, "EX", 7200) for i in range(1000)])
         for i in range(2000):
@@ -340,13 +369,16 @@ class Servers(Talk, unittest.TestCase):
         self.expect_error("^OOM", reply)
         self.assertEqual(self.ask("EXISTS", *(f"tree:{j}" for j in range(i))), i)
         self.assertEqual(self.ask("REV.LEASE", "t", "RENEW", lease), LONG_MS)
+        self.ask("CONFIG", "SET", "maxmemory", "8mb")
+        self.assertTrue(eventually(lambda: self.client.call("REV.LEASE", "t", "GRANT", 1).is_error(), 30))
+        self.refused("OOM", "EVAL", "redis.call('REV.LEASE', KEYS[1], 'GRANT', 1)", 1, "t")
+        self.refused("OOM", "EVAL", "redis.call('REV.CHECK', KEYS[1], '/guard', ARGV[1]) redis.call('SET', KEYS[2], 1)",
+                     2 + len(KEYS), "t", "{t}", *KEYS, token)
 
     def test_never_evicted(self):
         for policy in ("allkeys-lru", "volatile-ttl"):
             self.start("--maxmemory", "32mb", "--maxmemory-policy", policy)
             self.check_trees_fill_the_memory()
-            self.ask("CONFIG", "SET", "maxmemory", "4mb")
-            self.assertTrue(eventually(lambda: self.client.call("REV.LEASE", "t", "GRANT", 1).is_error(), 30))
 
     def test_through_each_node_of_a_cluster(self):
         with Cluster("--durability", "async", cores=(2, 1, 2), election_ms=3000) as cluster:
@@ -355,6 +387,15 @@ class Servers(Talk, unittest.TestCase):
                 self.talk_to(node)
                 self.check_fencing()
 
+    def check_unblocking(self, node):
+        """CLIENT UNBLOCK may find the watch before it has left for the tree's node."""
+        with node.client(60) as watcher:
+            name, revision = watcher.call("CLIENT", "ID").value, self.figure("revision")
+            for _ in range(50):
+                watcher.send("REV.WATCH", "t", "", "AFTER", revision, "BLOCK", 5)
+                self.ask("CLIENT", "UNBLOCK", name)
+                self.assertEqual(plain(watcher.read()), [revision, []])
+
     def test_a_spread_cluster_fences_and_evicts_no_tree(self):
         with Spread("--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru", partitions=16,
                     copies_count=3, election_ms=3000) as cluster:
@@ -362,6 +403,7 @@ class Servers(Talk, unittest.TestCase):
             for node in cluster:
                 self.talk_to(node)
                 self.check_fencing()
+                self.check_unblocking(node)
             self.check_trees_fill_the_memory()
 
 
