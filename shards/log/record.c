@@ -572,8 +572,9 @@ void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition)
     gf_journal_prefetch(worker->durable.journal, partition);
 }
 
-void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
-                     struct gf_record_notes *notes)
+/* `inline` keeps it inside the hot path, in a build with link-time optimization. */
+inline void gf_record_begin(struct gf_worker *worker, const struct gf_run *run,
+                            const struct gf_exec *x, struct gf_record_notes *notes)
 {
     worker->record.staged = run->staged;
     if (needs_notes(run->command))
