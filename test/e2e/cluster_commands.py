@@ -314,7 +314,7 @@ class LostMajority(Case):
 
     def check_yields(self, node):
         node.wait_log("THERE ARE TWO DATABASES")
-        self.wait(lambda: b"second database" in ask(node, "HEALTH"))
+        self.wait(lambda: node.complains(b"second database"))
         self.wait(lambda: not node.leads())
         self.assertRegex(ask(node, "SET a late"), b"^(CLUSTERDOWN|LOADING)")
 

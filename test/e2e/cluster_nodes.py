@@ -101,6 +101,13 @@ class Node(Server):
         except (OSError, resp.Closed):
             return False
 
+    def complains(self, text):
+        """HEALTH has this text. A leader closes its waiting connections when it steps down."""
+        try:
+            return text in self.call("HEALTH").value
+        except resp.Closed:
+            return False
+
     def led_since(self):
         """The date and time at which it last took office."""
         return [line for line in self.log().splitlines() if LEADS in line][-1].split()[1:3]

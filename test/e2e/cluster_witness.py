@@ -194,7 +194,7 @@ class WrongOptions(Case):
             for node in cluster:
                 node.wait_log("3 of 3 nodes are witnesses, so NO NODE CAN LEAD")
                 node.wait_log("this node has a vote")
-            self.wait(lambda: b"none can lead" in ask(cluster[0], "HEALTH"))
+            self.wait(lambda: cluster[0].complains(b"none can lead"))
             self.check_tool(4, "NO NODE CAN LEAD", cluster[0])
             cluster[1].end()
             cluster[1].start(*NO_WITNESS)
