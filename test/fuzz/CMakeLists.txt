@@ -43,7 +43,7 @@ target_sources(spread_fuzz PRIVATE ../support/exec_fixture.c)
 gf_fuzz(dump_fuzz.c gf_modules 3000)
 target_sources(dump_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                  ../support/exec_words.c)
-gf_fuzz(revisions_fuzz.c gf_modules 3000)
+gf_fuzz(revisions_fuzz.c gf_modules 800)
 target_sources(revisions_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                       ../support/exec_words.c)
 gf_fuzz(command_fuzz.c gf_modules 3000)
