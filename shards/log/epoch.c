@@ -278,5 +278,5 @@ bool gf_epochs_wait(struct gf_worker *worker, struct gf_settle *settle)
 uint64_t gf_epochs_tie_all(struct gf_worker *worker)
 {
     raise_to(&worker->server->epochs.tied, atomic_load(&worker->server->epochs.current));
-    return 1;
+    return 1; /* any position but 0: a safe epoch covers all of them */
 }

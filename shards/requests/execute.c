@@ -172,7 +172,8 @@ static inline void run_touching(struct gf_worker *worker, struct gf_run *run, st
         run_timed(worker, run, x);
 }
 
-/* In a transaction, it is the commit that waits. A run that blocks has told nobody anything. */
+/* Sets the position that the answer waits for, unless the command blocks, or its transaction's
+ * commit does that. A script's admission has checked memory only for rows with GF_GROWS. */
 static __attribute__((noinline)) void run_strict(struct gf_worker *worker, struct gf_run *run,
                                                  struct gf_exec *x)
 {

@@ -93,7 +93,8 @@ static bool guard_run(struct gf_batch *batch, struct gf_job *job, const struct g
     bool has_passed;
 
     command_run(batch, job, queued, &reply);
-    has_passed = gf_chain_size(&reply) == strlen("+OK\r\n");
+    gf_chain_seal(&reply);
+    has_passed = reply.first && gf_bytes_equal(gf_chunk_bytes(reply.first), GF_BYTES("+OK\r\n"));
     gf_chain_splice(&job->request->reply, &reply);
     gf_chain_clear(&reply);
     return has_passed;
