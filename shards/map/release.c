@@ -162,7 +162,7 @@ static const struct gf_novelty novelties[] = {
     {0},
 };
 
-static const struct gf_release this_release = {.oldest = 1, .newest = 2, .novelties = novelties};
+static const struct gf_release this_release = {.oldest = 1, .newest = 3, .novelties = novelties};
 
 const struct gf_release *gf_release_of(const struct gf_settings *settings)
 {
