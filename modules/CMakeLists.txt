@@ -239,6 +239,7 @@ gf_library(modules
 
   lists/deque.c
   lists/deque_middle.c
+  lists/digits.c
   lists/lists.c
   lists/lists_ends.c
   lists/lists_form.c

@@ -35,8 +35,7 @@ void gf_deque_run_destroy(struct gf_run *run)
 
 static bool shape_equal(const struct gf_run_shape *a, const struct gf_run_shape *b)
 {
-    return a->prefix_size == b->prefix_size && a->fixed_size == b->fixed_size &&
-           a->numbers == b->numbers && a->backward == b->backward;
+    return memcmp(a, b, sizeof(*a)) == 0;
 }
 
 struct gf_run *gf_deque_run_remake(const struct gf_run *run, const struct gf_run_shape *shape,
@@ -257,10 +256,11 @@ bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf
     uint32_t entries = same ? run->end - run->begin : gf_run_recode_size(run, &shape);
     struct gf_run like = {.shape = shape};
     uint32_t size = shape.prefix_size + entries;
-    uint32_t more = gf_run_entry_size(&like, item);
+    bool has_most = run->count == GF_RUN_COUNT_MAX;
+    uint32_t more = has_most ? 0 : gf_run_entry_size(&like, item);
     struct gf_run *made;
 
-    *ret_full = run->count == GF_RUN_COUNT_MAX || size + more > GF_DEQUE_DATA_SIZE;
+    *ret_full = has_most || size + more > GF_DEQUE_DATA_SIZE;
     if (*ret_full)
         return false;
     made = gf_deque_run_remake(run, &shape, (uint32_t[2]){0, run->count},

@@ -5,7 +5,9 @@
  *   OFFSET  SIZE  MEANING
  *        0     2  elements
  *        2     2  weight: bytes they would have in a listpack
- *        4     3  shape: prefix size, fixed size, whether all are numbers
+ *        4     1  size of the prefix
+ *        5     1  characters of equal texts; otherwise the fixed size
+ *        6     1  twice the coding, plus 1 if all are numbers
  *        7        the run's data: prefix, entries
  *
  * A big one is a deque (modules/lists/deque.h). Which of the two it is has nothing to do with what

@@ -1,5 +1,6 @@
 /* A list in either of its forms: found, read, changed, stored. */
 #include "core/assert.h"
+#include "modules/lists/digits.h"
 #include "modules/lists/lists.h"
 #include "modules/lists/lists_pieces.h"
 #include "modules/store.h"
@@ -68,6 +69,20 @@ static uint32_t byte_at(struct gf_bytes bytes, size_t index)
     return (uint8_t)bytes.data[index];
 }
 
+static struct gf_run_shape shape_read(struct gf_bytes bytes)
+{
+    struct gf_run_shape shape = {.prefix_size = (uint8_t)byte_at(bytes, 4),
+                                 .fixed_size = (uint8_t)byte_at(bytes, 5),
+                                 .coding = (uint8_t)(byte_at(bytes, 6) >> 1),
+                                 .numbers = byte_at(bytes, 6) & 1};
+
+    if (!shape.numbers && shape.fixed_size != GF_RUN_MIXED)
+        shape.characters = shape.fixed_size;
+    if (shape.coding != GF_CODING_PLAIN)
+        shape.fixed_size = (uint8_t)gf_digits_size(shape.coding, shape.characters);
+    return shape;
+}
+
 struct gf_run gf_list_open_bytes(struct gf_bytes bytes)
 {
     struct gf_run run = {
@@ -77,9 +92,7 @@ struct gf_run gf_list_open_bytes(struct gf_bytes bytes)
         .capacity = (uint32_t)(bytes.size - GF_LIST_HEADER_SIZE),
         .weight = byte_at(bytes, 2) | byte_at(bytes, 3) << 8,
         .count = (uint16_t)(byte_at(bytes, 0) | byte_at(bytes, 1) << 8),
-        .shape = {.prefix_size = (uint8_t)byte_at(bytes, 4),
-                  .fixed_size = (uint8_t)byte_at(bytes, 5),
-                  .numbers = byte_at(bytes, 6) != 0},
+        .shape = shape_read(bytes),
     };
 
     GF_ASSERT(bytes.size >= GF_LIST_HEADER_SIZE);
@@ -94,8 +107,8 @@ void gf_list_write_header(const struct gf_run *run, char *place)
     place[2] = (char)run->weight;
     place[3] = (char)(run->weight >> 8);
     place[4] = (char)run->shape.prefix_size;
-    place[5] = (char)run->shape.fixed_size;
-    place[6] = (char)run->shape.numbers;
+    place[5] = (char)(run->shape.characters > 0 ? run->shape.characters : run->shape.fixed_size);
+    place[6] = (char)(run->shape.coding << 1 | run->shape.numbers);
 }
 
 void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list_value *ret_list)

@@ -12,6 +12,7 @@ enum head {
     HEAD_CHARACTERS_8 = 240,
     HEAD_WHOLE_16 = 241,
     HEAD_WHOLE_32 = 242,
+    HEAD_DIGITS = 243, /* and their coding */
 };
 
 #define NUMBER_MAX (HEAD_NUMBER_MAX - HEAD_NUMBER) /* that a head can hold */
@@ -116,6 +117,15 @@ static inline uint32_t back_size(uint32_t size)
     return bytes;
 }
 
+static uint32_t characters_size(struct gf_bytes rest)
+{
+    enum gf_coding coding = gf_digits_choose(gf_digits_codings(rest));
+
+    if (coding != GF_CODING_PLAIN)
+        return 2 + gf_digits_size(coding, (uint32_t)rest.size);
+    return (rest.size <= HEAD_CHARACTERS_MAX ? 1 : 2) + (uint32_t)rest.size;
+}
+
 uint32_t gf_run_shape_entry_size(const struct gf_run_shape *shape, const struct gf_item *item)
 {
     uint32_t size;
@@ -126,9 +136,7 @@ uint32_t gf_run_shape_entry_size(const struct gf_run_shape *shape, const struct 
         size =
             item->number >= 0 && item->number <= NUMBER_MAX ? 1 : 1 + gf_number_size(item->number);
     } else if (item->text.size <= GF_RUN_SHORT_MAX) {
-        uint32_t characters = (uint32_t)item->text.size - shape->prefix_size;
-
-        size = (characters <= HEAD_CHARACTERS_MAX ? 1 : 2) + characters;
+        size = characters_size(gf_run_shape_rest(shape, item->text));
     } else {
         size = (item->text.size <= UINT16_MAX ? 3 : 5) + (uint32_t)item->text.size;
     }
@@ -174,17 +182,23 @@ static char *number_write(char *place, int64_t number)
     return number_store(place, number, size);
 }
 
-static char *rest_write(char *place, struct gf_bytes rest)
+static char *rest_write(char *place, enum gf_coding coding, struct gf_bytes rest)
 {
+    if (coding != GF_CODING_PLAIN)
+        return gf_digits_pack(coding, rest, place);
     return rest.size > 0 ? mempcpy(place, rest.data, rest.size) : place;
 }
 
 static char *characters_write(char *place, struct gf_bytes rest)
 {
-    if (rest.size > HEAD_CHARACTERS_MAX)
+    enum gf_coding coding = gf_digits_choose(gf_digits_codings(rest));
+
+    if (coding != GF_CODING_PLAIN)
+        *place++ = (char)(HEAD_DIGITS + coding);
+    else if (rest.size > HEAD_CHARACTERS_MAX)
         *place++ = (char)HEAD_CHARACTERS_8;
     *place++ = (char)rest.size;
-    return rest_write(place, rest);
+    return rest_write(place, coding, rest);
 }
 
 static char *whole_write(char *place, struct gf_bytes text)
@@ -209,8 +223,7 @@ static void back_write(char *place, uint32_t size)
 
 static void entry_write(const struct gf_run_shape *shape, char *place, const struct gf_item *item)
 {
-    struct gf_bytes rest = {.data = item->text.data + shape->prefix_size,
-                            .size = item->text.size - shape->prefix_size};
+    struct gf_bytes rest = gf_run_shape_rest(shape, item->text);
     char *end;
 
     if (shape->numbers) {
@@ -218,7 +231,7 @@ static void entry_write(const struct gf_run_shape *shape, char *place, const str
         return;
     }
     if (!gf_run_shape_is_mixed(shape)) {
-        (void)rest_write(place, rest);
+        (void)rest_write(place, shape->coding, rest);
         return;
     }
     if (item->is_number)
@@ -293,6 +306,9 @@ static inline struct entry entry_at(const struct gf_run *run, uint32_t offset)
     } else if (entry.head == HEAD_CHARACTERS_8) {
         entry.payload++;
         entry.size = data[1];
+    } else if (entry.head > HEAD_DIGITS) {
+        entry.payload++;
+        entry.size = gf_digits_size(entry.head - HEAD_DIGITS, data[1]);
     } else {
         uint32_t bytes = entry.head == HEAD_WHOLE_16 ? 2 : 4;
 
@@ -372,6 +388,16 @@ static inline void characters_get(const struct gf_run *run, uint32_t payload, ui
     ret_element->rest = (struct gf_bytes){.data = run->data + payload, .size = count};
 }
 
+/* digits_unpack - after characters_get of packed ones: the whole text is made in the scratch. */
+static void digits_unpack(enum gf_coding coding, struct gf_element *element)
+{
+    char *rest = mempcpy(element->scratch, element->prefix.data, element->prefix.size);
+
+    gf_digits_unpack(coding, element->rest.data, (uint32_t)element->rest.size, rest);
+    element->rest = (struct gf_bytes){element->scratch, element->prefix.size + element->rest.size};
+    element->prefix.size = 0;
+}
+
 /* number_load - a number of `size` bytes, 1 … 8. */
 static inline int64_t number_load(const char *place, uint32_t size)
 {
@@ -401,7 +427,9 @@ uint32_t gf_run_get(const struct gf_run *run, uint32_t offset, struct gf_element
         return offset + run->shape.fixed_size;
     }
     if (!gf_run_shape_is_mixed(&run->shape)) {
-        characters_get(run, offset, run->shape.fixed_size, ret_element);
+        characters_get(run, offset, run->shape.characters, ret_element);
+        if (run->shape.coding != GF_CODING_PLAIN)
+            digits_unpack(run->shape.coding, ret_element);
         return offset + run->shape.fixed_size;
     }
     entry = entry_at(run, offset);
@@ -410,6 +438,9 @@ uint32_t gf_run_get(const struct gf_run *run, uint32_t offset, struct gf_element
     } else if (entry.head <= HEAD_BYTES + 8) {
         ret_element->is_number = true;
         ret_element->number = number_read(run, &entry);
+    } else if (entry.head > HEAD_DIGITS) {
+        characters_get(run, entry.payload, (uint8_t)run->data[offset + 1], ret_element);
+        digits_unpack(entry.head - HEAD_DIGITS, ret_element);
     } else {
         ret_element->is_number = false;
         ret_element->prefix = (struct gf_bytes){.data = run->data, .size = 0};

@@ -7,8 +7,9 @@
  * What all short elements begin with stands once, in front. Behind it, entries take one of two
  * shapes:
  *
- *   equal    every element has the same size: an entry is its bytes behind the prefix, no more; or
- *            every element is a number, and an entry is so many bytes of it
+ *   equal    every element has the same size: an entry is its bytes behind the prefix, packed if
+ *            all have one coding (digits.h); or every element is a number, and an entry is so many
+ *            bytes of it
  *   mixed    an entry is a head, what the head says, and (in runs that are read backwards) its size
  *
  *   head          what follows
@@ -17,6 +18,7 @@
  *   225 … 232     a number of 1 … 8 bytes, low ones first
  *   240           a byte n, then n characters behind the prefix
  *   241, 242      a size of 2 or 4 bytes, then an element as it is, without the prefix
+ *   244 … 247     a byte n, then n characters behind the prefix, packed in coding 1 … 4
  *
  * A run lies in a block of a deque, or inside an object as all there is to a small list. It does
  * not allocate: whoever owns the memory asks what an element needs first (gf_run_takes,
@@ -58,6 +60,8 @@ struct gf_element {
 struct gf_run_shape {
     uint8_t prefix_size;
     uint8_t fixed_size; /* bytes of every entry; or GF_RUN_MIXED */
+    uint8_t characters; /* behind the prefix, of equal texts; otherwise 0 */
+    uint8_t coding;     /* ... and their enum gf_coding */
     bool numbers;       /* every entry is a number of `fixed_size` bytes */
     bool backward;      /* mixed entries end with their size */
 };
@@ -103,7 +107,7 @@ uint32_t gf_run_entry_size(const struct gf_run *run, const struct gf_item *item)
 /* gf_run_shape_of - the shape of a run that begins with an item. */
 struct gf_run_shape gf_run_shape_of(const struct gf_item *item);
 /* gf_run_shape_with - a shape that holds the elements of a run, and an item that it does not take.
- */
+ * A run of GF_RUN_COUNT_MAX elements keeps its shape. */
 struct gf_run_shape gf_run_shape_with(const struct gf_run *run, const struct gf_item *item);
 /* gf_run_recode_size - bytes of the run's entries in another shape that can hold them. */
 uint32_t gf_run_recode_size(const struct gf_run *run, const struct gf_run_shape *shape);

@@ -2,11 +2,19 @@
  * to them. */
 #pragma once
 
+#include "modules/lists/digits.h"
 #include "modules/lists/run.h"
 
 static inline bool gf_run_shape_is_mixed(const struct gf_run_shape *shape)
 {
     return shape->fixed_size == GF_RUN_MIXED;
+}
+
+/* gf_run_shape_rest - what a text that has the prefix has behind it. */
+static inline struct gf_bytes gf_run_shape_rest(const struct gf_run_shape *shape,
+                                                struct gf_bytes text)
+{
+    return (struct gf_bytes){text.data + shape->prefix_size, text.size - shape->prefix_size};
 }
 
 /* gf_number_size - bytes that a number needs, 1 … 8. */

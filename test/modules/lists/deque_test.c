@@ -308,13 +308,13 @@ static double size_per_element(const char *format, bool front)
     return (double)memory / count;
 }
 
-/* What is known beforehand takes no memory: where all elements begin alike, and that they have
- * one size. The bounds leave a tenth for blocks that are not full. */
+/* What is known beforehand takes no memory: where all elements begin alike, that they have one
+ * size, and that they are hex digits. The bounds leave a tenth for blocks that are not full. */
 Test(deque, elements_take_what_they_say)
 {
-    cr_expect_lt(size_per_element("job:%010llu", true), 4.6);
-    cr_expect_lt(size_per_element("job:%010llu", false), 4.6);
-    cr_expect_lt(size_per_element("%2$016llx", true), 17.6);
+    cr_expect_lt(size_per_element("job:%010llu", true), 3.0);
+    cr_expect_lt(size_per_element("job:%010llu", false), 3.0);
+    cr_expect_lt(size_per_element("%2$016llx", true), 8.9);
     cr_expect_lt(size_per_element("1%07llu", false), 4.6); /* numbers of four bytes */
     cr_expect_lt(size_per_element("same", false), 0.5);
 }
