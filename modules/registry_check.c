@@ -220,6 +220,8 @@ static const char *type_complaint(const struct gf_module_list *list, uint32_t mo
         return "the type's save or load is missing";
     if (!type->free != !type->copy || !type->free != !type->memory)
         return "the type has one of free, copy and memory, but not all";
+    if (type->free_slice && !type->free)
+        return "the type has free_slice, but no free";
     if (!type->gone != !type->purge)
         return "the type has one of gone and purge, but not both";
     return NULL;

@@ -59,6 +59,7 @@ void gf_heap_retire(struct gf_heap *heap, const struct gf_type *type, void *valu
 {
     struct retired *retired = gf_alloc(GF_MEMORY_DATA, sizeof(*retired));
 
+    GF_ASSERT(type->free_slice != NULL);
     *retired = (struct retired){.free_slice = type->free_slice, .value = value};
     gf_slab_enter(&heap->slab);
     gf_list_push_back(&heap->retired, &retired->link);

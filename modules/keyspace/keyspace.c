@@ -94,8 +94,7 @@ bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct 
 {
     const struct gf_type *type = keyspace->context->types[gf_object_type(object)];
 
-    GF_ASSERT(type->gone != NULL);
-    return type->gone(object, now_ms);
+    return type->gone && type->gone(object, now_ms);
 }
 
 /* Under a cap, the copy that a later write needs could be refused. */

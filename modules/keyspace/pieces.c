@@ -153,9 +153,10 @@ bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_cha
 
 /* ---- long elements --------------------------------------------------------------------------- */
 
+/* A type without load_long could not read the parts again, so its elements stay whole. */
 bool gf_tap_is_long(const struct gf_tap *tap, size_t size)
 {
-    return size >= GF_LONG_SIZE_MIN && size >= tap->long_size_min;
+    return size >= GF_LONG_SIZE_MIN && size >= tap->long_size_min && tap->type->load_long;
 }
 
 static void long_step_save(struct gf_saver *saver, enum long_step step)
@@ -187,6 +188,7 @@ bool gf_tap_save_long(struct gf_tap *tap, struct gf_saver *saver, size_t end,
 {
     size_t before = 0; /* bytes of the long strings before this one */
 
+    GF_ASSERT(tap->type->load_long != NULL);
     for (uint32_t i = 0; i < GF_LONG_STRINGS_MAX; i++) {
         if (!gf_tap_is_long(tap, strings[i].size))
             continue;
@@ -304,10 +306,14 @@ bool gf_piece_load(const struct gf_piece_type *type, const char *type_name,
 void gf_draft_drop(struct gf_piece_draft *draft, struct gf_heap *heap,
                    const struct gf_type *const *types)
 {
+    struct gf_value *value = &draft->value;
+
     strings_free(draft);
-    if (draft->value.pointer)
-        gf_heap_retire(heap, types[draft->value.type], draft->value.pointer);
+    if (!value->pointer)
+        gf_free(GF_MEMORY_DATA, (char *)value->bytes.data);
+    else if (types[value->type]->free_slice)
+        gf_heap_retire(heap, types[value->type], value->pointer);
     else
-        gf_free(GF_MEMORY_DATA, (char *)draft->value.bytes.data);
-    draft->value = (struct gf_value){0};
+        types[value->type]->free(value->pointer);
+    *value = (struct gf_value){0};
 }

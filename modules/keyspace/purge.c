@@ -54,7 +54,7 @@ static void gone_remove(struct slice *slice, struct gf_purge *purge)
     const struct gf_type *type = keyspace->context->types[gf_object_type(purge->object)];
 
     if ((purge->object->flags & GF_OBJECT_POINTER) != 0)
-        purge->count = type->length(gf_object_pointer(purge->object));
+        purge->count = type->length ? type->length(gf_object_pointer(purge->object)) : 1;
     else
         type->purge(purge);
     purged_tell(purge, true);
@@ -73,7 +73,8 @@ static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
                              .now_ms = slice->now_ms,
                              .steps = PURGE_SHARE};
 
-    GF_ASSERT(type->purge != NULL);
+    if (!type->purge)
+        return false;
     if (gf_keyspace_value_is_gone(keyspace, entry->object, slice->now_ms)) {
         gone_remove(slice, &purge);
         return false;

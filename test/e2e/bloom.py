@@ -3,6 +3,7 @@
 
 import os
 import sys
+import tarfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -132,6 +133,18 @@ class Filters(ServerCase):
                     client.call("BGREWRITEAOF")
                     self.assertTrue(eventually(lambda: b"aof_rewrite_in_progress:0" in
                                                client.call("INFO", "persistence").value, 30))
+
+    def test_a_filter_that_was_deleted_during_a_rewrite_of_release_0_2(self):
+        """That release has left this directory, and crashes on it: the pieces have no end."""
+        path = os.path.join(os.path.dirname(__file__), "data", "36ed9fff-unfinished-filter.tar.xz")
+        with start_server("--durability", "none") as server:
+            server.end()
+            with tarfile.open(path) as archive:
+                archive.extractall(server.directory)
+            server.restart("--durability", "sync")
+            with server.client() as client:
+                self.assertEqual(plain(client.call("KEYS", "*")), [b"kept"])
+                self.check(number(1), "BF.EXISTS", "kept", "item", client=client)
 
 
 if __name__ == "__main__":

@@ -402,6 +402,13 @@ static void free_nothing(void *value)
     (void)value;
 }
 
+static bool free_no_slice(void *value, uint64_t budget)
+{
+    (void)value;
+    (void)budget;
+    return true;
+}
+
 static bool never_gone(const struct gf_object *object, uint64_t now_ms)
 {
     (void)object;
@@ -424,6 +431,9 @@ Test(registry, refuses_half_a_type)
     type.free = free_nothing;
     expect_refused(&module, "try: the type has one of free, copy and memory, but not all");
     type.free = NULL;
+    type.free_slice = free_no_slice;
+    expect_refused(&module, "try: the type has free_slice, but no free");
+    type.free_slice = NULL;
     type.gone = never_gone;
     expect_refused(&module, "try: the type has one of gone and purge, but not both");
 }

@@ -450,3 +450,14 @@ Test(pieces, tap_is_lost_with_its_value_and_beyond_its_patches)
         cr_expect_null(gf_keyspace_tap(keyspace()), "%s", ends[i]);
     }
 }
+
+Test(pieces, elements_stay_whole_for_a_type_without_load_long)
+{
+    struct gf_piece_type type = *gf_registry_pieces(fixture.registry, GF_TYPE_LIST);
+
+    type.load_long = NULL;
+    run_one_of(COMMANDS("RPUSH k &"));
+    gf_tap_attach(keyspace(), exec_find(&fixture, "k"), &type, PATCHES_SIZE_MAX);
+    cr_assert(piece_save(10));
+    cr_assert(piece_load(&type, true));
+}
