@@ -55,6 +55,15 @@ class Lint(unittest.TestCase):
         self.lint(0, "core")
         self.assertIn("DivideZero", self.lint(1, "--analyze", "core/one.c"))
 
+    def test_since_a_commit_only_changed_c_files_count(self):
+        self.write("test/one_test.c", MISTAKES["test/one_test.c"][0])
+        self.assertIn("one_test.c", self.lint(1, "--since", "HEAD", "test"))
+        for words in ("init", "add .", "-c user.name=a -c user.email=a@example.com commit -m first"):
+            subprocess.run(["git", *words.split()], cwd=self.root, capture_output=True, check=True)
+        self.lint(0, "--since", "HEAD", "test")
+        self.write("core/one.h", MISTAKES["core/one.h"][0])
+        self.assertIn("core/one.h", self.lint(1, "--since", "HEAD", "core"))
+
     def test_a_missing_file_is_an_error(self):
         self.assertIn("core/none.c", self.lint(2, "core/none.c"))
 
