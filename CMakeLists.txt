@@ -43,6 +43,12 @@ if(GF_VERIFY)
   add_compile_definitions(GF_VERIFY_ENABLED)
 endif()
 
+# The tests are over a hundred programs, and mold links them in a fraction of the time.
+find_program(GF_MOLD mold)
+if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCHES sanitize)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 # The architecture, in one table: a folder may use these folders and no others.
 set(GF_USES_core)
 set(GF_USES_protocol core)

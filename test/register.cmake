@@ -1,5 +1,6 @@
 # How a test is registered with ctest. tools/test reads the properties that are set here.
 set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules that the tests need
+set(GF_LAST_RELEASE 36ed9fff)
 find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
 find_library(CRITERION_LIBRARY criterion REQUIRED)
 
@@ -10,8 +11,9 @@ find_library(CRITERION_LIBRARY criterion REQUIRED)
 #          the debug build of a plain `tools/test`; the others belong to `tools/test --thorough`.
 #          `full` leaves the test to `tools/soak --full`.
 # LIMIT    the time limit without sanitizers. Tests with a high limit start first.
+# LABELS   `sim`, `fuzz` and `lint` run at idle priority, and their limit is of CPU time.
 # NEEDS    what to build first, besides the program and each $<TARGET_FILE:...> in the command.
-# WAITS    the test mostly waits, so it takes one of ctest's slots instead of two.
+# WAITS    the test mostly waits, so it takes one slot of tools/test instead of three.
 function(gf_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test WAITS LIMIT "BUILDS;LABELS;NEEDS;COMMAND")
   add_test(NAME ${name} COMMAND ${test_COMMAND})
@@ -32,7 +34,7 @@ function(gf_add_test name)
     set(limit 900)
     list(APPEND environment GF_PATIENCE=4 GF_SANITIZED=1)
   endif()
-  set(slots 2)
+  set(slots 3)
   if(test_WAITS)
     set(slots 1)
   endif()
@@ -42,24 +44,30 @@ function(gf_add_test name)
                        ENVIRONMENT "${environment};GF_TIMEOUT_S=${limit}")
 endfunction()
 
-# gf_unit_suites(<program> <source>) - one test for each Criterion suite in <source>. The suite `ring`
-# in test/core/ is the test unit_core_ring. A file that may start threads also runs in the tsan build.
-function(gf_unit_suites program source)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
-  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR}/test ${source})
-  get_filename_component(folder ${path} DIRECTORY)
+# gf_unit_builds(<variable> <source>) - where CI runs the unit tests in <source>. A file that may start
+# threads also runs in the tsan build.
+function(gf_unit_builds variable source)
   file(READ ${source} text)
   set(builds quick asan)
-  if(path MATCHES "planner_copies") # minutes under asan, where the simulator runs it, too
+  if(source MATCHES "planner_copies") # minutes under asan, where the simulator runs it, too
     set(builds quick)
   endif()
   # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
   # takes that over.
-  if(folder STREQUAL core OR (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"
-                              AND NOT text MATCHES "\\.file_read_at = "))
+  if(source MATCHES "/test/core/[^/]+$" OR
+     (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"
+      AND NOT text MATCHES "\\.file_read_at = "))
     list(APPEND builds tsan)
   endif()
+  set(${variable} ${builds} PARENT_SCOPE)
+endfunction()
 
+# gf_unit_suites(<program> <source> <builds>) - one test for each Criterion suite in <source>. The suite
+# `ring` in test/core/ is the test unit_core_ring.
+function(gf_unit_suites program source builds)
+  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR}/test ${source})
+  get_filename_component(folder ${path} DIRECTORY)
+  file(READ ${source} text)
   string(REGEX MATCHALL "(Test|TEST_ON_DRIVERS)\\([a-z0-9_]+" suites "${text}")
   list(TRANSFORM suites REPLACE ".*\\(" "")
   list(REMOVE_DUPLICATES suites)
@@ -86,6 +94,12 @@ function(gf_unit_program program library)
   set_property(GLOBAL APPEND PROPERTY GF_UNIT_PROGRAMS $<TARGET_FILE:${program}>)
   list(FILTER ARGN INCLUDE REGEX "_test\\.c$")
   foreach(source IN LISTS ARGN)
-    gf_unit_suites(${program} ${source})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
+    gf_unit_builds(builds ${source})
+    if(CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=thread" AND NOT tsan IN_LIST builds)
+      set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON) # one thread has no race
+    else()
+      gf_unit_suites(${program} ${source} "${builds}")
+    endif()
   endforeach()
 endfunction()

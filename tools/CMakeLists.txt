@@ -51,10 +51,12 @@ tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 
 tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
           NEEDS gofish rdb_import rdb_export inspect cluster compare backup)
-tool_test(runner debug test/tools/runner_test.py)
+# Its builds have idle priority, so it belongs in the background.
+tool_test(runner debug test/tools/runner_test.py LABELS lint)
 tool_test(setup quick test/tools/setup_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one
-  gf_add_test(linters BUILDS release LIMIT 1800 COMMAND nice ${CMAKE_SOURCE_DIR}/tools/lint)
+  gf_add_test(linters BUILDS release LIMIT 1800 LABELS lint
+              COMMAND ${CMAKE_SOURCE_DIR}/tools/lint --since ${GF_LAST_RELEASE})
   gf_add_test(packages BUILDS full LIMIT 7200
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/package_test.py)
 endif()

@@ -11,106 +11,79 @@ start of a word in a test's name: `ring` finds unit_core_ring, but not the tests
 
 A test's output is printed as soon as the test fails, and the test is not repeated. The last line is
 `N passed, N failed`; a build that fails counts as one test. The exit status is 0 only if something
-ran and nothing failed. build/test-times.tsv keeps the latest time of each test and step.
+ran and nothing failed. build/test-times.tsv keeps the latest times of each test and build.
 """
 import argparse
+import contextlib
+import functools
 import json
-import os
+import math
 import platform
 import re
+import signal
 import subprocess
 import sys
-import time
-from collections import Counter
-from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
-from xml.etree import ElementTree
+from typing import Any
+
+from runner_queue import CPUS, Job, Queue, Result
+from runner_report import BUILDS, END_TO_END, REST, SIMULATORS, Report, Row, say
 
 TOOLS = Path(__file__).resolve().parent
 BUILD = TOOLS.parent / "build"
-TIMES = BUILD / "test-times.tsv"
-# Tests that often wait come first, because the next build uses the CPU time that they leave.
-PRESETS = ("release", "tsan", "asan", "debug")
+PRESETS = ("release", "asan", "tsan", "debug")   # in the order of their builds
 QUICK = "quick"   # the label of what runs without --thorough, in the debug build
 FULL = "full"     # the label of what CI leaves to tools/soak --full
-JOBS = 3          # for two cores
-SLOTS_PER_JOB = 2   # a test that mostly waits takes one slot (test/register.cmake)
-SLOWEST_SHOWN = 15
+BACKGROUND = {"sim", "fuzz", "lint"}   # the labels of tests that never look at a real clock
+KINDS = {"lint": BUILDS, "sim": SIMULATORS, "e2e": END_TO_END, "differential": END_TO_END}
+JOBS = 3            # for two cores
+SLOTS_PER_JOB = 3   # a test that mostly waits takes one slot (test/register.cmake)
+BUILD_LIMIT_S = 3600
 
 
 class Failure(Exception):
     """Something that keeps tests from running."""
 
 
-@dataclass
 class Test:
     """What gf_add_test (test/register.cmake) has told ctest."""
-    number: int
-    name: str
-    labels: list[str]
-    programs: list[str]
+
+    def __init__(self, preset: str, row: dict[str, Any]) -> None:
+        self.preset = preset
+        self.name: str = row["name"]
+        self.command: list[str] = row.get("command", [])   # none while its program is missing
+        self.properties = {pair["name"]: pair["value"] for pair in row["properties"]}
+        self.labels: list[str] = self.properties.get("LABELS", [])
+        self.programs: list[str] = self.properties.get("REQUIRED_FILES", [])
+        self.is_background = not BACKGROUND.isdisjoint(self.labels)
+        self.kind = next((KINDS[label] for label in self.labels if label in KINDS), REST)
 
     def matches(self, pattern: str) -> bool:
         return pattern in self.labels or bool(re.search(rf"(^|_|(?=_))({pattern})", self.name))
 
+    def job(self) -> Job:
+        get = self.properties.get
+        slots = sys.maxsize if get("RUN_SERIAL") else get("PROCESSORS", 1)
+        return Job(["env", *get("ENVIRONMENT", []), *launcher(self.preset), *self.command],
+                   Path(self.properties["WORKING_DIRECTORY"]), limit_s=self.properties["TIMEOUT"],
+                   rank=get("COST", 0), slots=1 if self.is_background else slots,
+                   is_background=self.is_background, locks=set(get("RESOURCE_LOCK", [])))
+
+    def outcome(self, result: Result) -> str:
+        """By the rules of ctest."""
+        def says(name: str) -> bool:
+            return any(re.search(text, result.output) for text in self.properties.get(name, []))
+
+        if result.status is None or says("FAIL_REGULAR_EXPRESSION"):
+            return "failed"
+        if result.status == self.properties.get("SKIP_RETURN_CODE"):
+            return "skipped"
+        if "PASS_REGULAR_EXPRESSION" in self.properties:
+            return "passed" if says("PASS_REGULAR_EXPRESSION") else "failed"
+        return "passed" if result.status == 0 else "failed"
+
 
 Plan = dict[str, list[Test]]   # by preset
-
-
-class Report:
-    """The outcomes of a run, and where its time went."""
-
-    def __init__(self) -> None:
-        self.outcomes: Counter[str] = Counter()
-        self.failures: list[str] = []
-        self.steps: list[tuple[float, str]] = []
-        self.tests: list[tuple[float, str]] = []
-
-    @contextmanager
-    def step(self, name: str) -> Iterator[None]:
-        say(name)
-        start = time.monotonic()
-        yield
-        self.steps.append((time.monotonic() - start, name))
-        self.save_times()
-
-    def save_times(self) -> None:
-        """Keeps the lines of earlier runs about other tests."""
-        lines = TIMES.read_text().splitlines() if TIMES.exists() else []
-        times = {name: float(seconds) for seconds, name in (line.split("\t") for line in lines)}
-        times.update((name, seconds) for seconds, name in self.tests + self.steps)
-        slowest_first = sorted(times, key=lambda name: -times[name])
-        TIMES.write_text("".join(f"{times[name]:.1f}\t{name}\n" for name in slowest_first))
-
-    def count(self, name: str, outcome: str) -> None:
-        self.outcomes[outcome] += 1
-        if outcome == "failed":
-            self.failures.append(name)
-
-    def finish(self) -> int:
-        """Prints the last lines, and returns the exit status."""
-        if self.tests:
-            print_times("the slowest tests", sorted(self.tests, reverse=True)[:SLOWEST_SHOWN])
-            total = sum(seconds for seconds, _ in self.steps)
-            print_times("the steps", [*self.steps, (total, "total")])
-        for name in self.failures:
-            say(f"failed: {name}")
-        passed, failed, skipped = (self.outcomes[word] for word in ("passed", "failed", "skipped"))
-        print(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
-        return 0 if passed and not failed else 1
-
-
-def say(text: str) -> None:
-    print(f"tools/test: {text}", flush=True)
-
-
-def print_times(title: str, rows: list[tuple[float, str]]) -> None:
-    say(f"{title}, in minutes and seconds:")
-    for seconds, name in rows:
-        minutes, rest = divmod(round(seconds), 60)
-        print(f"{minutes:5}:{rest:02}  {name}")
 
 
 def output_of(*command: str) -> str:
@@ -121,16 +94,15 @@ def output_of(*command: str) -> str:
     return done.stdout
 
 
+def listed(preset: str) -> list[Test]:
+    listing = output_of("ctest", "--test-dir", str(BUILD / preset), "--show-only=json-v1")
+    return [Test(preset, row) for row in json.loads(listing)["tests"]]
+
+
 def tests_of(preset: str) -> list[Test]:
     """Configures a build, and returns all of its tests."""
     output_of("cmake", "--preset", preset, "-DGF_TESTS=ON")
-    listing = output_of("ctest", "--test-dir", str(BUILD / preset), "--show-only=json-v1")
-    tests = []
-    for number, row in enumerate(json.loads(listing)["tests"], 1):
-        properties = {pair["name"]: pair["value"] for pair in row["properties"]}
-        tests.append(Test(number, row["name"], properties.get("LABELS", []),
-                          properties.get("REQUIRED_FILES", [])))
-    return tests
+    return listed(preset)
 
 
 def names_in(plan: Plan) -> set[str]:
@@ -176,70 +148,80 @@ def print_list(plan: Plan) -> None:
         print(name.ljust(width), *runs)
 
 
-def build_command(preset: str, tests: list[Test], jobs: int) -> list[str]:
-    folder = (BUILD / preset).resolve()
-    targets = {str(Path(program).resolve().relative_to(folder))
-               for test in tests for program in test.programs}
-    jobs = max(jobs, len(os.sched_getaffinity(0)))
-    return ["ninja", "-C", str(folder), f"-j{jobs}", *(sorted(targets) or ["build.ninja"])]
+class Build:
+    """Makes the programs of some tests of one preset."""
+
+    def __init__(self, tests: list[Test]) -> None:
+        self.tests = tests
+        self.kind = BUILDS
+        self.preset = tests[0].preset
+        self.name = " ".join(["build of the", *[QUICK] * (tests == labelled(tests, QUICK)),
+                              "background" if tests[0].is_background else "foreground"])
+
+    def job(self) -> Job:
+        folder = (BUILD / self.preset).resolve()
+        targets = {str(Path(program).resolve().relative_to(folder))
+                   for test in self.tests for program in test.programs}
+        return Job(["ninja", "--quiet", f"-j{CPUS}", *(sorted(targets) or ["build.ninja"])], folder,
+                   BUILD_LIMIT_S, rank=math.inf, slots=CPUS, is_background=True, locks={"ninja"})
+
+    def outcome(self, result: Result) -> str:
+        return "done" if result.status == 0 else "failed"
+
+    def built_tests(self) -> list[Test]:
+        """Only now does ctest tell their commands."""
+        known = {test.name: test for test in listed(self.preset)}
+        return [known[test.name] for test in self.tests]
 
 
-@contextmanager
-def in_spare_time(command: list[str]) -> Iterator[None]:
-    """Runs a build on CPUs that would be idle. The next run of the command does what is left."""
-    with subprocess.Popen(["chrt", "--idle", "0", *command], stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
+def builds_of(plan: Plan) -> list[Build]:
+    """Those for the foreground come first, so that all other work can use its idle time."""
+    groups = ([test for test in tests if test.is_background == is_background]
+              for is_background in (False, True) for tests in plan.values())
+    return [Build(tests) for tests in groups if tests]
 
 
+@functools.cache
 def launcher(preset: str) -> list[str]:
     """ThreadSanitizer of gcc 12 cannot map its shadow where kernels randomise addresses widely."""
     setarch = ["setarch", platform.machine(), "-R"]
     return setarch if preset == "tsan" and subprocess.call([*setarch, "true"]) == 0 else []
 
 
-def outcome_of(case: ElementTree.Element) -> str:
-    """ctest calls a test that could not start skipped. Here it has failed."""
-    if case.get("status") == "run":
-        return "passed"
-    excused = any(skip.get("message", "").startswith("SKIP_") for skip in case.iter("skipped"))
-    return "skipped" if excused or case.get("status") == "disabled" else "failed"
+def tell(work: Build | Test, result: Result, report: Report) -> str:
+    """Reports the outcome, and returns it."""
+    outcome = work.outcome(result)
+    report.add(Row(result.cpu_s, result.wall_s, work.kind, work.preset, work.name), outcome)
+    report.count(f"{work.name} ({work.preset})", outcome)
+    if outcome == "failed":
+        print(result.output.rstrip())
+        say("it was stopped at its time limit" if result.status is None else
+            f"its exit status was {result.status}")
+    return outcome
 
 
-def run(preset: str, tests: list[Test], jobs: int, report: Report) -> None:
-    junit = BUILD / f"{preset}-tests.xml"
-    junit.unlink(missing_ok=True)
-    numbers = ",".join(str(test.number) for test in tests)
-    subprocess.call([*launcher(preset), "ctest", "--preset", preset, "--no-label-summary",
-                     "-j", str(SLOTS_PER_JOB * jobs), "--output-junit", junit,
-                     "-I", f"0,0,0,{numbers}"])   # an empty range, then single tests
-    cases = list(ElementTree.parse(junit).iter("testcase")) if junit.exists() else []
-    for case in cases:
-        name = f"{case.get('name')} ({preset})"
-        report.count(name, outcome_of(case))
-        report.tests.append((float(case.get("time", 0)), name))
-    if {case.get("name") for case in cases} != {test.name for test in tests}:
-        raise Failure(f"ctest did not run the planned tests of the {preset} build")
-
-
-def carry_out(plan: Plan, jobs: int, report: Report) -> None:
-    plan = {preset: tests for preset, tests in plan.items() if tests}
+def carry_out(plan: Plan, queue: Queue, report: Report) -> None:
     if any(QUICK not in test.labels for tests in plan.values() for test in tests):
         if subprocess.call([TOOLS / "setup", "--thorough"]) != 0:
             raise Failure("tools/setup --thorough")
-    builds = [build_command(preset, tests, jobs) for preset, tests in plan.items()]
-    for (preset, tests), build, next_build in zip(plan.items(), builds, [*builds[1:], ["true"]]):
-        name = QUICK if tests == labelled(tests, QUICK) and preset == "debug" else preset
-        try:
-            with report.step(f"building {name}"):
-                output_of(*build)
-            with report.step(f"testing {name}"), in_spare_time(next_build):
-                run(preset, tests, jobs, report)
-        except Failure as failure:
-            report.count(str(failure), "failed")
+    works: dict[Job, Build | Test] = {}
+
+    def add(work: Build | Test) -> None:
+        job = work.job()
+        works[job] = work
+        queue.add(job)
+
+    say(f"building and running {sum(map(len, plan.values()))} tests; a first build takes minutes")
+    for build in builds_of(plan):
+        add(build)
+    for job, result in queue.results():
+        work = works.pop(job)
+        if tell(work, result, report) != "failed" and isinstance(work, Build):
+            for test in work.built_tests():
+                if test.command:
+                    add(test)
+                else:
+                    report.count(f"{test.name} ({test.preset}) has no program", "failed")
 
 
 def parse_options() -> argparse.Namespace:
@@ -251,7 +233,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--thorough", action="store_true")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--jobs", type=int, default=JOBS,
-                        help=f"busy tests at a time, or twice as many that wait (default {JOBS})")
+                        help=f"busy tests at a time; three that wait count as one (default {JOBS})")
     options = parser.parse_args()
     if options.thorough and (options.pattern or options.preset):
         parser.error("--thorough takes no pattern and no preset")
@@ -264,7 +246,9 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
-    report = Report()
+    report = Report(BUILD / "test-times.tsv")
+    for number in signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, signal.default_int_handler)
     try:
         if options.list:
             print_list(plan_matching(options.pattern, options.preset))
@@ -273,7 +257,10 @@ def main() -> int:
             plan = plan_matching(options.pattern, options.preset)
         else:
             plan = plan_thorough() if options.thorough else plan_quick()
-        carry_out(plan, options.jobs, report)
+        with contextlib.closing(Queue(SLOTS_PER_JOB * options.jobs)) as queue:
+            carry_out(plan, queue, report)
+    except KeyboardInterrupt:
+        report.count("the run was interrupted", "failed")
     except Failure as failure:
         report.count(str(failure), "failed")
     return report.finish()

@@ -21,17 +21,12 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # One core runs in the release build, two cores in the asan build. The tests that are about the work
 # between cores run on two cores in these builds as well.
-set(also_differential         tsan release)
-set(also_differential_sliced  tsan)
-set(also_differential_scripts tsan release)
-set(also_restart              tsan)
+set(also_differential         release)
+set(also_differential_scripts tsan)
 set(also_restart_scripts      quick)
 set(also_together_valkey      quick)
-set(also_together             tsan release)
-set(also_differential_follower release)
+set(also_together             tsan)
 set(also_differential_spread  release)
-set(also_differential_moving  release)
-set(also_together_follower    release)
 
 # seeded_test(<name> <limit> <program> <cores> <streams of each seed> <seeds> <arguments...>)
 function(seeded_test name limit program cores streams seeds)

@@ -48,7 +48,7 @@ sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kin
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
 sim_test(sim_tls           5..9     5..5     --kind tls --kind operates ${twice})
 sim_test(sim_users         22..31   27..27   --kind users)
-gf_add_test(sim_tls_users_crashes BUILDS release LIMIT 900 LABELS sim soak
+gf_add_test(sim_tls_users_crashes BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim --seeds 3..6 --kind tls --kind users --kind crashes)
 
 add_subdirectory(cluster)
@@ -66,6 +66,7 @@ gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 
+# Only this simulator plays enough seeds to pay for its link in the release build.
 add_subdirectory(spread)
 set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
@@ -120,7 +121,7 @@ add_subdirectory(revisions)
 set(sim_program sim_revisions)
 sim_test(sim_revisions        1..6     3..3)
 sim_test(sim_revisions_epochs 101..108 101..102 --episode single-async ${twice})
-gf_add_test(sim_revisions_seeds BUILDS release LIMIT 900 LABELS sim soak
+gf_add_test(sim_revisions_seeds BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim_revisions --seeds 7..36)
 gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim
             COMMAND ${sim_script} finds $<TARGET_FILE:sim_revisions> 30 "an update is lost"

@@ -11,12 +11,12 @@ import re
 import subprocess
 import sys
 
-PATIENCE_S = 600  # for one process, sanitizers included
+PATIENCE_S = 600  # of CPU time for one process, sanitizers included
 
 
 def play(arguments):
-    return subprocess.run(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=PATIENCE_S, errors="replace")
+    return subprocess.run(["prlimit", f"--cpu={PATIENCE_S}:", *arguments], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, errors="replace")
 
 
 def failure(played):

@@ -4,6 +4,8 @@ They are fetched once per lock file, into the build directory. A program is a fi
 `node --test`; it gets the ports it needs in its environment.
 """
 
+import fcntl
+import filecmp
 import hashlib
 import os
 import shutil
@@ -17,6 +19,17 @@ INSTALLED = os.path.join(ROOT, "build", "node-clients")
 
 def install():
     """The clients under INSTALLED, as the lock file says, and the programs beside them."""
+    os.makedirs(INSTALLED, exist_ok=True)
+    with open(os.path.join(INSTALLED, "lock"), "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        _fetch()
+        names = [name for name in os.listdir(SOURCES) if name.endswith(".mjs")]
+        _, changed, missing = filecmp.cmpfiles(SOURCES, INSTALLED, names, shallow=False)
+        for name in changed + missing:   # another test may be reading the others
+            shutil.copy(os.path.join(SOURCES, name), INSTALLED)
+
+
+def _fetch():
     with open(os.path.join(SOURCES, "package-lock.json"), "rb") as lock:
         wanted = hashlib.sha256(lock.read()).hexdigest()
     stamp = os.path.join(INSTALLED, "installed")
@@ -25,7 +38,6 @@ def install():
         with open(stamp, encoding="ascii") as written:
             done = written.read()
     if done != wanted:
-        os.makedirs(INSTALLED, exist_ok=True)
         for name in ("package.json", "package-lock.json"):
             shutil.copy(os.path.join(SOURCES, name), INSTALLED)
         exit_status, output, errors = shell(
@@ -35,9 +47,6 @@ def install():
             raise RuntimeError("npm ci failed: " + output + errors)
         with open(stamp, "w", encoding="ascii") as written:
             written.write(wanted)
-    for name in os.listdir(SOURCES):
-        if name.endswith(".mjs"):
-            shutil.copy(os.path.join(SOURCES, name), INSTALLED)
 
 
 def run_program(case, name, **ports):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """.ci/run, tools/test and test/register.cmake, checked on a small project."""
+import os
 import re
 import shutil
 import subprocess
@@ -35,6 +36,8 @@ class Runner(unittest.TestCase):
         shutil.copy(ROOT / "CMakePresets.json", cls.folder)
         shutil.copytree(ROOT / ".ci", cls.folder / ".ci")
         (cls.folder / "tools/setup").write_text('#!/bin/sh\necho "setup $1"\n')
+        (cls.folder / "micromamba").symlink_to(shutil.which("true"))
+        os.environ["PATH"] = f"{cls.folder}:{os.environ['PATH']}"
         (cls.folder / "good.c").write_text("int main(void) { return 0; }\n")
         (cls.folder / "broken.c").write_text("#error a mistake\n")
 
@@ -46,31 +49,53 @@ class Runner(unittest.TestCase):
         return done.stdout
 
     def test_a_plain_run_has_one_build_and_few_packages(self):
-        said = self.expect(0, "total\n1 passed, 0 failed\n", more=BROKEN)
-        self.assertEqual(re.findall(r"tools/test: building (\w+)|setup (\S+)", said),
-                         [("", "--test"), ("quick", "")])
+        said = self.expect(0, "\n1 passed, 0 failed\n", more=BROKEN)
+        self.assertEqual(re.findall(r"\((\w+)\) done|setup (\S+)", said),
+                         [("", "--test"), ("debug", "")])
 
     def test_ci_runs_each_test_once_in_its_builds_and_keeps_the_times(self):
         times = self.folder / "build/test-times.tsv"
         times.unlink(missing_ok=True)
         said = self.expect(0, "\n5 passed, 0 failed\n", program=".ci/run")
         self.assertIn("setup --thorough", said)
-        for name in ("strings (asan)", "strings (tsan)", "core_ring (debug)", "plant (debug)",
-                     "machine (release)"):
-            self.assertEqual(said.count(name), 1, name)
-            self.assertIn(f"\t{name}\n", times.read_text())
+        for name, preset in (("strings", "asan"), ("strings", "tsan"), ("core_ring", "debug"),
+                             ("plant", "debug"), ("machine", "release")):
+            self.assertEqual(said.count(f"{name} ({preset}) passed"), 1, name)
+            self.assertIn(f"\t{preset}\t{name}\n", times.read_text())
 
     def test_ci_goes_on_after_a_quick_failure_and_fails(self):
         more = ("gf_add_test(wrong BUILDS quick LIMIT 60 COMMAND cat no_such_file)\n"
                 "gf_add_test(excused BUILDS asan LIMIT 60 COMMAND false)\n"
                 "set_tests_properties(excused PROPERTIES SKIP_RETURN_CODE 1)\n")
         said = self.expect(1, "\n5 passed, 1 failed, 1 skipped\n", more=more, program=".ci/run")
-        self.assertLess(said.index("no_such_file"), said.index("building release"))
+        self.assertLess(said.index("no_such_file"), said.index("(release)"))
 
     def test_each_kind_of_failure_counts_and_stops_nothing_else(self):
         more = (BROKEN + "gf_add_test(wrong BUILDS asan LIMIT 60 COMMAND false)\n"
                 "gf_add_test(absent BUILDS asan LIMIT 60 COMMAND ./absent)\n")
         self.assertIn("a mistake", self.expect(1, "\n3 passed, 3 failed\n", "--thorough", more=more))
+
+    def test_limits_and_texts_can_fail_a_test(self):
+        more = """
+            gf_add_test(hangs BUILDS quick LIMIT 1 COMMAND sleep 1000)
+            gf_add_test(spins BUILDS quick LIMIT 1 LABELS sim COMMAND sha1sum /dev/zero)
+            gf_add_test(leaks BUILDS quick LIMIT 60 COMMAND echo a leak)
+            set_tests_properties(leaks PROPERTIES FAIL_REGULAR_EXPRESSION "crash;leak")
+            gf_add_test(silent BUILDS quick LIMIT 60 COMMAND true)
+            gf_add_test(finds BUILDS quick LIMIT 60 COMMAND cat found)
+            set_tests_properties(silent finds PROPERTIES PASS_REGULAR_EXPRESSION found)
+        """
+        self.assertIn("finds (debug) passed", self.expect(1, "\n2 passed, 4 failed\n", more=more))
+
+    def test_seeded_tests_have_idle_priority_and_locks_hold(self):
+        more = """
+            gf_add_test(seeded BUILDS quick LIMIT 60 LABELS sim COMMAND sh -c "chrt -p $$ | grep IDLE")
+            foreach(name one other)
+              gf_add_test(${name} BUILDS quick LIMIT 60 COMMAND flock --nonblock lock sleep 0.3)
+            endforeach()
+            set_tests_properties(one other PROPERTIES RESOURCE_LOCK lock)
+        """
+        self.expect(0, "\n4 passed, 0 failed\n", more=more)
 
     def test_a_test_without_a_build_is_an_error(self):
         said = self.expect(1, "\n0 passed, 1 failed\n", "--thorough",

@@ -11,6 +11,7 @@ import argparse
 import collections
 import os
 import re
+import signal
 import subprocess
 import sys
 import tomllib
@@ -19,7 +20,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 PLANTS = {}
-PATIENCE_S = 60  # for one seed; a fault may make the server loop
+PATIENCE_S = 60  # of CPU time for one seed; a fault may make the server loop
 EDIT = r"@ (\S+) (\w+)\n- (.+)\n((?:\+ .+\n)*)"
 
 
@@ -79,10 +80,9 @@ def commands(options, episode):
 
 def failure(command, plant):
     """What the run says when it fails; empty when it passes."""
-    try:
-        run = subprocess.run(command, env={**os.environ, "SIM_PLANT": plant}, capture_output=True,
-                             errors="replace", timeout=PATIENCE_S)
-    except subprocess.TimeoutExpired:
+    run = subprocess.run(["prlimit", f"--cpu={PATIENCE_S}:", "--core=0", *command], capture_output=True,
+                         env={**os.environ, "SIM_PLANT": plant}, errors="replace")
+    if run.returncode == -signal.SIGXCPU:
         return "the run does not end"
     return "" if run.returncode == 0 else run.stderr.partition("\n")[0] or "the server has crashed"
 
