@@ -173,7 +173,7 @@ e2e_part(replicaof       600 asan -k Mocked -k large_values -k waiting_cut NEEDS
 e2e_part(replicaof       600 tsan OneNode.test_clients_only_read)
 e2e_once(revisions_etcd  300 asan --cores 2 -k one_node)
 e2e_test(revisions_etcd_cluster revisions_etcd 300 release -k cluster)
-e2e_once(stored_data     180 release)
+e2e_once(stored_data     300 release NEEDS backup)
 e2e_once(tree_copies     400 release NEEDS backup compare inspect rdb_export)
 e2e_part(tree_copies     300 asan ForRedis NEEDS compare rdb_export)
 e2e_once(backup_cuts     600 release NEEDS backup)

@@ -117,12 +117,12 @@ class Cluster:
     """Use it in a `with` statement, or call stop(). `cores` is a number, or one for each node."""
 
     def __init__(self, *options, size=3, cores=1, election_ms=1000, password=None, start=True,
-                 secret=False, program=None):
+                 secret=False, program=None, first_port=None):
         self.secret_file = tempfile.NamedTemporaryFile(buffering=0)
         self.secret_file.write(b"known to the nodes")
         if secret:
             options = ("--cluster-secret-file", self.secret_file.name, *options)
-        first = free_port(size * PORTS_PER_NODE)
+        first = first_port or free_port(size * PORTS_PER_NODE)
         ports = range(first, first + size * PORTS_PER_NODE, PORTS_PER_NODE)
         self.peers = ",".join(f"127.0.0.1:{port}" for port in ports)
         options = ("--cluster-size", size, "--peers", self.peers, "--pin-cores", "no",

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What a released version has stored still opens: its data directories, and its answers to DUMP.
+"""What a released version has stored still opens: its data directories, backups, and answers to DUMP.
 
 The archives are in data/, and data/make.py has made those with every type.
 """
@@ -11,13 +11,15 @@ import re
 import shutil
 import sys
 import tarfile
+import tempfile
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import VERSION, Cluster                    # noqa: E402
-from support import resp, stored                              # noqa: E402
-from support.fixture import eventually, run, start_server     # noqa: E402
+from cluster_nodes import VERSION, Cluster                                 # noqa: E402
+from spread_nodes import Spread                                            # noqa: E402
+from support import resp, stored                                           # noqa: E402
+from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
 
 DATA = pathlib.Path(__file__).resolve().parent / "data"
 
@@ -113,9 +115,19 @@ class SecondRelease(Released, unittest.TestCase):
     partitions = 64
 
 
-def unpack_members(cluster):
+class ThirdRelease(Released, unittest.TestCase):
+    archive = "36ed9fff-log-4.tar.xz"
+    version = 4
+    partitions = 64
+
+    def start(self):
+        super().start()
+        stored.check_shared(self.server)
+
+
+def unpack_members(cluster, archive_name="c7430c1-cluster.tar.xz"):
     """The members get the ports of this run. Returns the contents."""
-    with tarfile.open(DATA / "c7430c1-cluster.tar.xz") as archive:
+    with tarfile.open(DATA / archive_name) as archive:
         files = {member.name: archive.extractfile(member).read() for member in archive}
     contents = json.loads(files.pop("contents.json"))
     for name, data in files.items():
@@ -128,7 +140,7 @@ def unpack_members(cluster):
 
 
 class Members(unittest.TestCase):
-    """The three directories of a cluster of version 1, whose nodes were killed."""
+    """The three directories of a cluster with one leader, whose nodes were killed."""
 
     def check(self, cluster, contents):
         cluster.start()
@@ -144,16 +156,72 @@ class Members(unittest.TestCase):
                 b"cluster_version:%d" % VERSION in node.call("INFO", "replication").value, 30))
         return leader
 
-    def test_open_take_writes_and_are_rewritten(self):
+    def test_of_version_1(self):
+        self.open_write_and_rewrite("c7430c1-cluster.tar.xz")
+
+    def test_of_version_2(self):
+        self.open_write_and_rewrite("36ed9fff-cluster.tar.xz", has_users=True)
+
+    def open_write_and_rewrite(self, archive_name, has_users=False):
         with Cluster(*stored.OPTIONS, "--durability", "sync", "--enable-debug-command", "yes",
-                     cores=(1, 2, 2), start=False) as cluster:
-            leader = self.check(cluster, unpack_members(cluster))
+                     cores=(1, 2, 2), start=False, secret=has_users) as cluster:
+            leader = self.check(cluster, unpack_members(cluster, archive_name))
             stored.write(leader, 3)
             stored.rewrite(leader)
             contents = stored.contents(leader)
             for node in cluster:
                 node.kill()
-            self.check(cluster, contents)
+            leader = self.check(cluster, contents)
+            if has_users:
+                stored.check_shared(leader)
+
+
+class SpreadMembers(unittest.TestCase):
+    """The three directories of a spread cluster, whose nodes were killed."""
+
+    def check(self, cluster, contents):
+        cluster.start()
+        cluster.wait_settled()
+        self.assertTrue(stored.contents(cluster[1]) == contents)
+        self.assertEqual(cluster[2].call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
+
+    def open(self, archive_name, copies_count):
+        cluster = self.enterContext(Spread(
+            "--durability-segment-size", "256kb", copies_count=copies_count, partitions=8,
+            cores=(1, 2, 2), secret=True, first_port=stored.SPREAD_PORT, start=False))
+        self.check(cluster, unpack_members(cluster, archive_name))
+        return cluster
+
+    def test_with_copies(self):
+        cluster = self.open("36ed9fff-spread.tar.xz", 3)
+        stored.write(cluster[0], 3)
+        stored.write_newer(cluster[0], 3)
+        stored.rewrite(cluster[0])
+        contents = stored.contents(cluster[0])
+        for node in cluster:
+            node.kill()
+        self.check(cluster, contents)
+        stored.check_shared(cluster[2])
+
+    def test_a_cache_keeps_what_its_nodes_share(self):
+        cluster = self.open("36ed9fff-cache.tar.xz", 1)
+        stored.write_newer(cluster[0], 1, trees=False)
+        stored.check_shared(cluster[2])
+
+
+class Backups(unittest.TestCase):
+    def test_are_verified_and_restored(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        with tarfile.open(DATA / "36ed9fff-backups.tar.xz") as archive:
+            archive.extractall(folder)
+        contents = json.loads((folder / "contents.json").read_text())
+        for place in folder / "full", folder / "archive":
+            for words in ("verify", place), ("restore", place, f"{place}-restored"):
+                status, _, errors = shell([pathlib.Path(binary()).parent / "tools/backup", *words])
+                self.assertEqual(status, 0, errors)
+            with start_server("--dir", f"{place}-restored", cores=2) as server:
+                self.assertTrue(stored.contents(server) == contents)
+                stored.check_shared(server)
 
 
 class InterruptedRewrite(unittest.TestCase):

@@ -1,12 +1,14 @@
 """Data of every type for a server to store, and what it holds as a client sees it: so that one
 version can be compared with another (e2e/stored_data.py)."""
 
+import json
 import pathlib
 
 from support import resp
 from support.fixture import eventually
 
 OPTIONS = ("--durability", "async", "--durability-segment-size", "256kb")
+SPREAD_PORT = 13900         # of the first node, because a stored map has the names of its nodes
 DATABASES = (0, 1, 2)
 FAR_MS = 7258118400000      # the year 2200
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
@@ -68,6 +70,17 @@ def _commands(turn):
     yield from _over_cores(turn)
 
 
+def _documents(turn):
+    yield "JSON.SET", f"json:{turn}", "$", '{"n": %d, "list": [1.5, null, {"a": "b"}]}' % turn
+    yield "JSON.ARRAPPEND", "json:1", "$.list", turn
+    yield "JSON.SET", f"json:large:{turn}", "$", json.dumps({"list": ["text " * 50] * 5000})
+    yield "BF.RESERVE", f"bloom:large:{turn}", 0.01, 1000000
+    for name in "bloom:small", "bloom:large:1":
+        yield "BF.MADD", name, *range(100 * turn, 100 * turn + 150)
+    yield "RPUSH", "list:in pieces", *["element " * 500] * 300
+    yield "RPUSH", "list:ids", *(f"{turn * i * 0x9e3779b97f4a7c15:032x}" for i in range(300))
+
+
 def _call(client, *words):
     reply = client.call(*words)
     assert not reply.is_error(), (words[:3], reply)
@@ -79,6 +92,36 @@ def write(server, turn):
     with server.client() as client:
         for command in _commands(turn):
             _call(client, *command)
+
+
+def write_newer(server, turn, trees=True):
+    """As write(), with what 0.2.0 has added. Trees need a log."""
+    with server.client() as client:
+        for command in _documents(turn):
+            _call(client, *command)
+        if trees:
+            lease = _call(client, "REV.LEASE", "tree", "GRANT", 60000)
+            _call(client, "REV.LOCK", "tree", "/lock", "LEASE", lease)
+            _call(client, "REV.SET", "tree", f"/path/{turn}", "value")
+            _call(client, "REV.LEASE", "tree", "REVOKE", lease)
+
+
+def share(server):
+    """What a server stores beside its keys."""
+    with server.client() as client:
+        _call(client, "FUNCTION", "LOAD", LIBRARY)
+        _call(client, "ACL", "SETUSER", "reader", "on", ">secret", "~json:*", "+@read")
+        _call(client, *"FT.CREATE numbers ON JSON PREFIX 1 json: SCHEMA $.n AS n NUMERIC".split())
+
+
+def check_shared(server):
+    """After share() and the first write_newer()."""
+    with server.client() as client:
+        assert _call(client, "FCALL", "answer", 0) == 42
+        assert eventually(lambda: resp.plain(
+            client.call("FT.SEARCH", "numbers", "@n:[1 1]", "NOCONTENT")) == [1, b"json:1"], 30)
+        _call(client, "AUTH", "reader", "secret")
+        assert client.call("GET", "bytes").value.startswith(b"NOPERM")
 
 
 def rewrite(server):
@@ -106,8 +149,12 @@ def _value(client, key, kind):
         fields = sorted(_call(client, "HKEYS", key))
         return [fields, _call(client, "HMGET", key, *fields),
                 _call(client, "HPEXPIRETIME", key, "FIELDS", len(fields), *fields)]
+    if kind == "MBbloom--":
+        return [_call(client, "BF.CARD", key), _call(client, "BF.MEXISTS", key, *range(1000))]
+    if kind == "revtree":   # without its revision, which a restore raises
+        return _call(client, "REV.GET", key, "", "PREFIX")[1]
     return _call(client, *{"string": ("GET", key), "list": ("LRANGE", key, 0, -1),
-                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES"),
+                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES"), "ReJSON-RL": ("JSON.GET", key),
                            "stream": ("XINFO", "STREAM", key, "FULL", "COUNT", 0)}[kind])
 
 

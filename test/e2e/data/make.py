@@ -2,71 +2,118 @@
 """Makes an archive for stored_data.py with a released server. One that is checked in is never made
 again: a new release gets new ones.
 
-    test/e2e/data/make.py OLD/gofish test/e2e/data/4e293eb-log-2.tar.xz
-    test/e2e/data/make.py OLD/gofish test/e2e/data/4e293eb-log-1.tar.xz --log-compression no
-    test/e2e/data/make.py OLD/gofish test/e2e/data/c7430c1-log-3.tar.xz
-    test/e2e/data/make.py OLD/gofish test/e2e/data/c7430c1-cluster.tar.xz --cluster
+    test/e2e/data/make.py OLD/gofish KIND test/e2e/data/COMMIT-NAME.tar.xz [OPTION ...]
 
-It holds a data directory of two cores (keys from a rewrite, a restart, then commands), and what that
-server answered about every key: contents.json and dumps.json. With --cluster it holds the directories
-0, 1 and 2 of three members that were killed, which also have a function library and a CONFIG SET.
+Each has contents.json, which is what that server answered about every key, and by its KIND:
+
+    single    a data directory of two cores (keys from a rewrite, a restart, then commands); dumps.json
+    cluster   the directories 0, 1 and 2 of three members that were killed, after a CONFIG SET
+    spread    the same of a spread cluster with copies
+    cache     the same of a spread cluster without copies, which stores no keys
+    backups   the folders `full` and `archive`, which OLD/gofish-backup has taken of a spread cluster
 """
 
 import io
 import json
 import pathlib
+import subprocess
 import sys
 import tarfile
+import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from cluster_nodes import Cluster       # noqa: E402
-from support import resp, stored        # noqa: E402
-from support.server import Server       # noqa: E402
+from cluster_nodes import Cluster        # noqa: E402
+from spread_nodes import Spread          # noqa: E402
+from support import resp, stored         # noqa: E402
+from support.fixture import eventually   # noqa: E402
+from support.server import Server        # noqa: E402
 
 
-def files_of(server, prefix=""):
-    directory = pathlib.Path(server.directory)
+def files_of(directory, prefix=""):
     return {prefix + str(path.relative_to(directory)): path.read_bytes()
-            for path in sorted(directory.rglob("*")) if path.is_file() and path.name != "stderr"}
+            for path in sorted(pathlib.Path(directory).rglob("*"))
+            if path.is_file() and path.name != "stderr" and not path.name.startswith("reserve")}
 
 
-def single(binary, options):
+def write(server, turn):
+    if turn == 1:
+        stored.share(server)
+    stored.write(server, turn)
+    stored.write_newer(server, turn)
+    return {"contents.json": json.dumps(stored.contents(server)).encode()}
+
+
+def single(binary, *options):
     server = Server(binary, *stored.OPTIONS, *options, cores=2)
-    stored.write(server, 1)
+    write(server, 1)
     stored.rewrite(server)
     server.end()
     server.restart(*stored.OPTIONS, *options)
-    stored.write(server, 2)
-    files = {"contents.json": json.dumps(stored.contents(server)).encode(),
-             "dumps.json": json.dumps(stored.dumps(server)).encode()}
+    files = {**write(server, 2), "dumps.json": json.dumps(stored.dumps(server)).encode()}
     server.end()
-    files.update(files_of(server))
-    server.discard()
-    return files
+    return files | files_of(server.directory)
 
 
-def members(binary):
-    with Cluster(*stored.OPTIONS, "--durability", "sync", "--partitions", 8, cores=(1, 2, 2),
-                 program=binary) as cluster:
-        cluster.wait_ready()
-        leader = cluster.wait_leader()
-        assert not leader.call("FUNCTION", "LOAD", stored.LIBRARY).is_error()
-        assert leader.call("CONFIG", "SET", "timeout", 7000) == resp.OK
-        stored.write(leader, 1)
-        stored.rewrite(leader)
-        stored.write(leader, 2)
-        files = {"contents.json": json.dumps(stored.contents(leader)).encode()}
-        for node in cluster:
-            node.kill()
-        for seat, node in enumerate(cluster):
-            files.update(files_of(node, f"{seat}/"))
-    return files
+def killed(nodes):
+    assert nodes[0].call("CONFIG", "SET", "timeout", 7000) == resp.OK
+    for node in nodes:
+        node.kill()
+    return {name: data for seat, node in enumerate(nodes)
+            for name, data in files_of(node.directory, f"{seat}/").items()}
 
 
-def make(binary, archive_path, *options):
-    binary = str(pathlib.Path(binary).resolve())
-    files = members(binary) if options == ("--cluster",) else single(binary, options)
+def members(nodes, writer):
+    write(writer, 1)
+    stored.rewrite(writer)
+    return write(writer, 2) | killed(nodes)
+
+
+def cluster(binary):
+    nodes = Cluster(*stored.OPTIONS, "--durability", "sync", "--partitions", 8, cores=(1, 2, 2),
+                    program=binary, secret=True)
+    nodes.wait_ready()
+    return members(nodes, nodes.wait_leader())
+
+
+def start_spread(binary, copies_count):
+    nodes = Spread("--durability-segment-size", "256kb", copies_count=copies_count, partitions=8,
+                   cores=(1, 2, 2), program=binary, secret=True, first_port=stored.SPREAD_PORT)
+    nodes.wait_settled()
+    return nodes
+
+
+def spread(binary):
+    nodes = start_spread(binary, 3)
+    return members(nodes, nodes[0])
+
+
+def cache(binary):
+    nodes = start_spread(binary, 1)
+    stored.share(nodes[0])
+    return {"contents.json": b"{}", **killed(nodes)}
+
+
+def backups(binary):
+    with start_spread(binary, 3) as nodes, tempfile.TemporaryDirectory() as folder:
+        tool, port = f"{binary}-backup", ("--port", str(nodes[0].port))
+        write(nodes[0], 1)
+        archive = subprocess.Popen([tool, "archive", f"{folder}/archive", *port])
+        try:
+            assert eventually(lambda: list(pathlib.Path(folder).rglob("head")), 60)
+            files = write(nodes[0], 2)
+        finally:
+            archive.terminate()
+        assert archive.wait() == 0
+        subprocess.run([tool, "take", f"{folder}/full", *port], check=True)
+        return files | files_of(folder)
+
+
+KINDS = {kind.__name__: kind for kind in (single, cluster, spread, cache, backups)}
+
+
+def make(binary, kind, archive_path, *options):
+    files = KINDS[kind](str(pathlib.Path(binary).resolve()), *options)
     with tarfile.open(archive_path, "w:xz") as archive:
         for name, data in files.items():
             member = tarfile.TarInfo(name)
@@ -75,6 +122,6 @@ def make(binary, archive_path, *options):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 4 or sys.argv[2] not in KINDS:
         sys.exit(__doc__)
     make(*sys.argv[1:])
