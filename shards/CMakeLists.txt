@@ -155,6 +155,7 @@ gf_library(shards
   spread/steps.c
   spread/stream_read.c
   spread/testimony.c
+  spread/time.c
   spread/undo.c
   spread/walk.c
   spread/watches.c

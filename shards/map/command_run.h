@@ -23,6 +23,7 @@ struct gf_run {
     struct gf_space *space; /* where it finds its keys                  */
     struct gf_reply *reply;
     uint64_t client;           /* CLIENT ID of who asked for it            */
+    uint64_t now_ms;           /* of its transaction; 0: the core's. A slice has its own */
     bool in_script;            /* only with a slice */
     bool no_touch;             /* CLIENT NO-TOUCH: keys' access times and counts stay */
     bool imports;              /* CLIENT IMPORT-SOURCE */

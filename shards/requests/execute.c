@@ -232,7 +232,7 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
         x->keyspace = gf_partition_keyspace(worker->partitions[run->partition], run->db);
     x->args = args;
     x->reply = run->reply;
-    x->now_ms = gf_core_now_ms(worker->core);
+    x->now_ms = GF_UNLIKELY(run->now_ms != 0) ? run->now_ms : gf_core_now_ms(worker->core);
     x->seed = gf_worker_seed(worker); /* the series goes on with every command: see tracking.c */
     if (!takes_chances(run->command))
         x->seed = 0;

@@ -8,6 +8,18 @@
 #include "shards/requests/waiters.h"
 #include "shards/worker.h"
 
+/* All parts run at the time of the last lock, which may be this participant's own. Only locks on
+ * keys keep what was alive then. */
+static uint64_t time_of(const struct gf_participant *participant)
+{
+    uint64_t locked_ms = participant->taken_us / 1000;
+    uint64_t since_ms = participant->terms->since_ms;
+
+    if (participant->keys_locked == 0)
+        return 0;
+    return locked_ms > since_ms ? locked_ms : since_ms;
+}
+
 /* Its memory was checked for by the coordinator. Returns the position of the log that its answer
  * waits for. */
 static uint64_t part_run(struct gf_worker *worker, struct gf_participant *participant,
@@ -23,6 +35,7 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
         .space = &worker->space.space,
         .reply = &reply,
         .client = request->client,
+        .now_ms = time_of(participant),
         .no_touch = request->no_touch || part->has_run,
         .imports = request->imports,
         .tracker = request->tracks ? participant->outgoing.message.home + 1u : 0,

@@ -68,6 +68,7 @@ struct gf_transaction {
     struct gf_request *request;
     const struct gf_command *exec; /* its row                                             */
     struct gf_bytes *exec_word;    /* as the client spelled it; owned                        */
+    uint64_t now_ms;               /* the time of all its commands                           */
     uint64_t duration_ns;          /* of its commands so far                                 */
     struct gf_list watches;        /* gf_watch.link: were the connection's                   */
     uint32_t next;                 /* command that runs next                                 */

@@ -100,6 +100,7 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
         .space = &space.space,
         .reply = &reply,
         .client = request->client,
+        .now_ms = transaction->now_ms,
         .no_touch = request->no_touch,
         .imports = request->imports,
         .tracker = request->tracks ? request->message.home + 1u : 0,
@@ -207,6 +208,7 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
 
     if (!transaction->begun) {
         transaction->begun = true;
+        transaction->now_ms = gf_core_now_ms(worker->core);
         if (!gf_transaction_open_reply(worker, transaction, request)) {
             if (worker->record.on) /* the abort tells of a change */
                 gf_request_wait_for(request, gf_durable_seen(worker));

@@ -24,6 +24,7 @@ struct gf_coordinator *gf_coordinator_begin(struct gf_batch *batch, bool has_own
     struct gf_coordinator *c = gf_alloc(GF_MEMORY_OTHER, sizeof(*c));
 
     *c = (struct gf_coordinator){.batch = batch, .id = gf_worker_seed(batch->hold.worker) | 1};
+    c->has_time = has_own;
     gf_round_init(&c->round, batch);
     gf_undo_init(&c->own_undo, batch);
     if (has_own)

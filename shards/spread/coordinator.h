@@ -18,6 +18,7 @@ struct gf_coordinator {
     struct gf_party *own;      /* stands for the job's own hold; NULL if that takes no keys */
     struct gf_undo own_undo;   /* of what that hold writes once the transaction has begun */
     struct gf_party **holders; /* with copies: by partition, the party that has used it; owned */
+    bool has_time;             /* that of the batch is final (time.h) */
     bool has_all;
     bool has_token;
     bool has_written;

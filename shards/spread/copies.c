@@ -99,7 +99,7 @@ static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key)
     gf_resp_put_word(out, key);
 }
 
-/* A key's owner decides whether it has expired. By the earliest of their clocks, no copy has. */
+/* Owners may have kept times of their own (time.h). By the earliest, no copy has expired. */
 static void clock_follow(struct copies *copies, uint64_t owner_ms)
 {
     if (copies->has_values && owner_ms >= copies->now_ms)

@@ -8,6 +8,7 @@
 #include "shards/relay/resp.h"
 #include "shards/server.h"
 #include "shards/spread/steps.h"
+#include "shards/spread/time.h"
 #include "shards/worker.h"
 
 #define PATIENCE_NS 10000000u /* of a transaction that can begin again; it doubles each time */
@@ -77,6 +78,7 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
                                 (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
     gf_resp_put_chain(out, &party->wanted);
     party->has_granted &= party->has_begun;
+    party->has_time &= party->has_begun;
     party->has_begun = true;
     party->is_asked = true;
 }
@@ -306,6 +308,8 @@ bool gf_node_locks_want(struct gf_coordinator *c, const struct gf_hold_key *keys
             break;
     }
     gf_free(GF_MEMORY_OTHER, (void *)wish.parties);
+    if (c->failure == GF_TXN_GO)
+        gf_txn_time_share(c);
     return c->failure == GF_TXN_GO;
 }
 
@@ -325,6 +329,8 @@ bool gf_node_locks_try_begin(struct gf_coordinator *c, const struct gf_hold_key 
 
 bool gf_node_locks_try_end(struct gf_coordinator *c)
 {
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->has_time = true; /* its call has run already */
     if (answers_take(c) == GRANTED)
         return true;
     gf_coordinator_release(c);
@@ -384,6 +390,8 @@ bool gf_node_locks_want_all(struct gf_coordinator *c)
     if (all_get(c, GF_LOCK_ALL) && c->own)
         (void)gf_coordinator_fail(c, gf_hold_want_all(hold));
     c->has_all = c->failure == GF_TXN_GO;
+    if (c->has_all)
+        gf_txn_time_share(c);
     return c->has_all;
 }
 

@@ -14,13 +14,29 @@
 #include "shards/spread/logged.h"
 #include "shards/spread/state.h"
 #include "shards/spread/steps.h"
+#include "shards/spread/time.h"
 #include "shards/spread/undo.h"
 #include "shards/spread/watches.h"
 #include "shards/worker.h"
 
 #define KEY_SIZE_MIN 2u /* bytes of a key in @lock */
 
+/* participant.h lists the transitions. The values are bits, so that each can name its origins. */
+enum state {
+    LOCKING = 1u << 0,   /* it has used no key, so its time may still change */
+    RUNNING = 1u << 1,   /* it uses keys, keeps undo records, and may lock more */
+    PREPARED = 1u << 2,  /* its parts are in the logs; only @commit or @abort may follow */
+    IN_DOUBT = 1u << 3,  /* it keeps its locks while it asks other nodes for the outcome */
+    COMMITTED = 1u << 4, /* its writes stay */
+    ABORTED = 1u << 5,   /* its writes are undone */
+    DROPPED = 1u << 6,   /* the keys that it has changed are deleted */
+};
+
+#define TAKES_STEPS (LOCKING | RUNNING | PREPARED)
+#define DECIDED (COMMITTED | ABORTED | DROPPED)
+
 struct gf_node_participant {
+    enum state state;
     struct gf_conn *conn;   /* NULL: it takes no step any more */
     struct gf_batch *batch; /* while its fiber runs */
     uint64_t id;            /* of the transaction */
@@ -32,8 +48,13 @@ struct gf_node_participant {
     uint32_t words_count;
     struct gf_chain answer;
     struct gf_undo undo;
-    bool is_decided;
 };
+
+static void state_change(struct gf_node_participant *p, unsigned from, enum state to)
+{
+    GF_ASSERT(p->state & from);
+    p->state = to;
+}
 
 /* ---- locks ----------------------------------------------------------------------------------- */
 
@@ -133,7 +154,7 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     return gf_hold_want(hold, lock->keys, lock->count);
 }
 
-/* Its commands run at the time when it got its first keys. */
+/* Until @time says otherwise, its time is that of its first keys. */
 static bool lock_step(struct gf_node_participant *p)
 {
     struct gf_hold *hold = &p->batch->hold;
@@ -151,7 +172,7 @@ static bool lock_step(struct gf_node_participant *p)
             p->first_since = map->partitions[p->first_partition].since;
         }
         gf_resp_put_header(&p->answer, ':', lock_take(p, &lock));
-        if (is_first)
+        if (is_first && p->state == LOCKING)
             hold->slice.now_ms = gf_batch_clock_ms(p->batch);
     } else {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
@@ -191,6 +212,8 @@ static bool prepare_step(struct gf_node_participant *p)
     is_good = p->words_count == 2 && gf_loader_is_done(&loader) && has_logs(p) && p->id != 0;
     if (is_good)
         gf_resp_put_header(&p->answer, ':', gf_logged_prepare(hold, p->id, partitions, count));
+    if (hold->txn.is_prepared)
+        state_change(p, RUNNING, PREPARED);
     gf_free(GF_MEMORY_OTHER, partitions);
     return is_good;
 }
@@ -203,9 +226,9 @@ static bool commit_step(struct gf_node_participant *p)
     bool has_written = p->words_count > 1 && gf_bytes_is(p->words[1], "1");
     bool is_valid = has_written || still_serves(p);
 
-    if (has_logs(p) && has_written != hold->txn.is_prepared)
+    if (has_logs(p) && has_written != (p->state == PREPARED))
         return false;
-    p->is_decided = true;
+    state_change(p, TAKES_STEPS, COMMITTED);
     if (has_logs(p) && !has_written)
         gf_logged_confirm(hold);
     else if (has_written && !has_logs(p))
@@ -218,11 +241,15 @@ static bool commit_step(struct gf_node_participant *p)
 static void losses_count(const struct gf_node_participant *p, uint64_t count, bool is_in_doubt)
 {
     p->batch->hold.worker->spread->dropped_count += count > 0 || is_in_doubt;
-    if (count > 0)
-        gf_incident_log(p->batch->hold.worker, GF_INCIDENT_PEER,
-                        "cluster: a command over several nodes was cut short; %llu of its keys "
-                        "could not be restored, and are deleted",
-                        (unsigned long long)count);
+}
+
+static void writes_undo(struct gf_node_participant *p, unsigned from)
+{
+    state_change(p, from, ABORTED);
+    if (has_logs(p))
+        gf_logged_abort(&p->batch->hold, &p->undo);
+    else
+        losses_count(p, gf_undo_restore(&p->undo), false);
 }
 
 /* Returns false: the step is malformed. */
@@ -230,18 +257,18 @@ static bool step_run(struct gf_node_participant *p)
 {
     struct gf_bytes name = p->words[0];
 
+    GF_ASSERT(p->state & TAKES_STEPS);
+    GF_ASSERT(p->batch->hold.txn.is_prepared == (p->state == PREPARED));
     if (gf_bytes_is(name, "@commit"))
         return commit_step(p);
-    if (p->batch->hold.txn.is_prepared && !gf_bytes_is(name, "@abort"))
+    if (p->state == PREPARED && !gf_bytes_is(name, "@abort"))
         return false;
     if (gf_bytes_is(name, "@lock"))
         return lock_step(p);
+    if (p->state == LOCKING && !gf_bytes_is(name, "@abort") && !gf_bytes_is(name, "@busy"))
+        state_change(p, LOCKING, RUNNING);
     if (gf_bytes_is(name, "@abort")) {
-        p->is_decided = true;
-        if (has_logs(p))
-            gf_logged_abort(&p->batch->hold, &p->undo);
-        else
-            losses_count(p, gf_undo_restore(&p->undo), false);
+        writes_undo(p, TAKES_STEPS);
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (!still_serves(p)) {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
@@ -279,7 +306,7 @@ static void step_answer(struct gf_hold *hold)
         gf_served_refuse(conn);
         return;
     }
-    if (p->is_decided)
+    if (p->state & DECIDED)
         conn_leave(p);
     gf_chain_splice(&conn->out, &p->answer);
     gf_conn_flush_later(conn);
@@ -294,10 +321,31 @@ static void doubt_end(struct gf_node_participant *p)
 
     if (outcome == GF_OUTCOME_ABORTED && gone != 0 && gone != p->coordinator)
         outcome = GF_OUTCOME_UNKNOWN;
-    if (outcome == GF_OUTCOME_ABORTED)
-        losses_count(p, gf_undo_restore(&p->undo), false);
-    else if (outcome == GF_OUTCOME_UNKNOWN)
+    if (outcome == GF_OUTCOME_COMMITTED) {
+        state_change(p, IN_DOUBT, COMMITTED);
+    } else if (outcome == GF_OUTCOME_ABORTED) {
+        writes_undo(p, IN_DOUBT);
+    } else {
+        state_change(p, IN_DOUBT, DROPPED);
         losses_count(p, gf_undo_delete(&p->undo), true);
+    }
+}
+
+static void decide_alone(struct gf_node_participant *p)
+{
+    GF_ASSERT(!p->conn);
+    if (p->state == PREPARED) {
+        state_change(p, PREPARED, IN_DOUBT);
+        if (gf_logged_resolve(&p->batch->hold))
+            state_change(p, IN_DOUBT, COMMITTED);
+        else
+            writes_undo(p, IN_DOUBT);
+    } else if (!has_logs(p) && gf_undo_has_changes(&p->undo)) {
+        state_change(p, RUNNING, IN_DOUBT);
+        doubt_end(p);
+    } else {
+        writes_undo(p, LOCKING | RUNNING);
+    }
 }
 
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
@@ -318,12 +366,9 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
         gf_hold_await(&batch->hold, step_answer);
     }
     batch->hold.killed = batch->hold.acts_for_token = false;
-    if (!p->is_decided && has_logs(p)) {
-        if (!batch->hold.txn.is_prepared || !gf_logged_resolve(&batch->hold))
-            gf_logged_abort(&batch->hold, &p->undo);
-    } else if (!p->is_decided && gf_undo_has_changes(&p->undo)) {
-        doubt_end(p);
-    }
+    if (p->state & TAKES_STEPS)
+        decide_alone(p);
+    GF_ASSERT(p->state & DECIDED);
     gf_undo_deinit(&p->undo);
     p->batch = NULL;
     return GF_TXN_GO;
@@ -351,7 +396,8 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
 
     if (is_new) {
         p = remote->participant = gf_alloc(GF_MEMORY_OTHER, sizeof(*p));
-        *p = (struct gf_node_participant){.conn = conn,
+        *p = (struct gf_node_participant){.state = LOCKING,
+                                          .conn = conn,
                                           .coordinator = gf_served_caller(conn),
                                           .lives_sum = conn->worker->spread->lives_sum};
     }
@@ -363,6 +409,16 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
                          gf_spread_job_aside(conn, participant_run, participant_ended, p)->request);
     else if (p->batch)
         gf_hold_wake(&p->batch->hold);
+}
+
+void gf_node_participant_time(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_node_participant *p = conn->remote ? conn->remote->participant : NULL;
+
+    if (p && p->batch && p->state == LOCKING && gf_txn_time_adopt(&p->batch->hold, words, count))
+        state_change(p, LOCKING, RUNNING);
+    else
+        gf_served_refuse(conn);
 }
 
 void gf_node_participant_leave(struct gf_remote *remote)

@@ -5,6 +5,20 @@
  *
  * Failure: when its circuit ends, or another participant asks about the transaction, it takes no
  * step any more. If it has changed something, it keeps its locks until doubt.h has the outcome.
+ *
+ *   from               to          when
+ *   LOCKING            RUNNING     @time, or the first step that may use a key
+ *   RUNNING            PREPARED    with copies: @prepare has logged a part
+ *   any of these       COMMITTED   @commit; with copies, writes must be PREPARED
+ *   any of these       ABORTED     @abort
+ *   PREPARED           IN_DOUBT    the coordinator is lost
+ *   RUNNING            IN_DOUBT    ... in a cache, after a change
+ *   LOCKING, RUNNING   ABORTED     ... otherwise
+ *   IN_DOUBT           COMMITTED   the other nodes say so
+ *   IN_DOUBT           ABORTED     they say so; or this node is deposed, and its logs decide
+ *   IN_DOUBT           DROPPED     in a cache: they cannot tell
+ *
+ * A step that does not fit the state is another node's mistake. It ends the circuit.
  */
 #pragma once
 
@@ -17,8 +31,11 @@ struct gf_conn;
 struct gf_remote;
 struct gf_worker;
 
-/* gf_node_participant_step - any step of steps.h, but @ask. */
+/* gf_node_participant_step - any step of steps.h, but @ask and @time. */
 void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+/* gf_node_participant_time - @time, which does not wake the fiber. */
+void gf_node_participant_time(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
 /* gf_node_participant_leave - its connection drains or closes. */
 void gf_node_participant_leave(struct gf_remote *remote);

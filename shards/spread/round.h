@@ -23,6 +23,7 @@ struct gf_party {
     /* Of a transaction (coordinator.c). */
     bool has_begun;    /* it has a participant */
     bool has_granted;  /* ... which has granted a lock */
+    bool has_time;     /* ... and needs no @time any more */
     bool is_confirmed; /* it has answered since the last lock of the transaction was granted */
     bool is_token;
     struct gf_chain wanted; /* keys that it is to lock */

@@ -47,6 +47,7 @@ static const struct {
     {"@call", gf_node_participant_step},
     {"@script-call", gf_node_participant_step},
     {"@lock", gf_node_participant_step},
+    {"@time", gf_node_participant_time},
     {"@commit", gf_node_participant_step},
     {"@prepare", gf_node_participant_step},
     {"@abort", gf_node_participant_step},

@@ -9,6 +9,7 @@
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/requests/execute.h"
+#include "shards/scripts/late_keys.h"
 #include "shards/spread/job.h"
 #include "shards/spread/undo.h"
 #include "shards/spread/where.h"
@@ -110,6 +111,19 @@ static bool call_step(const struct step *step)
 
 /* ---- @get and @put --------------------------------------------------------------------------- */
 
+/* To a late key, @get is a read like any other, and @put is a write. */
+static void late_key_treat(const struct step *step, struct gf_bytes key, bool writes,
+                           void (*treat)(struct gf_hold *hold, const struct gf_call *call))
+{
+    struct gf_bytes words[] = {writes ? GF_BYTES("DEL") : GF_BYTES("EXISTS"), key};
+    struct gf_call call = {.words = words, .words_count = GF_COUNT(words)};
+
+    if (!gf_late_keys_possible(&step->batch->hold))
+        return;
+    call.command = gf_registry_find(step->worker->plugins->registry, words[0]);
+    treat(&step->batch->hold, &call);
+}
+
 static bool get_step(const struct step *step)
 {
     struct gf_hold_pace pace;
@@ -121,6 +135,7 @@ static bool get_step(const struct step *step)
     if (step->count != 3 || !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
         !is_held(step, step->words[2]))
         return false;
+    late_key_treat(step, step->words[2], false, gf_late_keys_before);
     place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
     place.pace = gf_hold_pace_init(&pace, &step->batch->hold);
     if (!step->batch->job->request->no_touch)
@@ -168,6 +183,7 @@ static bool put_step(const struct step *step)
         parcel.kind == GF_PARCEL_PIECE || !is_held(step, parcel.key))
         return false;
     gf_undo_before_key(step->undo, parcel.db, parcel.key);
+    late_key_treat(step, parcel.key, true, gf_late_keys_before);
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&
@@ -178,6 +194,7 @@ static bool put_step(const struct step *step)
     if (step->worker->record.on)
         gf_record_key(step->worker, &hold->txn.terms.joint.staged, place.db, place.key,
                       place.now_ms);
+    late_key_treat(step, parcel.key, true, gf_late_keys_after);
     events_emit(step, &parcel);
     gf_undo_after(step->undo);
     step->worker->key_counts.changes++;

@@ -1,6 +1,7 @@
 /* What a coordinator says to a participant on another node, and what that answers.
  *
  *   @lock mode id version flags keys   ":0" with the locks, another enum gf_txn_verdict without
+ *   @time time_ms sent_ms              nothing; the time of all its further steps (time.h)
  *   @call db resp words...             the command's reply
  *   @script-call db resp words...      the same for a redis.call
  *   @get db key                        its parcel (nodes/parcel.h) and the time; or an error

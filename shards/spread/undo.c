@@ -40,7 +40,7 @@ struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struc
         .keyspace = gf_partition_keyspace(hold->worker->partitions[place.partition], db),
         .db = db,
         .key = key,
-        .now_ms = gf_batch_clock_ms(gf_container(hold, struct gf_batch, hold)),
+        .now_ms = hold->slice.now_ms,
     };
 }
 
@@ -64,7 +64,6 @@ static void records_unlist(struct gf_undo *undo)
     }
 }
 
-/* A command that began earlier may still see a key that has expired, so the time is the hold's. */
 static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
 {
     struct gf_hold *hold = &undo->batch->hold;
@@ -80,7 +79,6 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
     record->keyed.hash = hash;
     record->is_listed = true;
     gf_key_table_add(&undo->keys, &record->keyed);
-    place.now_ms = hold->slice.now_ms;
     object = gf_parcel_find(&place);
     record->had_value = object != NULL;
     if (object && gf_parcel_memory(&place, object) > GF_UNDO_SIZE_MAX)
@@ -243,12 +241,17 @@ static bool key_undo(struct gf_undo *undo, const struct gf_undo_record *record, 
     struct gf_parcel_place place = gf_undo_place_of(hold, record->keyed.db, record->keyed.key);
     struct gf_loader loader = gf_loader_of(gf_buf_bytes(&record->parcel));
     struct gf_parcel parcel;
+    bool is_lost, is_evicted;
 
     if (!restores || !gf_parcel_load(&loader, UINT32_MAX, &parcel))
         parcel = (struct gf_parcel){.key = place.key};
     restores = gf_parcel_store(&parcel, &place, NULL) && parcel.kind == GF_PARCEL_WHOLE;
-    gf_events_gone(&hold->worker->events, place.db, place.key, 0, NULL);
-    return record->had_value && !restores;
+    is_lost = record->had_value && !restores;
+    is_evicted = is_lost && !hold->worker->durable.serving;
+    hold->worker->counters.keys_evicted += is_evicted;
+    gf_events_gone(&hold->worker->events, place.db, place.key, is_evicted ? GF_EVENT_EVICTED : 0,
+                   is_evicted ? "evicted" : NULL);
+    return is_lost;
 }
 
 static uint64_t undo_all(struct gf_undo *undo, bool restores)
@@ -267,6 +270,11 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
             it->is_lost = key_undo(undo, it, restores);
         lost_count += it->is_lost;
     }
+    if (lost_count > 0 && !hold->worker->durable.serving)
+        gf_incident_log(hold->worker, GF_INCIDENT_PEER,
+                        "cluster: a command over several nodes was cut short; %llu of its keys "
+                        "could not be restored, and are deleted",
+                        (unsigned long long)lost_count);
     return lost_count;
 }
 

@@ -2,7 +2,7 @@
  *
  * Before the first write to a key, it keeps the key as a parcel. A value above GF_UNDO_SIZE_MAX
  * gets no such record, because each write would copy it. If that one is changed and must be undone,
- * it is deleted: a cache may lose a key, and must not keep half of a transaction. With copies, it
+ * it is evicted: a cache may lose a key, and must not keep half of a transaction. With copies, it
  * then comes back from the log (logged.h).
  *
  * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
@@ -47,5 +47,5 @@ uint64_t gf_undo_delete(struct gf_undo *undo);
  * and forgets that they are lost. false: none is left. */
 bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_buf *keys);
 
-/* gf_undo_place_of - of a key that the hold has. */
+/* gf_undo_place_of - of a key that the hold has, at the hold's time. */
 struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struct gf_bytes key);

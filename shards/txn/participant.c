@@ -228,5 +228,8 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
 void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *p)
 {
     GF_ASSERT(p->outgoing.to == worker->core->id);
+    /* This turn may have begun before the coordinator's. No key may go back in time. */
+    if (p->sent_us > worker->core->wall_us)
+        worker->core->wall_us = p->sent_us;
     step_end(worker, p, step_do(worker, p));
 }

@@ -108,7 +108,9 @@ struct gf_participant {
     bool has_run;
     bool is_pinned; /* the core's heap: a paused command keeps pointers */
     bool is_prepared;
-    uint64_t taken_us;              /* the core's clock when the partitions were last lent */
+    uint64_t taken_us;              /* the core's clock at its last lock or loan */
+    uint64_t sent_us;               /* the coordinator's when this step left */
+    uint64_t dated_ms;              /* its locks keep at least what was alive then */
     uint64_t position;              /* COMMIT: of the log, for what was seen or changed */
     struct gf_staged_entry *staged; /* for this core's log; owned */
     struct gf_claim claim;          /* while it waits */

@@ -96,6 +96,10 @@ static void partitions_sift(struct gf_participant *p)
  * from removing what a running script still sees there. */
 static void keys_locked(struct gf_worker *worker, struct gf_participant *p, uint32_t count)
 {
+    uint64_t dated_ms = p->step == GF_STEP_LOCK ? worker->locks.now_ms : p->terms->since_ms;
+
+    if (p->keys_locked == 0 || dated_ms > p->dated_ms)
+        p->dated_ms = dated_ms;
     for (uint32_t i = p->keys_locked; p->uses && i < count; i++) {
         uint16_t id = p->key_partitions[i];
 
@@ -107,10 +111,21 @@ static void keys_locked(struct gf_worker *worker, struct gf_participant *p, uint
     p->keys_had = count;
 }
 
+/* A transaction over nodes learns its time after its first locks, and that time may be earlier. */
+static void keys_backdate(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (!p->uses || p->terms->since_ms >= p->dated_ms)
+        return;
+    p->dated_ms = p->terms->since_ms;
+    for (uint32_t i = 0; i < p->keys_locked; i++)
+        gf_locks_backdate(&worker->locks, p->key_partitions[i], p->hashes[i], p->dated_ms);
+}
+
 /* The locks hold wanted_claim for it. */
 static void wanted_locked(struct gf_worker *worker, struct gf_participant *p)
 {
     if (!p->terms->is_whole) {
+        p->taken_us = worker->core->wall_us;
         keys_locked(worker, p, p->keys_count);
         return;
     }
@@ -257,6 +272,7 @@ void gf_participant_unborrow(struct gf_worker *worker, struct gf_participant *p)
 {
     if (!p->has_taken || p->has_all)
         return;
+    keys_backdate(worker, p);
     partitions_return(worker, p, p->keys_had);
     if (p->uses)
         partitions_sift(p);

@@ -37,6 +37,7 @@ static void participant_send(struct gf_txn *txn, struct gf_participant *p)
     p->step = p->next;
     p->next = GF_STEP_NONE;
     p->verdict = GF_TXN_GO;
+    p->sent_us = txn->worker->core->wall_us;
     txn->out_count++;
     if (!gf_participant_is_remote(p)) {
         gf_participant_arrive(txn->worker, p);
@@ -175,8 +176,12 @@ static void all_locked(struct gf_txn *txn)
         return;
     }
     for (uint32_t i = 0; i < txn->count; i++) {
-        if (!txn->participants[i].has_run)
-            txn->participants[i].next = GF_STEP_RUN;
+        struct gf_participant *p = &txn->participants[i];
+
+        if (p->taken_us / 1000 > txn->terms.since_ms)
+            txn->terms.since_ms = p->taken_us / 1000;
+        if (!p->has_run)
+            p->next = GF_STEP_RUN;
     }
     gf_txn_send(txn, txn->done);
 }

@@ -576,6 +576,7 @@ static const struct episode extras[] = {
     {.name = "newcomer", .play = sim_trial_newcomer, .is_planned = true},
     {.name = "users", .play = change_users},
     {.name = "skew", .play = sim_trial_skew},
+    {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "wait", .play = sim_trial_wait, .needs_copies = true, .shape = shape_async},

@@ -22,6 +22,9 @@ void sim_trial_maroon(struct sim_cluster *cluster);
 void sim_trial_suspend(struct sim_cluster *cluster);
 void sim_trial_overtake(struct sim_cluster *cluster);
 
+/* Of times to live (deadlines.c). It also suits a cache. */
+void sim_trial_deadlines(struct sim_cluster *cluster);
+
 /* Of memory and disks (limits.c). The first gives the cluster its shape, and returns its size. */
 uint32_t sim_trial_shape_bulky(struct sim_cluster *cluster);
 void sim_trial_pin(struct sim_cluster *cluster);
