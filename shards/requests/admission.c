@@ -132,6 +132,13 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* EXEC locks the watched keys, even if none of its commands has a key. */
+static bool checks_watches(const struct gf_admission *a)
+{
+    return a->conn->transaction && gf_transaction_is_exec(a->command) &&
+           !gf_list_empty(&a->conn->watches);
+}
+
 /* The log is still being read. Transactions are refused, because they may use any key. */
 static enum gf_admission_verdict check_loading(struct gf_admission *a)
 {
@@ -139,7 +146,7 @@ static enum gf_admission_verdict check_loading(struct gf_admission *a)
         a->worker->attention &= ~(uint32_t)GF_ATTENTION_LOADING;
         return GF_ADMIT_GO;
     }
-    if ((a->command->flags & GF_LOADING_OK) ||
+    if (((a->command->flags & GF_LOADING_OK) && !checks_watches(a)) ||
         (!a->conn->transaction && gf_loading_admits(a->worker, a->command, a->words)))
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_LOADING);
@@ -254,6 +261,11 @@ static enum gf_admission_verdict check_scripts_user(struct gf_admission *a)
         return GF_ADMIT_GO;
     gf_permit_reply(refusal, a->reply);
     return GF_ADMIT_REFUSE;
+}
+
+static enum gf_admission_verdict check_source(struct gf_admission *a)
+{
+    return a->conn && was_queued_elsewhere(a) ? GF_ADMIT_GO : gf_source_mode_check(a);
 }
 
 /* The log must have room for what a write changes. */
@@ -456,7 +468,7 @@ const struct gf_check gf_checks[] = {
     {check_headroom,                 CLIENT | QUEUE | EXEC,                     GF_ATTENTION_LARGE |
                                                                                 GF_ATTENTION_MULTI,        0},
     {check_wait,                     CLIENT         | EXEC,                     0,                         GF_ODD_HOME},
-    {gf_source_mode_check,           CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_SOURCE,       0},
+    {check_source,                   CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_SOURCE,       0},
     {check_gate,                     CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_GATE,         0},
     {check_version,                  CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_VERSION,      0},
     {gf_script_mode_check_write,                                        SCRIPT, 0,                         GF_ODD_SCRIPT},

@@ -115,6 +115,8 @@ void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_com
     request->repeats_left = (command->flags & (GF_READ | GF_WRITE)) == GF_READ ? REPEATS_MAX : 0;
     gf_request_keep_words(request, words, count);
     request_send(conn, node, request);
+    if (GF_UNLIKELY(gf_command_sees_names(command)))
+        gf_conn_hold(conn); /* until gf_request_home, as on one node */
 }
 
 void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_command *exec)

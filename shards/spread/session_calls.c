@@ -6,6 +6,7 @@
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
+#include "shards/requests/execute.h"
 #include "shards/settings/scope.h"
 #include "shards/spread/listeners.h"
 #include "shards/spread/locks.h"
@@ -481,6 +482,8 @@ bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
 static enum gf_txn_verdict shared_change(struct gf_batch *batch, const struct gf_call *call,
                                          struct gf_conn *conn)
 {
+    if ((call->command->flags & GF_GROWS) && !gf_worker_has_room(conn->worker, 0))
+        return GF_TXN_NO_MEMORY; /* in a job, the command leaves that check to its caller */
     (void)gf_coordinator_begin(batch, false);
     if (gf_node_locks_want_token(batch) == GF_TXN_GO)
         (void)gf_session_call_on_conn(batch, call, conn);
