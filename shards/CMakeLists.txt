@@ -144,6 +144,7 @@ gf_library(shards
   spread/listeners.c
   spread/locks.c
   spread/logged.c
+  spread/missed_events.c
   spread/participant.c
   spread/round.c
   spread/route.c

@@ -17,6 +17,7 @@
 #include "shards/spread/forward.h"
 #include "shards/spread/listeners.h"
 #include "shards/spread/locks.h"
+#include "shards/spread/missed_events.h"
 #include "shards/spread/participant.h"
 #include "shards/spread/route.h"
 #include "shards/spread/script_search.h"
@@ -104,6 +105,7 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
         for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++)
             spread->lives_sum += worker->directory->map.nodes[node].life;
         listeners_renew(worker);
+        gf_missed_events_look(worker);
     }
     gf_spread_wake_all(spread);
 }

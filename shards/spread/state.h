@@ -24,6 +24,7 @@ struct gf_spread {
     struct gf_list preparing;  /* of logged.c */
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
     uint64_t lives_sum;        /* of the nodes in the map */
+    uint64_t map_version;      /* up to which missed_events.c has looked for lost nodes */
     uint64_t dropped_count;    /* rises when a participant has deleted what it had written */
     enum gf_announcement announcement;
     bool may_have_skipped; /* it has sent messages without a lease, so perhaps by an old map */
