@@ -50,7 +50,8 @@ class Attempt(NamedTuple):
     flags: list
 
     def uses_data(self):
-        return b"write" in self.flags or b"readonly" in self.flags
+        """But DEBUG DIGEST, which is there to look at a node's own copy."""
+        return b"write" in self.flags or (b"readonly" in self.flags and b"admin" not in self.flags)
 
 
 def attempts_for(node):

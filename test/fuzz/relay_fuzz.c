@@ -398,6 +398,8 @@ static const char *usual_reply(struct gf_bytes name)
         return ":1";
     if (gf_bytes_is(name, "@heritage"))
         return "$0  ";
+    if (gf_bytes_is(name, "@time"))
+        return "";
     return gf_bytes_is(name, "@event") || gf_bytes_is(name, "@scout") ? "" : "+OK";
 }
 
