@@ -114,6 +114,7 @@ foreach(episode follow backup)
               COMMAND sim_outside --seeds 1..6 --episode ${episode})
 endforeach()
 
+add_subdirectory(types)
 add_subdirectory(search)
 gf_add_test(sim_search BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_search --seeds 1..3)
 

@@ -1,0 +1,13 @@
+add_library(sim_types_world OBJECT episodes.c trial.c samples.c ../../module/tally.c
+            ../outside/capture.c ../outside/load.c ../outside/restore.c
+            ../cluster/scenes/probe.c ../cluster/scenes/stage.c)
+set_source_files_properties(../../module/tally.c PROPERTIES
+                            INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/include/gofish)
+target_link_libraries(sim_types_world PUBLIC sim_world tools_backup)
+
+add_executable(sim_types)
+target_link_libraries(sim_types PRIVATE sim_types_world sim_nodes sim_world)
+set_target_properties(sim_types PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+gf_add_test(sim_types BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_types --seeds 1..6)
+sim_plants(sim_types sim_types_world)
