@@ -17,10 +17,12 @@ struct gf_key_walk {
     uint32_t partition;
     uint32_t db;
     struct gf_script_caller caller;
-    bool queued; /* in a transaction or a script */
+    bool queued;       /* in a transaction or a script */
+    bool reads_values; /* so it waits at a value that a long command is using */
     uint64_t cursor;
-    uint32_t misses; /* steps of a queued walk that found a partition on loan */
-    bool gave_up;    /* after too many of them: the answer is GF_MSG_SLOT_IN_USE */
+    uint64_t stopped_ns; /* since when it waits there; or 0 */
+    uint32_t misses;     /* steps of a queued walk that found that, or a partition on loan */
+    bool gave_up;        /* it has waited enough: the answer is GF_MSG_SLOT_IN_USE */
 };
 
 /* gf_key_walk_of - within the `run` of a session command. */

@@ -15,7 +15,6 @@
 #include "shards/placement/directory.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
-#include "shards/scripts/hold.h"
 #include "shards/server.h"
 #include "shards/settings/slot_metrics.h"
 #include "shards/worker.h"
@@ -91,13 +90,10 @@ static void costs_add(struct stats_fanout *stats, const struct gf_slot_usage *sl
     }
 }
 
-/* A long command may be in the middle of a value whose key it has locked. */
 static size_t key_memory(const struct gf_worker *worker, const struct gf_object *object)
 {
     const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
 
-    if (gf_locks_has_holder(&worker->locks, gf_hold_key_of(worker, gf_object_key(object)).hash))
-        return gf_object_memory(object);
     return gf_type_memory(types[gf_object_type(object)], object, MEMORY_SAMPLES, NULL);
 }
 
@@ -121,6 +117,7 @@ static void stats_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
         return;
     }
     own->worker = worker;
+    own->walk.reads_values = query_shows(&own->stats->query, MEMORY);
     for (own->seen = 0; own->index < worker->owned_count; own->index++) {
         own->walk.partition = worker->owned[own->index];
         if (!own->stats->is_needed[own->walk.partition])

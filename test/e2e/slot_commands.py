@@ -206,6 +206,22 @@ class SlotStats(Case):
         self.assertEqual(list(stats(self.client, "ORDERBY memory-bytes LIMIT 2").items()), [
             (A, {"key-count": 1, "memory-bytes": a}), (B, {"key-count": 2, "memory-bytes": sum(b)})])
 
+    def test_memory_of_a_locked_collection(self):
+        self.enable("mem")
+        self.client.call("SADD", "a", *range(30000))
+        size = directly(self.client, "MEMORY", "USAGE", "a")
+        words = ("CLUSTER", "SLOT-STATS", "SLOTSRANGE", A, A)
+        other = self.connect()
+        for _ in range(5):
+            other.send_raw(encode(["SUNIONSTORE", "b", "a", "a"]))
+            for _ in range(5):
+                self.assertGreater(directly(self.client, *words)[0][1][3], size / 2)
+            other.read()
+        own = plain(self.client.pipeline([("MULTI",), ("SCARD", "a"), words, ("EXEC",)])[-1])[1]
+        self.assertGreater(own[0][1][3], size / 2)
+        own = directly(self.client, "EVAL", "return redis.call(unpack(ARGV))", 1, "a", *words)
+        self.assertGreater(own[0][1][3], size / 2)
+
     def test_costs(self):
         self.enable("net")
         self.client.pipeline([("SET", "a", 1), ("GET", "a"), ("MGET", "b", "{b}1")])
