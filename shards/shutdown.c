@@ -14,6 +14,7 @@
 #include "shards/cluster/node.h"
 #include "shards/forward/gate.h"
 #include "shards/indexes/indexes.h"
+#include "shards/log/upkeep.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/publish.h"
 #include "shards/peers/identity.h"
@@ -138,6 +139,7 @@ void gf_shutdown_poll(struct gf_worker *worker)
         gf_spread_holds_stop(worker))
         return;
     if (shutdown->since_ms == 0) {
+        gf_upkeep_log_time(worker);
         shutdown->since_ms = now_ms;
         gf_listeners_stop(worker);
         gf_loading_leave(worker);

@@ -9,6 +9,7 @@
 #include "shards/export/tap.h"
 #include "shards/figures/usage.h"
 #include "shards/indexes/indexes.h"
+#include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
@@ -61,6 +62,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_cursors_tick,
     gf_heat_tick,
     gf_stamps_tick,
+    gf_upkeep_tick,
     gf_durable_tick,
     gf_tracking_settle,
     gf_catalog_tick,

@@ -2,7 +2,10 @@
 #include "shards/log/upkeep.h"
 
 #include "raft/journal.h"
+#include "shards/memory/expiry.h"
 #include "shards/worker.h"
+
+#define LEAD_MIN_US 100000u /* of the server's clock; a restart outlasts a smaller one */
 
 /* In a cluster, a change that is not recorded would make the nodes differ. */
 bool gf_worker_follows(const struct gf_worker *worker)
@@ -61,4 +64,33 @@ void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
 {
     if (worker->record.on && gf_serving_has(worker->durable.serving, partition))
         gf_record_expired(worker, partition, until_ms);
+}
+
+/* One step is enough, because a start takes the latest time of all logs. */
+void gf_upkeep_log_time(struct gf_worker *worker)
+{
+    bool has_removed = worker->counters.keys_expired + worker->counters.fields_expired > 0;
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    if (!worker->record.on || gf_record_is_replicated(&worker->record) || worker->loading.moves ||
+        gf_upkeep_keeps_expired(worker))
+        return;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+
+        if (gf_locks_let_tidy(&worker->locks, id) &&
+            (has_removed || gf_expiry_has_any(worker->partitions[id]))) {
+            worker->record.states[id].expired_ms = 0; /* however recent the last step is */
+            gf_record_expired(worker, id, gf_locks_held_since(&worker->locks, id, now_ms));
+            return;
+        }
+    }
+}
+
+void gf_upkeep_tick(struct gf_worker *worker)
+{
+    struct gf_driver *driver = worker->core->driver;
+
+    if (worker->core->wall_us > driver->ops->wall_us(driver) + LEAD_MIN_US)
+        gf_upkeep_log_time(worker);
 }

@@ -11,6 +11,13 @@ struct gf_worker;
  * together with recording; the role in the view switches a little earlier or later. */
 bool gf_worker_follows(const struct gf_worker *worker);
 
+/* gf_upkeep_log_time - a single node with expiring data logs EXPIRED. So its next start does not go
+ * back behind this time, whatever the system's clock shows. Clusters have promise.h. */
+void gf_upkeep_log_time(struct gf_worker *worker);
+
+/* gf_upkeep_tick - does that while the server's clock is ahead of the system's. */
+void gf_upkeep_tick(struct gf_worker *worker);
+
 /* For memory/hooks.h, which describes them. */
 bool gf_upkeep_has_log(const struct gf_worker *worker);
 bool gf_upkeep_is_replaying(const struct gf_worker *worker);

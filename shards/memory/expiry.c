@@ -15,7 +15,7 @@
 #define REPLAY_BUCKETS_MIN 8u
 #define REPLAY_BUCKET_SIZE 256u /* bytes of the log that take about as long as a bucket */
 
-static bool has_expiries(const struct gf_partition *partition)
+bool gf_expiry_has_any(const struct gf_partition *partition)
 {
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         const struct gf_keyspace *keyspace = partition->databases[db];
@@ -75,7 +75,7 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
     uint64_t begin_ns;
     bool more;
 
-    if (!has_expiries(partition) || worker->memory_hooks->keeps_expired(worker))
+    if (!gf_expiry_has_any(partition) || worker->memory_hooks->keeps_expired(worker))
         return false;
     begin_ns = gf_core_clock_ns(worker->core);
     more = partition_search(worker, partition);

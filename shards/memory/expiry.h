@@ -23,6 +23,9 @@ struct gf_pace;
 struct gf_partition;
 struct gf_worker;
 
+/* gf_expiry_has_any - some key or field of the partition has an expiry. */
+bool gf_expiry_has_any(const struct gf_partition *partition);
+
 /* gf_expiry_slice - removes some of what has expired in a partition that is here
  * (gf_locks_let_tidy). Returns whether there is more to do. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);

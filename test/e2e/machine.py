@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import pathlib
 import resource
 import subprocess
 import sys
@@ -123,6 +124,41 @@ class Clock(unittest.TestCase):
             server.restart(*DURABLE, "--clock-max-lead", 60)
             self.assertLess(server_time(server), time.time() + 1)
             self.assertIn("more than clock-max-lead", server.stderr())
+
+    def test_an_expired_key_stays_away_after_a_stop(self):
+        self.shift(3600)
+        with start_server(*DURABLE, "--enable-debug-command", "yes", cores=2) as server:
+            with server.client() as client:
+                client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+                client.call("SET", "lock", "1", "EX", 600)
+                self.shift(7200)
+                self.assertTrue(eventually(lambda: client.call("EXISTS", "lock").value == 0, 20))
+            server.end()
+            self.shift(0)
+            server.restart(*DURABLE)
+            with server.client() as client:
+                self.assertEqual(client.call("EXISTS", "lock").value, 0)
+
+    def test_an_expired_key_stays_away_after_a_crash(self):
+        self.shift(3600)
+        with start_server(*DURABLE, "--enable-debug-command", "yes", cores=1) as server:
+            with server.client() as client:
+                def logged():
+                    with min(pathlib.Path(server.directory).glob("logs-1/*/*.log")).open("rb") as file:
+                        return file.read(1 << 20)
+
+                client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+                client.call("SET", "lock", "1", "EX", 600)
+                self.shift(7200)
+                self.assertTrue(eventually(lambda: client.call("EXISTS", "lock").value == 0, 20))
+                self.shift(0)
+                for _ in range(3):   # a write begins when the one before has ended
+                    before = logged()
+                    self.assertTrue(eventually(lambda before=before: logged() != before, 20))
+            server.kill()
+            server.restart(*DURABLE)
+            with server.client() as client:
+                self.assertEqual(client.call("EXISTS", "lock").value, 0)
 
 
 class Pinning(unittest.TestCase):
