@@ -1,6 +1,8 @@
 /* Tracks a leader's joints from their parts to their committed DONEs. See open_joints.h. */
 #include "shards/log/open_joints.h"
 
+#include <stdlib.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/log/draft.h"
@@ -163,6 +165,38 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
         shares_close(worker, &open->settle);
 }
 
+static int number_compare(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+/* Sorts the numbers, and keeps one of each in the front. Returns how many those are. */
+static uint32_t repeats_drop(uint64_t *numbers, uint32_t count)
+{
+    uint32_t kept = 0;
+
+    qsort(numbers, count, sizeof(*numbers), number_compare);
+    for (uint32_t i = 0; i < count; i++) {
+        if (kept == 0 || numbers[i] != numbers[kept - 1])
+            numbers[kept++] = numbers[i];
+    }
+    return kept;
+}
+
+/* A follower adds restated outcomes to those that it has. If it restated them all as the next
+ * leader, they would double with each rewrite that follows a change of leader. */
+static void outcomes_thin(struct gf_outcomes *outcomes)
+{
+    uint64_t *young = outcomes->numbers + outcomes->old_count;
+    uint32_t young_count = repeats_drop(young, outcomes->count - outcomes->old_count);
+
+    outcomes->old_count = repeats_drop(outcomes->numbers, outcomes->old_count);
+    memmove(outcomes->numbers + outcomes->old_count, young, young_count * sizeof(*young));
+    outcomes->count = outcomes->old_count + young_count;
+}
+
 void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_open_joints *open = worker->record.open_joints;
@@ -171,6 +205,8 @@ void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
                                              : &open->partitions[partition].outcomes;
     uint64_t floor = is_spread ? 1 : lowest_of_node(worker->server);
 
+    if (is_spread && outcomes->count > 0)
+        outcomes_thin(outcomes);
     for (uint32_t i = 0; i < outcomes->count; i++) {
         if (floor != 0 && outcomes->numbers[i] >= floor)
             gf_record_outcome(worker, partition, GF_ENTRY_DONE, outcomes->numbers[i]);
