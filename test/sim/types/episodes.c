@@ -6,6 +6,8 @@
 #include "modules/keyspace/type.h"
 #include "modules/registry.h"
 #include "shards/export/roster.h"
+#include "shards/log/joint_commit.h"
+#include "shards/log/replay_joint.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/scenes/stage.h"
 #include "sim/outside/capture.h"
@@ -73,6 +75,18 @@ static void drain_order(struct sim_member *member, const char *option)
     sim_side_insist((struct sim_side){member, 1}, request, "");
 }
 
+/* A trial makes two transactions over nodes at most. A rewrite may restate each twice: as an
+ * old outcome, and as a young one. */
+static void outcomes_check(const struct sim_trial *trial, struct sim_member *leader)
+{
+    struct gf_worker *worker = sim_stage_enter(leader, trial->partition);
+    uint32_t count = gf_replay_outcomes(&worker->replay, trial->partition)->count;
+
+    gf_core_enter(NULL);
+    if (count > 2 * 2 * trial->number)
+        sim_fail(leader->node.world, "a rewrite restates %u outcomes", count);
+}
+
 /* A cache sends its values. With copies the new member gets the log, so a rewrite makes pieces. */
 static bool move_play(struct sim_trial *trial)
 {
@@ -82,7 +96,11 @@ static bool move_play(struct sim_trial *trial)
 
     if (cluster->has_copies) {
         drain_order(source, "");
-        has_hit = rewrite_strike(trial);
+        sim_faults_rewrite(sim_trial_owner(trial));
+        SIM_RUN_UNTIL(cluster, 2, sim_trial_is_in_pieces(trial));
+        if (sim_trial_is_in_pieces(trial))
+            outcomes_check(trial, sim_trial_owner(trial));
+        has_hit = sim_trial_strike(trial, sim_trial_is_in_pieces);
     } else {
         struct sim_probe probe; /* the move may end before the order is answered */
 
@@ -222,8 +240,9 @@ static void trial_play(struct sim_trial *trial, const struct episode *episode)
 {
     struct sim_cluster *cluster = trial->nodes.first->cluster;
 
-    if (trial->fate == SIM_EVICTED && trial->type->id == GF_TYPE_REVISIONS)
-        return; /* gf_object_is_unevictable */
+    if (trial->type->id == GF_TYPE_REVISIONS &&
+        (trial->fate == SIM_EVICTED || episode->copies == 1))
+        return; /* a tree is never evicted, and a cache has none */
     for (uint32_t attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         trial->number++;
         sim_cluster_say(cluster, "TRIAL %u: %s, fate %d", trial->number, trial->type->name,

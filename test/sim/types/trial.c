@@ -11,6 +11,7 @@
 
 #define TAG "{t}"
 #define SLOW_TURN_NS (300 * SIM_US)
+#define BEGIN_TIMEOUTS 8   /* of elections, until a copy begins */
 #define DELAY_STEPS_MAX 20 /* between the beginning of a copy and the fate */
 
 static const uint32_t elements_counts[SIM_BULKS_COUNT] = {[SIM_LARGE] = 45, [SIM_SMALL] = 1};
@@ -173,7 +174,7 @@ bool sim_trial_strike(const struct sim_trial *trial,
     bool was_midway;
 
     sim_probe_open(&probe, owner);
-    SIM_RUN_UNTIL(owner->cluster, SIM_STAGE_PATIENCE, is_midway(trial));
+    SIM_RUN_UNTIL(owner->cluster, BEGIN_TIMEOUTS, is_midway(trial));
     for (uint64_t left = sim_below(owner->node.world, DELAY_STEPS_MAX); left > 0; left--)
         sim_cluster_step(owner->cluster);
     SIM_RUN_UNTIL(owner->cluster, SIM_STAGE_PATIENCE, gf_locks_idle(&worker->locks));
