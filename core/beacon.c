@@ -43,6 +43,7 @@ struct gf_beacon {
     bool runs;
     uint64_t rest_ns;
     _Atomic uint32_t busy_looks;
+    _Atomic bool hears_busy; /* on some line */
     struct watch watches[GF_CORES_MAX];
     uint32_t watches_count;
     uint32_t lines_count;
@@ -158,10 +159,14 @@ static void *beacon_main(void *context)
     pthread_mutex_lock(&beacon->mutex);
     while (beacon->runs) {
         bool is_busy = cores_look(beacon);
+        bool hears_busy = false;
 
         busy_note(&beacon->busy_looks, is_busy);
-        for (uint32_t i = 0; i < beacon->lines_count; i++)
+        for (uint32_t i = 0; i < beacon->lines_count; i++) {
             line_serve(&beacon->lines[i], is_busy);
+            hears_busy |= gf_beacon_hears_busy(beacon, i);
+        }
+        atomic_store(&beacon->hears_busy, hears_busy);
         beacon_rest(beacon);
     }
     pthread_mutex_unlock(&beacon->mutex);
@@ -232,6 +237,11 @@ bool gf_beacon_is_connected(const struct gf_beacon *beacon, uint32_t line)
 bool gf_beacon_is_busy(const struct gf_beacon *beacon)
 {
     return atomic_load(&beacon->busy_looks) > 0;
+}
+
+bool gf_beacon_hears_any_busy(const struct gf_beacon *beacon)
+{
+    return atomic_load(&beacon->hears_busy);
 }
 
 bool gf_beacon_hears_busy(const struct gf_beacon *beacon, uint32_t line)

@@ -34,3 +34,4 @@ bool gf_beacon_is_connected(const struct gf_beacon *beacon, uint32_t line);
 /* Whether this process, or the one at the end of a line, was busy a moment ago. On any thread. */
 bool gf_beacon_is_busy(const struct gf_beacon *beacon);
 bool gf_beacon_hears_busy(const struct gf_beacon *beacon, uint32_t line);
+bool gf_beacon_hears_any_busy(const struct gf_beacon *beacon);

@@ -173,6 +173,7 @@ gf_library(shards
   nodes/joining.c
   nodes/lanes.c
   nodes/legacy.c
+  nodes/lines.c
   nodes/map_group.c
   nodes/map_recovery.c
   nodes/move_in.c
@@ -185,6 +186,7 @@ gf_library(shards
   nodes/parcel.c
   nodes/reach.c
   nodes/registrar.c
+  nodes/releases.c
   nodes/room.c
   nodes/strays.c
   nodes/wave.c
@@ -229,6 +231,7 @@ gf_library(shards
   peers/welcome.c
   peers/wire.c
   cluster/conversion.c
+  cluster/health.c
   cluster/node.c
   cluster/office.c
   cluster/outlook.c

@@ -542,9 +542,10 @@ int gf_server_run(struct gf_server *server)
         threads[core] = gf_server_thread(server, core);
         threads[core].pin = pin;
     }
-    if (server->charter.seats_count > 0)
-        server->beacon = gf_beacon_create(server->charter.seats_count,
-                                          server->settings.cluster_election_timeout * 1000000u);
+    if (server->identity)
+        server->beacon =
+            gf_beacon_create(gf_identity_is_spread(server) ? GF_NODES_MAX : GF_SEATS_MAX,
+                             server->settings.cluster_election_timeout * 1000000u);
     error = gf_threads_start(threads, server->cores_count);
     if (error == GF_OK) {
         if (server->beacon && !gf_beacon_start(server->beacon, threads, server->cores_count))

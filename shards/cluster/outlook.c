@@ -9,7 +9,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define AHEAD_MAX_US 100000u /* a follower's clock that is further ahead is set back */
+#define AHEAD_MAX_US 100000u   /* a follower's clock that is further ahead is set back */
+#define LEAD_SAID_US 10000000u /* of the log over the clock; far more than a leader promises */
 
 static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_role role,
                                        const struct gf_round_report *report)
@@ -47,10 +48,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_CURRENT;
     if (standing->lag_ms > worker->settings.cluster_election_timeout)
         status.flags |= GF_NODE_LAGGING;
-    if (atomic_load(&worker->server->stopping) != 0)
-        status.flags |= GF_NODE_STOPPING;
-    if (atomic_load(&worker->server->is_leaving))
-        status.flags |= GF_NODE_LEAVING;
+    status.flags |= gf_health_of_process(worker);
     gf_access_passwords(worker, status.passwords);
     if (gf_access_lacks_common_password(&worker->view))
         status.flags |= GF_NODE_OTHER_PASSWORD;
@@ -197,9 +195,15 @@ void gf_outlook_set_clock(struct gf_worker *worker, const struct gf_round_report
     uint64_t time_us = gf_peers_time_us(worker);
     uint64_t logged_us = report->clock_ms * 1000;
     uint64_t floor_us = logged_us > time_us ? logged_us : time_us;
+    bool follows_log = report->standing.leads_all && report->is_applied;
 
     if (may_lower && core->wall_us > floor_us + AHEAD_MAX_US)
         gf_clock_lower(gf_core_node_clock(core), core->now_ns, floor_us);
-    gf_core_raise_clock(core,
-                        report->standing.leads_all && report->is_applied ? floor_us : time_us);
+    if (follows_log && logged_us > time_us + LEAD_SAID_US &&
+        logged_us > core->wall_us + LEAD_SAID_US)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: the log is %.1f s ahead of the nodes' clocks: the cluster's clock "
+                    "goes on from there, and runs 1 %% slower until they agree",
+                    (double)(logged_us - time_us) / 1e6);
+    gf_core_raise_clock(core, follows_log ? floor_us : time_us);
 }

@@ -6,7 +6,6 @@
 #include "shards/cluster/node.h"
 #include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
-#include "shards/log/compact_room.h"
 #include "shards/log/ahead.h"
 #include "shards/log/promise.h"
 #include "shards/log/replay_pieces.h"
@@ -17,7 +16,6 @@
 #include "shards/worker.h"
 
 #define STUCK_TIMEOUTS 40u
-#define HUNG_TIMEOUTS 4u /* election timeouts without a write: the disk counts as bad */
 
 static bool is_steady(const struct gf_worker *worker, const struct gf_round_core *core)
 {
@@ -127,22 +125,6 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
 
 /* ---- reports --------------------------------------------------------------------------------- */
 
-static bool disk_is_bad(const struct gf_worker *worker, struct gf_round_core *core)
-{
-    const struct gf_journal *journal = worker->durable.journal;
-    uint64_t limit_ns = HUNG_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
-    uint64_t waiting = gf_journal_waiting(journal);
-    bool has_written = gf_journal_written(journal) != core->written || waiting < core->waiting;
-
-    if (has_written || !gf_journal_busy(journal) || waiting == 0 ||
-        gf_peers_is_busy(worker, worker->view.self))
-        core->written_ns = worker->core->now_ns;
-    core->waiting = waiting;
-    core->written = gf_journal_written(journal);
-    return gf_journal_room(journal) != SIZE_MAX ||
-           worker->core->now_ns - core->written_ns > limit_ns;
-}
-
 static bool is_stuck(const struct gf_worker *worker, struct gf_round_core *core)
 {
     uint64_t limit_ns = STUCK_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
@@ -162,12 +144,12 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->standing = gf_replicas_standing(worker->durable.replicas);
     report->is_steady = report->standing.tenure == core->tenure;
     report->is_settled = gf_journal_settled(journal) == gf_journal_position(journal);
-    report->flags = disk_is_bad(worker, core) ? GF_NODE_BAD_DISK : 0;
-    if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))
-        report->flags |= GF_NODE_TIGHT_DISK;
+    report->flags = gf_health_of_core(worker, &core->disk);
     report->is_stuck = is_stuck(worker, core);
-    if (core->serves)
+    if (core->serves) {
+        report->flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
         return;
+    }
     report->clock_ms = gf_promise_logged_ms(worker);
     report->is_applied = report->standing.has_played && gf_apply_is_idle(worker) &&
                          gf_apply_is_whole(worker) && !worker->apply.is_broken &&
@@ -177,10 +159,6 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
         report->flags |= GF_NODE_LOADING;
     if (report->standing.is_incomplete)
         report->flags |= GF_NODE_INCOMPLETE;
-    if (worker->apply.is_broken)
-        report->flags |= GF_NODE_BROKEN;
-    if (gf_maxmemory_is_exceeded(worker) && !worker->settings.cluster_witness)
-        report->flags |= GF_NODE_OVER_MEMORY;
 }
 
 static void view_take(struct gf_worker *worker, const struct gf_view *view)
@@ -188,10 +166,7 @@ static void view_take(struct gf_worker *worker, const struct gf_view *view)
     worker->view = *view;
     if (gf_release_set_limits(worker))
         worker->record.limits++; /* the logs have to say so */
-    worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
-    if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0 ||
-        view->held_writes != 0)
-        worker->attention |= GF_ATTENTION_VERSION;
+    gf_release_follow_view(worker);
 }
 
 void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)

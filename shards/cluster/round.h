@@ -2,6 +2,7 @@
 #pragma once
 
 #include "raft/replicas.h"
+#include "shards/cluster/health.h"
 #include "shards/log/fanout.h"
 #include "shards/map/view.h"
 
@@ -46,11 +47,9 @@ struct gf_round_core {
     bool serves;
     bool is_abandoned;
     uint64_t promised_ms; /* ... and what it had committed of its promise by then */
-    uint64_t written;     /* batches on its disk */
-    uint64_t waiting;     /* bytes for it; a large batch takes many writes */
-    uint64_t written_ns;  /* when the disk last made progress, or nothing was waiting */
-    uint64_t settled;     /* batches on a majority's disks */
-    uint64_t settled_ns;  /* when that last grew, or nothing was waiting */
+    struct gf_disk_watch disk;
+    uint64_t settled;    /* batches on a majority's disks */
+    uint64_t settled_ns; /* when that last grew, or nothing was waiting */
 };
 
 struct gf_round {

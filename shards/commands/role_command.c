@@ -218,8 +218,7 @@ static void info_replicas(const struct gf_worker *worker, uint32_t replicas,
     info_fed(worker, fed, followers_count, text);
 }
 
-/* What is wrong with a node, apart from being down. The result ends with a zero byte. */
-static struct gf_buf troubles_of(const struct gf_seat_view *node)
+struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
 {
     uint32_t flags = node->status.flags;
     const char *const words[] = {
@@ -265,7 +264,7 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
         front = view->seats[seat].status.offset > front ? view->seats[seat].status.offset : front;
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         const struct gf_seat_view *node = &view->seats[seat];
-        struct gf_buf troubles = troubles_of(node);
+        struct gf_buf troubles = gf_role_troubles_of(node);
 
         gf_info_line(
             text,
@@ -305,6 +304,8 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
                   "repl_backlog_first_byte_offset", "repl_backlog_histlen");
     if (gf_view_is_cluster(view))
         info_seats(report, text);
+    else if (report->worker->directory)
+        gf_info_number(text, "cluster_version", view->seats[view->self].version);
 }
 
 /* ---- HEALTH, REPLICAOF --------------------------------------------------------------------- */
@@ -317,20 +318,19 @@ static bool is_called_by_nobody(const struct gf_view *view)
     return uncalled_by != 0 && (view->seats[view->self].links & ~uncalled_by) == 0;
 }
 
-static const char *why_spread_is_not_ready(const struct gf_worker *worker)
+static bool lacks_vote(const struct gf_worker *worker)
 {
     const struct gf_identity *identity = worker->server->identity;
-    const struct gf_directory *directory = worker->directory;
 
-    if (identity->membership.charter.cluster == 0)
-        return "belongs to no cluster yet: see its log";
-    if (gf_topology_is_down(worker))
-        return "has no lease from a leader of the map: see its log";
-    if (identity->membership.charter.seat != GF_NO_SEAT && !atomic_load(&identity->votes))
-        return "has no vote yet";
-    if (directory->self != GF_NO_NODE && directory->map.nodes[directory->self].is_loading)
-        return "has copies that have not caught up yet";
-    return NULL;
+    return identity && identity->membership.charter.seat != GF_NO_SEAT &&
+           !atomic_load(&identity->votes);
+}
+
+/* The map's leader must have heard that they have caught up, because it lets the next node stop. */
+static bool has_copies_behind(const struct gf_directory *directory)
+{
+    return directory && directory->self != GF_NO_NODE &&
+           directory->map.nodes[directory->self].is_loading;
 }
 
 /* A rolling update stops the next node when this one is ready. So a member must not only serve: it
@@ -339,11 +339,14 @@ static const char *why_not_ready(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
     uint32_t flags = view->seats[view->self].status.flags;
+    bool follows = view->role != GF_ROLE_LEADER;
 
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
-    if (worker->directory)
-        return why_spread_is_not_ready(worker);
+    if (worker->directory && worker->server->identity->membership.charter.cluster == 0)
+        return "belongs to no cluster yet: see its log";
+    if (worker->directory && gf_topology_is_down(worker))
+        return "has no lease from a leader of the map: see its log";
     if (view->yields_to_rival)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)
@@ -355,19 +358,19 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)
         return "cannot apply the log";
+    if (has_copies_behind(worker->directory))
+        return "has copies that have not caught up yet";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))
         return "is loading its data";
     if (flags & GF_NODE_OTHER_PASSWORD)
         return "has another password than the other nodes";
     if (is_called_by_nobody(view))
         return "cannot be called by its peers: check its port, bind and the firewall";
-    if (view->role == GF_ROLE_LEADER)
-        return NULL;
-    if (flags & GF_NODE_CANNOT_CALL << view->leader)
+    if (follows && (flags & GF_NODE_CANNOT_CALL << view->leader))
         return "cannot call the leader";
-    if (!(flags & GF_NODE_VOTES))
+    if (lacks_vote(worker))
         return "has no vote yet";
-    return flags & GF_NODE_CURRENT ? NULL : "is behind the leader";
+    return follows && !(flags & GF_NODE_CURRENT) ? "is behind the leader" : NULL;
 }
 
 /* It needs no password, so that CONFIG SET requirepass does not fail the probes of all nodes. */

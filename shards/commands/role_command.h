@@ -1,6 +1,7 @@
 /* This node's part in its cluster, in Redis's words. */
 #pragma once
 
+#include "core/buf.h"
 #include "shards/map/view.h"
 
 struct gf_conn;
@@ -20,3 +21,7 @@ bool gf_role_says_master(const struct gf_conn *conn);
 /* gf_role_setting - the value of `row` for CONFIG GET, if the node's role decides it; else NULL. */
 const char *gf_role_setting(const struct gf_conn *conn, const struct gf_option *row,
                             char text[GF_ROLE_SETTING_SIZE]);
+
+/* gf_role_troubles_of - what is wrong with a node, apart from being down: words joined by "+", or
+ * "none". The result ends with a zero byte, and the caller owns it. */
+struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "shards/commands/info.h"
+#include "shards/commands/role_command.h"
 #include "shards/commands/topology.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
@@ -44,8 +45,10 @@ static void map_write(const struct gf_worker *worker, struct gf_buf *text)
     const struct gf_peer_list *founders = &membership->list;
     const struct gf_cluster_map *map = &worker->directory->map;
 
-    gf_info_line(text, "map:version=%" PRIu64 ",partitions=%u,copies=%u", map->version,
-                 map->partitions_count, membership->copies > 0 ? membership->copies : 1);
+    gf_info_line(text, "map:version=%" PRIu64 ",partitions=%u,copies=%u,cluster_version=%u",
+                 map->version, map->partitions_count,
+                 membership->copies > 0 ? membership->copies : 1,
+                 worker->view.seats[worker->view.self].version);
     for (uint32_t seat = 0; seat < founders->count; seat++)
         gf_info_line(text, "founder:name=%s", founders->seats[seat].text);
     for (uint16_t i = 0; i < map->nodes_count; i++) {
@@ -75,6 +78,8 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
     const struct gf_worker *worker = report->worker;
     const struct gf_identity *identity = worker->server->identity;
     uint64_t free_size = report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0;
+    const struct gf_seat_view *own = &worker->view.seats[worker->view.self];
+    struct gf_buf troubles = gf_role_troubles_of(own);
     struct gf_buf text = {0};
 
     (void)options;
@@ -84,13 +89,15 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
                  "report:name=%s,leased=%d,votes=%d,keys=%" PRIu64 ",used_memory=%" PRId64
                  ",maxmemory=%" PRIu64 ",free_memory=%" PRIu64 ",evicts=%d,move_keys_sent=%" PRIu64
                  ",move_keys=%" PRIu64 ",copies=%" PRIu64 ",copy_entries=%" PRIu64
-                 ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64,
+                 ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64 ",speaks=%u,flags=%s",
                  identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
                  gf_report_keys(report, &report->sum), gf_report_memory(report).used,
                  report->settings->maxmemory, free_size,
                  report->settings->maxmemory_policy != GF_NOEVICTION, report->sum.move_keys_sent,
                  report->sum.move_keys, report->sum.copies_held, report->sum.copy_entries,
-                 report->sum.copy_entries_goal, report->sum.copies_lag_ms);
+                 report->sum.copy_entries_goal, report->sum.copies_lag_ms, own->speaks,
+                 troubles.data);
+    gf_buf_deinit(&troubles);
     gf_reply_bulk(reply, gf_buf_bytes(&text));
     gf_buf_deinit(&text);
 }

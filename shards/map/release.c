@@ -183,6 +183,16 @@ bool gf_release_set_limits(struct gf_worker *worker)
     return is_new != was_new;
 }
 
+void gf_release_follow_view(struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+
+    worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
+    if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0 ||
+        view->held_writes != 0)
+        worker->attention |= GF_ATTENTION_VERSION;
+}
+
 /* A follower logs nothing, and may not see a majority. It only tells early what EXEC would. */
 static uint8_t version_for_clients(const struct gf_view *view)
 {

@@ -7,7 +7,8 @@
  *   a command or an option   gets a row in release.c. Clients get an error until it may run.
  *   anything else            is written only if gf_view_has_version says so.
  *
- * peers/version.h tells how a cluster's version rises.
+ * peers/version.h tells how a cluster's version rises, and nodes/releases.h how a spread one's
+ * does.
  */
 #pragma once
 
@@ -46,6 +47,9 @@ static inline bool gf_release_speaks(const struct gf_release *release, uint8_t v
 /* gf_release_set_limits - those of worker->limits that an older release does not know: the
  * settings, or 0 while it must be able to apply the log. Returns whether that has switched. */
 bool gf_release_set_limits(struct gf_worker *worker);
+
+/* gf_release_follow_view - after a change of worker->view: sets GF_ATTENTION_VERSION. */
+void gf_release_follow_view(struct gf_worker *worker);
 
 /* gf_release_holds_back - why other nodes could not apply this request, whose arity is right: the
  * cluster's version is too low, or most nodes lack its module. Or GF_MSG_NONE, as always without

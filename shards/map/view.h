@@ -1,5 +1,7 @@
 /* What a core knows of the cluster. Core 0 hands every core a copy, some twenty times a second and
- * whenever the leader changes. On a single node it is all zero.
+ * whenever the leader changes. On a single node it is all zero. In a spread cluster it has no
+ * seats, and tells only the version, the held modules, and this node's health as that of seat
+ * `self`.
  */
 #pragma once
 
@@ -115,7 +117,7 @@ static inline bool gf_view_is_cluster(const struct gf_view *view)
 /* gf_view_has_version - this node may log what that version has added (release.h). */
 static inline bool gf_view_has_version(const struct gf_view *view, uint8_t version)
 {
-    return !gf_view_is_cluster(view) || view->version >= version;
+    return view->version >= version || (view->version == 0 && !gf_view_is_cluster(view));
 }
 
 /* gf_view_witnesses - a bit for each node that is a witness, or was one when it was last seen. */
@@ -148,11 +150,19 @@ static inline uint32_t gf_view_uncalled_by(const struct gf_view *view, uint32_t 
 /* gf_view_other_module - the first gf_seat_view.other_module; or NULL. */
 static inline const char *gf_view_other_module(const struct gf_view *view)
 {
-    for (uint32_t i = 0; i < view->seats_count; i++) {
+    for (uint32_t i = 0; i < GF_SEATS_MAX; i++) {
         if (view->seats[i].other_module[0])
             return view->seats[i].other_module;
     }
     return NULL;
+}
+
+/* gf_seat_port - what other than cluster clients are told. The port of a core would show them only
+ * that core's keys. */
+static inline uint16_t gf_seat_port(const struct gf_seat_view *seat)
+{
+    return seat->announced_port != 0 && seat->core_ports_first == 0 ? seat->announced_port
+                                                                    : seat->port;
 }
 
 /* gf_seat_core_port - what cluster clients are told. Without core ports, `core` is 0. */

@@ -15,6 +15,7 @@
 #include "shards/worker.h"
 
 #define HERITAGE_SIZE_MAX (64u << 20) /* bytes of scripts */
+#define MAP_LOOK_NS 2000000u
 
 enum stage {
     WAITING,    /* for the first map */
@@ -139,6 +140,19 @@ static void libraries_rebuild(struct gf_adoption *adoption)
     }
 }
 
+/* A list arrives before its map. Its commands may need the cluster's version in that map. */
+static bool waits_for_map(struct gf_adoption *adoption)
+{
+    struct gf_worker *worker = adoption->worker;
+
+    if (!(worker->attention & GF_ATTENTION_VERSION) || is_stopping(worker) ||
+        worker->directory->map.version >= gf_shared_version(gf_buf_bytes(&adoption->list)))
+        return false;
+    atomic_store(&worker->server->is_adopting, true);
+    gf_timer_start(worker->core, &adoption->patience, MAP_LOOK_NS);
+    return true;
+}
+
 /* The heritage comes last, because its pause would hold up the list. */
 static void commands_send(struct gf_adoption *adoption)
 {
@@ -146,6 +160,8 @@ static void commands_send(struct gf_adoption *adoption)
     struct gf_shared_command command;
     struct gf_bytes request;
 
+    if (waits_for_map(adoption))
+        return;
     while (gf_shared_next(&rest, &command)) {
         if (command.version <= adoption->version)
             continue;

@@ -8,6 +8,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
 {
     struct gf_chain bytes = {0};
     struct gf_saver saver = {.chain = &bytes};
+    char modules[GF_MODULE_LIST_TEXT_MAX];
 
     gf_map_node_save(&beat->node, &saver);
     gf_save_u64(&saver, beat->asked_ns);
@@ -38,9 +39,26 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     }
     gf_save_bytes(&saver, beat->holdings);
     gf_save_u64(&saver, beat->memory.unweighed_size);
+    gf_save_u64(&saver, beat->speaks);
+    gf_save_u64(&saver, beat->flags);
+    gf_save_bytes(&saver, gf_module_list_format(&beat->modules, modules));
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
+}
+
+static void health_load(struct gf_beat *beat, struct gf_loader *loader)
+{
+    beat->speaks = GF_MAP_VERSIONED - 1;
+    beat->flags = 0;
+    beat->modules = (struct gf_module_list){0};
+    if (gf_loader_left(loader) == 0)
+        return;
+    beat->speaks = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
+    beat->flags = (uint32_t)gf_load_up_to(loader, UINT32_MAX);
+    beat->modules = gf_module_list_parse(gf_load_bytes(loader));
+    beat->node.is_broken = beat->node.id != 0 && (beat->flags & GF_NODE_BROKEN);
+    beat->node.is_loading |= beat->node.is_broken;
 }
 
 /* A later release may add fields at the end. */
@@ -77,6 +95,7 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     }
     beat->holdings = gf_load_bytes(&loader);
     beat->memory.unweighed_size = gf_load_u64(&loader);
+    health_load(beat, &loader);
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cut_life == 0 &&
            beat->node.cores <= partitions_count;
 }

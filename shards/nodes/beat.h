@@ -14,6 +14,7 @@
 
 #include "shards/nodes/copies.h"
 #include "shards/nodes/room.h"
+#include "shards/peers/module_list.h"
 #include "shards/placement/cuts.h"
 
 struct gf_beat {
@@ -28,6 +29,10 @@ struct gf_beat {
     struct gf_bytes holdings; /* holdings.h; borrowed */
     struct gf_missed missed;
     bool has_strays; /* gf_strays_are_several */
+    /* The beats of release 0.2 lack these three. */
+    uint8_t speaks; /* the newest version of its release */
+    uint32_t flags; /* cluster/health.h */
+    struct gf_module_list modules;
     /* With copies: */
     bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */
     uint64_t deposed_version; /* of its map when it was last deposed; or 0 */

@@ -5,9 +5,11 @@
 
 #include "core/alloc.h"
 #include "shards/clients/cluster.h"
+#include "shards/map/release.h"
 #include "shards/nodes/adoption.h"
 #include "shards/nodes/beat.h"
 #include "shards/nodes/joining.h"
+#include "shards/nodes/lines.h"
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/ownership.h"
 #include "shards/nodes/reach.h"
@@ -77,6 +79,7 @@ static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
         gf_identity_keep_drained(worker->server, worker->core->driver, map.nodes[self].is_drained);
     if (map.version > heartbeat->map_version)
         heartbeat->map_version = map.version;
+    gf_peers_raise_version(worker, map.cluster_version);
     gf_ownership_follow(heartbeat->worker, &map);
     gf_cluster_map_deinit(&map);
 }
@@ -235,6 +238,9 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .holdings = gf_buf_bytes(&gf_ownership_report(worker)->holdings),
         .missed = gf_reach_missed(worker),
         .has_strays = gf_strays_are_several(worker),
+        .speaks = gf_release_of(settings)->newest,
+        .flags = gf_ownership_report(worker)->flags,
+        .modules = gf_module_list_of(worker->plugins),
     };
 
     if (worker->nodes->copies)
@@ -434,6 +440,8 @@ static void tick_fired(struct gf_timer *timer)
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
     lease_say(heartbeat);
     gf_reach_tick(worker);
+    gf_lines_tick(worker);
+    gf_peers_raise_version(worker, worker->view.version); /* the disk may have refused it */
     atomic_store(&worker->server->is_needed, is_needed(heartbeat));
     atomic_store(&worker->server->is_needed_by_map, gf_map_group_needs_self(worker));
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/greeting.h"
+#include "shards/peers/peers.h"
 #include "shards/peers/state.h"
 #include "shards/peers/wire.h"
 #include "shards/placement/directory.h"
@@ -171,6 +172,15 @@ static void carrier_call(struct carrier *carrier)
     carrier->call = gf_relay_call_start(worker->peers, &options);
 }
 
+static void carrier_watch(struct carrier *carrier)
+{
+    bool is_busy = gf_peers_life_is_busy(carrier->worker, carrier->life);
+
+    if (is_busy)
+        gf_lane_excuse(carrier->lane);
+    gf_wire_tick(carrier->wire, SILENCE_TIMEOUTS * carrier->worker->peers->election_ns, is_busy);
+}
+
 static void tick_fired(struct gf_timer *timer)
 {
     struct gf_lanes *lanes = gf_container(timer, struct gf_lanes, tick);
@@ -182,7 +192,7 @@ static void tick_fired(struct gf_timer *timer)
 
         next = gf_list_next(&lanes->carriers, link);
         if (carrier->wire)
-            gf_wire_tick(carrier->wire, SILENCE_TIMEOUTS * peers->election_ns, false);
+            carrier_watch(carrier);
         else if (!carrier->call)
             carrier_call(carrier);
     }

@@ -8,6 +8,7 @@
 #include "raft/journal.h"
 #include "raft/recovery.h"
 #include "raft/replicas.h"
+#include "shards/cluster/health.h"
 #include "shards/cluster/policy.h"
 #include "shards/nodes/legacy.h"
 #include "shards/nodes/registrar.h"
@@ -141,10 +142,7 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
         status.flags |= GF_NODE_VOTES;
     if (standing->first_leader != GF_NO_SEAT) /* one entry brings a log up to date */
         status.flags |= GF_NODE_CURRENT;
-    if (atomic_load(&worker->server->is_leaving))
-        status.flags |= GF_NODE_LEAVING;
-    if (atomic_load(&worker->server->stopping) != 0)
-        status.flags |= GF_NODE_STOPPING;
+    status.flags |= gf_health_of_process(worker);
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;

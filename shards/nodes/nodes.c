@@ -6,10 +6,12 @@
 #include "shards/nodes/copies.h"
 #include "shards/nodes/heartbeat.h"
 #include "shards/nodes/joining.h"
+#include "shards/nodes/lines.h"
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/ownership.h"
 #include "shards/nodes/reach.h"
+#include "shards/nodes/releases.h"
 #include "shards/nodes/state.h"
 #include "shards/nodes/weighing.h"
 #include "shards/peers/identity.h"
@@ -33,6 +35,7 @@ void gf_nodes_start(struct gf_worker *worker,
     gf_list_init(&nodes->suspects);
     worker->nodes = nodes;
     worker->directory = gf_directory_create(worker->server->router.partitions_count);
+    gf_releases_follow(worker);
     gf_peers_start(worker, is_first && is_founder ? gf_map_group_create(worker) : NULL);
     gf_relays_start(worker);
     gf_move_out_start(worker);
@@ -49,6 +52,7 @@ void gf_nodes_start(struct gf_worker *worker,
         return;
     gf_ownership_start(worker);
     gf_adoption_start(worker);
+    gf_lines_start(worker);
     gf_heartbeat_start(worker);
 }
 
@@ -69,6 +73,7 @@ void gf_nodes_leave(struct gf_worker *worker)
         gf_heartbeat_leave(worker);
         gf_ownership_leave(worker);
         gf_reach_leave(worker);
+        gf_lines_stop(worker);
     }
     if (nodes->joining)
         gf_joining_leave(worker);

@@ -9,6 +9,7 @@
 #include "shards/nodes/inheritance.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/reach.h"
+#include "shards/nodes/releases.h"
 #include "shards/nodes/state.h"
 #include "shards/nodes/weighing.h"
 #include "shards/peers/identity.h"
@@ -33,6 +34,7 @@ struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
     uint64_t unweighed_size;
+    uint32_t flags;
     bool is_drained;
     bool has_guests;
     bool has_dismissed;
@@ -48,6 +50,7 @@ struct order {
     uint64_t *held; /* as gf_ownership.held; owned */
     uint64_t lease_end_ns;
     uint64_t generation; /* of requests */
+    uint32_t flags;      /* of the node */
     bool is_draining;
     bool is_swapping;           /* a swap waits for its partition */
     struct gf_pause_wish pause; /* number 0: none */
@@ -129,7 +132,9 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
     if (is_news) {
         directory->map = (struct gf_cluster_map){0};
         gf_cluster_map_copy(&directory->map, &order->map);
+        gf_releases_follow(worker);
     }
+    worker->view.seats[worker->view.self].status.flags = order->flags;
     directory->self = order->self;
     directory->lease_end_ns = order->lease_end_ns;
     directory->paused_generation = order->paused_generation;
@@ -214,6 +219,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         gf_move_in_look(worker);
         report->wish = gf_move_out_look(worker, &order->news);
     }
+    if (worker->nodes->copies && order->tenure != GF_TENURE_OPENING)
+        report->flags = gf_health_of_core(worker, &worker->nodes->disk);
     report->sent_size = gf_move_out_sent(worker);
     report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
     report->has_refused = worker->nodes->has_refused;
@@ -471,6 +478,22 @@ static uint64_t copies_rest_ns(const struct gf_ownership *ownership)
     return ownership->report.copies.is_pending && rest_ns < tick_ns ? rest_ns : tick_ns;
 }
 
+/* A broken node discards its entries, which looks like keeping up. */
+static void flags_sum(struct gf_ownership *ownership)
+{
+    const struct gf_worker *worker = ownership->worker;
+    struct gf_ownership_report *report = &ownership->report;
+
+    report->flags = GF_NODE_CURRENT | gf_health_of_process(worker);
+    for (uint16_t core = 0; core < worker->core->count; core++)
+        report->flags |= ownership->cores[core].flags;
+    if (report->flags & GF_NODE_BROKEN)
+        report->has_caught_up = false;
+    else if (worker->nodes->copies && !report->has_caught_up)
+        report->flags |= GF_NODE_LOADING;
+    ownership->order.flags = report->flags;
+}
+
 static void suspects_call(struct gf_ownership *ownership, const struct gf_node_set *suspects)
 {
     const struct gf_cluster_map *map = &ownership->order.map;
@@ -493,6 +516,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     pause_advance(ownership);
     if (worker->nodes->copies)
         copies_advance(ownership);
+    flags_sum(ownership);
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
     gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);

@@ -51,12 +51,13 @@ struct gf_ownership_report {
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
     uint64_t unweighed_size;   /* weighing.h */
+    uint32_t flags;            /* cluster/health.h */
     bool has_guests;        /* it is to stop, and still runs a script for another node's client */
     bool is_full;           /* it has lately refused a move, and none has arrived since */
     bool holds_keys;        /* of some partition */
     bool has_given_up;      /* gf_ownership_give_up is done */
     bool has_dismissed;     /* so is gf_ownership_dismiss */
-    bool has_caught_up;     /* with all its copies, at some time since the start */
+    bool has_caught_up;     /* with all its copies, at some time since it started or broke */
     struct gf_buf holdings; /* holdings.h; owned */
     struct gf_copies_report copies;
 };

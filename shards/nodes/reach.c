@@ -2,6 +2,7 @@
 #include "shards/nodes/reach.h"
 
 #include "core/alloc.h"
+#include "shards/nodes/lines.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/greeting.h"
 #include "shards/peers/wire.h"
@@ -13,6 +14,7 @@ enum result { NONE, ANSWERED, UNANSWERED, REFUSED };
 
 struct suspect {
     struct gf_link link; /* gf_nodes.suspects */
+    struct gf_worker *worker;
     uint64_t life;
     enum result result;
     struct gf_relay_call *call; /* or NULL */
@@ -48,6 +50,8 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     struct suspect *suspect = owner;
 
     suspect->call = NULL;
+    if (!result->wire && !result->is_refused && gf_lines_are_busy(suspect->worker, suspect->life))
+        return; /* the silence says nothing about the network */
     suspect->result = result->wire ? ANSWERED : result->is_refused ? REFUSED : UNANSWERED;
     gf_wire_close(result->wire);
 }
@@ -61,7 +65,7 @@ static void suspect_look(struct gf_worker *worker, struct suspect *suspect)
         .to_life = suspect->life, .done = call_done, .owner = suspect};
 
     if (suspect->call ||
-        (suspect->result != NONE &&
+        (suspect->called_ns != 0 &&
          worker->core->now_ns < suspect->called_ns + gf_directory_timeouts_ns(worker, 1)))
         return;
     if (node == GF_NO_NODE || node == worker->directory->self || suspect->result == ANSWERED) {
@@ -81,7 +85,7 @@ void gf_reach_suspect(struct gf_worker *worker, uint64_t life)
     if (suspect_find(worker, life))
         return;
     suspect = gf_alloc(GF_MEMORY_OTHER, sizeof(*suspect));
-    *suspect = (struct suspect){.life = life};
+    *suspect = (struct suspect){.worker = worker, .life = life};
     gf_list_push_back(&worker->nodes->suspects, &suspect->link);
     suspect_look(worker, suspect);
 }

@@ -10,8 +10,10 @@
 #include "core/alloc.h"
 #include "raft/recovery.h"
 #include "shards/nodes/beat.h"
+#include "shards/nodes/lines.h"
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/reach.h"
+#include "shards/nodes/releases.h"
 #include "shards/nodes/state.h"
 #include "shards/nodes/strays.h"
 #include "shards/peers/identity.h"
@@ -59,6 +61,7 @@ struct gf_registrar {
     struct gf_worker *worker;
     uint64_t term;
     uint64_t since_ns;
+    uint64_t tick_ns; /* of the last one */
     struct gf_cluster_map next;
     struct gf_buf next_shared;
     bool is_changed; /* `next` has a version of its own */
@@ -73,6 +76,7 @@ struct gf_registrar {
     bool has_hung_up[GF_NODES_MAX];
     struct gf_rooms rooms;
     struct gf_cuts cuts;
+    struct gf_releases releases;
     bool asks_to_stop[GF_NODES_MAX];
     uint64_t asked_ns[GF_NODES_MAX]; /* since when */
     uint64_t wave;
@@ -143,6 +147,7 @@ static void changes_log(struct gf_registrar *registrar)
     if (!registrar->is_changed || registrar->logged_position != 0 || is_too_young(registrar))
         return;
     (void)gf_rooms_judge(&registrar->rooms, &registrar->next);
+    (void)gf_releases_judge(&registrar->releases, &registrar->next, registrar->worker);
     (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
     registrar->is_changed = false;
@@ -285,7 +290,8 @@ static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *
 {
     return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
            a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
-           a->is_loading != b->is_loading || a->is_full != b->is_full;
+           a->is_loading != b->is_loading || a->is_full != b->is_full ||
+           a->is_broken != b->is_broken;
 }
 
 /* It counts only if the node has the partition's latest wish. */
@@ -310,6 +316,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->beat_ns[number] = registrar->heard_ns[number];
     registrar->has_hung_up[number] = false;
     gf_rooms_hear(&registrar->rooms, &registrar->next, number, &beat->memory, beat->holdings);
+    gf_releases_hear(&registrar->releases, number, beat, registrar->heard_ns[number]);
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
     beat->node.is_given_up = registrar->next.nodes[number].is_given_up;
@@ -385,6 +392,8 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
     } else if (!registrar) {
         gf_strays_note(worker, beat.node.life);
         refuse(conn, gf_map_group_leader(worker), "");
+    } else if (beat.speaks < registrar->next.cluster_version) {
+        refuse(conn, gf_map_group_leader(worker), "its release is too old for the cluster");
     } else if (beat.is_gone) {
         uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);
 
@@ -454,6 +463,14 @@ static void absence_look(struct gf_registrar *registrar, uint16_t number)
         return;
     gf_log_line(GF_LOG_WARNING, "cluster: %s stays away, so its copies are replaced", node->name);
     change(registrar)->nodes[number].is_given_up = true;
+}
+
+static void silence_excuse(struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t heard_ns = registrar->heard_ns[number], now_ns = registrar->worker->core->now_ns;
+    uint64_t from_ns = heard_ns > registrar->tick_ns ? heard_ns : registrar->tick_ns;
+
+    registrar->heard_ns[number] += now_ns > from_ns ? now_ns - from_ns : 0;
 }
 
 /* A node that died with the former leader has closed no connection to this one. */
@@ -536,6 +553,8 @@ void gf_registrar_tick(struct gf_worker *worker)
 
     callers_look(registrar);
     for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
+        if (gf_lines_excuse(worker, &registrar->next.nodes[number], registrar->beat_ns[number]))
+            silence_excuse(registrar, number);
         stranger_look(registrar, number);
         if (registrar->next.nodes[number].life != 0 &&
             is_lost(registrar, number, GF_SILENCE_TIMEOUTS))
@@ -544,8 +563,10 @@ void gf_registrar_tick(struct gf_worker *worker)
         silence_look(registrar, number);
         departure_look(registrar, number);
     }
+    registrar->tick_ns = worker->core->now_ns;
     cuts_look(registrar);
-    if (gf_rooms_judge(&registrar->rooms, &registrar->next))
+    if (gf_rooms_judge(&registrar->rooms, &registrar->next) ||
+        gf_releases_judge(&registrar->releases, &registrar->next, worker))
         (void)change(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     changes_log(registrar);
@@ -766,6 +787,7 @@ void gf_registrar_stop(struct gf_worker *worker)
         caller_destroy(caller_next(registrar, NULL));
     gf_cluster_map_deinit(&registrar->next);
     gf_cuts_deinit(&registrar->cuts);
+    gf_releases_deinit(&registrar->releases);
     gf_rooms_deinit(&registrar->rooms);
     gf_buf_deinit(&registrar->next_shared);
     gf_buf_deinit(&registrar->logged.map);

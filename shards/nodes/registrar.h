@@ -6,7 +6,8 @@
  * began to lead. So two nodes never serve one partition.
  *
  * A node whose connection has closed is given up after that lease. One that is only silent may have
- * a long command or a paused machine, and keeps its keys for GF_SILENCE_TIMEOUTS.
+ * a paused machine, and keeps its keys for GF_SILENCE_TIMEOUTS. The time of a long command, there
+ * or here, does not count (lines.h).
  *
  * Of two nodes that both beat and cannot call each other, one gets no further lease, and is given
  * up too (placement/cuts.h). It still gets the maps, and enters again when the calls succeed.

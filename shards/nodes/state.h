@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
+#include "shards/cluster/health.h"
 #include "shards/nodes/strays.h"
 
 struct gf_worker;
@@ -20,14 +21,16 @@ struct gf_nodes {
     struct gf_lanes *lanes;         /* once all those logs are open; owned */
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */
-    uint32_t busy_count;            /* fanouts and tasks that are under way from here */
-    bool has_refused;               /* a move to this core, since the last round */
+    struct gf_disk_watch disk;
+    uint32_t busy_count; /* fanouts and tasks that are under way from here */
+    bool has_refused;    /* a move to this core, since the last round */
     bool has_left;
     struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a founder */
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */
     struct gf_joining *joining;
     struct gf_heartbeat *heartbeat;
+    struct gf_lines *lines;
     struct gf_adoption *adoption;
     struct gf_ownership *ownership;
     struct gf_map_group *group;     /* of a founder */

@@ -102,7 +102,8 @@ bool gf_forming_raise(struct gf_peers *peers, uint8_t version)
     struct gf_membership next = gf_peers_membership(peers);
 
     next.version = version;
-    next.charter.alone &= !peers->links->takes_lanes; /* gf_forming_end_alone has come before */
+    if (peers->links && peers->links->takes_lanes) /* gf_forming_end_alone has come before */
+        next.charter.alone = false;
     if (!store(peers, &next))
         return false;
     atomic_store(&peers->worker->server->identity->version, version);

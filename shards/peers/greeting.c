@@ -12,6 +12,7 @@
 #include "shards/worker.h"
 
 #define RELAY_VERSION 1u   /* of all that nodes say on relays */
+#define LINE_MARK 0        /* in the place of a lane's id */
 #define MEMBER_TIMEOUTS 6u /* in which a node without a lease calls every founder again */
 
 struct gf_relay_call {
@@ -42,7 +43,8 @@ int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame
     greeting->to_life = gf_load_u64(&loader);
     greeting->core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
     greeting->lane = (struct gf_lane_end){0};
-    if (gf_loader_left(&loader) > 0) {
+    greeting->is_line = gf_loader_left(&loader) == 1 && *loader.at == LINE_MARK;
+    if (gf_loader_left(&loader) > 0 && !greeting->is_line) {
         greeting->lane.id = gf_load_u64(&loader);
         greeting->lane.cores = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
         greeting->lane.core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
@@ -68,7 +70,9 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     struct gf_membership membership = gf_peers_membership(peers);
     struct gf_wire *wire = gf_wire_open(peers, visit->socket);
     bool is_lane = greeting->lane.id != 0;
-    bool accepts = (is_lane ? peers->accept_lane != NULL : peers->accept_relay != NULL) &&
+    void (*accept)(struct gf_worker *, struct gf_wire *, uint64_t) =
+        greeting->is_line ? peers->accept_line : peers->accept_relay;
+    bool accepts = (is_lane ? peers->accept_lane != NULL : accept != NULL) &&
                    greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
@@ -84,7 +88,7 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     if (accepts && is_lane)
         peers->accept_lane(peers->worker, wire, greeting);
     else if (accepts)
-        peers->accept_relay(peers->worker, wire, greeting->from_life);
+        accept(peers->worker, wire, greeting->from_life);
     else
         gf_wire_finish(wire);
 }
@@ -152,6 +156,8 @@ static void call_greet(struct gf_relay_call *call)
         gf_save_u64(&saver, peers->core->count);
         gf_save_u64(&saver, peers->core->id);
     }
+    if (call->options.is_line)
+        gf_save_u64(&saver, LINE_MARK);
     gf_buf_take_chain(&body, &chain);
     gf_frame_put_proved(gf_wire_out(call->wire),
                         (struct gf_frame){GF_FRAME_RELAY_CALL, gf_buf_bytes(&body)},

@@ -26,6 +26,7 @@ struct gf_greeting {
     uint64_t to_life;        /* 0: whichever node has that address */
     uint16_t core;           /* of the answerer, modulo its cores */
     struct gf_lane_end lane; /* of the caller; zeroed for a relay */
+    bool is_line;            /* for the beacon (nodes/lines.h); since cluster version 3 */
 };
 
 /* Borrowed for the callback, except that the owner takes the wire. */
@@ -41,6 +42,7 @@ struct gf_relay_call_options {
     uint16_t port;
     uint64_t to_life;
     bool is_lane;
+    bool is_line;
     uint16_t core; /* of a lane's other end */
     void (*done)(void *owner, const struct gf_relay_call_result *result);
     void *owner;

@@ -47,7 +47,6 @@ struct gf_links {
     bool are_closed;
     uint64_t untold_ns; /* since gf_peers_tell, or since this node was busy; counted in ticks */
     uint64_t report_ns; /* of the last line about who is missing */
-    uint64_t raise_ns;  /* the version does not rise before this time */
 
     struct gf_fanout fanout; /* brings `contacts` to all cores */
     struct gf_contact contacts[GF_SEATS_MAX];

@@ -83,7 +83,8 @@ static struct gf_bytes take_word(const char **at)
 {
     struct gf_bytes word = {.data = *at + (**at == ' ')};
 
-    word.size = strcspn(word.data, " \n");
+    while (word.data[word.size] != ' ' && word.data[word.size] != '\n')
+        word.size++;
     *at = word.data + word.size;
     return word;
 }
@@ -106,15 +107,27 @@ static bool writes_parse(const char *at, const char *lines_end, struct gf_module
     return at == end;
 }
 
+/* Returns what follows the label at the start of a line; or NULL. */
+static const char *label_find(struct gf_bytes lines)
+{
+    const char *at;
+
+    if (lines.size < strlen(LABEL))
+        return NULL;
+    if (memcmp(lines.data, LABEL, strlen(LABEL)) == 0)
+        return lines.data + strlen(LABEL);
+    at = memmem(lines.data, lines.size, "\n" LABEL, strlen("\n" LABEL));
+    return at ? at + strlen("\n" LABEL) : NULL;
+}
+
 struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
 {
-    const char *at = memmem(lines.data, lines.size, "\n" LABEL, strlen("\n" LABEL));
+    const char *at = label_find(lines);
     struct gf_module_list list = {0};
     const char *end;
 
     if (!at)
         return list;
-    at += strlen("\n" LABEL);
     end = memchr(at, '\n', (size_t)(lines.data + lines.size - at));
     while (end && *at == ' ' && list.count < GF_PLUGINS_MAX) {
         struct gf_listed_module *listed = &list.modules[list.count++];
@@ -157,17 +170,21 @@ const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *
     return NULL;
 }
 
+bool gf_module_list_has_write(const struct gf_module_list *list, uint32_t write)
+{
+    for (uint32_t i = 0; i < list->writes_count; i++) {
+        if (list->writes[i] == write)
+            return true;
+    }
+    return false;
+}
+
 uint64_t gf_module_list_lacked_writes(const struct gf_module_list *list,
                                       const struct gf_module_list *other)
 {
     uint64_t lacked = 0;
 
-    for (uint32_t i = 0; i < list->writes_count; i++) {
-        uint32_t k = 0;
-
-        while (k < other->writes_count && other->writes[k] != list->writes[i])
-            k++;
-        lacked |= (uint64_t)(k == other->writes_count) << i;
-    }
+    for (uint32_t i = 0; i < list->writes_count; i++)
+        lacked |= (uint64_t)!gf_module_list_has_write(other, list->writes[i]) << i;
     return lacked;
 }

@@ -41,6 +41,8 @@ struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
 const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *list,
                                                    const struct gf_listed_module *module);
 
+bool gf_module_list_has_write(const struct gf_module_list *list, uint32_t write);
+
 /* gf_module_list_lacked_writes - a bit for each write of `list` that `other` does not have. */
 uint64_t gf_module_list_lacked_writes(const struct gf_module_list *list,
                                       const struct gf_module_list *other);

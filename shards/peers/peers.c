@@ -10,6 +10,8 @@
 #include "shards/peers/forming.h"
 #include "shards/peers/host.h"
 #include "shards/peers/links.h"
+#include "shards/peers/version.h"
+#include "shards/placement/directory.h"
 #include "shards/server.h"
 
 #define TICK_MAX_NS 50000000u
@@ -45,7 +47,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .core = worker->core,
         .identity = worker->server->identity,
         .charter = &worker->server->identity->membership.charter,
-        .beacon = worker->server->beacon,
+        .beacon = gf_identity_is_spread(worker->server) ? NULL : worker->server->beacon,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
         .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
@@ -119,13 +121,32 @@ bool gf_peers_is_busy(const struct gf_worker *worker, uint32_t seat)
                                         : gf_beacon_hears_busy(peers->beacon, seat);
 }
 
+bool gf_peers_self_is_busy(const struct gf_worker *worker)
+{
+    return worker->server->beacon && gf_beacon_is_busy(worker->server->beacon);
+}
+
 bool gf_peers_any_is_busy(const struct gf_worker *worker)
 {
-    for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
-        if (gf_peers_is_busy(worker, seat))
-            return true;
-    }
-    return false;
+    const struct gf_beacon *beacon = worker->peers->beacon;
+
+    return gf_peers_self_is_busy(worker) || (beacon && gf_beacon_hears_any_busy(beacon));
+}
+
+bool gf_peers_life_is_busy(const struct gf_worker *worker, uint64_t life)
+{
+    const struct gf_beacon *beacon = worker->server->beacon;
+    uint16_t node;
+
+    if (!beacon || !gf_beacon_hears_any_busy(beacon))
+        return false;
+    node = gf_cluster_map_find_any_life(&worker->directory->map, life);
+    return node != GF_NO_NODE && gf_beacon_hears_busy(beacon, node);
+}
+
+void gf_peers_raise_version(struct gf_worker *worker, uint8_t version)
+{
+    gf_version_raise(worker->peers, version);
 }
 
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status)

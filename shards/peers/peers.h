@@ -30,9 +30,16 @@ void gf_peers_stop(struct gf_worker *worker);
  * should run out because of it. On any core; this node has a seat, too. */
 bool gf_peers_is_busy(const struct gf_worker *worker, uint32_t seat);
 bool gf_peers_any_is_busy(const struct gf_worker *worker);
+bool gf_peers_self_is_busy(const struct gf_worker *worker);
+
+/* gf_peers_life_is_busy - the same for another node of a spread cluster (nodes/lines.h). */
+bool gf_peers_life_is_busy(const struct gf_worker *worker, uint64_t life);
 
 /* ---- on core 0
  * --------------------------------------------------------------------------------- */
+
+/* gf_peers_raise_version - as gf_version_raise. */
+void gf_peers_raise_version(struct gf_worker *worker, uint8_t version);
 
 /* gf_peers_tell - this node's status. New flags or a new first_leader are sent at once. */
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status);

@@ -32,10 +32,12 @@ struct gf_peers {
     void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
     void (*accept_lane)(struct gf_worker *worker, struct gf_wire *wire,
                         const struct gf_greeting *greeting);
-    struct gf_beacon *beacon; /* NULL in the simulator */
+    void (*accept_line)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
+    struct gf_beacon *beacon; /* with a line for each seat; NULL if spread, or simulated */
     uint64_t election_ns;
     uint64_t patience_ns; /* for a handshake, and with a silent link */
     uint64_t tick_ns;
+    uint64_t raise_ns; /* no version is stored before */
     struct gf_timer tick;
     bool has_logs; /* gf_peers_open_lanes was called */
     bool has_left;
@@ -54,8 +56,7 @@ struct gf_peers {
     struct gf_list carriers[GF_SEATS_MAX];
     struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
-    _Atomic uint64_t
-        founding_ns; /* on core 0 of a blank founder with copies: it waits until then */
+    _Atomic uint64_t founding_ns; /* on core 0 of a blank founder with logs: it waits until then */
 };
 
 /* gf_peers_membership - with the version that the disk has now. */

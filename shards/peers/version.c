@@ -1,7 +1,10 @@
 /* Raises the version of the cluster. See version.h. */
 #include "shards/peers/version.h"
 
+#include "shards/map/release.h"
 #include "shards/peers/forming.h"
+#include "shards/server.h"
+#include "shards/worker.h"
 
 #define WELL (GF_NODE_VOTES | GF_NODE_CURRENT)
 #define UNWELL (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_STOPPING)
@@ -29,23 +32,33 @@ bool gf_version_fits(const struct gf_peer *peer, uint8_t version)
     return version <= own->speaks && own->version <= peer->view.speaks;
 }
 
+void gf_version_raise(struct gf_peers *peers, uint8_t version)
+{
+    struct gf_links *links = peers->links;
+
+    if (version <= atomic_load(&peers->identity->version) ||
+        version > gf_release_of(&peers->worker->settings)->newest || peers->charter->cluster == 0 ||
+        peers->core->now_ns < peers->raise_ns)
+        return;
+    /* Before a restart, the disk may have the next charter already. */
+    if (atomic_load(&peers->worker->server->restarts) || (links && links->are_closed))
+        return;
+    if (!gf_forming_raise(peers, version)) {
+        peers->raise_ns = peers->core->now_ns + RETRY_REST_NS;
+    } else if (links) {
+        links->seats[peers->charter->seat].view.version = version;
+        gf_links_pulse(links);
+    }
+}
+
 void gf_version_consider(struct gf_links *links)
 {
     struct gf_peers *peers = links->peers;
-    struct gf_seat_view *own = &links->seats[peers->charter->seat].view;
-    uint8_t version = version_of_all(links);
+    uint8_t version = peers->identity->membership.is_spread ? 0 : version_of_all(links);
 
     for (uint32_t seat = 0; seat < peers->charter->seats_count; seat++) {
         if (links->seats[seat].view.version > version)
             version = links->seats[seat].view.version;
     }
-    if (version <= own->version || version > own->speaks || peers->charter->cluster == 0 ||
-        links->are_closed || peers->core->now_ns < links->raise_ns)
-        return;
-    if (!gf_forming_raise(peers, version)) {
-        links->raise_ns = peers->core->now_ns + RETRY_REST_NS;
-        return;
-    }
-    own->version = version;
-    gf_links_pulse(links);
+    gf_version_raise(peers, version);
 }

@@ -9,6 +9,8 @@
  *
  * A leader uses a version only when a majority has stored it (gf_policy_version). Nodes that are
  * rolled back at that very moment then have no majority, and every later leader hears of it.
+ *
+ * In a spread cluster the seats are only the founders. There the map raises it (nodes/releases.h).
  */
 #pragma once
 
@@ -17,6 +19,9 @@
 /* gf_version_fits - both ends of the link still speak each other's version. One node may be rolled
  * back while another raises it. */
 bool gf_version_fits(const struct gf_peer *peer, uint8_t version);
+
+/* gf_version_raise - stores it, if it is higher. If the disk refuses, a later call tries again. */
+void gf_version_raise(struct gf_peers *peers, uint8_t version);
 
 /* gf_version_consider - a peer has said something. */
 void gf_version_consider(struct gf_links *links);

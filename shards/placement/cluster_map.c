@@ -2,7 +2,8 @@
  *
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
  * of its maker, the copies, the number of nodes, each node, the number of partitions, each
- * partition, and with copies the version of the last loss.
+ * partition, and with copies the version of the last loss. From GF_MAP_VERSIONED on, the cluster's
+ * version and modules follow. Earlier releases refuse a map that has them.
  */
 #include "shards/placement/cluster_map.h"
 
@@ -29,6 +30,7 @@ void gf_cluster_map_deinit(struct gf_cluster_map *map)
 {
     gf_free(GF_MEMORY_OTHER, map->nodes);
     gf_free(GF_MEMORY_OTHER, map->partitions);
+    gf_buf_deinit(&map->modules);
     *map = (struct gf_cluster_map){0};
 }
 
@@ -52,6 +54,8 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     to->leader_life = from->leader_life;
     to->loss_version = from->loss_version;
     to->copies_count = from->copies_count;
+    to->cluster_version = from->cluster_version;
+    gf_buf_add(&to->modules, gf_buf_bytes(&from->modules));
     nodes_resize(to, from->nodes_count);
     for (uint32_t i = 0; i < from->nodes_count; i++)
         to->nodes[i] = from->nodes[i];
@@ -398,6 +402,10 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
     }
     if (map->copies_count > 0)
         gf_save_u64(&saver, map->loss_version);
+    if (map->cluster_version != 0) {
+        gf_save_u64(&saver, map->cluster_version);
+        gf_save_bytes(&saver, gf_buf_bytes(&map->modules));
+    }
     gf_buf_take_chain(out, &chain);
 }
 
@@ -426,6 +434,12 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
     }
     if (map->copies_count > 0)
         map->loss_version = gf_load_up_to(loader, map->version);
+    if (gf_loader_left(loader) == 0)
+        return;
+    map->cluster_version = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
+    gf_buf_add(&map->modules, gf_load_bytes(loader));
+    if (map->cluster_version < GF_MAP_VERSIONED)
+        gf_loader_fail(loader);
 }
 
 bool gf_cluster_map_parse(struct gf_cluster_map *map, struct gf_bytes bytes,

@@ -20,6 +20,7 @@ struct gf_saver;
 #define GF_MAP_NAME_MAX (GF_NODE_NAME_MAX + 8) /* with "[]:65535" */
 #define GF_ZONE_MAX 64u
 #define GF_COPIES_MAX 5u
+#define GF_MAP_VERSIONED 3u /* the first version of a cluster whose maps and beats name it */
 
 /* A node's number is its index in the map. A later node may get the same number.
  * With copies, a node that is down keeps its place: it has an id, and no life. So does any node
@@ -43,6 +44,7 @@ struct gf_map_node {
     uint64_t room_size;   /* for an outsized partition; only the map's leader has this */
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
+    bool is_broken;   /* and loading: it cannot apply its log; only the map's leader has this */
     bool is_tight;    /* further copies would fill it; only the map's leader has this */
     bool is_given_up; /* it has been down for cluster-replace-after, or is going for good */
 };
@@ -90,6 +92,8 @@ struct gf_cluster_map {
     uint16_t nodes_count;  /* free places included */
     uint8_t copies_count;  /* that each partition is to have, 3 or 5; 0: there are no logs */
     uint32_t partitions_count;
+    uint8_t cluster_version; /* map/release.h; 0: below GF_MAP_VERSIONED */
+    struct gf_buf modules;   /* with that: those that may be used, as peers/module_list.h; owned */
     struct gf_map_node *nodes;           /* owned */
     struct gf_map_partition *partitions; /* owned */
 };
@@ -146,7 +150,7 @@ static inline bool gf_map_node_stays(const struct gf_map_node *node)
 /* gf_map_node_takes - the planner may give it partitions. Without such a node, any that stays. */
 static inline bool gf_map_node_takes(const struct gf_map_node *node)
 {
-    return gf_map_node_stays(node) && !node->is_drained && !node->is_given_up;
+    return gf_map_node_stays(node) && !node->is_drained && !node->is_given_up && !node->is_broken;
 }
 
 /* gf_cluster_map_fits - the planner may send the partition to that node.

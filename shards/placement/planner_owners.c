@@ -28,16 +28,17 @@ struct planner {
     bool has_changed;
 };
 
-/* A drained node is better than an owner that is about to stop. */
+/* A drained node is better than an owner that is about to stop, or is broken. */
 static bool may_take_over(const struct planner *planner, const struct gf_map_partition *it,
                           uint32_t index)
 {
     uint16_t number = it->copies.nodes[index];
     const struct gf_map_node *node = &planner->map->nodes[number];
+    const struct gf_map_node *owner = &planner->map->nodes[it->owner];
 
     if (number == it->owner || gf_map_copies_lack(&it->copies, index))
         return false;
-    return planner->nodes[number].is_fit || (planner->map->nodes[it->owner].is_leaving &&
+    return planner->nodes[number].is_fit || ((owner->is_leaving || owner->is_broken) &&
                                              gf_map_node_stays(node) && !node->is_loading);
 }
 
@@ -79,7 +80,7 @@ static void orphan_place(struct planner *planner, uint32_t id)
         uint64_t cost =
             flaws << 60 | (uint64_t)load->count << 44 | gf_load_cost(load, NULL, id) >> 4;
 
-        if (node->life != 0 && cost < best_cost) {
+        if (node->life != 0 && !node->is_broken && cost < best_cost) {
             it->owner = it->copies.nodes[i];
             best_cost = cost;
         }

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "shards/peers/greeting.h"
 #include "shards/peers/host.h"
+#include "shards/peers/peers.h"
 #include "shards/peers/state.h"
 #include "shards/peers/wire.h"
 #include "shards/placement/directory.h"
@@ -294,6 +295,8 @@ static void relay_tick(struct gf_relay *relay)
             relay->failing_ns = 0;
         return;
     }
+    if (relay->silent_ticks >= PING_TICKS && gf_peers_life_is_busy(relay->worker, relay->life))
+        relay->silent_ticks--; /* this tick does not count */
     if (relay->silent_ticks >= PING_TICKS && !relay->is_accepted)
         gf_directory_suspect(relay->worker->directory, relay->life);
     if (++relay->silent_ticks > GF_SILENCE_TIMEOUTS)

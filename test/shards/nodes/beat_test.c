@@ -7,6 +7,7 @@
 #include "shards/relay/resp.h"
 
 #define PARTITIONS 64
+#define HEALTH_SIZE 3 /* the last fields, which release 0.2 does not send */
 
 static struct gf_buf request;
 static struct gf_beat parsed;
@@ -57,7 +58,22 @@ Test(beat, may_be_longer_but_not_shorter)
 
     for (size_t size = 0; size <= bytes.size + strlen("\r\n"); size++)
         cr_expect_eq(gf_beat_parse(&parsed, (struct gf_bytes){bytes.data, size}, PARTITIONS),
-                     size >= bytes.size);
+                     size >= bytes.size || size == bytes.size - HEALTH_SIZE);
+}
+
+Test(beat, without_its_last_fields_is_of_version_2)
+{
+    struct gf_bytes bytes;
+
+    beat.node.id = 1;
+    beat.speaks = 3;
+    beat.flags = GF_NODE_BROKEN;
+    bytes = written();
+    cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
+    cr_expect(parsed.speaks == 3 && parsed.node.is_broken);
+    bytes.size -= HEALTH_SIZE;
+    cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
+    cr_expect(parsed.speaks == 2 && !parsed.node.is_broken);
 }
 
 Test(beat, must_fit_the_cluster)

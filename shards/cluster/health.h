@@ -1,0 +1,22 @@
+/* What is wrong with this node, as enum gf_node_flag, in any kind of cluster.
+ *
+ * A node's flags are those of its process and of all its cores. Pulses and beats carry them, and
+ * HEALTH, INFO and CLUSTER STATUS read them from the view.
+ */
+#pragma once
+
+#include <stdint.h>
+
+struct gf_worker;
+
+/* One core's disk at the last look. Zeroed at first. */
+struct gf_disk_watch {
+    uint64_t written;    /* batches on it */
+    uint64_t waiting;    /* bytes for it; a large batch takes many writes */
+    uint64_t written_ns; /* when it last made progress, or nothing was waiting */
+};
+
+/* gf_health_of_core - in each round, on a core whose log is open. */
+uint32_t gf_health_of_core(const struct gf_worker *worker, struct gf_disk_watch *disk);
+
+uint32_t gf_health_of_process(const struct gf_worker *worker);
