@@ -25,18 +25,40 @@
 #define LINKS_LIMIT 10u    /* for which a leader may reach fewer voters than a follower does */
 
 enum state {
-    STARTING,
-    FOLLOWING,
-    JUDGING,
-    TAKING,
-    LEADING,
-    SUSPENDED,
-    YIELDING,
-    DEPOSED,
-    UNWINDING,
-    CLOSING,
-    RESIGNING,
-    LEAVING,
+    STARTING,  /* some core's log is not open yet */
+    FOLLOWING, /* it applies the log; it may lead groups, but runs no requests */
+    JUDGING,   /* it leads all groups, and resolves the transactions in doubt */
+    TAKING,    /* all is applied and decided: the cores begin to serve */
+    LEADING,   /* it runs requests */
+    SUSPENDED, /* no majority answers: requests wait, and it keeps its terms */
+    YIELDING,  /* it is to hand over: new requests wait, and those under way end */
+    DEPOSED,   /* its changes may be lost: the cores stop appending, and close waiting clients */
+    UNWINDING, /* all cores have done so: the commands under way end without a commit */
+    CLOSING,   /* no command runs: the last entries are committed or abandoned */
+    RESIGNING, /* nothing is in flight: the cores go back to applying the log */
+    LEAVING,   /* the node stops; there is no further round */
+};
+
+#define ONE(value) (1u << (value))
+
+/* From which states each one is entered, and in which roles. */
+static const struct {
+    uint32_t from;
+    uint32_t roles;
+} transitions[] = {
+    [FOLLOWING] = {ONE(STARTING) | ONE(FOLLOWING) | ONE(JUDGING) | ONE(RESIGNING),
+                   ONE(GF_ROLE_FOLLOWER)},
+    [JUDGING] = {ONE(FOLLOWING) | ONE(JUDGING), ONE(GF_ROLE_FOLLOWER)},
+    [TAKING] = {ONE(FOLLOWING), ONE(GF_ROLE_FOLLOWER)},
+    [LEADING] = {ONE(TAKING) | ONE(SUSPENDED) | ONE(YIELDING), ONE(GF_ROLE_LEADER)},
+    [SUSPENDED] = {ONE(LEADING) | ONE(YIELDING), ONE(GF_ROLE_SUSPENDED)},
+    [YIELDING] = {ONE(LEADING), ONE(GF_ROLE_YIELDING)},
+    [DEPOSED] = {ONE(TAKING) | ONE(LEADING) | ONE(SUSPENDED) | ONE(YIELDING) | ONE(CLOSING),
+                 ONE(GF_ROLE_DEPOSED)},
+    [UNWINDING] = {ONE(DEPOSED), ONE(GF_ROLE_DEPOSED)},
+    [CLOSING] = {ONE(YIELDING) | ONE(UNWINDING), ONE(GF_ROLE_YIELDING) | ONE(GF_ROLE_DEPOSED)},
+    [RESIGNING] = {ONE(CLOSING), ONE(GF_ROLE_YIELDING) | ONE(GF_ROLE_DEPOSED)},
+    [LEAVING] = {ONE(STARTING) | ONE(FOLLOWING), ONE(GF_ROLE_FOLLOWER)},
 };
 
 struct gf_office {
@@ -94,6 +116,9 @@ static uint32_t heir_find(const struct gf_office *office)
 /* The next round has this order, and begins at once. */
 static enum gf_order enter(struct gf_office *office, enum state state, enum gf_order order)
 {
+    GF_ASSERT(transitions[state].from & ONE(office->state));
+    GF_ASSERT(transitions[state].roles & ONE(office->round.view.role));
+    GF_ASSERT((state == JUDGING) == (office->round.verdicts != NULL));
     office->state = state;
     office->since_ns = now_ns(office);
     office->was_drained = false;
@@ -286,7 +311,6 @@ static bool is_drained(struct gf_office *office)
 
 static enum gf_order suspend(struct gf_office *office)
 {
-    GF_ASSERT(office->state == LEADING || office->state == YIELDING);
     gf_log_line(GF_LOG_WARNING, "cluster: this node hears no majority, and takes no requests");
     office->heir = GF_NO_SEAT;
     office->spreads = false;

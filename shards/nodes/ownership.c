@@ -28,7 +28,12 @@
 #define DOUBLINGS_MAX 6u
 #define TICKS_PER_TIMEOUT 10u
 
-enum phase { OPEN, DRAINING, QUIET, SWAPPING };
+enum phase {
+    OPEN,     /* the node holds what the map wants, and no pause is asked for */
+    DRAINING, /* from OPEN, with keys: the requests that were admitted end */
+    QUIET,    /* from DRAINING, or from OPEN without keys: no request uses it */
+    SWAPPING, /* from QUIET: a task changes its keys, and only that task's end opens it */
+};
 
 struct core_report {
     struct gf_pause_wish wish;
@@ -291,6 +296,8 @@ static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
     struct gf_ownership *ownership = worker->nodes->ownership;
     struct swap *swap = gf_container(task, struct swap, task);
 
+    GF_ASSERT(ownership->phases[swap->partition] == SWAPPING);
+    GF_ASSERT(swap->had_keys == (ownership->held[swap->partition] != 0));
     ownership->held[swap->partition] = swap->since;
     ownership->phases[swap->partition] = OPEN;
     if (swap->since != 0 && swap->came_by != 0)
@@ -307,6 +314,8 @@ static void swap_start(struct gf_ownership *ownership, uint32_t id)
     struct gf_worker *worker = ownership->worker;
     struct swap *swap = gf_alloc(GF_MEMORY_OTHER, sizeof(*swap));
 
+    GF_ASSERT(ownership->phases[id] == QUIET);
+    GF_ASSERT(wanted_of(&ownership->order, id) != ownership->held[id]);
     *swap = (struct swap){
         .task = {.partitions = &swap->partition,
                  .partitions_count = 1,
@@ -336,9 +345,12 @@ static bool phase_advance(struct gf_ownership *ownership, uint32_t id, bool is_d
     if (!must_swap && !is_paused(order, id)) {
         *phase = OPEN;
     } else if (*phase == OPEN && ownership->held[id] != 0) {
+        GF_ASSERT(state_of(order, id) != GF_PARTITION_SERVED);
         *phase = DRAINING;
         return true;
     } else if (*phase != DRAINING || is_drained) {
+        GF_ASSERT(state_of(order, id) != GF_PARTITION_SERVED);
+        GF_ASSERT(*phase != DRAINING || ownership->held[id] != 0);
         *phase = QUIET;
         if (must_swap && (ownership->held[id] != 0 || !order->may_begin || order->may_begin[id]))
             swap_start(ownership, id);
@@ -425,12 +437,22 @@ static const char *loss_of(const struct gf_ownership *ownership)
     return ownership->report.copies.loss;
 }
 
+/* All cores have acted on the present tenure. It changes like this:
+ *
+ *   OPENING    -> SERVING      all logs are open
+ *   SERVING    -> FREEZING     a served partition is lost, by the map or in its group
+ *   FREEZING   -> ABANDONING   after one round: no core appends any more, so waits may end
+ *   ABANDONING -> RESUMING     every partition has gone back to the applier
+ *   RESUMING   -> SERVING      all journals take entries again
+ */
 static enum gf_tenure tenure_next(struct gf_ownership *ownership)
 {
     const struct gf_ownership_report *report = &ownership->report;
 
+    GF_ASSERT(ownership->worker->nodes->copies);
     switch (ownership->order.tenure) {
     case GF_TENURE_OPENING:
+        GF_ASSERT(!report->holds_keys);
         if (!report->copies.is_open)
             return GF_TENURE_OPENING;
         gf_loading_logs_opened(ownership->worker);
@@ -446,6 +468,7 @@ static enum gf_tenure tenure_next(struct gf_ownership *ownership)
     case GF_TENURE_ABANDONING:
         return report->holds_keys ? GF_TENURE_ABANDONING : GF_TENURE_RESUMING;
     case GF_TENURE_RESUMING:
+        GF_ASSERT(!report->holds_keys);
         return report->copies.has_resumed ? GF_TENURE_SERVING : GF_TENURE_RESUMING;
     }
     return GF_TENURE_SERVING;
@@ -509,6 +532,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
     struct gf_ownership_report *report = &ownership->report;
 
+    GF_ASSERT(ownership->is_out);
     worker->nodes->busy_count--;
     if (ownership->has_left)
         return;
@@ -549,6 +573,7 @@ static void round_start(struct gf_timer *timer)
     struct gf_worker *worker = ownership->worker;
     struct order *order = &ownership->order;
 
+    GF_ASSERT(!ownership->is_out);
     if (order->map.version != ownership->map.version)
         gf_cluster_map_copy(&order->map, &ownership->map);
     order->self = gf_cluster_map_find_life(&order->map, worker->server->identity->life);
