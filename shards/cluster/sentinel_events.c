@@ -46,7 +46,7 @@ static void add_master(struct event *event, const char *prefix, uint32_t seat)
 {
     gf_buf_add_text(&event->text, prefix);
     gf_buf_add_text(&event->text, event->worker->settings.sentinel_master_name);
-    add_address(event, seat, ' ', event->worker->view.seats[seat].port);
+    add_address(event, seat, ' ', gf_seat_port(&event->worker->view.seats[seat]));
 }
 
 static void add_instance(struct event *event, const char *type, uint32_t seat, uint16_t port)
@@ -69,7 +69,7 @@ static void publish_node(struct gf_worker *worker, const char *channel, uint32_t
     struct event event = {.worker = worker};
 
     if (seat != master)
-        add_instance(&event, "slave", seat, worker->view.seats[seat].port);
+        add_instance(&event, "slave", seat, gf_seat_port(&worker->view.seats[seat]));
     add_master(&event, seat == master ? "master " : " @ ", master);
     publish(&event, GF_SUBSCRIPTION_SENTINEL_CHANNEL, channel);
 }
@@ -91,7 +91,7 @@ static void publish_switch(struct gf_worker *worker, enum gf_subscription_kind k
     struct event event = {.worker = worker};
 
     add_master(&event, "", former == GF_NO_SEAT ? view->self : former);
-    add_address(&event, view->last_leader, ' ', view->seats[view->last_leader].port);
+    add_address(&event, view->last_leader, ' ', gf_seat_port(&view->seats[view->last_leader]));
     publish(&event, kind, "+switch-master");
 }
 

@@ -34,7 +34,7 @@ static struct master master_of(const struct gf_worker *worker)
     if (seat == GF_NO_SEAT || seat == worker->view.self)
         return (struct master){"?", 0};
     return (struct master){gf_cluster_seat_host(worker, seat).endpoint,
-                           worker->view.seats[seat].port};
+                           gf_seat_port(&worker->view.seats[seat])};
 }
 
 bool gf_role_says_master(const struct gf_conn *conn)
@@ -106,7 +106,7 @@ static void role_of_master(const struct gf_worker *worker, struct gf_reply *repl
 
         gf_reply_array(reply, 3);
         gf_reply_bulk_text(reply, gf_cluster_seat_host(worker, seat).endpoint);
-        gf_reply_bulk_int(reply, view->seats[seat].port);
+        gf_reply_bulk_int(reply, gf_seat_port(&view->seats[seat]));
         gf_reply_bulk_int(reply, (int64_t)view->seats[seat].status.offset);
     }
     for (uint32_t i = 0; i < fed.count; i++) {
@@ -211,7 +211,7 @@ static void info_replicas(const struct gf_worker *worker, uint32_t replicas,
         const struct gf_seat_view *node = &worker->view.seats[seat];
 
         gf_info_line(text, "slave%u:ip=%s,port=%u,state=%s,offset=%" PRIu64 ",lag=%" PRIu64, i,
-                     gf_cluster_seat_host(worker, seat).endpoint, node->port,
+                     gf_cluster_seat_host(worker, seat).endpoint, gf_seat_port(node),
                      node->status.flags & GF_NODE_LOADING ? "send_bulk" : "online",
                      node->status.offset, node->status.lag_ms / 1000);
     }
@@ -368,7 +368,7 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "cannot be called by its peers: check its port, bind and the firewall";
     if (follows && (flags & GF_NODE_CANNOT_CALL << view->leader))
         return "cannot call the leader";
-    if (lacks_vote(worker))
+    if ((follows || worker->directory) && lacks_vote(worker))
         return "has no vote yet";
     return follows && !(flags & GF_NODE_CURRENT) ? "is behind the leader" : NULL;
 }

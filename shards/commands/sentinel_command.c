@@ -121,7 +121,7 @@ static void reply_master(struct gf_exec *x)
     uint32_t sentinels = other_sentinels(view, is_on_sentinel_port(x));
     struct instance master = {
         .seat = view->last_leader,
-        .port = view->seats[view->last_leader].port,
+        .port = gf_seat_port(&view->seats[view->last_leader]),
         .name = worker->settings.sentinel_master_name,
         .flags = gf_topology_is_down(worker) ? "s_down,o_down,master" : "master",
     };
@@ -144,7 +144,7 @@ static void reply_replica(struct gf_exec *x, uint32_t seat)
     bool is_linked = node->connected && node->status.first_leader != GF_NO_SEAT;
     struct instance replica = {
         .seat = seat,
-        .port = node->port,
+        .port = gf_seat_port(node),
         .flags = node->connected ? flags : "s_down,slave,disconnected",
     };
 
@@ -153,7 +153,7 @@ static void reply_replica(struct gf_exec *x, uint32_t seat)
     reply_text(x->reply, "role-reported", "slave");
     reply_text(x->reply, "master-link-status", is_linked ? "ok" : "err");
     reply_text(x->reply, "master-host", gf_cluster_seat_host(worker, view->last_leader).endpoint);
-    reply_number(x->reply, "master-port", view->seats[view->last_leader].port);
+    reply_number(x->reply, "master-port", gf_seat_port(&view->seats[view->last_leader]));
     reply_number(x->reply, "slave-priority", worker->settings.replica_priority);
     reply_number(x->reply, "slave-repl-offset", node->status.offset);
 }
@@ -163,7 +163,7 @@ static void reply_sentinel(struct gf_exec *x, uint32_t seat)
     const struct gf_seat_view *node = &gf_session_of(x)->worker->view.seats[seat];
     struct instance sentinel = {
         .seat = seat,
-        .port = is_on_sentinel_port(x) ? node->status.sentinel_port : node->port,
+        .port = is_on_sentinel_port(x) ? node->status.sentinel_port : gf_seat_port(node),
         .flags = node->connected ? "sentinel" : "s_down,sentinel,disconnected",
     };
 
@@ -192,7 +192,7 @@ static void master_address(struct gf_exec *x)
     }
     gf_reply_array(x->reply, 2);
     gf_reply_bulk_text(x->reply, gf_cluster_seat_host(worker, seat).endpoint);
-    gf_reply_bulk_int(x->reply, worker->view.seats[seat].port);
+    gf_reply_bulk_int(x->reply, gf_seat_port(&worker->view.seats[seat]));
 }
 
 static void master(struct gf_exec *x)
@@ -297,7 +297,7 @@ void gf_sentinel_info(const struct gf_worker *worker, struct gf_buf *text)
     gf_info_line(
         text, "master0:name=%s,status=%s,address=%s:%u,slaves=%d,sentinels=%d",
         worker->settings.sentinel_master_name, gf_topology_is_down(worker) ? "odown" : "ok",
-        gf_cluster_seat_host(worker, leader).endpoint, view->seats[leader].port,
+        gf_cluster_seat_host(worker, leader).endpoint, gf_seat_port(&view->seats[leader]),
         __builtin_popcount(replicas_of(view)), __builtin_popcount(other_sentinels(view, true)) + 1);
 }
 

@@ -113,6 +113,16 @@ static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
     return hold(a->conn);
 }
 
+/* A cluster client expects the slots of one of the leader's cores behind this port. */
+static bool would_list_other_slots(const struct gf_admission *a)
+{
+    const struct gf_view *view = &a->worker->view;
+
+    return gf_conn_sees_one_core(a->conn) && !(a->command->flags & GF_ADMIN) &&
+           (a->command->flags & (GF_ALL_KEYS | GF_CURSOR)) && view->last_leader != GF_NO_SEAT &&
+           view->seats[view->last_leader].cores != a->worker->core->count;
+}
+
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
@@ -134,6 +144,8 @@ enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
             return refuse(a, GF_MSG_WITNESS_HAS_NO_KEYS);
         if (view->role == GF_ROLE_YIELDING)
             return hold(a->conn);
+        if (would_list_other_slots(a))
+            return refuse(a, GF_MSG_REPLICA_OTHER_CORES);
         return is_readable ? run_here(a) : refuse(a, GF_MSG_LOADING);
     case GF_PLACE_ANY_DATA:
         return is_readable ? run_here(a) : run_on_leader(a);

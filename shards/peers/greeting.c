@@ -64,15 +64,27 @@ static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
                     cluster);
 }
 
+/* Only a call to a founder names no life. */
+static void stranger_hear(struct gf_peers *peers, const struct gf_visit *visit)
+{
+    if (peers->charter->cluster == 0 && peers->charter->seat == 0)
+        founding_put_off(peers, visit->greeting.cluster);
+    else if (peers->charter->cluster != 0 && visit->greeting.to_life == 0)
+        gf_incident_log(peers->worker, GF_INCIDENT_PEER,
+                        "cluster: THERE MAY BE TWO DATABASES: a node at %s takes this one for a "
+                        "founder of cluster %" PRIu64 ", whose keys are not here",
+                        visit->ip, visit->greeting.cluster);
+}
+
 void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
 {
     const struct gf_greeting *greeting = &visit->greeting;
     struct gf_membership membership = gf_peers_membership(peers);
     struct gf_wire *wire = gf_wire_open(peers, visit->socket);
     bool is_lane = greeting->lane.id != 0;
-    void (*accept)(struct gf_worker *, struct gf_wire *, uint64_t) =
+    void (*take)(struct gf_worker *, struct gf_wire *, uint64_t) =
         greeting->is_line ? peers->accept_line : peers->accept_relay;
-    bool accepts = (is_lane ? peers->accept_lane != NULL : accept != NULL) &&
+    bool accepts = (is_lane ? peers->accept_lane != NULL : take != NULL) &&
                    greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
@@ -82,13 +94,13 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     gf_frame_put_proved(gf_wire_out(wire),
                         (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
                         visit->key, &visit->opening.nonces);
-    if (greeting->cluster != 0 && membership.charter.cluster == 0 && membership.copies != 0 &&
-        membership.charter.seat == 0)
-        founding_put_off(peers, greeting->cluster);
+    if (greeting->cluster != 0 && greeting->cluster != membership.charter.cluster &&
+        !gf_membership_is_cache(&membership))
+        stranger_hear(peers, visit);
     if (accepts && is_lane)
         peers->accept_lane(peers->worker, wire, greeting);
     else if (accepts)
-        accept(peers->worker, wire, greeting->from_life);
+        take(peers->worker, wire, greeting->from_life);
     else
         gf_wire_finish(wire);
 }

@@ -117,11 +117,12 @@ static void peer_disconnect(void *owner, const char *why)
 }
 
 /* The founders may have lost their directories, while other nodes keep copies. A second cluster
- * would answer that all keys are missing. So a founder first listens for calls of such nodes. */
+ * would answer that all keys are missing. So seat 0 first listens for calls of such nodes. It
+ * does so with the options for one leader, too: they may date from before CLUSTER SPREAD. */
 static bool may_have_members(const struct gf_peers *peers)
 {
-    return peers->identity->membership.copies != 0 && !peers->charter->alone &&
-           peers->core->now_ns < atomic_load(&peers->founding_ns);
+    return peers->charter->seat == 0 && !gf_membership_is_cache(&peers->identity->membership) &&
+           !peers->charter->alone && peers->core->now_ns < atomic_load(&peers->founding_ns);
 }
 
 /* Blank nodes have links only to blank nodes, and one with data only to empty ones. */

@@ -48,6 +48,11 @@ static inline bool gf_membership_is_empty(const struct gf_membership *membership
     return membership->charter.cluster == 0 && !membership->charter.alone;
 }
 
+static inline bool gf_membership_is_cache(const struct gf_membership *membership)
+{
+    return membership->is_spread && membership->copies == 0;
+}
+
 bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text);
 struct gf_bytes gf_membership_format(const struct gf_membership *membership,
                                      char text[GF_MEMBERSHIP_TEXT_MAX]);

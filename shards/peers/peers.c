@@ -15,6 +15,7 @@
 #include "shards/server.h"
 
 #define TICK_MAX_NS 50000000u
+#define LISTEN_MAX_NS 500000000u /* before a cluster with one leader forms */
 
 static void consider_lanes(struct gf_peers *peers)
 {
@@ -41,18 +42,20 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
 {
     struct gf_peers *peers = gf_alloc(GF_MEMORY_OTHER, sizeof(*peers));
     uint64_t election_ns = worker->settings.cluster_election_timeout * 1000000u;
+    bool is_spread = gf_identity_is_spread(worker->server);
+    uint64_t listen_ns = is_spread || election_ns < LISTEN_MAX_NS ? election_ns : LISTEN_MAX_NS;
 
     *peers = (struct gf_peers){
         .worker = worker,
         .core = worker->core,
         .identity = worker->server->identity,
         .charter = &worker->server->identity->membership.charter,
-        .beacon = gf_identity_is_spread(worker->server) ? NULL : worker->server->beacon,
+        .beacon = is_spread ? NULL : worker->server->beacon,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
         .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
         .tick.fired = peers_tick,
-        .founding_ns = gf_core_clock_ns(worker->core) + election_ns,
+        .founding_ns = gf_core_clock_ns(worker->core) + listen_ns,
     };
     worker->peers = peers;
     gf_ration_init(&peers->handshakes);

@@ -320,5 +320,24 @@ class Commands(Case):
             self.assertEqual({row[2][1] for row in ask(client, "CLUSTER SLOTS")}, {7000, 7001})
 
 
+class Ports(Case):
+    def test_without_ports_of_cores_all_clients_are_told_the_announced_port(self):
+        self.start("--cluster-enabled", "no", "--cluster-announce-port", 7000)
+        self.until(lambda: visit(self.follower, "ROLE")[2] == 7000)
+        self.until(lambda: [row[1] for row in visit(self.leader, "ROLE")[2]] == [b"7000"] * 2)
+        self.assertIn(b"master_port:7000", visit(self.follower, "INFO replication"))
+        self.assertEqual(visit(self.follower, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")[1], b"7000")
+
+    def test_a_replica_with_other_cores_than_its_master_lists_no_keys(self):
+        self.start("--cluster-enabled", "yes")
+        self.follower.cores = 3
+        self.restart(self.follower)
+        with Client(self.follower.port + 1) as differs, Client(self.other.port + 1) as same:
+            for line in "DBSIZE", "SCAN 0", "KEYS *":
+                self.assertIn(b"differ in --cores", ask(differs, line))
+            self.assertEqual(ask(same, "DBSIZE"), 0)
+        self.assertEqual(visit(self.follower, "READONLY", "DBSIZE"), 0)
+
+
 if __name__ == "__main__":
     run()

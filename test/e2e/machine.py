@@ -15,6 +15,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from e2e.cluster_nodes import Cluster                        # noqa: E402
 from support import resp                                     # noqa: E402
 from support.fixture import eventually, run, start_server    # noqa: E402
 
@@ -106,6 +107,17 @@ class Clock(unittest.TestCase):
             self.assertTrue(eventually(lambda: "has caught up" in server.stderr(), 20))
             self.assertIn("jumped forward by 900.0 s", server.stderr())
             self.assertGreater(server_time(server), before + 300)
+
+    def test_a_cluster_says_that_its_log_is_ahead(self):
+        self.shift(3600)
+        with Cluster("--partitions", 4) as cluster:
+            cluster.wait_ready()
+            self.assertEqual(cluster.wait_leader().call("SET", "lock", "1", "EX", 200), resp.OK)
+            for node in cluster:
+                node.kill()
+            self.shift(0)
+            cluster.start()
+            self.assertTrue(eventually(lambda: any("ahead of the nodes' clocks" in node.log() for node in cluster), 30))
 
     def test_a_start_goes_on_from_the_log_unless_that_is_far_ahead(self):
         self.shift(3600)

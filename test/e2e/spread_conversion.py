@@ -111,6 +111,25 @@ class Orderly(Conversion):
         cluster[0].wait_log("sentinel-port is ignored")
         cluster.wait_settled()
 
+    def test_emptied_founders_with_their_former_options_form_no_second_database_unnoticed(self):
+        cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 8))
+        cluster.wait_ready()
+        self.wait(lambda: ask_to_spread(cluster[0]))
+        cluster.wait_settled()
+        member = cluster.add("--join", cluster[0].name)
+        cluster.wait_settled()
+        for node in cluster.others(member):
+            node.kill()
+            node.wipe()
+        cluster[0].start()
+        cluster[0].wait_log("so no new cluster forms")
+        member.pause()
+        cluster.start()
+        self.wait(lambda: all(node.is_ready() for node in cluster.others(member)))
+        member.resume()
+        self.wait(lambda: any("MAY BE TWO DATABASES" in node.log() for node in cluster))
+        member.kill()
+
     def test_it_is_refused_while_a_node_is_away_or_a_witness(self):
         cluster = self.enterContext(Cluster(*OPTIONS, "--partitions", 8))
         cluster.wait_ready()
