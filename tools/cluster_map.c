@@ -39,14 +39,24 @@ static void member_parse(struct node *node, struct gf_bytes line)
     snprintf(node->zone, TEXT_MAX, "%.*s", (int)zone.size, zone.data);
 }
 
+/* Release 0.2 names no version, and speaks 2. */
+static int64_t version_after(struct gf_bytes line, const char *label)
+{
+    return text_after(line, label, ",\r").size > 0 ? number_after(line, label) : 2;
+}
+
 static const struct node *report_parse(struct node *node, struct gf_bytes line)
 {
+    struct gf_bytes flags = text_after(line, ",flags=", ",\r");
+
     if (node->has_answered) /* the node that is asked waits for a name that is in use */
         return node;
     node->has_answered = true;
     node->is_leased = number_after(line, ",leased=") != 0;
     node->votes = number_after(line, ",votes=") != 0;
     node->evicts = number_after(line, ",evicts=") != 0;
+    node->is_broken = memmem(flags.data, flags.size, "broken", strlen("broken")) != NULL;
+    node->speaks = version_after(line, ",speaks=");
     node->keys = number_after(line, ",keys=");
     node->used_memory = number_after(line, ",used_memory=");
     node->maxmemory = number_after(line, ",maxmemory=");
@@ -81,6 +91,7 @@ static void line_parse(struct cluster *cluster, struct gf_bytes line)
 
     if (gf_bytes_is(kind, "map")) {
         cluster->version = number_after(line, "version=");
+        cluster->cluster_version = version_after(line, ",cluster_version=");
         cluster->partitions = number_after(line, "partitions=");
         cluster->copies = number_after(line, "copies=");
     } else if (gf_bytes_is(kind, "founder")) {

@@ -30,6 +30,8 @@ struct node {
     bool is_leased;
     bool votes;
     bool evicts;
+    bool is_broken;
+    int64_t speaks; /* the newest version of a cluster that its release has */
     int64_t keys;
     int64_t used_memory;
     int64_t free_memory; /* for keys, if it has a maxmemory */
@@ -50,6 +52,7 @@ struct cluster {
     int count;
     const struct node *own;
     int64_t version;
+    int64_t cluster_version;
     int64_t partitions;
     int64_t copies;     /* that each is to have */
     bool copies_change; /* of some partition */

@@ -27,6 +27,8 @@ static const char *trouble_of(const struct cluster *cluster, const struct node *
         return node->is_down ? "DOWN" : "SILENT";
     if (!node->is_leased)
         return "NO LEASE";
+    if (node->is_broken)
+        return "BROKEN";
     if (node->is_loading)
         return "loading";
     return node->is_full && !node->is_drained ? "FULL" : NULL;
@@ -166,6 +168,24 @@ static bool founders_print(const struct cluster *cluster)
     return voters == count;
 }
 
+/* Only during a rolling update. */
+static void version_print(const struct cluster *cluster)
+{
+    int64_t newest = 0;
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
+        newest = node->speaks > newest ? node->speaks : newest;
+    if (cluster->cluster_version == 0 || newest <= cluster->cluster_version)
+        return;
+    printf("\nThe cluster has version %" PRId64 ". It rises to %" PRId64
+           " for good when all nodes are updated and well.\n",
+           cluster->cluster_version, newest);
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
+        if (node->has_answered && node->speaks < newest)
+            printf("%s is not updated.\n", node->name);
+    }
+}
+
 int spread_status(struct client *client, const struct spread_options *options)
 {
     static struct cluster cluster;
@@ -185,6 +205,7 @@ int spread_status(struct client *client, const struct spread_options *options)
         printf("NO LEASE: %s does not serve, and its map may be old. Its log says why.\n\n",
                cluster.own->name);
     nodes_print(&cluster);
+    version_print(&cluster);
     has_moves = moves_print(&cluster);
     has_moves |= arrivals_print(&cluster);
     is_well = partitions_print(&cluster, PARTITION_SHORT, "are short of copies") == 0;

@@ -60,6 +60,7 @@ function spreadState(node, report) {
   if (node.down) return ['down', 'bad'];
   if (node.cut_off) return ['cut off', 'bad'];
   if (!report) return ['silent', 'bad'];
+  if (report.flags?.includes('broken')) return ['cannot apply the log', 'bad'];
   if (node.loading) return ['loading', 'warn'];
   if (!report.leased) return ['without a lease', 'warn'];
   if (node.full) return ['full', 'warn'];
