@@ -19,16 +19,19 @@ UNSHARE = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
 INSIDE = "GF_OWN_MOUNTS"   # set once this program has a mount namespace of its own
 
 
+def mount(case, server, megabytes):
+    """The path of a disk that lasts as long as the test."""
+    path = os.path.join(server.directory, "disk")
+    os.mkdir(path)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "tmpfs", path], check=True)
+    case.addCleanup(shutil.rmtree, server.directory, ignore_errors=True)
+    case.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
+    return path
+
+
 @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
 class FullDisk(unittest.TestCase):
-    def disk(self, server, megabytes):
-        path = os.path.join(server.directory, "disk")
-        os.mkdir(path)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "tmpfs", path],
-                       check=True)
-        self.addCleanup(shutil.rmtree, server.directory, ignore_errors=True)
-        self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
-        return path
+    disk = mount
 
     def node(self, cores, megabytes):
         server = start_server(cores=cores, start=False)
@@ -116,7 +119,11 @@ class FullDisk(unittest.TestCase):
                 self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
 
 
-if __name__ == "__main__":
+def run_with_own_mounts():
     if INSIDE not in os.environ and shell([*UNSHARE, "mount", "-t", "tmpfs", "tmpfs", "/tmp"])[0] == 0:
         os.execvpe("unshare", [*UNSHARE, sys.executable, *sys.argv], {**os.environ, INSIDE: "1"})
     run()
+
+
+if __name__ == "__main__":
+    run_with_own_mounts()

@@ -575,6 +575,7 @@ static const struct episode extras[] = {
     {.name = "crowd", .play = storm, .shape = shape_crowd},
     {.name = "newcomer", .play = sim_trial_newcomer, .is_planned = true},
     {.name = "users", .play = change_users},
+    {.name = "update", .play = sim_trial_update},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
