@@ -125,6 +125,8 @@ static struct gf_proof_value function_body(struct gf_proof *proof, struct gf_pro
     for (bool more = !at(proof, ")"); more; more = skip(proof, ",")) {
         if (skip(proof, "..."))
             gf_proof_declare(proof, GF_BYTES("arg"), any); /* Lua 5.1 does so, too */
+        else if (function.kind == GF_PROOF_HELPER)
+            gf_proof_declare_parameter(proof, name(proof), function);
         else
             gf_proof_declare(proof, name(proof), parameter);
         parameter = any;

@@ -32,11 +32,17 @@ bool gf_proof_require(struct gf_proof *proof, bool condition)
 
 /* ---- premises ------------------------------------------------------------------------------ */
 
+static bool is_of_parameter(const struct gf_proof_premise *premise)
+{
+    return premise && premise->is_of_parameter;
+}
+
 static struct gf_proof_premise *premise_add(struct gf_proof *proof, struct gf_proof_premise *parent)
 {
     if (!gf_proof_require(proof, proof->premises_count < GF_PROOF_PREMISES_MAX))
         return NULL;
-    proof->premises[proof->premises_count].parent = parent;
+    proof->premises[proof->premises_count] =
+        (struct gf_proof_premise){.parent = parent, .is_of_parameter = is_of_parameter(parent)};
     return &proof->premises[proof->premises_count++];
 }
 
@@ -60,15 +66,14 @@ void gf_proof_escape(struct gf_proof *proof, struct gf_proof_value value)
 {
     gf_proof_require(proof, value.kind != GF_PROOF_REDIS && value.kind != GF_PROOF_CALL);
     if (value.kind == GF_PROOF_KEYS || value.kind == GF_PROOF_KEY_LOOP ||
-        value.kind == GF_PROOF_CALLBACK)
+        value.kind == GF_PROOF_CALLBACK || value.kind == GF_PROOF_HELPER)
         premise_break(proof, value.premise);
 }
 
 struct gf_proof_value gf_proof_function(struct gf_proof *proof)
 {
-    if (!proof->is_library)
-        return any;
-    return (struct gf_proof_value){.kind = GF_PROOF_CALLBACK, .premise = premise_add(proof, NULL)};
+    return (struct gf_proof_value){.kind = proof->is_library ? GF_PROOF_CALLBACK : GF_PROOF_HELPER,
+                                   .premise = premise_add(proof, NULL)};
 }
 
 struct gf_proof_value gf_proof_index(struct gf_proof *proof, struct gf_proof_value table,
@@ -117,6 +122,16 @@ void gf_proof_declare(struct gf_proof *proof, struct gf_bytes name, struct gf_pr
             (struct gf_proof_local){.name = name, .value = value};
 }
 
+void gf_proof_declare_parameter(struct gf_proof *proof, struct gf_bytes name,
+                                struct gf_proof_value helper)
+{
+    gf_proof_declare(proof, name,
+                     (struct gf_proof_value){.kind = GF_PROOF_KEY, .premise = helper.premise});
+    if (!proof->failed)
+        helper.premise[++helper.premise->parameters_count].is_of_parameter = true;
+}
+
+/* Most parameters are no keys, so an assignment must not make the proof depend on them. */
 void gf_proof_assign(struct gf_proof *proof, struct gf_bytes name, struct gf_proof_value value)
 {
     const struct gf_proof_local *local = local_find(proof, name);
@@ -125,7 +140,8 @@ void gf_proof_assign(struct gf_proof *proof, struct gf_bytes name, struct gf_pro
     if (!gf_proof_require(proof, local != NULL) || local->value.kind == GF_PROOF_ANY)
         return;
     if (local->value.kind == GF_PROOF_KEY && value.kind == GF_PROOF_KEY &&
-        !outlives_run(proof, local))
+        !outlives_run(proof, local) && !is_of_parameter(value.premise) &&
+        !is_of_parameter(local->value.premise))
         premise_need(proof, value.premise);
     else
         premise_break(proof, local->value.premise);
@@ -204,21 +220,46 @@ static bool may_be_key(const struct gf_command *command, int index, bool or_late
     return command->key_step <= 1 || (index - command->key_first) % command->key_step == 0;
 }
 
+static bool is_list(struct gf_proof_value value)
+{
+    return value.kind == GF_PROOF_ANY_LIST || value.kind == GF_PROOF_KEY_LIST ||
+           value.kind == GF_PROOF_KEY_LOOP;
+}
+
+static void key_require(struct gf_proof *proof, struct gf_proof_value value)
+{
+    gf_proof_require(proof, value.kind == GF_PROOF_KEY || value.kind == GF_PROOF_KEY_LIST);
+    premise_need(proof, value.premise);
+}
+
 static void word_check(struct gf_proof *proof, struct gf_proof_call *call,
                        struct gf_proof_value word, bool is_last)
 {
-    bool is_list = word.kind == GF_PROOF_ANY_LIST || word.kind == GF_PROOF_KEY_LIST ||
-                   word.kind == GF_PROOF_KEY_LOOP;
-
     if (call->count == 0 && !is_last)
         return;
     if (!call->command)
         call->command = command_find(proof->registry, call->first, call->count == 1 ? word : any);
     if (!gf_proof_require(proof, call->command != NULL) ||
-        !may_be_key(call->command, (int)call->count, is_last && is_list))
+        !may_be_key(call->command, (int)call->count, is_last && is_list(word)))
         return;
-    gf_proof_require(proof, word.kind == GF_PROOF_KEY || word.kind == GF_PROOF_KEY_LIST);
-    premise_need(proof, word.premise);
+    key_require(proof, word);
+}
+
+/* The helper's body has shown which parameters must be keys. If the call is within that body, the
+ * rest of it must need no further one. */
+static void argument_check(struct gf_proof *proof, const struct gf_proof_call *call,
+                           struct gf_proof_value argument, bool is_last)
+{
+    for (uint32_t i = call->count; i < call->helper->parameters_count; i++) {
+        struct gf_proof_premise *parameter = &call->helper[1 + i];
+
+        if (parameter->needed)
+            key_require(proof, argument);
+        else
+            premise_break(proof, parameter);
+        if (!is_last || !is_list(argument))
+            break;
+    }
 }
 
 static bool reads_keys(const struct gf_proof_call *call)
@@ -229,6 +270,8 @@ static bool reads_keys(const struct gf_proof_call *call)
 
 struct gf_proof_call gf_proof_call_begin(struct gf_proof *proof, struct gf_proof_value callee)
 {
+    if (callee.kind == GF_PROOF_HELPER)
+        return (struct gf_proof_call){.callee = callee.kind, .helper = callee.premise};
     if (callee.kind != GF_PROOF_CALL)
         gf_proof_escape(proof, callee);
     return (struct gf_proof_call){.callee = callee.kind};
@@ -243,6 +286,8 @@ void gf_proof_call_add(struct gf_proof *proof, struct gf_proof_call *call,
         call->first = argument;
     if (call->callee == GF_PROOF_CALL)
         word_check(proof, call, argument, is_last);
+    if (call->helper)
+        argument_check(proof, call, argument, is_last);
     if (!registers && !(call->count == 0 && reads_keys(call)))
         gf_proof_escape(proof, argument);
     call->count++;

@@ -25,6 +25,7 @@ enum gf_proof_kind {
     GF_PROOF_KEYS,
     GF_PROOF_KEY_LOOP, /* ipairs(KEYS) */
     GF_PROOF_CALLBACK, /* a function of a library; its premise: only FCALL calls it */
+    GF_PROOF_HELPER,   /* a function of a script; its premise: the proof sees all its calls */
     GF_PROOF_UNPACK,
     GF_PROOF_PAIRS, /* or ipairs */
     GF_PROOF_REDIS,
@@ -36,6 +37,8 @@ struct gf_proof_premise {
     struct gf_proof_premise *parent; /* is needed whenever this one is; or NULL */
     bool needed;
     bool broken;
+    bool is_of_parameter;      /* or of a copy of one */
+    uint16_t parameters_count; /* of a HELPER; their premises follow this one */
 };
 
 struct gf_proof_value {
@@ -52,6 +55,7 @@ struct gf_proof_local {
 /* A call whose arguments are being read. */
 struct gf_proof_call {
     enum gf_proof_kind callee;
+    struct gf_proof_premise *helper; /* the premise of a HELPER; or NULL */
     uint32_t count;
     struct gf_proof_value first;
     const struct gf_command *command; /* known from the second argument on */
@@ -82,6 +86,10 @@ void gf_proof_escape(struct gf_proof *proof, struct gf_proof_value value);
 
 /* gf_proof_function - the value of a new function. */
 struct gf_proof_value gf_proof_function(struct gf_proof *proof);
+
+/* gf_proof_declare_parameter - the next one of a HELPER. It is a key if all calls give it one. */
+void gf_proof_declare_parameter(struct gf_proof *proof, struct gf_bytes name,
+                                struct gf_proof_value helper);
 
 /* gf_proof_index - the value of table.field. The field is empty for table[expression]. */
 struct gf_proof_value gf_proof_index(struct gf_proof *proof, struct gf_proof_value table,

@@ -10,6 +10,7 @@
 #define GET " redis.call('get', KEYS[1]) "
 #define GET_K " redis.call('get', k) "
 #define GET_OWN " redis.call('get', keys[1]) "
+#define HELPER "local function f(n, k)" GET_K "end "
 #define FUNCTION(body) " redis.register_function('f', function(keys, args) " body " end)"
 
 static struct gf_registry *registry;
@@ -105,6 +106,27 @@ Test(lua_proof, refuses_when_keys_may_change)
     refused("local arg = KEYS local function f(...) redis.call('get', arg[1]) end");
     refused("local self = KEYS function ARGV:f() redis.call('get', self[1]) end");
     refused("local u = unpack u = tostring redis.call('get', u(KEYS))");
+}
+
+Test(lua_proof, follows_keys_into_helpers)
+{
+    proven(HELPER "f(ARGV[1], KEYS[1]) f(unpack(KEYS)) f(tostring(1), KEYS[2], 'x') f(1)");
+    proven(HELPER "local g = function(a) local b = a f(1, b) end g(KEYS[1])");
+    proven("local function f(k, n)" GET_K "if n > 0 then f(k, n - 1) end end f(KEYS[1], 3)");
+    proven("local m m = 1 local function f(a, b) local n n = a b = m end f(m, 2) pcall(f)" GET);
+    refused(HELPER "f(1, KEYS[1]) f(KEYS[1], 'x')");
+    refused(HELPER "f(unpack(ARGV))");
+    refused(HELPER "pcall(f, 1, 'x')");
+    refused(HELPER "local g = f g(1, 'x')");
+    refused(HELPER "local g g = f g(1, 'x')");
+    refused(HELPER "local t = {f} t[1](1, 'x')");
+    refused(HELPER "for _ in f, 1, 'x' do end");
+    refused(HELPER "local a = KEYS[1] while true do f(1, a) a = 'x' end");
+    refused(HELPER "local function g(a) f(1, a) end g'x'");
+    refused("local function f(k) k = k .. 'x'" GET_K "end f(KEYS[1])");
+    refused("local function f(k, n) if n then f(n) end" GET_K "end f(KEYS[1], 'x')");
+    refused("local function f(n, k)" GET_K "f('x', n) end f(KEYS[1], KEYS[1])");
+    refused("table.sort(ARGV, function(k)" GET_K "end)");
 }
 
 Test(lua_proof, refuses_hidden_calls)
