@@ -198,6 +198,9 @@ static void job_go_over_nodes(struct gf_job *job)
     job->errand.pipelined = false;
     job->shares = false;
     job->roams = gf_eval_habits(&job->script) & GF_HABIT_ROAMS;
+    /* The token comes before the keys, or its holder would wait for those who wait for it. */
+    job->wants_token = !job->script.read_only && (gf_eval_habits(&job->script) & GF_HABIT_WRITES) &&
+                       gf_eval_needs_token(job->conn->worker, &job->script);
     gf_request_retire(job->conn->worker, job->request);
     gf_conn_hold(job->conn);
 }

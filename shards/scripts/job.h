@@ -31,7 +31,7 @@ struct gf_job {
 
     /* In a spread cluster (over_nodes.h). */
     bool is_over_nodes;
-    bool wants_token; /* an earlier attempt has needed the cluster's token */
+    bool wants_token; /* an earlier run or attempt has needed the cluster's token */
     bool is_in_doubt; /* its write may have happened, so its reply is cut */
     uint32_t losses_count;
     void (*ended)(void *owner); /* at home, in the end; or NULL */

@@ -87,16 +87,18 @@ class Keys(Case):
         self.assertEqual([first.read(), second.read()], [number(1), number(3)])
 
     def test_a_script_without_a_common_tag_is_never_stopped(self):
+        self.trust_tags()
         self.check_take_turns(["a"], ["b"])
         self.check_take_turns(["{}a"], ["{b"])
         self.check_take_turns(["{a}", "{c}"], ["{b}", "d"])
 
-    def test_no_script_is_stopped_if_tags_are_not_trusted(self):
-        self.check(OK, "CONFIG", "SET", "script-trust-tags", "no")
-        try:
-            self.check_take_turns(["{a}"], ["{b}"])
-        finally:
-            self.check(OK, "CONFIG", "SET", "script-trust-tags", "yes")
+    def test_a_script_that_leaves_its_tag_is_not_stopped(self):
+        self.check_take_turns(["{a}"], ["{b}"])
+
+    def trust_tags(self):
+        self.check(OK, "CONFIG", "SET", "script-trust-tags", "yes")
+        self.addCleanup(self.enterContext(self.server.client()).call,
+                        "CONFIG", "SET", "script-trust-tags", "no")
 
     def test_scripts_that_count_keys_take_turns(self):
         text = "redis.call('incr', KEYS[1]) if ARGV[1] then gate(ARGV[1]) end return redis.call('info')"
@@ -111,6 +113,8 @@ class Keys(Case):
         self.client.call("FUNCTION", "LOAD", "#!lua name=proven\nredis.register_function('up', "
                          "function(keys) return redis.call('incr', keys[1]) end)")
         self.check(number(2), "FCALL", "up", 1, "a")
+        self.check(number(3), "EVAL", "local function up(key) return redis.call('incr', key) end "
+                   "return up(KEYS[1])", 1, "a")
         go_on()
         script.read()
 
@@ -124,6 +128,7 @@ class Keys(Case):
 
     def leaving(self, *plans):
         """For each (key, *command), a script writes the key. Then all run their commands."""
+        self.trust_tags()
         texts = [self.well_behaved(plan[0]) for plan in plans]
         scripts = [self.gated(text, plan[:1], *plan[1:]) for text, plan in zip(texts, plans)]
         for _, go_on in scripts:
@@ -157,6 +162,7 @@ class Keys(Case):
         self.assertEqual(self.stopped([long, *scripts[:2]]), [False] * 3)
 
     def test_scripts_of_one_hash_tag_take_turns(self):
+        self.trust_tags()
         text = ("redis.call('incr', KEYS[1]) if ARGV[1] ~= '' then gate(ARGV[1]) end "
                 "return redis.call('incr', ARGV[2])")
         self.client.call("EVAL", GATE + text, 1, "{q}c", "", "{q}d")

@@ -375,10 +375,26 @@ class Scripts(Case):
         self.kill("FUNCTION", "FCALL", "poll")
 
     def test_a_script_that_has_kept_to_one_node_may_leave_it_after_a_write(self):
+        self.configure("script-trust-tags", "yes")
         text = "redis.call('incr', KEYS[1]) return redis.call(unpack(ARGV))"
         self.check(bulk(1), "EVAL", text, 1, self.a, "GET", self.a)
         self.check(OK, "SET", self.b, 1)
         self.check(number(2), "EVAL", text, 1, self.a, "DBSIZE")
+
+    def test_two_scripts_that_leave_their_nodes_after_a_write_take_turns(self):
+        text = ("redis.call('incr', KEYS[1]) if not ARGV[1] then return 0 end redis.log(3, 'will leave') "
+                "while redis.call('pubsub', 'numsub', 'leave')[2] == 0 do end "
+                "return redis.call('incr', ARGV[1])")
+        first, second = self.connect(0), self.connect(1)
+        self.configure("busy-reply-threshold", 0)
+        for key in self.a, self.b:
+            self.check(number(0), "EVAL", text, 1, key)
+        first.send("EVAL", text, 1, self.a, self.b)
+        self.cluster[0].wait_log("will leave")
+        second.send("EVAL", text, 1, self.b, self.a)
+        self.check(number(1), "EVAL", "return redis.call('incr', KEYS[1])", 1, self.c)
+        self.connect(2).call("SUBSCRIBE", "leave")
+        self.assertEqual([first.read(), second.read()], [number(2), number(3)])
 
     def test_a_cycle_over_two_nodes_ends_the_script_without_the_token(self):
         def has_token(node):
@@ -394,6 +410,7 @@ class Scripts(Case):
                 "while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end "
                 "return redis.call('incr', ARGV[2])")
         self.configure("busy-reply-threshold", 0)
+        self.configure("script-trust-tags", "yes")
         self.check(number(0), "EVAL", text, 1, own, client=first)
         first.send("EVAL", text, 1, own, self.c, f"{{{own}}}")
         self.cluster[home].wait_log("the first holds")
@@ -452,13 +469,13 @@ class Interrupted(unittest.TestCase):
         self.assertNotIn("it cannot undo", "".join(node.log() for node in self.cluster))
 
     def test_a_trusted_script_keeps_no_write_from_after_it_left_its_node(self):
-        own, other, _, lost = self.start()
+        own, other, _, lost = self.start("--script-trust-tags", "yes")
         self.assertEqual(self.client.call("EVAL", self.STRAYS, 1, own), number(0))
         self.interrupt(self.STRAYS, 1, own, lost, other)
         self.assertEqual(plain(self.client.call("MGET", own, other)), [b"2", None])
 
     def test_without_trust_a_script_keeps_no_write(self):
-        own, other, _, lost = self.start("--script-trust-tags", "no")
+        own, other, _, lost = self.start()
         self.assertEqual(self.client.call("EVAL", self.STRAYS, 1, own), number(0))
         self.interrupt(self.STRAYS, 1, own, lost, other)
         self.assertEqual(plain(self.client.call("MGET", own, other)), [b"1", None])

@@ -57,7 +57,7 @@ class Messages(unittest.TestCase):
 
 class Logs(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Spread(*COPIES, partitions=16))
+        self.cluster = self.enterContext(Spread(*COPIES, "--script-trust-tags", "yes", partitions=16))
         self.cluster.wait_settled()
 
     def keys_on(self, node):
@@ -148,7 +148,7 @@ class LargeValues(unittest.TestCase):
         self.assert_on_leader_and_follower(check)
 
     def test_a_trusted_script_keeps_only_what_it_wrote_before_it_left(self):
-        far = self.start("--notify-keyspace-events", "El")
+        far = self.start("--script-trust-tags", "yes", "--notify-keyspace-events", "El")
         items, counter = (self.cluster.key_on(self.node, name) for name in "ab")
         words = ("EVAL", "redis.call('rpush', KEYS[1], 'before') redis.call('incr', KEYS[2]) "
                  "if not ARGV[1] then return 0 end redis.call('get', ARGV[1]) "

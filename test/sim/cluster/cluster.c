@@ -143,6 +143,7 @@ static void member_start(struct sim_event *event)
     settings_load(member, &settings);
     machine->uptime_ns = sim_size(machine->world, 100000 * SIM_S);
     machine->disk.size_max = UINT64_MAX; /* the small files of a new directory always fit */
+    settings.script_trust_tags = member->cluster->trusts_scripts;
     settings.release = member->release;
     settings.cluster_witness = member->is_witness;
     member->runs = sim_node_start(&member->node, &settings);

@@ -53,6 +53,7 @@ struct sim_cluster {
     uint32_t copies;     /* ... so many */
     uint32_t zones;      /* 0: nodes name none */
     bool is_async;
+    bool trusts_scripts; /* script-trust-tags */
     bool has_names;
     /* What faults have done: */
     bool may_fail_entries;  /* the memory of followers was tampered with */

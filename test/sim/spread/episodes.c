@@ -576,6 +576,7 @@ static const struct episode extras[] = {
     {.name = "newcomer", .play = sim_trial_newcomer, .is_planned = true},
     {.name = "users", .play = change_users},
     {.name = "update", .play = sim_trial_update},
+    {.name = "turns", .play = plan, .focus = is_script, .is_planned = true},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
@@ -651,6 +652,7 @@ static uint32_t settings_draw(struct sim_cluster *cluster, const char *only)
     cluster->partitions = sim_one_in(world, 8) ? 64 : 8u << sim_below(world, 2);
     cluster->cores_max = sim_one_in(world, 3) ? 3 : 2;
     cluster->maxmemory_mb = 0;
+    cluster->trusts_scripts = !only || strcmp(only, "turns") != 0;
     cluster->bad_clock = (uint32_t)sim_below(world, cluster->founders);
     cluster->has_copies |= only && episode_find(only)->needs_copies;
     if (cluster->has_copies)

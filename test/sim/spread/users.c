@@ -175,7 +175,7 @@ static void call_judge(const struct sim_cache_call *call, const struct sim_reply
     bool strays = call->operation && (call->operation->verb->flags & SIM_VERB_STRAYS);
     bool may_fail = call->may_fail || is_error(reply, "no such key");
 
-    if (strays && is_deadlock(reply)) /* as on one node */
+    if (strays && is_deadlock(reply) && user->member->cluster->trusts_scripts) /* as on one node */
         return;
     if (reply && !is_refusal(reply) && reply->kind == SIM_REPLY_ERROR && !may_fail)
         sim_fail(user->client.world, "an error that cannot be: %s: %s", text, call->text);
