@@ -3,19 +3,25 @@
 
 #include <string.h>
 
+#include "core/alloc.h"
 #include "modules/module.h"
+#include "modules/row.h"
 #include "modules/trait.h"
 #include "shards/clients/envelope.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/transaction.h"
+#include "shards/server.h"
 #include "shards/settings/scope.h"
 #include "shards/worker.h"
+
+#define KEYS_INSIDE 16u
 
 struct request {
     const struct gf_conn *conn;
     const struct gf_command *command;
     const struct gf_bytes *words;
     uint32_t count;
+    uint32_t *partition; /* of the keys that it, or its transaction, has read so far */
 };
 
 static bool is_sentinel_channel(struct gf_bytes name)
@@ -200,6 +206,30 @@ static const struct row {
     {.name = "TIME"},
 };
 
+/* A follower applies each partition on its own, so a read of several could see half of a write. */
+static bool keeps_to_partition(const struct request *r)
+{
+    const struct gf_router *router = &r->conn->worker->server->router;
+    uint32_t inside[KEYS_INSIDE];
+    uint32_t *indexes = inside;
+    uint32_t count = gf_command_keys(r->command, r->words, r->count, inside, KEYS_INSIDE);
+    bool keeps = !r->command->finds_more || !r->command->finds_more(r->words, r->count);
+
+    if (count > KEYS_INSIDE) {
+        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
+        count = gf_command_keys(r->command, r->words, r->count, indexes, count);
+    }
+    for (uint32_t i = 0; i < count && keeps; i++) {
+        uint32_t partition = gf_router_partition(router, r->words[indexes[i]]);
+
+        keeps = *r->partition == GF_NO_PARTITION || *r->partition == partition;
+        *r->partition = partition;
+    }
+    if (indexes != inside)
+        gf_free(GF_MEMORY_OTHER, indexes);
+    return keeps;
+}
+
 /* Only the leader has the latest scripts, waiters, and the readers of keys. */
 static enum gf_place of_read(const struct request *r)
 {
@@ -213,7 +243,11 @@ static enum gf_place of_read(const struct request *r)
         return GF_PLACE_LEADER;
     if (gf_conn_sees_one_core(r->conn) && (flags & (GF_ALL_KEYS | GF_CURSOR)))
         return GF_PLACE_OWN_DATA; /* the leader may not have such a core */
-    return r->conn->session.read_only ? GF_PLACE_ANY_DATA : GF_PLACE_LEADER;
+    if (!r->conn->session.read_only)
+        return GF_PLACE_LEADER;
+    if (gf_command_has_one_key(r->command) && !r->conn->transaction)
+        return GF_PLACE_ANY_DATA;
+    return keeps_to_partition(r) ? GF_PLACE_ANY_DATA : GF_PLACE_LEADER;
 }
 
 static enum gf_place of_command(const struct request *r)
@@ -235,12 +269,13 @@ static enum gf_place of_transaction(const struct gf_conn *conn)
 {
     const struct gf_transaction *transaction = conn->transaction;
     enum gf_place last = leader_if(conn->upstream_state != 0);
+    uint32_t partition = GF_NO_PARTITION;
 
     if (transaction->broken)
         return GF_PLACE_HERE; /* none of it runs */
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
-        struct request r = {conn, queued->command, queued->words, queued->words_count};
+        struct request r = {conn, queued->command, queued->words, queued->words_count, &partition};
         enum gf_place place = of_command(&r);
 
         last = place > last ? place : last;
@@ -257,5 +292,5 @@ enum gf_place gf_place_of(const struct gf_conn *conn, const struct gf_command *c
         return GF_PLACE_HERE; /* it is only queued */
     if (conn->transaction && gf_transaction_is_exec(command))
         return of_transaction(conn);
-    return of_command(&(struct request){conn, command, words, count});
+    return of_command(&(struct request){conn, command, words, count, &(uint32_t){GF_NO_PARTITION}});
 }

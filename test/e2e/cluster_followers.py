@@ -92,7 +92,7 @@ class Followers(unittest.TestCase):
                    ("HPEXPIRE", "hash", 50, "FIELDS", 1, "goes"))
         for node in self.followers:
             self.until(lambda: read(node, "HKEYS", "hash") == [b"stays"])
-            self.until(lambda: read(node, "EXISTS", *range(300)) == 0)
+            self.until(lambda: not any(read(node, "EXISTS", i) for i in range(300)))
             self.until(lambda: read(node, "DBSIZE") == 302)
         # The leader drops the field in passing, and logs no command.
         self.write(("HDEL", "hash", "missing"), ("DEBUG", "SET-ACTIVE-EXPIRE", 1))

@@ -206,6 +206,15 @@ class ThroughFollower(Case):
         self.assertEqual(ask_all(self.client, "READWRITE", "GET n"), [OK, b"3"])
         self.assertIn(b"cmdstat_get:calls=1,", self.leader.call("INFO", "commandstats").value)
 
+    def test_readonly_leaves_reads_of_several_partitions_to_the_leader(self):
+        """Here they could see half of a write."""
+        self.leader.call("CONFIG", "RESETSTAT")
+        ask_all(self.client, "READONLY", "EXISTS {a}1 {a}2", "MULTI", "TTL {a}1", "TTL {a}2", "EXEC",
+                "MGET " + "a " * 20 + "b", "MULTI", "TYPE a", "TYPE b", "EXEC", "SORT_RO none GET *")
+        stats = self.leader.call("INFO", "commandstats").value.decode()
+        self.assertEqual([name for name in ("exists", "ttl", "mget", "type", "sort_ro")
+                          if f"cmdstat_{name}:" in stats], ["mget", "type", "sort_ro"])
+
     def test_config_set(self):
         self.assertEqual(ask_all(self.client, "CONFIG SET slowlog-max-len 77", "CONFIG GET slowlog-max-len"),
                          [OK, [b"slowlog-max-len", b"77"]])
