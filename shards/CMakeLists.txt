@@ -269,6 +269,7 @@ gf_library(shards
   catalog/program.c
   catalog/script_cache.c
   catalog/script_change.c
+  catalog/script_file.c
   catalog/script_record.c
   catalog/script_text.c
 

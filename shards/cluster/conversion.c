@@ -7,6 +7,7 @@
 #include "core/log.h"
 #include "raft/replicas.h"
 #include "shards/catalog/catalog.h"
+#include "shards/catalog/script_file.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/shared.h"
@@ -111,9 +112,12 @@ static bool prepare(struct gf_worker *keeper, const uint64_t ids[GF_SEATS_MAX],
     char path[GF_DATADIR_PATH_MAX];
     int error = driver->ops->file_replace(driver, path_of(keeper, "shared", path), shared);
 
+    if (error == GF_OK)
+        error = gf_script_file_write(keeper);
     if (error != GF_OK) {
         snprintf(keeper->replay.refused, sizeof(keeper->replay.refused),
-                 "CLUSTER SPREAD cannot write the file `shared`: %s", gf_error_text(error));
+                 "CLUSTER SPREAD cannot write the file `shared` or `scripts`: %s",
+                 gf_error_text(error));
         return false;
     }
     gf_log_line(GF_LOG_NOTICE, "cluster: it is to spread, so no node leads until all restart");
@@ -136,7 +140,7 @@ bool gf_conversion_replay(struct gf_worker *keeper, const struct gf_bytes *words
     if (charter->cluster == 0 || gf_conversion_is_prepared(keeper))
         return true;
     if (cluster != charter->cluster) {
-        file_remove(keeper, "shared");
+        gf_conversion_finish(keeper);
         return true;
     }
     if (count != HEAD_WORDS + charter->seats_count)
@@ -189,5 +193,6 @@ bool gf_conversion_read(const struct gf_worker *worker, struct gf_buf *ret_share
 
 void gf_conversion_finish(const struct gf_worker *worker)
 {
+    gf_script_file_remove(worker);
     file_remove(worker, "shared");
 }

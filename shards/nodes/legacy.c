@@ -1,16 +1,19 @@
 /* Keeps the former cluster's settings and libraries. See legacy.h. */
 #include "shards/nodes/legacy.h"
 
+#include "shards/catalog/script_file.h"
 #include "shards/cluster/conversion.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-void gf_legacy_read(struct gf_legacy *legacy, const struct gf_worker *worker)
+void gf_legacy_read(struct gf_legacy *legacy, struct gf_worker *worker)
 {
     legacy->is_pending = worker->server->identity->membership.is_converted;
     legacy->is_lacking = legacy->is_pending && !gf_conversion_read(worker, &legacy->shared);
+    if (legacy->is_pending)
+        gf_script_file_read(worker);
 }
 
 void gf_legacy_look(struct gf_legacy *legacy, const struct gf_worker *worker)

@@ -16,8 +16,8 @@ struct gf_legacy {
     struct gf_buf shared; /* as in placement/shared.h; owned */
 };
 
-/* gf_legacy_read - it blocks. */
-void gf_legacy_read(struct gf_legacy *legacy, const struct gf_worker *worker);
+/* gf_legacy_read - also gives this node its scripts back. It blocks. */
+void gf_legacy_read(struct gf_legacy *legacy, struct gf_worker *worker);
 
 /* gf_legacy_look - once the node has a map, the legacy and the former cluster's files go. */
 void gf_legacy_look(struct gf_legacy *legacy, const struct gf_worker *worker);

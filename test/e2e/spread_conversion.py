@@ -2,6 +2,7 @@
 """CLUSTER SPREAD turns a cluster with one leader into a spread one, whenever its nodes are killed."""
 
 import contextlib
+import hashlib
 import os
 import pathlib
 import sys
@@ -62,8 +63,13 @@ class Orderly(Conversion):
         cluster.wait_ready()
         follower = cluster.others(cluster.wait_leader())[0]
         self.check_tool(1, "not confirmed", follower, "spread")
+        shas = [follower.call("SCRIPT", "LOAD", "return 1").value, hashlib.sha1(b"return 2").hexdigest()]
+        self.assertEqual(follower.call("EVAL", "return 2", 0), resp.number(2))
         self.wait(lambda: ask_to_spread(follower))
         cluster.wait_settled()
+        for node in cluster:
+            self.assertEqual([node.call("EVALSHA", sha, 0).value for sha in shas], [1, 2])
+            self.wait(lambda: "scripts" not in os.listdir(node.directory))
         self.assertTrue(stored.contents(cluster[0]) == contents)
         self.check_tool(0, "spread already", cluster[0], "spread")
 
