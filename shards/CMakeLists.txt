@@ -356,6 +356,7 @@ gf_library(shards
   log/archive_format.c
   log/read_ahead.c
   log/record.c
+  log/record_epoch.c
   log/record_rewrite.c
   log/replay.c
   log/replay_command.c

@@ -89,6 +89,7 @@ static bool change_begin(struct gf_worker *keeper, struct gf_library_change *cha
     keeper->key_counts.changes++;
     if (!keeper->record.on || keeper->directory) /* a spread cluster keeps them with its map */
         return true;
+    gf_record_tie(keeper, GF_LIBRARIES_PARTITION);
     change_record(keeper, change);
     gf_durable_watch(keeper);
     change->settle.position = gf_durable_seen(keeper);

@@ -84,6 +84,7 @@ void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
     if (worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
         return;
     log_remember(log_of(worker), &worker->settings, row);
+    gf_record_tie(worker, GF_LIBRARIES_PARTITION);
     record_write(worker, row);
     gf_access_store(worker);
     gf_durable_watch(worker);

@@ -223,6 +223,7 @@ static bool waits_for_epoch(struct gf_worker *worker)
     if (compact->epoch == 0)
         compact->epoch = gf_epochs_last(worker);
     if (!gf_epochs_are_safe(worker, compact->epoch) || gf_epochs_need_old_files(worker)) {
+        gf_epochs_close(worker);
         gf_timer_start(worker->core, &compact->tied, EPOCH_LOOK_NS);
         return true;
     }

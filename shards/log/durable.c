@@ -24,6 +24,7 @@
 #define WAITING_SIZE_CAPPED (8u << 20) /* ... or these, under a cap: the reserve holds them */
 #define WAITING_ALARMS 8u              /* looks at memory on the way there */
 #define LATE_NS 500000000ull           /* so long, and a tick, may a write wait for the disk */
+#define EPOCH_LATE_NS 700000000ull     /* ... and for its epoch to be safe, which takes two syncs */
 #define ROOM_MIN_PART 8u               /* of a segment: less room, and not even DEL may write */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
@@ -83,7 +84,7 @@ static void durable_settled(struct gf_journal_owner *owner)
     if (durable->replicas)
         gf_promise_settled(worker);
     gf_epochs_limit(worker);
-    if (has_news(durable))
+    if (has_news(durable) || gf_epochs_are_long(worker))
         gf_durable_look(worker);
 }
 
@@ -132,7 +133,10 @@ static void note_written(struct gf_worker *worker)
     memmove(durable->written, durable->written + 1,
             sizeof(durable->written) - sizeof(durable->written[0]));
     durable->written[GF_DURABLE_TICKS - 1] = (struct gf_written){
-        .position = gf_journal_position(durable->journal), .when_ns = worker->core->now_ns};
+        .position = gf_journal_position(durable->journal),
+        .epoch = gf_epochs_last(worker),
+        .when_ns = worker->core->now_ns,
+    };
 }
 
 /* Where no round fits, deletions must be cheap: they take the room that it is going to need. */
@@ -217,6 +221,18 @@ static bool disk_is(const struct gf_worker *worker, enum gf_disk_state state)
     return atomic_load_explicit(&worker->server->disk[state], memory_order_relaxed) > 0;
 }
 
+/* As is_late. An epoch that waits for room on a full disk must not hold up what makes room. */
+static bool is_epoch_late(const struct gf_worker *worker)
+{
+    const struct gf_written *written = worker->durable.written;
+    bool late = gf_epochs_are_long(worker);
+
+    for (uint32_t i = 0; i < GF_DURABLE_TICKS; i++)
+        late |= worker->core->now_ns - written[i].when_ns >= EPOCH_LATE_NS &&
+                !gf_epochs_are_safe(worker, written[i].epoch);
+    return late && !disk_is(worker, GF_DISK_FULL);
+}
+
 static bool followers_lack_disk(const struct gf_worker *worker)
 {
     return worker->view.lacks_disks || gf_shortage_of_followers(worker, GF_SHORTAGE_DISK);
@@ -255,7 +271,7 @@ static void disk_look(struct gf_worker *worker)
                            gf_journal_paces_writes(durable->journal),
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
         [GF_DISK_BEHIND] =
-            worker->view.throttled ||
+            worker->view.throttled || is_epoch_late(worker) ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
             (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
             (scarce && gf_compact_needs_room(worker)) || reserve == GF_RESERVE_UNSURE ||
@@ -460,6 +476,11 @@ uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, 
     if (changed)
         gf_durable_changed(worker, one_key ? &run->key_hash : NULL);
     return one_key ? gf_durable_seen_key(worker, run->key_hash) : gf_durable_seen(worker);
+}
+
+uint64_t gf_durable_while_loading(const struct gf_worker *worker)
+{
+    return gf_loading_is_on(worker) && !worker->durable.replicas ? gf_durable_changes(worker) : 0;
 }
 
 /* ---- start and end ------------------------------------------------------------------------- */

@@ -53,6 +53,7 @@ struct gf_settle {
 /* What was written until a tick. */
 struct gf_written {
     uint64_t position;
+    uint64_t epoch; /* gf_epochs_last */
     uint64_t when_ns;
 };
 
@@ -130,6 +131,10 @@ bool gf_durable_has_no_place(const struct gf_worker *worker);
  * Returns    the position that its answer waits for; 0: none
  */
 uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, bool changed);
+
+/* gf_durable_while_loading - the same for a write without `sync`, with GF_ATTENTION_LOADING. No
+ * epoch orders it before later writes on other cores, so its answer waits for the disk. */
+uint64_t gf_durable_while_loading(const struct gf_worker *worker);
 
 /* gf_durable_changed - something was written that no command with keys has changed: of the key with
  * this hash; NULL: of whole databases. */

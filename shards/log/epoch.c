@@ -8,8 +8,9 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define SEGMENT_PART 64u /* an epoch is large when it fills this part of a segment: 1 MiB */
-#define LOOK_NS 100000u  /* between two looks at whether answers may leave */
+#define SEGMENT_PART 64u     /* an epoch is large when it fills this part of a segment: 1 MiB */
+#define HELD_SIZE (4u << 20) /* bytes that a start may hold, beyond what may wait for the disk */
+#define LOOK_NS 100000u      /* between two looks at whether answers may leave */
 
 /* ---- the start ----------------------------------------------------------------------------- */
 
@@ -41,7 +42,8 @@ void gf_epochs_start(struct gf_server *server)
     if (!server->settings.log_compression) {
         gf_log_line(GF_LOG_WARNING,
                     "log-compression no writes an older log format: a write to keys of several "
-                    "cores waits for the disk, also with durability async");
+                    "cores waits for the disk, also with durability async, and a crash can keep "
+                    "a write without an earlier one of another core");
         return;
     }
     atomic_store(&epochs->current, atomic_load(&epochs->seen) + 1);
@@ -60,16 +62,25 @@ void gf_epoch_join(struct gf_worker *worker, uint64_t epoch)
         worker->epoch.current = epoch;
 }
 
+/* A relaxed load is enough: the request has come by a socket or a ring, which orders it. */
+void gf_epoch_refresh(struct gf_worker *worker)
+{
+    worker->epoch.current =
+        atomic_load_explicit(&worker->server->epochs.current, memory_order_relaxed);
+}
+
 uint64_t gf_epoch_tie(struct gf_worker *worker)
 {
     struct gf_epochs *epochs = &worker->server->epochs;
     struct gf_epoch_core *here = &worker->epoch;
 
-    if (GF_UNLIKELY(here->current == 0))
-        here->current = atomic_load(&epochs->current);
-    if (here->current > atomic_load_explicit(&epochs->tied, memory_order_relaxed))
-        raise_to(&epochs->tied, here->current);
-    return here->current;
+    if (here->current > here->tied && !gf_loading_is_on(worker)) {
+        if (here->tied <= here->told)
+            here->untold_begin = gf_journal_appended(worker->durable.journal);
+        here->tied = here->current;
+        raise_to(&epochs->tied, here->tied);
+    }
+    return here->tied;
 }
 
 /* Who closes an epoch and who enters it each write first, and then look at what the other has
@@ -142,12 +153,15 @@ static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     }
 }
 
-/* One log would be enough; but not every core has a partition, or still writes. */
+/* One log would be enough. But a start holds writes in memory until their own log says it. */
 static void tell_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     (void)fanout;
-    if (worker->owned_count > 0 && worker->record.on)
-        gf_record_safe(worker, worker->owned[0]);
+    if (worker->epoch.tied <= worker->epoch.told || !worker->record.on)
+        return;
+    worker->epoch.told = atomic_load(&worker->server->epochs.known);
+    worker->epoch.untold_begin = worker->epoch.begin;
+    gf_record_safe(worker, worker->owned[0]);
 }
 
 static void epochs_written(struct gf_worker *worker, struct gf_fanout *fanout)
@@ -158,6 +172,8 @@ static void epochs_written(struct gf_worker *worker, struct gf_fanout *fanout)
     if (epochs->step == GF_EPOCHS_TELLING) {
         atomic_store(&epochs->safe, ended);
         epochs->step = GF_EPOCHS_REST;
+        if (atomic_load(&epochs->is_due))
+            gf_epochs_close(worker);
         return;
     }
     GF_ASSERT(epochs->step == GF_EPOCHS_WRITING);
@@ -182,6 +198,7 @@ static void epochs_look(struct gf_op *op, int result)
         }
     }
     epochs->step = GF_EPOCHS_WRITING;
+    atomic_store(&epochs->is_due, false);
     atomic_store(&epochs->current, atomic_load(&epochs->current) + 1);
     atomic_store(&epochs->closing, false);
     epochs->fanout = (struct gf_fanout){
@@ -194,7 +211,7 @@ static bool needs_closing(const struct gf_worker *worker)
     return !gf_loading_is_on(worker) && !gf_epochs_are_safe(worker, gf_epochs_last(worker));
 }
 
-static void epochs_close(struct gf_worker *worker)
+void gf_epochs_close(struct gf_worker *worker)
 {
     struct gf_epochs *epochs = &worker->server->epochs;
     enum gf_epochs_step rest = GF_EPOCHS_REST;
@@ -211,6 +228,14 @@ static void epochs_close(struct gf_worker *worker)
     gf_core_defer(worker->core, GF_PHASE_WORK, &epochs->look);
 }
 
+static void epochs_close_soon(struct gf_worker *worker)
+{
+    if (!needs_closing(worker))
+        return;
+    atomic_store(&worker->server->epochs.is_due, true);
+    gf_epochs_close(worker);
+}
+
 void gf_epochs_tick(struct gf_worker *worker)
 {
     const struct gf_durable *durable = &worker->durable;
@@ -222,15 +247,25 @@ void gf_epochs_tick(struct gf_worker *worker)
         atomic_fetch_add(&worker->server->epochs.decided, 1);
     }
     if (worker->core->id == 0)
-        epochs_close(worker);
+        epochs_close_soon(worker);
 }
 
 void gf_epochs_limit(struct gf_worker *worker)
 {
     uint64_t size = gf_journal_appended(worker->durable.journal) - worker->epoch.begin;
 
-    if (size > worker->settings.durability_segment_size / SEGMENT_PART)
-        epochs_close(worker);
+    if (size > worker->settings.durability_segment_size / SEGMENT_PART ||
+        gf_epochs_are_long(worker))
+        epochs_close_soon(worker);
+}
+
+bool gf_epochs_are_long(const struct gf_worker *worker)
+{
+    const struct gf_epoch_core *here = &worker->epoch;
+
+    return here->tied > here->told &&
+           gf_journal_appended(worker->durable.journal) - here->untold_begin >
+               worker->durable.waiting_max + HELD_SIZE;
 }
 
 /* ---- answers that wait for one --------------------------------------------------------------- */
@@ -254,7 +289,7 @@ static void answers_look(struct gf_timer *timer)
             gf_list_push_back(&here->answers, link);
     }
     if (!gf_list_empty(&here->answers)) {
-        epochs_close(worker);
+        gf_epochs_close(worker);
         gf_timer_start(worker->core, timer, LOOK_NS);
     }
 }

@@ -13,6 +13,7 @@
 static void fanout_finish(struct gf_fanout *fanout)
 {
     if (!gf_epochs_are_safe(fanout->home, fanout->epoch)) {
+        gf_epochs_close(fanout->home);
         gf_timer_start(fanout->home->core, &fanout->timer, EPOCH_LOOK_NS);
         return;
     }

@@ -87,16 +87,13 @@ __attribute__((flatten)) struct gf_page gf_page_of_log(struct gf_worker *worker,
     return page;
 }
 
-/* What follows must not be kept without what belongs to it in other logs, or partitions. */
-static struct gf_page log_page_tied(struct gf_worker *worker, uint16_t partition)
+/* For a write: it counts only if its epoch does. */
+static inline struct gf_page log_page_tied(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_page page = gf_page_of_log(worker, partition);
-    uint64_t epoch = gf_epoch_tie(worker);
 
-    if (epoch > page.state->tied) {
-        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, epoch);
-        page.state->tied = epoch;
-    }
+    if (GF_UNLIKELY(worker->epoch.current > page.state->tied))
+        gf_page_tie(worker, &page);
     return page;
 }
 
@@ -114,12 +111,13 @@ static struct gf_page owner_page_tied(struct gf_worker *worker, uint16_t partiti
     return page;
 }
 
-static struct gf_page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
+/* is_any: the partition may be of another core. */
+static struct gf_page page_of(struct gf_worker *worker, uint16_t partition, bool is_any)
 {
     struct gf_page page;
 
     if (!worker->record.staged)
-        return tied ? owner_page_tied(worker, partition) : gf_page_of_log(worker, partition);
+        return is_any ? owner_page_tied(worker, partition) : log_page_tied(worker, partition);
     page = staged_page(worker->record.staged, partition);
     page_limit(worker, &page);
     return page;
@@ -271,12 +269,12 @@ static bool add_draft(struct gf_draft *draft, const struct gf_page *page,
 
 /* What a key is now. */
 static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, uint64_t now_ms,
-                    bool tied)
+                    bool is_any)
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
-    struct gf_page page = page_of(worker, partition, tied);
+    struct gf_page page = page_of(worker, partition, is_any);
 
     if (!object)
         add_gone(&page, &seen, key);
@@ -295,11 +293,11 @@ static void note_command(const struct gf_worker *worker, uint32_t partition,
 }
 
 static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint64_t now_ms,
-                       bool tied)
+                       bool is_any)
 {
     uint32_t partition = gf_router_partition(&worker->server->router, effect->key);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = effect->db};
-    struct gf_page page = page_of(worker, (uint16_t)partition, tied);
+    struct gf_page page = page_of(worker, (uint16_t)partition, is_any);
     size_t size_before = page.entry->size;
 
     gf_entry_add(page.entry, page.state, &seen, effect->words_count);
@@ -309,16 +307,16 @@ static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint6
 }
 
 /* Writes down what was done to the changed keys, and forgets it. */
-static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes, bool tied)
+static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes, bool is_any)
 {
     struct gf_effect effect;
     size_t place = 0;
 
     while (gf_effects_next(&notes->effects, &place, &effect)) {
         if (effect.words_count > 0)
-            add_effect(worker, &effect, notes->x->now_ms, tied);
+            add_effect(worker, &effect, notes->x->now_ms, is_any);
         else
-            add_key(worker, effect.db, effect.key, notes->x->now_ms, tied);
+            add_key(worker, effect.db, effect.key, notes->x->now_ms, is_any);
     }
     gf_effects_clear(&notes->effects);
 }
@@ -577,6 +575,8 @@ inline void gf_record_begin(struct gf_worker *worker, const struct gf_run *run,
                             const struct gf_exec *x, struct gf_record_notes *notes)
 {
     worker->record.staged = run->staged;
+    if (!run->own_log) /* else its transaction has done that */
+        gf_epoch_refresh(worker);
     if (needs_notes(run->command))
         notes_begin(worker, x, notes);
     notes->limits = worker->record.limits;
@@ -754,14 +754,6 @@ void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
     struct gf_page page = gf_page_bare(worker, partition);
 
     gf_entry_add_used(page.entry, page.state, &seen, notes);
-}
-
-void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch)
-{
-    struct gf_buf *entry = gf_journal_begin(worker->durable.journal, partition);
-
-    GF_ASSERT(entry->size == 0); /* whoever reads it again looks for it there */
-    gf_entry_add_epoch(entry, &worker->record.states[partition], GF_ENTRY_VOID, epoch);
 }
 
 /* ---- on and off ---------------------------------------------------------------------------- */

@@ -16,7 +16,8 @@
  * because a replay hides them at the same millisecond. The log only notes now and then that their
  * memory may be freed (expiry.h).
  *
- * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
+ * Where there are epochs (epoch.h), a partition's first write in each one is logged behind its
+ * number.
  *
  * A command over several cores first writes a staged entry for each partition. These are then sent
  * to the cores that own the logs (joint_commit.h).
@@ -113,6 +114,10 @@ void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
  * `on`. The caller adds the words to the returned entry at once, with gf_entry_add_word. */
 struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition,
                                  uint32_t words_count);
+
+/* gf_record_tie - before such commands, if they are a change and no rewrite: a crash keeps them
+ * only with all earlier writes (epoch.h). */
+void gf_record_tie(struct gf_worker *worker, uint16_t partition);
 
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);

@@ -27,3 +27,6 @@ void gf_page_tell_safe(const struct gf_worker *worker, const struct gf_page *pag
 void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *page,
                         const struct gf_entry_seen *seen, const struct gf_object *object,
                         bool anew);
+
+/* gf_page_tie - what follows counts only with the core's epoch. */
+void gf_page_tie(struct gf_worker *worker, const struct gf_page *page);

@@ -93,12 +93,3 @@ void gf_record_joints(struct gf_worker *worker, uint16_t partition)
         gf_entry_add_outcome(page.entry, page.state, GF_ENTRY_DONE, number);
     }
 }
-
-void gf_record_safe(struct gf_worker *worker, uint16_t partition)
-{
-    struct gf_page page;
-
-    worker->record.states[partition].told = 0; /* it may be the only log that says so: again */
-    page = gf_page_of_log(worker, partition);
-    gf_page_tell_safe(worker, &page); /* unless that has: nothing may be tied here */
-}

@@ -214,6 +214,8 @@ static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf
             gf_record_end(worker, run, x, &notes);
     }
     run->position = worker->durable.sync ? gf_durable_answers(worker, run, x->changed) : 0;
+    if (GF_UNLIKELY(worker->attention & GF_ATTENTION_LOADING) && x->changed && run->position == 0)
+        run->position = gf_durable_while_loading(worker);
 }
 
 /* A write gets a random seed only if its row says GF_SEEDED, because the seed must be logged. */

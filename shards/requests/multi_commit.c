@@ -92,7 +92,8 @@ void gf_multi_commit(struct gf_worker *worker, struct gf_multi *multi)
     struct gf_request *answered = NULL;
 
     /* The client of a stand-in is on another core, whose messages could overtake these. */
-    if (!worker->durable.sync && !multi->first.request->waiter)
+    if (!worker->durable.sync && !multi->first.request->waiter &&
+        gf_txn_try_enter_epoch(&multi->txn))
         answered = multi_finish(worker, multi);
     gf_txn_commit(&multi->txn, committed);
     requests_deliver(worker, answered);

@@ -209,6 +209,7 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
     if (!transaction->begun) {
         transaction->begun = true;
         transaction->now_ms = gf_core_now_ms(worker->core);
+        gf_epoch_refresh(worker);
         if (!gf_transaction_open_reply(worker, transaction, request)) {
             if (worker->record.on) /* the abort tells of a change */
                 gf_request_wait_for(request, gf_durable_seen(worker));

@@ -106,7 +106,8 @@ static uint64_t staged_append(struct gf_worker *worker, const struct gf_particip
 
     if (!p->staged && is_replicated)
         return p->terms->is_strict ? gf_durable_certain(worker) : gf_durable_seen(worker);
-    gf_epoch_join(worker, joint->epoch);
+    gf_epoch_refresh(worker);
+    GF_ASSERT(joint->epoch == 0 || joint->epoch == worker->epoch.current);
     if (joint->number != 0 && is_replicated)
         gf_open_joints_add(worker, joint, p->staged);
     for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next)

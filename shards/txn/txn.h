@@ -62,6 +62,10 @@ void gf_txn_back_off(struct gf_txn *txn);
  * transaction can be used again. */
 void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done);
 
+/* gf_txn_try_enter_epoch - just before that. false: the answer must wait for `done`, or the
+ * client's next write could get an earlier epoch (log/epoch.h). */
+bool gf_txn_try_enter_epoch(struct gf_txn *txn);
+
 /* For one node's share of a transaction over nodes. These run nobody else, so a fiber may call
  * them.
  *

@@ -178,6 +178,14 @@ static bool staged_collect(struct gf_txn *txn)
     return has_remote;
 }
 
+bool gf_txn_try_enter_epoch(struct gf_txn *txn)
+{
+    if (!txn->terms.is_logged || !gf_epochs_are_on(txn->worker))
+        return true;
+    txn->terms.joint.epoch = gf_epoch_try_enter(txn->worker);
+    return txn->terms.joint.epoch != 0;
+}
+
 void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done)
 {
     struct gf_worker *worker = txn->worker;
@@ -197,7 +205,7 @@ void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done)
         readers_prepare(txn);
         return;
     }
-    if (joint->cores_count > 1) {
+    if (joint->cores_count > 1 && joint->epoch == 0) {
         txn->guest.go = epoch_entered;
         if (gf_epoch_enter(worker, &txn->guest))
             epoch_entered(worker, &txn->guest);

@@ -231,6 +231,31 @@ static void keys_check(const struct look *look, const char *what)
     }
 }
 
+/* ---- Order --------------------------------------------------------------------------------- */
+
+static void order_check(const struct look *look, const struct sim_kept *kept)
+{
+    uint64_t lost_ns = UINT64_MAX; /* when the first step that is surely lost was answered */
+    uint32_t at = 1;
+
+    for (struct gf_link *link = gf_list_peek_front(&kept->steps); link;
+         link = gf_list_next(&kept->steps, link), at++) {
+        const struct sim_step *step = step_of(link);
+
+        for (uint32_t key = 0; key < KEYS_COUNT; key++) {
+            if (!step_changes(look, at, key))
+                continue;
+            if (step->request.sent_ns > lost_ns && !fits_in(look, key, 0, at))
+                sim_fail(look->model->world,
+                         "after a crash, c%llu:%u has a write, but an earlier one is lost",
+                         (unsigned long long)look->model->id, key % SIM_MODEL_KEYS);
+            if (lost_ns == UINT64_MAX && step->safe_ns < kept->cut_ns + kept->late_ns &&
+                !fits_in(look, key, at, look->steps_count + 1))
+                lost_ns = step->safe_ns - kept->late_ns;
+        }
+    }
+}
+
 /* ---- Keys with a time to live -------------------------------------------------------------- */
 
 /* key: as it was known; there: as it is. */
@@ -269,6 +294,8 @@ static void states_check(struct look *look, struct sim_kept *kept)
     while (wholes_follow(look))
         continue;
     keys_check(look, "is a part of a command that was to be whole");
+    if (kept->is_ordered)
+        order_check(look, kept);
     look_deinit(look);
 }
 

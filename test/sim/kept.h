@@ -9,6 +9,8 @@
  *                                                       b: may have its SET, and INCR
  *                                                       c: has MSET when a has it: it is a whole
  *
+ * With async, a command that is kept also implies all that were answered before it was sent.
+ *
  * When the node is there again, its keys must be what one such choice makes of them.
  */
 #pragma once
@@ -24,6 +26,7 @@ struct sim_kept {
     struct gf_list steps;  /* sim_step.kept_link: what came after, in order       */
     uint64_t late_ns;      /* an answered one is safe after so long               */
     uint64_t cut_ns;       /* the node crashed then; 0 = it has not               */
+    bool is_ordered;       /* ... with a log format that has epochs */
     bool refused;          /* some of them may have been: any of their effects may be missing */
     bool unsure[SIM_MODEL_DATABASES][SIM_MODEL_VOLATILE]; /* keys with a time to live */
 };

@@ -556,6 +556,8 @@ void sim_workload_cut(struct sim_workload *workload)
         /* Another crash may have come before its next connection. */
         player->returns = player->model && (player->client.socket || player->returns);
         player->client.must_answer = false;
+        if (player->returns && player->model->kept->cut_ns == 0)
+            player->model->kept->is_ordered = workload->node->server.settings.log_compression;
         if (player->returns)
             player->model->kept->cut_ns = workload->world->now_ns;
         sim_cancel(workload->world, &player->think_event);
