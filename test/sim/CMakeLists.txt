@@ -98,7 +98,7 @@ gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1,5 --copies --episode users)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
-foreach(episode newcomer skew pin fill lag wait convert deadlines update)
+foreach(episode newcomer skew pin fill lag wait convert deadlines update turns)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
               COMMAND sim_spread --seeds 1..4 --copies --episode ${episode})
 endforeach()
