@@ -208,6 +208,16 @@ static bool epoch_finish(struct backup_chunks *chunks, uint16_t id)
     return entry_end(chunks, id);
 }
 
+/* These words mark the partition's trees as rewound (shards/log/replay_command.c). */
+static bool trees_mark(struct backup_chunks *chunks, uint16_t id)
+{
+    const struct gf_bytes words[] = {GF_BYTES("SWAPDB"), GF_BYTES("0"), GF_BYTES("0")};
+
+    gf_entry_add_words(&chunks->partitions[id].entry, &(struct gf_entry_state){0},
+                       &(struct gf_entry_seen){0}, words, GF_COUNT(words));
+    return entry_end(chunks, id);
+}
+
 int backup_chunks_finish(struct backup_chunks *chunks)
 {
     bool reads = chunks->places != NULL;
@@ -215,7 +225,7 @@ int backup_chunks_finish(struct backup_chunks *chunks)
     for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
         reads = partition_finish(chunks, (uint16_t)id);
     for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
-        reads = epoch_finish(chunks, (uint16_t)id);
+        reads = epoch_finish(chunks, (uint16_t)id) && trees_mark(chunks, (uint16_t)id);
     reads =
         reads && entry_give(chunks, GF_LIBRARIES_PARTITION, gf_buf_bytes(&chunks->shared), false);
     return reads ? GF_OK : GF_ECORRUPT;

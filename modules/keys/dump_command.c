@@ -5,8 +5,10 @@
 #include "modules/keys/rdb_restore.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/rewind.h"
 #include "modules/place.h"
 #include "modules/registry.h"
+#include "modules/revisions/type.h"
 #include "modules/store.h"
 #include "modules/strings/strings.h"
 
@@ -36,7 +38,7 @@ static void dump(struct gf_exec *x)
         return;
     }
     if (!gf_rdb_dump(x, object, &payload))
-        gf_payload_save(type, object, &saver);
+        gf_payload_save(type == &gf_rev_type ? &gf_rev_dump_type : type, object, &saver);
     gf_reply_bulk_chain(x->reply, &payload);
 }
 
@@ -165,6 +167,7 @@ static void restore_put(struct gf_exec *x, const struct restore *restore, struct
                                  restore->expire_ms, x->now_ms);
     } else {
         value->encoding = stored.encoding;
+        gf_rewind_value(value);
         if (gf_exec_may_store(x, place->key, value))
             object = gf_keyspace_give(place->keyspace, place->hash, place->key, value,
                                       restore->expire_ms, x->now_ms);

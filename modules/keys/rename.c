@@ -10,6 +10,7 @@
 #include "core/assert.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/rewind.h"
 #include "modules/module.h"
 #include "modules/place.h"
 #include "modules/store.h"
@@ -32,6 +33,7 @@ static bool place_move(struct gf_exec *x, const struct gf_place *from, struct gf
 
     if (gf_tap_of(from->keyspace, object))
         gf_tap_detach(from->keyspace); /* it would be lost anyway, and a value has only one */
+    gf_rewind_value(&value);
     if (!gf_exec_may_move(x, to->key, &value)) {
         gf_reply_error(x->reply, GF_MSG_OOM_MOVE);
         return false;
@@ -166,6 +168,7 @@ static bool place_copy(struct gf_exec *x, const struct gf_place *from,
 
     if (!value_copy(x, from, object, &value))
         return false;
+    gf_rewind_value(&value);
     if (gf_exec_may_store(x, to->key, &value) &&
         place_give(x, to, &value, gf_object_expire_ms(object)))
         return true;

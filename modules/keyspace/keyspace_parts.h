@@ -34,6 +34,7 @@ struct gf_keyspace {
     uint64_t observed_initials;             /* bits for the first bytes of their prefixes */
     uint8_t heeds[UINT8_MAX + 1];           /* enum gf_heed, by gf_object_form */
     uint64_t unevictable_counts[2];         /* objects without an expiry, and with one */
+    uint64_t rewinds_count;                 /* rewind.h */
 };
 
 /* gf_object_is_unevictable - a tree of revisions has made promises, such as locks. */

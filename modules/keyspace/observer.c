@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/rewind.h"
 
 struct attachment {
     const struct gf_observer *observer;
@@ -90,8 +91,16 @@ void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object, in
         keyspace->going_count += (uint64_t)count;
     else if (gf_object_is_unevictable(object))
         keyspace->unevictable_counts[gf_object_expire_ms(object) != 0] += (uint64_t)count;
+    if (gf_object_type(object) == GF_TYPE_REVISIONS)
+        gf_rewind_watch(gf_object_pointer(object), count > 0 ? &keyspace->rewinds_count : NULL);
     if (attachments_count(keyspace) > 0)
         gf_keyspace_changed(keyspace, object);
+}
+
+void gf_rewind_keyspace(struct gf_keyspace *keyspace)
+{
+    if (keyspace)
+        keyspace->rewinds_count++;
 }
 
 /* ---- attaching ------------------------------------------------------------------------------- */

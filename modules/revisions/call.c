@@ -1,6 +1,8 @@
 /* The steps that REV commands share. See call.h. */
 #include "modules/revisions/call.h"
 
+#include "modules/revisions/type.h"
+
 #define SIZE_DEFAULT (32u << 20)
 #define HISTORY_DEFAULT (4u << 20)
 #define EXACT_MAX (UINT64_C(1) << 53) /* in a double */
@@ -104,7 +106,7 @@ static void highest_note(const struct gf_rev_call *call)
                            ? head->revision
                            : head->last_lease - GF_REV_LEASE_OFFSET;
 
-    if (highest > call->x->strict->highest && highest < EXACT_MAX - GF_REV_LEASE_OFFSET)
+    if (highest > call->x->strict->highest && highest < GF_REV_SKIP_MAX)
         call->x->strict->highest = highest;
 }
 
@@ -131,26 +133,6 @@ bool gf_rev_open(struct gf_rev_call *call)
     return true;
 }
 
-/* The log gets an expiry as REV.INFO, whose only effect is to end the leases that are due. */
-bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
-{
-    const struct gf_bytes expiry[] = {GF_BYTES("REV.INFO"), call->place.key};
-    bool is_due;
-
-    if (!call->tree)
-        return true;
-    is_due = gf_rev_tree_deadline_ms(call->tree) <= call->x->now_ms;
-    if (is_due || !gf_command_is_strict_read(call->x->command))
-        steps += expiry_steps(call->x, call->tree) + trim_steps(call->x, call->tree);
-    if (gf_exec_is_long(call->x, steps))
-        return false;
-    if (is_due) {
-        gf_rev_tree_expire(call->tree, gf_rev_now(call));
-        gf_rev_changed_as(call, "rev.expired", expiry, GF_COUNT(expiry));
-    }
-    return true;
-}
-
 /* The gap above a deleted tree keeps a watcher of that one from going on in the new one. */
 static uint64_t start_choose(const struct gf_exec *x)
 {
@@ -159,6 +141,62 @@ static uint64_t start_choose(const struct gf_exec *x)
     if (now_us <= x->strict->highest)
         return x->strict->highest + 1;
     return now_us;
+}
+
+void gf_rev_skip(struct gf_rev_call *call, uint64_t revision)
+{
+    struct gf_rev_head *head = &call->tree->head;
+
+    gf_rewind_clear(&call->tree->rewind);
+    if (head->last_lease < revision + GF_REV_LEASE_OFFSET)
+        head->last_lease = revision + GF_REV_LEASE_OFFSET;
+    if (head->revision < revision) {
+        head->revision = revision;
+        gf_rev_tree_forget(call->tree, revision, &call->x->pace);
+    }
+}
+
+/* A tree makes less than one revision a microsecond. So where a new tree would start, a rewound one
+ * is above all that its key has given out, here or on another server. */
+static void rewind_mend(struct gf_rev_call *call)
+{
+    uint64_t start = start_choose(call->x);
+    uint64_t revision = start < GF_REV_SKIP_MAX ? start : GF_REV_SKIP_MAX;
+    char text[GF_I64_TEXT_MAX];
+    const struct gf_bytes words[] = {GF_BYTES("REV.BUMP"),
+                                     call->place.key,
+                                     GF_BYTES("TO"),
+                                     {text, gf_u64_format(text, revision)}};
+
+    gf_rev_skip(call, revision);
+    call->is_new = !call->x->strict->has_version_3;
+    gf_rev_changed_as(call, "rev.bump", words, GF_COUNT(words));
+}
+
+/* The log gets an expiry as REV.INFO, whose only effect is to end the leases that are due. A replay
+ * has no `did`, and mends a tree only where its log says so. */
+bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
+{
+    const struct gf_bytes expiry[] = {GF_BYTES("REV.INFO"), call->place.key};
+    bool is_due, mends = false;
+
+    if (!call->tree)
+        return true;
+    is_due = gf_rev_tree_deadline_ms(call->tree) <= call->x->now_ms;
+    if (is_due || !gf_command_is_strict_read(call->x->command)) {
+        mends = gf_rewind_is_marked(&call->tree->rewind) && call->x->events->did;
+        steps += expiry_steps(call->x, call->tree) +
+                 (mends ? gf_rev_type.length(call->tree) : trim_steps(call->x, call->tree));
+    }
+    if (gf_exec_is_long(call->x, steps))
+        return false;
+    if (mends)
+        rewind_mend(call);
+    if (is_due) {
+        gf_rev_tree_expire(call->tree, gf_rev_now(call));
+        gf_rev_changed_as(call, "rev.expired", expiry, GF_COUNT(expiry));
+    }
+    return true;
 }
 
 bool gf_rev_make(struct gf_rev_call *call)

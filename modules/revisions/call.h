@@ -30,13 +30,15 @@
  * double until the year 2160. */
 #define GF_REV_LEASE_OFFSET UINT64_C(3000000000000000)
 
+#define GF_REV_SKIP_MAX ((UINT64_C(1) << 53) - GF_REV_LEASE_OFFSET)
+
 #define GF_REV_UNSET UINT64_MAX /* an option's number, if it was not given */
 
 struct gf_rev_call {
     struct gf_exec *x;
     struct gf_place place;
     struct gf_rev_tree *tree; /* NULL: the key does not exist */
-    bool is_new;              /* this command has made the tree */
+    bool is_new;              /* the log gets the whole tree, as when this command has made it */
 };
 
 /* gf_rev_call_of - reads the key. */
@@ -67,6 +69,10 @@ struct gf_rev_walk gf_rev_under(const struct gf_rev_call *call, struct gf_bytes 
 
 /* gf_rev_matches - whether IFREV holds. `entry` is NULL for an absent path. */
 bool gf_rev_matches(const struct gf_rev_entry *entry, uint64_t revision);
+
+/* gf_rev_skip - later revisions are above this one, and later lease ids above its own. If that
+ * leaves a gap, the history goes. The tree is no longer rewound. */
+void gf_rev_skip(struct gf_rev_call *call, uint64_t revision);
 
 /* When one of the following returns false or NULL, the command returns: it has been answered, or
  * will run again in slices. */

@@ -18,6 +18,7 @@ static bool lease_load(struct gf_rev_tree *tree, struct gf_rev_part part)
         gf_rev_tree_drop_lease(tree, old);
     if (part.kind == GF_REV_LEASE)
         gf_rev_tree_grant(tree, &lease);
+    tree->rewind.is_marked |= lease.id == GF_REV_REWOUND_ID;
     return true;
 }
 

@@ -6,11 +6,15 @@
  *                      all others:         revision, created, lease, is_lock, path, value
  *
  * A later LEASE or PATH replaces an earlier one, so they serve as patches, too.
+ *
+ * A rewound tree has a LEASE_GONE with GF_REV_REWOUND_ID, which older versions pass over.
  */
 #pragma once
 
 #include "modules/keyspace/piece_type.h"
 #include "modules/revisions/tree.h"
+
+#define GF_REV_REWOUND_ID UINT64_MAX
 
 /* Pieces save the leases, then the paths, then the history. Meanwhile the tap's cursor is
  * (LEASE, next id), (PATH, next handle), and (CHANGE + next revision, next ticket). */

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "modules/keyspace/rewind.h"
 #include "modules/revisions/paths.h"
 #include "modules/streams/id_tree.h"
 
@@ -43,6 +44,7 @@ struct gf_rev_head {
  *   `history` has the revisions from oldest + 1 to revision, without a gap
  */
 struct gf_rev_tree {
+    struct gf_rewind rewind; /* first */
     struct gf_rev_head head;
     struct gf_rev_paths paths;
     struct gf_id_tree history;   /* gf_rev_record, by (revision, ticket) */

@@ -56,11 +56,27 @@ static void rest_save(const struct gf_rev_tree *tree, struct gf_saver *saver)
     gf_save_u64(saver, GF_PIECE_END);
 }
 
-static void tree_save(const struct gf_object *object, struct gf_saver *saver)
+static void tree_dump(const struct gf_object *object, struct gf_saver *saver)
 {
     body_visit(gf_object_pointer(object), part_save, saver);
     gf_save_u64(saver, GF_PIECE_END);
     rest_save(gf_object_pointer(object), saver);
+}
+
+const struct gf_type gf_rev_dump_type = {.id = GF_TYPE_REVISIONS, .save = tree_dump};
+
+static void rewind_save(const struct gf_rev_tree *tree, struct gf_saver *saver)
+{
+    const struct gf_rev_lease mark = {.id = GF_REV_REWOUND_ID, .granted_ms = 1};
+
+    if (gf_rewind_is_marked(&tree->rewind))
+        gf_rev_part_save(saver, gf_rev_part_of_lease(GF_REV_LEASE_GONE, &mark));
+}
+
+static void tree_save(const struct gf_object *object, struct gf_saver *saver)
+{
+    rewind_save(gf_object_pointer(object), saver);
+    tree_dump(object, saver);
 }
 
 /* Saves the part at a tap's cursor, or passes on to the next kind. Returns false at the end. */
@@ -100,6 +116,8 @@ static bool piece_save(const struct gf_value *value, struct gf_tap *tap, struct 
 
     while (has_more && gf_chain_size(saver->chain) < end)
         has_more = next_save(value->pointer, gf_tap_cursor(tap), saver);
+    if (!has_more)
+        rewind_save(value->pointer, saver);
     gf_save_u64(saver, GF_PIECE_END);
     if (!has_more)
         rest_save(value->pointer, saver);
@@ -175,6 +193,7 @@ static void *tree_copy(const void *value, struct gf_pace *pace)
     const struct gf_rev_tree *tree = value;
     struct copy copy = {.tree = gf_rev_tree_create(&tree->head), .pace = pace};
 
+    copy.tree->rewind.is_marked = gf_rewind_is_marked(&tree->rewind);
     body_visit(tree, part_copy, &copy);
     waiters_visit(tree, part_copy, &copy);
     if (!copy.has_failed)

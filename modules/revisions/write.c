@@ -94,21 +94,26 @@ static void limit(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-static void tree_bump(struct gf_rev_tree *tree, uint64_t revision, struct gf_pace *pace)
+/* A replay must reach the same revision, so only the clock decides it. */
+static bool bump_all(struct gf_rev_call *call)
 {
-    struct gf_rev_head *head = &tree->head;
+    struct gf_rev_tree *tree = call->tree;
 
-    gf_rev_tree_expire(tree, (struct gf_rev_moment){UINT64_MAX, pace});
-    head->revision = revision > head->revision ? revision : head->revision + 1;
-    if (head->last_lease < revision + GF_REV_LEASE_OFFSET)
-        head->last_lease = revision + GF_REV_LEASE_OFFSET;
-    gf_rev_tree_forget(tree, head->revision, pace);
+    if (!gf_rev_begin(call, 0) || !gf_rev_fits(call, 0, 0))
+        return false;
+    gf_rev_tree_expire(tree, (struct gf_rev_moment){UINT64_MAX, &call->x->pace});
+    gf_rev_tree_forget(tree, ++tree->head.revision, &call->x->pace);
+    gf_rev_skip(call, (call->x->now_ms + 1) * 1000);
+    return true;
 }
 
-/* A replay must reach the same revision, so only the clock decides it. */
+/* TO ends no lease, not even one that is due: its end must get a revision behind the gap. */
 static void bump(struct gf_exec *x)
 {
     struct gf_rev_call call = gf_rev_call_of(x);
+    bool has_goal = gf_args_skip_if(x->args, "TO");
+    int64_t goal =
+        has_goal ? gf_args_next_range(x->args, 0, GF_REV_SKIP_MAX, GF_MSG_NOT_INTEGER) : 0;
 
     if (!gf_rev_open(&call))
         return;
@@ -116,10 +121,13 @@ static void bump(struct gf_exec *x)
         gf_reply_int(x->reply, 0);
         return;
     }
-    if (!gf_rev_begin(&call, gf_rev_type.length(call.tree)) || !gf_rev_fits(&call, 0, 0))
+    if (gf_exec_is_long(x, gf_rev_type.length(call.tree)))
         return;
 
-    tree_bump(call.tree, (x->now_ms + 1) * 1000, &x->pace);
+    if (has_goal)
+        gf_rev_skip(&call, (uint64_t)goal);
+    else if (!bump_all(&call))
+        return;
     gf_rev_changed(&call, "rev.bump");
     gf_reply_int(x->reply, (int64_t)call.tree->head.revision);
 }
@@ -151,10 +159,10 @@ static const struct gf_command commands[] = {
                 GF_REV_OPTION("HISTORY", "history", INTEGER)),
     },
     {
-        .name = "REV.BUMP", .run = bump, .flags = GF_REV_FLAGS | GF_DANGEROUS, .arity = 2,
+        .name = "REV.BUMP", .run = bump, .flags = GF_REV_FLAGS | GF_DANGEROUS, .arity = -2,
         GF_REV_ROW, GF_REV_WRITES, .traits = GF_STRICT, .complexity = "O(N log N)",
-        .summary = "After a restore: raises a tree's revision, and ends its leases and watches.",
-        GF_ARGS(GF_REV_KEY_ARG),
+        .summary = "Raises a tree's revision, and ends its watches; without TO also its leases.",
+        GF_ARGS(GF_REV_KEY_ARG, GF_REV_OPTION("TO", "revision", INTEGER)),
     },
 };
 /* clang-format on */

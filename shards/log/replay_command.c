@@ -7,6 +7,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/rewind.h"
 #include "shards/log/compact_room.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/memory/expiry.h"
@@ -36,6 +37,18 @@ static bool is_purge(const struct gf_bytes *words, uint32_t count)
 {
     return count == 4 && gf_bytes_is(words[0], "PEXPIREAT") && gf_bytes_is(words[2], "0") &&
            gf_bytes_is(words[3], "GT");
+}
+
+/* A restored log ends with SWAPDB 0 0, which no server logs, and older versions pass over. */
+static void restore_note(const struct gf_entry_reader *reader, struct gf_partition *partition)
+{
+    const struct gf_bytes *words = reader->words;
+
+    if (reader->words_count != 3 || !gf_bytes_is(words[0], "SWAPDB") ||
+        !gf_bytes_equal(words[1], words[2]))
+        return;
+    for (uint32_t db = 0; db < partition->databases_count; db++)
+        gf_rewind_keyspace(partition->databases[db]);
 }
 
 /* Returns whether it did what it had done: no error. */
@@ -73,7 +86,9 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
         if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
             gf_expiry_replay_key(worker->replay.partitions[*space->given], x.db, key, x.now_ms,
                                  worker->replay.pace);
-    } else if (!(command->flags & GF_ALL_KEYS)) {
+    } else if (command->flags & GF_ALL_KEYS) {
+        restore_note(reader, worker->replay.partitions[*space->given]);
+    } else {
         return false;
     }
     if (worker->replay.pace)

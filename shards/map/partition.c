@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "modules/keyspace/rewind.h"
 #include "shards/map/events.h"
 #include "shards/map/router.h"
 
@@ -92,6 +93,8 @@ void gf_partition_swap(struct gf_partition *partition, uint32_t a, uint32_t b)
     GF_ASSERT(b < partition->databases_count);
     partition->databases[a] = partition->databases[b];
     partition->databases[b] = keyspace;
+    gf_rewind_keyspace(partition->databases[a]);
+    gf_rewind_keyspace(partition->databases[b]);
 }
 
 bool gf_partition_work(struct gf_partition *partition, uint32_t budget)

@@ -77,6 +77,11 @@ static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool bumps_to(const struct gf_bytes *words, uint32_t count)
+{
+    return count > 2 && gf_bytes_is(words[2], "TO");
+}
+
 /* A payload begins with its type: one of RDB, or an id if its version is go-fish's own. */
 static bool restores_new_value(const struct gf_bytes *words, uint32_t count)
 {
@@ -120,6 +125,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "json.", .version = 2},
     {.name = "bf.", .version = 2},
     {.name = "rev.", .version = 2},
+    {.name = "rev.bump", .version = 3, .applies = bumps_to},
     {.name = "delex", .version = 2},
     {.name = "delifeq", .version = 2},
     {.name = "msetex", .version = 2},

@@ -213,3 +213,4 @@ e2e_test(node_states_clusters node_states 900 release -k Follower -k SpreadCopie
 e2e_test(node_states_rest node_states 900 full -k Leader -k SpreadCache)
 e2e_once(node_faults 400 release NEEDS tally)
 e2e_once(crash_order 120 release --cores 4)
+e2e_once(tree_rewinds    400 asan NEEDS backup)

@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+"""However an older tree comes under a key, it gives no token and no lease id out twice."""
+
+import backup_cuts
+from cluster_nodes import Cluster
+from spread_nodes import Spread
+from support.fixture import run
+from support.resp import plain
+
+TAKE = ("EVAL", """local lease = redis.call('REV.LEASE', KEYS[1], 'GRANT', 3600000)
+                   return {lease, redis.call('REV.LOCK', KEYS[1], string.format('%d', lease), 'LEASE', lease)}""",
+        1, "tree")
+# How the tree is put aside, and how it comes back after another has had its key.
+WAYS = [(["RENAME tree a"], ["RENAME a tree"]), (["RENAME tree b"], ["RENAME b tree"]),
+        (["RENAME tree {tree}"], ["RENAME {tree} tree"]), (["COPY tree c REPLACE"], ["COPY c tree REPLACE"]),
+        (["MOVE tree 1"], ["DEL tree", "SELECT 1", "MOVE tree 0"]),
+        (["SWAPDB 0 2", "DEL tree"], ["SWAPDB 0 2"])]
+
+
+class Rewinds(backup_cuts.Case):
+    highest = (0, 0)
+
+    def ask(self, node, *requests):
+        with node.client(60) as client:
+            replies = [client.call(*(words.split() if isinstance(words, str) else words)) for words in requests]
+        self.assertFalse(any(reply.is_error() for reply in replies), replies)
+        return plain(replies[-1])
+
+    def check_new(self, numbers):
+        self.assertTrue(all(new > old for new, old in zip(numbers, self.highest)), (numbers, self.highest))
+        self.highest = numbers
+
+    def use(self, node):
+        """It skips at most once."""
+        first = self.ask(node, TAKE)
+        self.check_new(first)
+        self.check_new(self.ask(node, TAKE))
+        self.assertEqual(self.highest, [number + 1 for number in first])
+
+    def restart(self, node):
+        node.end()
+        node.start()
+        self.wait(node.is_ready)
+
+    def check_ways(self, node, meanwhile=lambda: None):
+        self.use(node)
+        for away, back in [(["PING"], [("RESTORE", "tree", 0, self.ask(node, "DUMP tree"), "REPLACE")]), *WAYS]:
+            with self.subTest(away):
+                self.ask(node, *away)
+                self.use(node)
+                self.ask(node, *back)
+                meanwhile()
+                self.use(node)
+
+    def test_through_restarts(self):
+        node = self.single()
+        self.check_ways(node, lambda: self.restart(node))
+        dump = self.ask(node, "DUMP tree")
+        self.restart(node)
+        self.assertEqual(self.ask(node, "DUMP tree"), dump)
+        self.assertEqual(self.ask(node, TAKE), [number + 1 for number in self.highest])
+
+    def test_within_one_millisecond(self):
+        node = self.single()
+        self.use(node)
+        restore = ("RESTORE", "tree", 0, self.ask(node, "DUMP tree"), "REPLACE")
+        for numbers in self.ask(node, "MULTI", *[restore, TAKE] * 3, "EXEC")[1::2]:
+            self.check_new(numbers)
+
+    def test_a_read_that_hands_a_lock_over(self):
+        node = self.single()
+        waiter = self.ask(node, TAKE)[0]
+        dump = self.ask(node, ("EVAL", """
+            redis.call('REV.LOCK', KEYS[1], '/l', 'LEASE', redis.call('REV.LEASE', KEYS[1], 'GRANT', 1))
+            redis.call('REV.LOCK', KEYS[1], '/l', 'LEASE', ARGV[1], 'QUEUE')""", 1, "tree", waiter), "DUMP tree")
+        for _ in range(2):
+            self.wait(lambda: self.ask(node, "REV.GET tree /l")[1][0][4] == waiter)
+            self.check_new([self.ask(node, f"REV.LOCK tree /l LEASE {waiter}")])
+            self.ask(node, ("RESTORE", "tree", 0, dump, "REPLACE"))
+
+    def test_one_backup_is_restored_again_and_again(self):
+        node = self.single()
+        self.ask(node, *(("REV.SET", "tree", i, "v" * 1000) for i in range(100)))
+        self.take(node)
+        self.use(node)
+        for options in (), ("--log-piece-size", 4096), ("--partitions", 2, "--disabled-commands", "SWAPDB REV.BUMP"):
+            with self.restored(options=options) as copy:
+                self.rewrite(copy)
+                self.restart(copy)
+                self.use(copy)
+                self.restart(copy)
+                self.use(copy)
+
+    def test_a_cluster_from_a_backup_changes_its_leader(self):
+        node = self.single()
+        self.use(node)
+        self.take(node)
+        self.use(node)
+        with Cluster(*backup_cuts.FEW, election_ms=5000, start=False) as cluster:
+            self.restore_into(cluster[0])
+            cluster.start()
+            for _ in range(2):
+                cluster.wait_ready()
+                self.must(cluster.wait_leader(), "FAILOVER")
+                self.check_ways(cluster[1])
+
+    def test_a_spread_cluster(self):
+        with Spread(partitions=8, copies_count=3, election_ms=5000) as cluster:
+            cluster.wait_settled()
+            self.check_ways(cluster[0])
+
+
+if __name__ == "__main__":
+    run()
