@@ -22,7 +22,8 @@ target_link_libraries(inspect PRIVATE gf_shards ${CMAKE_DL_LIBS})
 find_package(CURL 7.88 REQUIRED)
 add_executable(backup backup.c backup_archive.c backup_catalog.c backup_file.c backup_folder.c
                       backup_part.c backup_prune.c backup_read.c backup_s3.c backup_target.c
-                      backup_text.c backup_write.c backup_xml.c)
+                      backup_text.c backup_write.c backup_xml.c
+                      backup_http.c backup_keys.c backup_sign.c)
 target_link_libraries(backup PRIVATE tools_backup CURL::libcurl OpenSSL::Crypto)
 if(NOT GF_TESTS)
   return()

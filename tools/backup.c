@@ -35,7 +35,8 @@ static const char usage[] =
     "  --user NAME        (default)\n"
     "  --password TEXT    (REDISCLI_AUTH)\n" CLIENT_TLS_USAGE "\n"
     "The exit status is 0 for success, 1 for a failure, and 2 for wrong arguments.\n"
-    "S3 takes its keys from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.\n\n"
+    "S3 takes its keys from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN,\n"
+    "or gets them for AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN.\n\n"
     "  --s3-endpoint URL  (AWS_ENDPOINT_URL, or else Amazon's)\n"
     "  --s3-region NAME   (AWS_REGION, or else us-east-1)\n"
     "  --s3-cacert FILE   the CA of the endpoint (AWS_CA_BUNDLE, or else the system's)";

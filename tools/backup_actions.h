@@ -5,6 +5,7 @@
 #include "tools/client.h"
 
 #define BACKUP_LATEST UINT64_MAX
+#define BACKUP_REFUSED 75 /* an exit status that only `archive` sees: waiting will hardly help */
 
 /* The command line. */
 struct backup_request {
@@ -23,7 +24,8 @@ struct backup_request {
 /* backup_write.c */
 int backup_take(const struct backup_request *request);
 /* backup_take_and_continue - one full backup and then its changes, until SIGTERM or SIGINT.
- * full_done   called when the full backup is stored; or NULL */
+ * full_done   called when the full backup is stored; or NULL. With it, a store that fails or a node
+ *             that refuses the user ends the process with BACKUP_REFUSED. */
 int backup_take_and_continue(const struct backup_request *request, void (*full_done)(void));
 
 /* backup_archive.c */

@@ -3,8 +3,9 @@
  * Happy path: `next` takes a full backup, and says so with SIGUSR1. It then becomes `current`, and
  * its predecessor is stopped. So the two overlap, and no second is left out.
  *
- * Failure: whatever ends a process, a new full backup begins after a pause. Only a failure before
- * the first full backup ends the program, because that is most likely a wrong option.
+ * Failure: whatever ends a process, a new full backup begins after a pause. The program ends, so
+ * that its supervisor tells somebody, if nothing is being stored and it is refused again and again,
+ * or fails for long. It ends at once before the first full backup: that is likely a wrong option.
  *
  * On SIGTERM or SIGINT: `current` stores one more mark. A second signal ends all at once.
  */
@@ -19,12 +20,15 @@
 #include "tools/progress.h"
 
 #define PAUSE_MAX_S 64u
+#define REFUSALS_MAX 4u
+#define FAILURES_MAX 15u /* with their pauses, about ten minutes */
 
 struct archive {
     const struct backup_request *request;
     pid_t next, current, pruner; /* or 0 */
     uint64_t due_ms;             /* of the next full backup, by progress_now_ms */
     unsigned pause_s;            /* after the next failure; 0 before the first full backup */
+    unsigned failures_count, refusals_count; /* since anything was stored */
     bool wants_prune;
     bool is_stopping;
     int status;
@@ -82,12 +86,17 @@ static void archive_promote(struct archive *archive)
     archive->next = 0;
     archive->due_ms = progress_now_ms() + archive->request->full_every_ms;
     archive->pause_s = 1;
+    archive->failures_count = archive->refusals_count = 0;
 }
 
-static void archive_retry(struct archive *archive)
+static void archive_retry(struct archive *archive, bool is_refused)
 {
     if (archive->is_stopping || archive->next)
         return;
+    if (!archive->current && (++archive->failures_count == FAILURES_MAX ||
+                              (is_refused && ++archive->refusals_count == REFUSALS_MAX)))
+        client_fail(CLIENT_FAILED, "the archive gives up after %u failures in a row",
+                    archive->failures_count);
     fprintf(stderr, "a new full backup begins in %u s\n", archive->pause_s);
     archive->due_ms = progress_now_ms() + (uint64_t)archive->pause_s * 1000;
     if (archive->pause_s < PAUSE_MAX_S)
@@ -96,17 +105,21 @@ static void archive_retry(struct archive *archive)
 
 static void archive_child_done(struct archive *archive, pid_t child, int status)
 {
+    bool is_refused = status == BACKUP_REFUSED;
+
+    if (is_refused)
+        status = CLIENT_FAILED;
     if (archive->pause_s == 0)
         exit(status);
     if (child == archive->pruner) {
         archive->pruner = 0;
     } else if (child == archive->next) {
         archive->next = 0;
-        archive_retry(archive);
+        archive_retry(archive, is_refused);
     } else if (child == archive->current) {
         archive->current = 0;
         archive->status = status;
-        archive_retry(archive);
+        archive_retry(archive, is_refused);
     } else {
         archive->wants_prune = true;
     }

@@ -341,6 +341,12 @@ static bool capture_run(struct capture *capture)
     }
 }
 
+/* A wrong password is not final for a running backup: another node may still take it. */
+static bool is_refused(const struct backup_nodes *nodes)
+{
+    return nodes->is_final || strstr(nodes->why, "WRONGPASS");
+}
+
 bool backup_capture(const struct client_options *options, struct backup_sink *sink,
                     char reason[BACKUP_REASON_MAX])
 {
@@ -353,7 +359,8 @@ bool backup_capture(const struct client_options *options, struct backup_sink *si
     backup_nodes_init(&capture.nodes, options, TIMEOUT_S);
     has_ended = capture_run(&capture);
     if (!capture.places)
-        client_fail(CLIENT_FAILED, "%s", capture.nodes.why);
+        client_fail(is_refused(&capture.nodes) ? sink->refused_status : CLIENT_FAILED, "%s",
+                    capture.nodes.why);
     snprintf(reason, BACKUP_REASON_MAX, "%s", capture.nodes.why);
     readers_close(&capture);
     backup_nodes_deinit(&capture.nodes);

@@ -93,7 +93,7 @@ struct backup_store *backup_folder_open(const char *path)
     struct folder *folder = gf_alloc(GF_MEMORY_OTHER, sizeof(*folder));
 
     *folder = (struct folder){
-        .store = {folder_put, folder_get, folder_list, folder_remove, folder_close},
+        .store = {folder_put, NULL, folder_get, folder_list, folder_remove, folder_close},
         .root = path,
     };
     return &folder->store;

@@ -9,6 +9,9 @@ struct backup_store {
     /* All or nothing, and durable when it returns. It makes the folder, and replaces the file. */
     void (*put)(struct backup_store *store, const char *backup, const char *file,
                 struct gf_bytes content);
+    /* One try of `put`: false during an outage. NULL for a store that has none. */
+    bool (*offer)(struct backup_store *store, const char *backup, const char *file,
+                  struct gf_bytes content);
     /* Replaces `content`, with at most BACKUP_PART_MAX bytes. false if there is no such file. */
     bool (*get)(struct backup_store *store, const char *backup, const char *file,
                 struct gf_buf *content);

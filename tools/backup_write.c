@@ -1,4 +1,8 @@
-/* Writing one backup: what is captured goes into parts, and those to a store or a pipe. */
+/* Writing one backup: what is captured goes into parts, and those to a store or a pipe.
+ *
+ * During an outage of the store, one sealed part waits while the next one collects the changes. So
+ * each second can be restored later. Only when that one is full, too, does the capture wait.
+ */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,6 +18,7 @@
 #include "tools/progress.h"
 
 #define MARK_JITTER_MS 500    /* marks are only about a second apart */
+#define OUTAGE_MAX_MS 300000  /* then the store gets its last minute */
 #define REPORT_EVERY_MS 60000 /* a silent node delays a report, and so the next mark */
 
 struct writer {
@@ -22,7 +27,11 @@ struct writer {
     struct backup_store *store; /* NULL = standard output */
     struct backup_text name;
     struct backup_part part;
-    struct gf_bytes sealed; /* of `part`, while it is being stored */
+    struct {
+        struct gf_buf bytes; /* empty once it is stored */
+        struct backup_header header;
+        uint64_t deadline_ms; /* by progress_now_ms: from then on, the capture waits for it */
+    } sealed;
     struct progress progress;
     uint64_t stored_ms;                  /* the last mark that is stored, or 0 */
     uint64_t sync_due_ms, report_due_ms; /* by progress_now_ms */
@@ -37,16 +46,29 @@ static void output_write(struct gf_bytes part)
         backup_file_fail("write", "the backup");
 }
 
-static void put_step(void *context)
+static bool file_put(const struct writer *writer, const char *file, struct gf_bytes content)
 {
-    const struct writer *writer = context;
-    const struct backup_header *header = &writer->part.header;
     struct backup_store *store = writer->store;
 
-    store->put(store, writer->name.text, backup_part_name(header->number).text, writer->sealed);
-    if (header->last_ms > 0)
-        store->put(store, writer->name.text, BACKUP_HEAD,
-                   gf_text_head(writer->sealed, BACKUP_HEADER_SIZE));
+    if (store->offer && progress_now_ms() < writer->sealed.deadline_ms)
+        return store->offer(store, writer->name.text, file, content);
+    store->put(store, writer->name.text, file, content);
+    return true;
+}
+
+static void put_step(void *context)
+{
+    struct writer *writer = context;
+    const struct backup_header *header = &writer->sealed.header;
+    struct gf_bytes bytes = gf_buf_bytes(&writer->sealed.bytes);
+
+    if (!writer->store)
+        output_write(bytes);
+    else if (!file_put(writer, backup_part_name(header->number).text, bytes) ||
+             (header->last_ms > 0 &&
+              !file_put(writer, BACKUP_HEAD, gf_text_head(bytes, BACKUP_HEADER_SIZE))))
+        return;
+    writer->sealed.bytes.size = 0;
 }
 
 static void remove_step(void *context)
@@ -63,26 +85,52 @@ static void writer_put(struct writer *writer)
 
     if (client_try(put_step, writer, why))
         return;
-    if (writer->stored_ms == 0)
+    if (writer->store && writer->stored_ms == 0)
         (void)client_try(remove_step, writer, ignored); /* or else retention removes it */
-    client_fail(CLIENT_FAILED, "%s", why);
+    client_fail(writer->sink.refused_status, "%s", why);
 }
 
-static void writer_flush(struct writer *writer, bool is_last)
+/* Returns whether no sealed part is left. */
+static bool sealed_store(struct writer *writer)
 {
-    const struct backup_header *header = &writer->part.header;
+    const struct backup_header *header = &writer->sealed.header;
 
-    writer->sealed = backup_part_seal(&writer->part, is_last);
-    if (writer->store)
-        writer_put(writer);
-    else
-        output_write(writer->sealed);
+    if (writer->sealed.bytes.size == 0)
+        return true;
+    writer_put(writer);
+    if (writer->sealed.bytes.size > 0)
+        return false;
     if (header->last_ms > writer->stored_ms &&
-        (is_last || progress_now_ms() >= writer->report_due_ms)) {
+        (header->is_last || progress_now_ms() >= writer->report_due_ms)) {
         backup_report(&writer->request->server, header->last_ms);
         writer->report_due_ms = progress_now_ms() + REPORT_EVERY_MS;
     }
     writer->stored_ms = header->last_ms;
+    return true;
+}
+
+static void part_seal(struct writer *writer, bool is_last, uint64_t deadline_ms)
+{
+    GF_ASSERT(writer->sealed.bytes.size == 0);
+    gf_buf_add(&writer->sealed.bytes, backup_part_seal(&writer->part, is_last));
+    writer->sealed.header = writer->part.header;
+    writer->sealed.deadline_ms = deadline_ms;
+    (void)sealed_store(writer); /* or later */
+}
+
+/* Stores all that there is, or fails. */
+static void writer_flush(struct writer *writer, bool is_last)
+{
+    writer->sealed.deadline_ms = 0;
+    (void)sealed_store(writer); /* it is overdue, and so is not left */
+    part_seal(writer, is_last, 0);
+}
+
+/* The same until the full backup is stored. After that, it does not wait for an outage to end. */
+static void writer_sync(struct writer *writer)
+{
+    if (sealed_store(writer))
+        part_seal(writer, false, writer->stored_ms > 0 ? progress_now_ms() + OUTAGE_MAX_MS : 0);
 }
 
 static void writer_add(struct writer *writer, struct backup_record record)
@@ -139,7 +187,9 @@ static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
     writer->ends_at_mark = stop_is_asked();
     if (progress_now_ms() >= writer->sync_due_ms) {
         writer->sync_due_ms = progress_now_ms() + writer->request->sync_every_ms - MARK_JITTER_MS;
-        writer_flush(writer, false);
+        writer_sync(writer);
+    } else {
+        (void)sealed_store(writer); /* or at the next mark */
     }
     if (is_first)
         writer_tell(writer, "archiving the changes");
@@ -150,7 +200,10 @@ static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
 
 static void writer_open(struct writer *writer)
 {
-    writer->sink = (struct backup_sink){.chunk = sink_chunk, .mark = sink_mark};
+    writer->sink =
+        (struct backup_sink){.chunk = sink_chunk,
+                             .mark = sink_mark,
+                             .refused_status = writer->full_done ? BACKUP_REFUSED : CLIENT_FAILED};
     writer->store = backup_store_open(&writer->request->location);
     if (getentropy(&writer->part.header.id, sizeof(writer->part.header.id)) != 0)
         backup_file_fail("get", "a random id");
@@ -172,6 +225,7 @@ static void writer_run(struct writer *writer)
         backup_remove(writer->store, writer->name.text);
     }
     gf_buf_deinit(&writer->part.bytes);
+    gf_buf_deinit(&writer->sealed.bytes);
     backup_store_close(writer->store);
     if (!is_done)
         client_fail(CLIENT_FAILED, "%s cannot go on: %s", writer->name.text, reason);

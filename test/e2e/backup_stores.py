@@ -321,6 +321,51 @@ class Mock(AnyStore, Bucket):
         self.take("saved")
         self.assertEqual((self.mock.planned, self.restored()), ([], b"saved"))
 
+    def test_an_archive_has_the_seconds_of_an_outage(self):
+        archive = self.archive()
+        self.stored_time()
+        self.mock.planned += [s3.error(503, "SlowDown")] * 1000
+        self.wait(lambda: len(self.mock.planned) < 1000)
+        call(self.server, "SET", "key", "during")
+        left = len(self.mock.planned)
+        self.wait(lambda: len(self.mock.planned) < left - 2)
+        seconds, microseconds = map(int, call(self.server, "TIME"))
+        self.wait(lambda: len(self.mock.planned) < left - 8)
+        call(self.server, "SET", "key", "later")
+        with self.mock.lock:
+            self.mock.planned.clear()
+        self.stop(archive)
+        self.assertEqual(len(self.rows()), 1)
+        self.assertEqual(self.restored("--time", f"{seconds}.{microseconds:06}"), b"during")
+        self.assertEqual(self.restored(), b"later")
+
+    def test_an_archive_that_is_refused_ends(self):
+        self.environment |= MAY_LEAK
+        archive = self.archive()
+        self.stored_time()
+        self.mock.token = "another"
+        self.assertEqual(archive.wait(LIMIT_S * PATIENCE), 1)
+
+    def test_a_web_identity(self):
+        path = self.folder / "token"
+        self.environment |= {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_SESSION_TOKEN": "",
+                             "AWS_ROLE_ARN": s3.ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(path),
+                             "AWS_ENDPOINT_URL_STS": self.mock.url}
+        self.assertIn(str(path), self.tool("list", self.place, status=1))
+        path.write_text("private+1\n")
+        said = self.tool("list", self.place, status=1)
+        self.assertTrue("InvalidIdentityToken" in said and "private" not in said, said)
+        self.mock.identity = "private+1"
+        archive = self.archive()
+        self.assertEqual(self.mock.logins_count, 1)
+        path.write_text("private+2")
+        with self.mock.lock:   # S3 ends these keys early, and the next ones say that they are due
+            self.mock.identity, self.mock.token, self.mock.lifetime = "private+2", "another", timedelta(0)
+        self.wait(lambda: self.mock.logins_count > 2)
+        call(self.server, "SET", "key", "saved")
+        self.stop(archive)
+        self.assertEqual((len(self.rows()), self.restored()), (1, b"saved"))
+
     def test_lasting_failures_are_told(self):
         stranger = Certificate()
         self.assertIn("certificate", self.tool("list", self.place, "--s3-cacert", stranger.path, status=1))

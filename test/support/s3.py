@@ -1,6 +1,7 @@
 """As much of S3 as gofish-backup uses, on loopback. The bucket "bucket" is a folder.
 
 It checks each request's signature (SigV4) and the hash of its body, and lists in pages of two.
+It demands a checksum, as a bucket with Object Lock does. It also is STS, for one role.
 """
 
 import base64
@@ -9,11 +10,14 @@ import hmac
 import re
 import ssl
 import threading
+from datetime import datetime, timedelta, timezone
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, quote
 
 KEY, SECRET, TOKEN, REGION = "test-key", "test/secret+1", "test-token", "test-north-1"
+ROLE = "arn:aws:iam::000000000000:role/test"
 PAGE = 2
+PLUS = "+/+/"   # Amazon's continuation tokens have such letters
 
 
 def error(status, code):
@@ -45,19 +49,29 @@ class _Handler(BaseHTTPRequestHandler):
         signature = f"AWS4{SECRET}".encode()
         for text in *scope.split("/"), f"AWS4-HMAC-SHA256\n{date}\n{scope}\n{_sha256(request.encode())}":
             signature = hmac.digest(signature, text.encode(), "sha256")
-        return given[2] == signature.hex() and self.headers["x-amz-security-token"] == TOKEN
+        return given[2] == signature.hex()
 
     def listing(self, query):
-        prefix, after = query.get("prefix", ""), base64.b64decode(query.get("continuation-token", "")).decode()
+        prefix, after = query.get("prefix", ""), base64.b64decode(query.get("continuation-token", "").removeprefix(PLUS)).decode()
         paths = sorted(path for path in (self.server.folder / prefix).glob("*") if path.name > after)
         text = f"<Prefix>{prefix}</Prefix><IsTruncated>{str(len(paths) > PAGE).lower()}</IsTruncated>"
         for path in paths[:PAGE]:
             text += (f"<CommonPrefixes><Prefix>{prefix}{path.name}/</Prefix></CommonPrefixes>" if path.is_dir()
                      else f"<Contents><Key>{prefix}{path.name}</Key></Contents>")
         if len(paths) > PAGE:
-            token = base64.b64encode(f"{paths[PAGE - 1].name} ".encode()).decode()
+            token = PLUS + base64.b64encode(f"{paths[PAGE - 1].name} ".encode()).decode()
             text += f"<NextContinuationToken>{token}</NextContinuationToken>"
         return 200, f"<ListBucketResult>{text}</ListBucketResult>".encode()
+
+    def role_keys(self, form):
+        if (form["Action"], form["RoleArn"], form["WebIdentityToken"]) != (
+                "AssumeRoleWithWebIdentity", ROLE, self.server.identity) or not form["RoleSessionName"]:
+            return error(400, "InvalidIdentityToken")
+        self.server.logins_count += 1
+        expiry = datetime.now(timezone.utc) + self.server.lifetime
+        return 200, (f"<Credentials><SessionToken>{self.server.token}</SessionToken><SecretAccessKey>{SECRET}"
+                     f"</SecretAccessKey><Expiration>{expiry:%FT%TZ}</Expiration>"
+                     f"<AccessKeyId>{KEY}</AccessKeyId></Credentials>").encode()
 
     def answer(self, body):
         path, _, query = self.path.partition("?")
@@ -65,8 +79,12 @@ class _Handler(BaseHTTPRequestHandler):
         query, file = dict(parse_qsl(query)), self.server.folder / key
         if self.server.planned:
             return self.server.planned.pop(0)
+        if self.command == "POST":
+            return self.role_keys(dict(parse_qsl(body.decode())))
         if not self.is_signed(path, query, body):
             return error(403, "SignatureDoesNotMatch")
+        if self.headers["x-amz-security-token"] != self.server.token:
+            return error(400, "ExpiredToken")
         if bucket != "bucket":
             return error(404, "NoSuchBucket")
         if not key:
@@ -74,6 +92,8 @@ class _Handler(BaseHTTPRequestHandler):
         if self.command == "GET":
             return (200, file.read_bytes()) if file.exists() else error(404, "NoSuchKey")
         if self.command == "PUT":
+            if self.headers["content-md5"] != base64.b64encode(hashlib.md5(body).digest()).decode():
+                return error(400, "InvalidRequest")
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(body)
             return 200, b""
@@ -95,7 +115,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(text)
 
-    do_PUT = do_DELETE = do_GET
+    do_PUT = do_POST = do_DELETE = do_GET
 
 
 class Mock(ThreadingHTTPServer):
@@ -107,6 +127,7 @@ class Mock(ThreadingHTTPServer):
         context.load_cert_chain(certificate.path, certificate.key)
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.folder, self.planned, self.lock = folder, [], threading.Lock()
+        self.token, self.identity, self.lifetime, self.logins_count = TOKEN, None, timedelta(hours=1), 0
         self.url = f"https://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
