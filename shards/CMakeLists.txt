@@ -413,6 +413,7 @@ gf_library(shards
   figures/incident.c
   figures/key_survey.c
   figures/latency.c
+  figures/obstacle.c
   figures/slowlog.c
   figures/stats.c
   figures/timing.c

@@ -10,6 +10,7 @@
 
 #include "tools/about.h"
 #include "tools/cluster_ask.h"
+#include "tools/cluster_notes.h"
 #include "tools/cluster_spread.h"
 
 #define NODES_MAX 5
@@ -77,7 +78,8 @@ struct cluster {
     int64_t own;
     int64_t leader; /* -1: none */
     int64_t leader_since_s;
-    int64_t version; /* 0: it has not formed */
+    int64_t version;     /* 0: it has not formed */
+    const char *refusal; /* of the own node; or NULL */
 };
 
 /* ---- reading ------------------------------------------------------------------------------- */
@@ -109,6 +111,7 @@ static struct cluster cluster_parse(struct gf_bytes info)
         .leader = number_after(info, "leader_node:"),
         .leader_since_s = number_after(info, "leader_since_seconds:"),
         .version = number_after(info, "cluster_version:"),
+        .refusal = notes_parse(info).refusal,
     };
 
     for (; cluster.count < NODES_MAX; cluster.count++) {
@@ -215,6 +218,7 @@ static int status(const struct cluster *cluster)
                own);
     nodes_print(cluster);
     is_degraded = witnesses_print(cluster);
+    is_degraded |= notes_print_refusal(own, cluster->refusal);
     version_print(cluster);
     if (cluster->leader < 0)
         return STATUS_NO_LEADER;
@@ -436,15 +440,23 @@ int main(int argc, char **argv)
     struct arguments arguments = arguments_parse(argc, argv);
     struct client client;
     struct gf_bytes info;
+    struct notes notes;
     int exit_status;
 
     ask_limit(arguments.timeout_s);
     client_open_as_probe(&client, &arguments.server);
-    info = ask(&client, (const char *[]){"INFO", "replication", "cluster", NULL});
+    info = ask(&client, (const char *[]){"INFO", "replication", "cluster", "persistence", NULL});
     ask_limit(0);
-    exit_status = text_after(info, "cluster_map_version:", "\r").size > 0
-                      ? run_spread(&client, &arguments)
-                      : run_with_leader(&client, &arguments, info);
+    notes = notes_parse(info);
+    if (text_after(info, "cluster_map_version:", "\r").size > 0)
+        exit_status = run_spread(&client, &arguments);
+    else if (is_action(&arguments, "status") && text_after(info, "own_node:", "\r").size == 0 &&
+             notes_print_refusal("This single node", notes.refusal))
+        exit_status = STATUS_DEGRADED;
+    else
+        exit_status = run_with_leader(&client, &arguments, info);
+    if (is_action(&arguments, "status"))
+        notes_print_backup(&notes);
     client_close(&client);
     return exit_status;
 }

@@ -57,6 +57,7 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->evicts = number_after(line, ",evicts=") != 0;
     node->is_broken = memmem(flags.data, flags.size, "broken", strlen("broken")) != NULL;
     node->speaks = version_after(line, ",speaks=");
+    node->refusal = notes_refusal(text_after(line, ",refuses_writes=", ",\r"));
     node->keys = number_after(line, ",keys=");
     node->used_memory = number_after(line, ",used_memory=");
     node->maxmemory = number_after(line, ",maxmemory=");

@@ -1,7 +1,7 @@
 /* A spread cluster as CLUSTER STATUS describes it, for tools/cluster. */
 #pragma once
 
-#include "tools/cluster_ask.h"
+#include "tools/cluster_notes.h"
 
 #define NODES_MAX (1024 + 5 + 1) /* of a map; founders that it lacks; the node that is asked */
 #define PARTITIONS_MAX 16384
@@ -32,6 +32,7 @@ struct node {
     bool evicts;
     bool is_broken;
     int64_t speaks; /* the newest version of a cluster that its release has */
+    const char *refusal; /* of notes_refusal */
     int64_t keys;
     int64_t used_memory;
     int64_t free_memory; /* for keys, if it has a maxmemory */

@@ -212,7 +212,7 @@ int spread_status(struct client *client, const struct spread_options *options)
     has_lost = partitions_print(&cluster, PARTITION_LOST, "have NO MAJORITY, and do not serve") > 0;
     is_well &= founders_print(&cluster);
     for (const struct node *node = cluster.nodes; node < end_of(&cluster); node++)
-        is_well &= !trouble_of(&cluster, node);
+        is_well &= !notes_print_refusal(node->name, node->refusal) && !trouble_of(&cluster, node);
     if (!cluster.own->is_leased || has_lost)
         return STATUS_NO_LEADER;
     if (!is_well)

@@ -148,6 +148,8 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->is_stuck = is_stuck(worker, core);
     if (core->serves) {
         report->flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
+        if (gf_obstacle_recent(worker) != GF_OBSTACLE_NONE)
+            report->flags |= GF_NODE_REFUSES;
         return;
     }
     report->clock_ms = gf_promise_logged_ms(worker);

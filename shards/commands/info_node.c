@@ -203,6 +203,8 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "aof_last_bgrewrite_status:ok");
     gf_info_line(text, "aof_last_write_status:%s",
                  atomic_load(&server->disk[GF_DISK_FULL]) > 0 ? "err" : "ok");
+    gf_info_line(text, "refuses_writes:%s",
+                 gf_obstacle_name((enum gf_obstacle)report->sum.obstacle));
     if (log)
         info_log(report, text);
     info_backup(report->worker, text);

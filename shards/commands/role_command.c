@@ -229,6 +229,7 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_BAD_DISK ? "bad-disk" : NULL,
         flags & GF_NODE_BROKEN ? "broken" : NULL,
         flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
+        (flags & (GF_NODE_REFUSES | GF_NODE_BAD_DISK)) == GF_NODE_REFUSES ? "refuses-writes" : NULL,
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
         (flags & (GF_NODE_LEAVING | GF_NODE_STOPPING)) == GF_NODE_LEAVING ? "leaving" : NULL,
         flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,

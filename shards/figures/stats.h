@@ -6,6 +6,7 @@
 #include "protocol/messages.h"
 #include "shards/figures/error_codes.h"
 #include "shards/figures/metrics.def"
+#include "shards/figures/obstacle.h"
 #include "shards/map/events.h"
 
 struct gf_command;
@@ -54,6 +55,7 @@ struct gf_stats {
     uint64_t expired_at_start;      /* keys that were removed as expired while it did so */
     uint64_t timed_waits;           /* blocking commands that wait here with a timeout */
     uint64_t longest_room_wait_ns;  /* that one write waited for room under maxmemory */
+    uint64_t refuses_until_ns[GF_OBSTACLES_COUNT];
     uint64_t turns_at_reset;
     uint64_t busy_at_reset_ns;
     double expiry_checked;   /* keys with an expiry that were searched since the last tick */

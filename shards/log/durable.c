@@ -348,7 +348,7 @@ void gf_durable_tick(struct gf_worker *worker)
         gf_journal_give_room(worker->durable.journal);
 }
 
-enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags)
+static enum gf_durable_verdict verdict_of(struct gf_worker *worker, uint32_t flags)
 {
     if (!(flags & (GF_WRITE | GF_GROWS)) || worker->view.role == GF_ROLE_FOLLOWER)
         return GF_DURABLE_GO;
@@ -370,6 +370,15 @@ enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t fla
     if (disk_is(worker, GF_DISK_SHORT) && !(flags & GF_ALL_KEYS)) /* FLUSHALL makes most room */
         return GF_DURABLE_FULL;
     return GF_DURABLE_GO;
+}
+
+enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags)
+{
+    enum gf_durable_verdict verdict = verdict_of(worker, flags);
+
+    if (verdict == GF_DURABLE_FULL)
+        gf_obstacle_note(worker, GF_OBSTACLE_DISK);
+    return verdict;
 }
 
 /* ---- positions ------------------------------------------------------------------------------- */

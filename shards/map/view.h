@@ -42,6 +42,7 @@ enum gf_node_flag {
     GF_NODE_WITNESS = 1u << 14,        /* it stores the log and votes, but holds no keys */
     GF_NODE_PREPARED = 1u << 15,       /* it is to spread (cluster/conversion.h) */
     GF_NODE_TIGHT_DISK = 1u << 16,     /* a rewrite would hardly fit; since version 2 */
+    GF_NODE_REFUSES = 1u << 17,        /* it leads, and refuses writes (figures/obstacle.h) */
     GF_NODE_UNCALLABLE = 1u << 18,     /* a peer cannot open connections to it */
     GF_NODE_CANNOT_CALL = 1u << 19,    /* shifted by a seat: it cannot call that node */
 };

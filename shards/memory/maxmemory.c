@@ -21,6 +21,7 @@
 #define EXPECTED_FADES 4    /* large requests are expected less at each tick: by 1/4 */
 #define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
 #define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
+#define FULL_PERCENT 98     /* the rest may be the buffers of clients that have given up */
 #define PURGE_SIZE_MIN (4 << 20)
 #define OUTSIZE_MIN (1 << 20)
 #define VALUE_SIZE_MIN (8 << 20)      /* any limit allows it: no server starts with less */
@@ -558,6 +559,17 @@ uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
     return (uint64_t)at_least(node_room(worker) - node_exempt(worker) - node_reserve(worker), 0);
 }
 
+uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
+{
+    int64_t limit = memory_limit(worker);
+
+    if (limit == 0 || (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+                       (!may_evict(worker) || has_keys(worker))))
+        return 0;
+    return (uint32_t)(100.5 -
+                      100 * (double)at_most(at_least(node_room(worker), 0), limit) / (double)limit);
+}
+
 /* In a cache not all buffers count, so they must fit beside the rest that cannot be evicted. A
  * follower cannot evict, and its leader decides at EXEC. So do the nodes of the keys in a spread
  * cluster. */
@@ -694,6 +706,15 @@ static int64_t faded(int64_t size)
     return size - size / EXPECTED_FADES;
 }
 
+/* A node that has refused a write goes on saying so while it is full, also if no client tries. */
+static void refusal_renew(struct gf_worker *worker)
+{
+    if (gf_obstacle_recent(worker) == GF_OBSTACLE_MEMORY &&
+        (worker->headroom.is_exhausted || gf_maxmemory_full_percent(worker) >= FULL_PERCENT ||
+         gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY)))
+        gf_obstacle_note(worker, GF_OBSTACLE_MEMORY);
+}
+
 void gf_maxmemory_tick(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
@@ -710,6 +731,7 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     memory->measured_ns = 0;
     worker->pressure.spent = false; /* others may have something to evict again */
     gf_maxmemory_check(worker);
+    refusal_renew(worker);
 }
 
 void gf_maxmemory_apply(struct gf_worker *worker)

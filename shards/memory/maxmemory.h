@@ -130,6 +130,10 @@ uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker);
  * There must be a limit. */
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker);
 
+/* gf_maxmemory_full_percent - how near the node is to refusing writes, from 0 to 100. It is 0
+ * without a limit, and while keys can be evicted. */
+uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker);
+
 /* For shortage.c. gf_maxmemory_missing_size - bytes that only eviction can free, and that should be
  * free. gf_maxmemory_evict - as gf_eviction_step. gf_maxmemory_heed - what the followers lack may
  * have changed. */

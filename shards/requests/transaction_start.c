@@ -303,6 +303,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     if ((transaction->flags & GF_GROWS) && !transaction->is_over_nodes &&
         !gf_worker_has_room(worker, transaction->size)) {
+        gf_obstacle_note(worker, GF_OBSTACLE_MEMORY);
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED_FOR);
         return true;
     }

@@ -139,8 +139,10 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
     hold->acts_for_token = lock->flags & GF_STEP_HAS_TOKEN;
     hold->restarts = hold->acts_for_token ? GF_HOLD_RESTARTS_PATIENT : 0;
-    if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0))
+    if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0)) {
+        gf_obstacle_note(hold->worker, GF_OBSTACLE_MEMORY);
         return GF_TXN_NO_MEMORY;
+    }
     if (lock->mode == GF_LOCK_TOKEN)
         return token_take(p);
     if (lock->mode == GF_LOCK_STAY)

@@ -205,8 +205,10 @@ static bool put_step(const struct step *step)
 
 static bool room_step(const struct step *step)
 {
-    return gf_worker_has_room(step->worker, 0) ? answer_with(step, "+OK\r\n")
-                                               : answer_error(step, GF_MSG_OOM);
+    if (gf_worker_has_room(step->worker, 0))
+        return answer_with(step, "+OK\r\n");
+    gf_obstacle_note(step->worker, GF_OBSTACLE_MEMORY);
+    return answer_error(step, GF_MSG_OOM);
 }
 
 /* A hold refuses those who wait for it when it pauses. */

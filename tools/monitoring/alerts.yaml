@@ -57,10 +57,23 @@ groups:
         annotations: {summary: "{{ $labels.instance }} has no room for its log."}
 
       - alert: GofishMemoryNearlyFull
-        expr: redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9 and gofish_memory_noeviction == 1
+        # The second line is for nodes before 0.3.0.
+        expr: >-
+          gofish_memory_full_ratio > 0.9 or
+          redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9 and gofish_memory_noeviction == 1
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is close to maxmemory, where writes fail."}
+
+      # The counters catch refusals between two scrapes.
+      - alert: GofishRefusesWrites
+        expr: >-
+          min_over_time(gofish_takes_writes[2m]) == 0 or
+          sum without (err) (increase(redis_errors_total{err=~"OOM|MISCONF|BUSY|READONLY|CLUSTERDOWN"}[2m])) > 0
+          and gofish_ready
+        for: 3m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses writes. Ask gofish-cluster."}
 
       - alert: GofishCoreSaturated
         expr: rate(gofish_core_busy_seconds_total[5m]) > 0.9
@@ -86,3 +99,13 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The last backup of {{ $labels.job }} is older than 26 hours."}
+
+      # It takes over from the one above after that week. Remove it if you want no backups.
+      - alert: GofishNoBackup
+        expr: >-
+          max by (namespace, job) (max_over_time(gofish_last_backup_timestamp_seconds[7d])) == 0
+          and on (namespace, job) max_over_time(gofish_last_backup_timestamp_seconds[1d] offset 26h)
+          and on (namespace, job) (gofish_last_backup_timestamp_seconds unless redis_aof_enabled == 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "No backup of {{ $labels.job }} is known."}

@@ -118,12 +118,34 @@ tests:
       - {series: 'gofish_memory_noeviction{instance="well"}', values: '1x20'}
       - {series: 'gofish_memory_noeviction{instance="unlimited"}', values: '1x20'}
       - {series: 'gofish_memory_noeviction{instance="cache"}', values: '0x20'}
+      - {series: 'gofish_memory_full_ratio{instance="ill",policy="volatile"}', values: '0.95x20'}
+      - {series: 'gofish_memory_full_ratio{instance="well"}', values: '0.85x20'}
     alert_rule_test:
       - alertname: GofishMemoryNearlyFull
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: ill, severity: warning}
             exp_annotations: {summary: "ill is close to maxmemory, where writes fail."}
+          - exp_labels: {instance: ill, policy: volatile, severity: warning}
+            exp_annotations: {summary: "ill is close to maxmemory, where writes fail."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_takes_writes{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_takes_writes{instance="well"}', values: '1x18 0 1'}
+      - {series: 'redis_errors_total{instance="ill",job="rarely",err="OOM"}', values: '0+1x20'}
+      - {series: 'redis_errors_total{instance="well",err="WRONGTYPE"}', values: '0+1x20'}
+      - {series: 'redis_errors_total{instance="foreign",err="OOM"}', values: '0+1x20'}
+      - {series: 'gofish_ready{instance="ill",job="rarely"}', values: '1x20'}
+      - {series: 'gofish_ready{instance="well"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishRefusesWrites
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill refuses writes. Ask gofish-cluster."}
+          - exp_labels: {instance: ill, job: rarely, severity: critical}
+            exp_annotations: {summary: "ill refuses writes. Ask gofish-cluster."}
 
   - interval: 1m
     input_series:
@@ -172,3 +194,19 @@ tests:
         exp_alerts:
           - exp_labels: {job: ill, severity: warning}
             exp_annotations: {summary: "The last backup of ill is older than 26 hours."}
+
+  - interval: 5m
+    input_series:
+      - {series: 'gofish_last_backup_timestamp_seconds{job="ill"}', values: '0x324'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="restarted"}', values: '1x10 0x313'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="new"}', values: '_x300 0x24'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="removed"}', values: '0x10'}
+      - {series: 'gofish_last_backup_timestamp_seconds{job="cache"}', values: '0x324'}
+      - {series: 'redis_aof_enabled{job="ill"}', values: '1x324'}
+      - {series: 'redis_aof_enabled{job="cache"}', values: '0x324'}
+    alert_rule_test:
+      - alertname: GofishNoBackup
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: {job: ill, severity: warning}
+            exp_annotations: {summary: "No backup of ill is known."}

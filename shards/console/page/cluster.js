@@ -2,6 +2,7 @@
 // and sentences about `faults`, which make requests fail, and `warnings`.
 import { badge, element, meter, table } from './dom.js';
 import { count, plural, seconds, size } from './format.js';
+import { refusal } from './judge.js';
 import { sum } from './report.js';
 
 // The flags of docs/runbook.md that do not read well after "is".
@@ -9,6 +10,7 @@ const TROUBLES = {
   incomplete: 'is still getting the data',
   'bad-disk': 'has a disk that is full or hangs',
   'over-memory': 'is above maxmemory',
+  'refuses-writes': 'refuses writes',
   broken: 'cannot apply the log',
   'other-password': 'has another password',
   'other-modules': 'has other modules',
@@ -91,7 +93,8 @@ function spread(info, status) {
       node.name, badge(node.state, node.tone), meter(node.partitions / map.partitions), count(node.keys),
       size(node.used_memory), count(Math.max(node.copy_entries_goal - node.copy_entries, 0)),
       'lag_ms' in node ? `${count(node.lag_ms)} ms` : '–'])),
-    faults: partitions(info.partitions_without_majority, 'without a majority'),
+    faults: [...partitions(info.partitions_without_majority, 'without a majority'),
+      ...nodes.map(node => refusal(node.name, node.refuses_writes)).filter(Boolean)],
     warnings: [
       ...nodes.filter(node => ['bad', 'warn'].includes(node.tone)).map(node => `${node.name} is ${node.state}.`),
       ...partitions(info.partitions_short_of_copies, 'short of copies')],

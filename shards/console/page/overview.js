@@ -3,12 +3,11 @@ import { pipeline, SignInError, valueOf } from './api.js';
 import { Chart } from './chart.js';
 import { describe, isSpread } from './cluster.js';
 import { $, code, element, meter, note, replaceTable, table } from './dom.js';
-import { count, finePercent, microseconds, percent, plural, seconds, size } from './format.js';
+import { count, finePercent, microseconds, plural, seconds, size } from './format.js';
+import { lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
 import { parse, sum } from './report.js';
 
 const POLL_MS = 2000;
-const NEARLY_FULL = 0.9;
-const CERTIFICATE_WARNING_S = 7 * 86400;
 const COMMANDS_SHOWN = 5;
 
 const charts = {
@@ -18,33 +17,6 @@ const charts = {
   network: new Chart('Network / s', 'blue', size),
 };
 let previous = {};
-
-function sourceNote(info) {
-  const progress = info.source_links > 0 && ({
-    receiving: `${size(info.source_snapshot_bytes)} so far`,
-    loading: `${count(info.source_loaded_keys)} of ${count(info.source_snapshot_keys)} keys`,
-  }[info.source_state] ?? `${size(info.source_lag_bytes)} behind`);
-  const words = [info.source_state, progress, info.source_error].filter(Boolean).join(', ');
-  return `Read-only replica of ${info.source_host}:${info.source_port}: ${words}.`;
-}
-
-function ownWarnings(info) {
-  const used = info.maxmemory && info.used_memory / info.maxmemory;
-  const left = info.tls_server_cert_expires_in_seconds;
-  return [
-    used > NEARLY_FULL && info.maxmemory_policy === 'noeviction'
-      && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
-    info.source_state && sourceNote(info),
-    info.connected_clients > NEARLY_FULL * info.maxclients && 'Connections are close to maxclients.',
-    left > 0 && left < CERTIFICATE_WARNING_S && `The certificate expires in ${seconds(left)}.`,
-  ].filter(Boolean);
-}
-
-const ownFaults = (info, health) => [
-  health.message?.startsWith('NOTREADY') && `${health.message.replace('NOTREADY', 'Not ready:')}.`,
-  info.aof_last_write_status === 'err' && 'The disk is full, so writes fail.',
-  info.tls_server_cert_expires_in_seconds === 0 && 'The certificate has expired.',
-].filter(Boolean);
 
 function showHealth(title, tone, reasons, summary) {
   document.title = `${title} · go-fish`;
@@ -84,6 +56,7 @@ function showFacts(info) {
     'Expired / evicted': `${count(info.expired_keys)} / ${count(info.evicted_keys)}`,
     Durability: info.durability,
     'Log on disk': size(info.aof_current_size),
+    'Last backup': lastBackup(info),
   };
   $('facts').replaceChildren(...Object.entries(facts).flatMap(
     ([name, value]) => [element('dt', name), element('dd', value)]));

@@ -1,0 +1,49 @@
+// What INFO and HEALTH say about the node itself: `faults`, which make requests fail, and `warnings`.
+import { count, percent, seconds, size } from './format.js';
+
+export const NEARLY_FULL = 0.9;
+const CERTIFICATE_WARNING_S = 7 * 86400;
+const BACKUP_WARNING_S = 26 * 3600;
+
+const REFUSALS = {
+  memory: 'its memory is full, or that of a node with its copies',
+  disk: 'its disk is full, or that of a node with its copies',
+  script: 'a script runs for too long',
+  replica: 'it follows another server',
+};
+
+// An older node reports no cause.
+export const refusal = (node, cause = 'no') => cause !== 'no' && `${node} refuses writes: ${REFUSALS[cause] ?? cause}.`;
+
+export function lastBackup(info) {
+  if (!info.aof_enabled) return '–';
+  return info.last_backup_age_sec < 0 ? 'none since the start' : `${seconds(info.last_backup_age_sec)} ago`;
+}
+
+function sourceNote(info) {
+  const progress = info.source_links > 0 && ({
+    receiving: `${size(info.source_snapshot_bytes)} so far`,
+    loading: `${count(info.source_loaded_keys)} of ${count(info.source_snapshot_keys)} keys`,
+  }[info.source_state] ?? `${size(info.source_lag_bytes)} behind`);
+  const words = [info.source_state, progress, info.source_error].filter(Boolean).join(', ');
+  return `Read-only replica of ${info.source_host}:${info.source_port}: ${words}.`;
+}
+
+export function ownWarnings(info) {
+  const used = info.maxmemory_full_perc / 100;
+  const unsaved = info.last_backup_age_sec < 0 ? info.uptime_in_seconds : info.last_backup_age_sec;
+  const left = info.tls_server_cert_expires_in_seconds;
+  return [
+    used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
+    info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
+    info.source_state && sourceNote(info),
+    info.connected_clients > NEARLY_FULL * info.maxclients && 'Connections are close to maxclients.',
+    left > 0 && left < CERTIFICATE_WARNING_S && `The certificate expires in ${seconds(left)}.`,
+  ].filter(Boolean);
+}
+
+export const ownFaults = (info, health) => [
+  health.message?.startsWith('NOTREADY') && `${health.message.replace('NOTREADY', 'Not ready:')}.`,
+  info.aof_last_write_status === 'err' ? 'The disk is full, so writes fail.' : refusal('This node', info.refuses_writes),
+  info.tls_server_cert_expires_in_seconds === 0 && 'The certificate has expired.',
+].filter(Boolean);
