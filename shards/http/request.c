@@ -24,6 +24,7 @@ static const char *const names[GF_HTTP_FIELDS_COUNT] = {
     [GF_HTTP_TRANSFER_ENCODING] = "Transfer-Encoding",
     [GF_HTTP_UPSTASH_ENCODING] = "Upstash-Encoding",
     [GF_HTTP_UPSTASH_FORMAT] = "Upstash-Response-Format",
+    [GF_HTTP_UPSTASH_SDK] = "Upstash-Telemetry-Sdk",
 };
 
 /* Returns what makes the library stop. */

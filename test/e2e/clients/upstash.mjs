@@ -41,6 +41,10 @@ for (const [subscribe, name, type] of [["subscribe", "news", "message"], ["psubs
     await next(subscriber, subscribe);
     const [event] = await Promise.all([next(subscriber, type), redis.publish("news", { a: "x,\ny" })]);
     assert.deepEqual([event.channel, event.message], ["news", { a: "x,\ny" }]);
+    for (const [sent, got] of [["a\n b\r\n", "a\n b\r\n"], ["1\n2", "1\n2"], ['{\r\n "a": 1\n}', { a: 1 }]]) {
+      const [{ message }] = await Promise.all([next(subscriber, type), redis.publish("news", sent)]);
+      assert.deepEqual(message, got);
+    }
     await subscriber.unsubscribe();
   });
 }
