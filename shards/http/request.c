@@ -1,14 +1,14 @@
-/* Feeds http-parser. It gets the head in whole lines, so no name or value comes in pieces. */
+/* Feeds llhttp. It gets the head in whole lines, so no name or value comes in pieces. */
 #include "shards/http/request.h"
 
-#include <http_parser.h>
+#include <llhttp.h>
 
 #include "core/alloc.h"
 #include "core/error.h"
 #include "core/text.h"
 
 struct gf_http_parser {
-    http_parser library;
+    llhttp_t library;
     size_t body_size_max;
     struct gf_bytes *field; /* gets the next value; or NULL */
     size_t head_size;
@@ -34,7 +34,7 @@ static int refuse(struct gf_http_request *request, uint16_t status)
     return -1;
 }
 
-static int on_target(http_parser *library, const char *data, size_t size)
+static int on_target(llhttp_t *library, const char *data, size_t size)
 {
     struct gf_http_request *request = library->data;
 
@@ -43,7 +43,7 @@ static int on_target(http_parser *library, const char *data, size_t size)
     return size > 0 && data[0] == '/' ? 0 : refuse(request, 400);
 }
 
-static int on_name(http_parser *library, const char *data, size_t size)
+static int on_name(llhttp_t *library, const char *data, size_t size)
 {
     struct gf_http_request *request = library->data;
     struct gf_bytes name = {.data = data, .size = size};
@@ -62,7 +62,7 @@ static int on_name(http_parser *library, const char *data, size_t size)
     return 0;
 }
 
-static int on_value(http_parser *library, const char *data, size_t size)
+static int on_value(llhttp_t *library, const char *data, size_t size)
 {
     struct gf_http_request *request = library->data;
 
@@ -73,7 +73,7 @@ static int on_value(http_parser *library, const char *data, size_t size)
     return 0;
 }
 
-static uint32_t method_of(const http_parser *library)
+static uint32_t method_of(const llhttp_t *library)
 {
     static const uint32_t methods[] = {
         [HTTP_GET] = GF_HTTP_GET, [HTTP_HEAD] = GF_HTTP_HEAD,       [HTTP_POST] = GF_HTTP_POST,
@@ -83,8 +83,8 @@ static uint32_t method_of(const http_parser *library)
     return library->method < GF_COUNT(methods) ? methods[library->method] : 0;
 }
 
-/* The library is lax about the ends of chunks, so no request may follow a chunked one. */
-static int on_head_end(http_parser *library)
+/* llhttp 8 is lax about the ends of chunks, so no request may follow a chunked one. */
+static int on_head_end(llhttp_t *library)
 {
     struct gf_http_request *request = library->data;
     struct gf_bytes coding = request->fields[GF_HTTP_TRANSFER_ENCODING];
@@ -97,11 +97,11 @@ static int on_head_end(http_parser *library)
     if (has_length && library->content_length > request->parser->body_size_max)
         return refuse(request, 413);
     request->has_head = true;
-    request->keeps_alive = http_should_keep_alive(library) && !coding.data;
+    request->keeps_alive = llhttp_should_keep_alive(library) && !coding.data;
     return 0;
 }
 
-static int on_body(http_parser *library, const char *data, size_t size)
+static int on_body(llhttp_t *library, const char *data, size_t size)
 {
     struct gf_http_request *request = library->data;
 
@@ -112,31 +112,34 @@ static int on_body(http_parser *library, const char *data, size_t size)
     return 0;
 }
 
-static int on_end(http_parser *library)
+static int on_end(llhttp_t *library)
 {
     struct gf_http_request *request = library->data;
 
     request->is_whole = true;
-    http_parser_pause(library, 1);
-    return 0;
+    return HPE_PAUSED;
 }
+
+static const llhttp_settings_t callbacks = {
+    .on_url = on_target,
+    .on_header_field = on_name,
+    .on_header_value = on_value,
+    .on_headers_complete = on_head_end,
+    .on_body = on_body,
+    .on_message_complete = on_end,
+};
 
 static size_t library_feed(struct gf_http_request *request, struct gf_bytes bytes)
 {
-    static const http_parser_settings callbacks = {
-        .on_url = on_target,
-        .on_header_field = on_name,
-        .on_header_value = on_value,
-        .on_headers_complete = on_head_end,
-        .on_body = on_body,
-        .on_message_complete = on_end,
-    };
-    http_parser *library = &request->parser->library;
-    size_t size = http_parser_execute(library, &callbacks, bytes.data, bytes.size);
+    llhttp_t *library = &request->parser->library;
 
-    if (library->http_errno != HPE_OK && !request->is_whole && request->refusal == 0)
+    if (llhttp_execute(library, bytes.data, bytes.size) == HPE_OK)
+        return bytes.size;
+    if (request->is_whole)
+        return (size_t)(llhttp_get_error_pos(library) - bytes.data);
+    if (request->refusal == 0)
         request->refusal = 400;
-    return size;
+    return bytes.size;
 }
 
 static bool line_is_regular(struct gf_bytes line)
@@ -171,8 +174,9 @@ static void parser_create(struct gf_http_request *request, size_t body_size_max)
     struct gf_http_parser *parser =
         gf_alloc(GF_MEMORY_BUFFERS, sizeof(*parser) + GF_HTTP_HEAD_SIZE_MAX);
 
-    *parser = (struct gf_http_parser){.library.data = request, .body_size_max = body_size_max};
-    http_parser_init(&parser->library, HTTP_REQUEST);
+    *parser = (struct gf_http_parser){.body_size_max = body_size_max};
+    llhttp_init(&parser->library, HTTP_REQUEST, &callbacks);
+    parser->library.data = request;
     request->parser = parser;
 }
 
