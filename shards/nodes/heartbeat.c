@@ -362,17 +362,22 @@ static bool may_go(struct gf_heartbeat *heartbeat)
     const struct gf_ownership_report *report = gf_ownership_report(worker);
     uint64_t progress = report->sent_size + progress_of(&directory->map);
     uint64_t now_ns = worker->core->now_ns;
+    bool stays =
+        worker->settings.sigterm_keeps_majority && !worker->nodes->copies && report->holds_keys;
+    uint32_t leaseless_timeouts = stays ? GF_SILENCE_TIMEOUTS : GF_LEASE_TIMEOUTS;
 
     if (heartbeat->progress_ns == 0 || progress != heartbeat->progress)
         heartbeat->progress_ns = now_ns;
     heartbeat->progress = progress;
     if (directory->self == GF_NO_NODE || !has_taker(directory) ||
         atomic_load(&worker->server->restarts) ||
-        now_ns > heartbeat->lease_end_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS))
+        now_ns > heartbeat->lease_end_ns + gf_directory_timeouts_ns(worker, leaseless_timeouts))
         return true;
     if (now_ns > heartbeat->progress_ns + gf_directory_timeouts_ns(worker, STUCK_TIMEOUTS)) {
-        gf_log_line(GF_LOG_WARNING, "cluster: no move goes on, so this node stops with its keys");
-        return true;
+        gf_log_line(GF_LOG_WARNING, "cluster: no move goes on, so this node %s",
+                    stays ? "goes on serving: make room for its keys" : "stops with its keys");
+        heartbeat->progress_ns = now_ns;
+        return !stays;
     }
     return directory->map.nodes[directory->self].is_leaving && !report->holds_keys &&
            !report->has_guests && gf_cluster_map_owned(&directory->map, directory->self) == 0;

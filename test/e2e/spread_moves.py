@@ -360,9 +360,9 @@ class Memory(unittest.TestCase):
 
         self.check_cache(4, 10 * MB, 15 * MB, changes)
 
-    def fill_half(self):
+    def fill_half(self, *options):
         """Each node has one partition, and no room for another."""
-        cluster = self.enterContext(Spread(*OPTIONS, "--maxmemory", 2 * self.LIMIT, size=4,
+        cluster = self.enterContext(Spread(*OPTIONS, *options, "--maxmemory", 2 * self.LIMIT, size=4,
                                            partitions=4, election_ms=300))
         cluster.wait_settled()
         tags = [tag_on(cluster, node) for node in cluster]
@@ -386,6 +386,16 @@ class Memory(unittest.TestCase):
             ask(client, [("CONFIG", "SET", "maxmemory", 0)])
         drain(cluster, cluster[3])
         self.assertEqual(digest(cluster[0]), before)
+
+    def test_a_node_that_is_told_to_wait_stops_only_when_its_keys_fit(self):
+        cluster, _ = self.fill_half("--sigterm-keeps-majority", "yes")
+        before = sum(map(keys_count, cluster))
+        cluster[3].process.terminate()
+        cluster[3].wait_log("goes on serving: make room")
+        self.assertEqual(sum(map(keys_count, cluster)), before)
+        self.assertEqual(cluster[0].call("CONFIG", "SET", "maxmemory", 0), resp.OK)
+        self.assertEqual(cluster[3].wait_exit(60), 0)
+        self.assertEqual(sum(map(keys_count, cluster[:3])), before)
 
     def test_a_node_whose_keys_nobody_can_take_stops(self):
         cluster, _ = self.fill_half()
