@@ -53,6 +53,10 @@ serviceMonitor:
 backup:
   to: "" # s3://BUCKET/PREFIX, or /backups; empty = no backups
   secretName: "" # for S3: of a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION ...
+  roleArn: "" # for S3 without keys: the role that the service account RELEASE-backup may assume
+  serviceAccountName: "" # your own account, in place of that one
+  audience: "" # of the account's token; sts.amazonaws.com
+  env: {} # such as AWS_REGION
   claimName: "" # of your PersistentVolumeClaim, which is mounted at /backups
   schedule: "0 3 * * *"
   archive: false # true = instead of the CronJob, a pod that stores all changes
@@ -62,7 +66,7 @@ backup:
   resources:
     requests: {cpu: 100m, memory: 128Mi}
 
-# A new release starts with the data of a backup. It uses `backup.secretName` or `backup.claimName`.
+# A new release starts with the data of a backup. It reaches the place as `backup` says.
 # Empty `from` again when the pods are ready; with `spread`, only after `gofish-cluster spread`.
 restore:
   from: "" # like `backup.to`

@@ -14,12 +14,39 @@ volumeMounts:
   {{- if .Values.backup.claimName }}
   - {name: backups, mountPath: /backups}
   {{- end }}
+  {{- if .Values.backup.roleArn }}
+  - {name: identity, mountPath: /identity, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{- define "gofish.backupEnv" -}}
+{{- with .Values.backup.roleArn }}
+- {name: AWS_ROLE_ARN, value: {{ quote . }}}
+- {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /identity/token}
+{{- end }}
+{{- range $name, $value := .Values.backup.env }}
+- {name: {{ $name }}, value: {{ quote $value }}}
+{{- end }}
+{{- end }}
+
+{{/* Kubernetes fills each of the two fields from the other, so only both together can be removed. */}}
+{{- define "gofish.backupAccount" -}}
+{{- with or .Values.backup.serviceAccountName (and .Values.backup.roleArn (printf "%s-backup" .Release.Name)) -}}
+serviceAccountName: {{ . }}
+serviceAccount: {{ . }}
+{{- end }}
 {{- end }}
 
 {{- define "gofish.backupVolume" -}}
 {{- with .Values.backup.claimName -}}
 - name: backups
   persistentVolumeClaim: {claimName: {{ . }}}
+{{- end }}
+{{- if .Values.backup.roleArn }}
+- name: identity
+  projected:
+    sources:
+      - serviceAccountToken: {path: token, audience: {{ .Values.backup.audience | default "sts.amazonaws.com" | quote }}}
 {{- end }}
 {{- end }}
 
@@ -31,6 +58,7 @@ metadata:
   labels: {app: {{ $name }}-backup}
 spec:
   restartPolicy: {{ if $backup.archive }}Always{{ else }}Never{{ end }}
+  {{- include "gofish.backupAccount" . | nindent 2 }}
   automountServiceAccountToken: false
   enableServiceLinks: false
   {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
@@ -63,6 +91,7 @@ spec:
         - name: REDISCLI_AUTH
           valueFrom:
             secretKeyRef: {name: {{ .Values.existingSecret | default $name }}, key: password}
+        {{- include "gofish.backupEnv" . | nindent 8 }}
       {{- include "gofish.backupContainer" . | nindent 6 }}
         {{- if $tls.secretName }}
         - {name: tls, mountPath: /tls, readOnly: true}

@@ -1,7 +1,7 @@
 {{- if (.Values.backup).to }}
 {{- $backup := .Values.backup }}
-{{- if not (ternary $backup.secretName (and (hasPrefix "/backups" $backup.to) $backup.claimName) (hasPrefix "s3://" $backup.to)) }}
-  {{- fail "backup.to must be s3://... with backup.secretName, or /backups with backup.claimName" }}
+{{- if not (ternary (or $backup.secretName $backup.roleArn $backup.serviceAccountName) (and (hasPrefix "/backups" $backup.to) $backup.claimName) (hasPrefix "s3://" $backup.to)) }}
+  {{- fail "backup.to must be s3://... with backup.secretName, roleArn or serviceAccountName, or /backups with backup.claimName" }}
 {{- end }}
 {{- if $backup.archive }}
 apiVersion: apps/v1
@@ -19,7 +19,7 @@ kind: CronJob
 metadata:
   name: {{ .Release.Name }}-backup
 spec:
-  schedule: {{ required "backup.schedule is empty" $backup.schedule | quote }}
+  schedule: {{ dig "schedule" "0 3 * * *" $backup | required "backup.schedule is empty" | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:

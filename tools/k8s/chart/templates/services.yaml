@@ -1,3 +1,5 @@
+{{- $old := include "gofish.imageIsOld" . }}
+{{- $http := and (not $old) (.Values.http).port }}
 # Gives each pod a name. The nodes must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
@@ -10,10 +12,10 @@ spec:
   selector: {app: {{ .Release.Name }}}
   ports:
     - {name: redis, port: 6379}
-    {{- if not .Values.spread }}
+    {{- if not (or .Values.spread $old) }}
     - {name: sentinel, port: 26379}
     {{- end }}
-    {{- with (.Values.http).port }}
+    {{- with $http }}
     - {name: http, port: {{ . }}, targetPort: http}
     {{- end }}
 ---
@@ -26,9 +28,9 @@ spec:
   selector: {app: {{ .Release.Name }}}
   ports:
     - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
-    {{- if not .Values.spread }}
+    {{- if not (or .Values.spread $old) }}
     - {name: sentinel, port: 26379, targetPort: sentinel}
     {{- end }}
-    {{- with (.Values.http).port }}
+    {{- with $http }}
     - {name: http, port: {{ . }}, targetPort: http}
     {{- end }}

@@ -2,6 +2,8 @@
 {{- $size := int .Values.size }}
 {{- $secret := .Values.existingSecret | default $name }}
 {{- $tls := .Values.tls | default dict }}
+{{- $old := include "gofish.imageIsOld" . }}
+{{- $http := and (not $old) (.Values.http).port }}
 {{- if not (has $size (list 3 5)) }}
   {{- fail "size must be 3 or 5" }}
 {{- end }}
@@ -113,6 +115,7 @@ spec:
         # If the profile forbids io_uring, gofish uses epoll.
         seccompProfile: {{- toYaml .Values.seccompProfile | nindent 10 }}
       {{- if (.Values.restore).from }}
+      {{- include "gofish.backupAccount" . | nindent 6 }}
       initContainers:
         - name: restore # the first pod founds the cluster with this data
           command:
@@ -134,6 +137,7 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- include "gofish.backupEnv" . | nindent 12 }}
           {{- include "gofish.backupContainer" . | nindent 10 }}
             - {name: data, mountPath: /data}
       {{- end }}
@@ -148,7 +152,7 @@ spec:
             - --cluster-second-secret-file=/etc/gofish/cluster-second-secret
             {{- end }}
             - --dir=/data
-            {{- with (.Values.http).port }}
+            {{- with $http }}
             - --http-port={{ . }}
             {{- $client := printf "%s-client.$(NAMESPACE)" $name }}
             - --http-hosts={{ $name }}-client {{ $client }} {{ $client }}.svc {{ $client }}.svc.cluster.local
@@ -164,11 +168,13 @@ spec:
             {{- else }}
             - --cluster-zone=$(ZONE)
             {{- end }}
-            {{- else }}
+            {{- else if not $old }}
             - --balancer-port=6380
             - --sentinel-port=26379
             {{- end }}
+            {{- if not $old }}
             - --sigterm-keeps-majority=yes
+            {{- end }}
             {{- if $tls.secretName }}
             {{- if $tls.allowPlain }}
             - --tls-port=6390
@@ -204,10 +210,12 @@ spec:
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: password}
+            {{- if not $old }}
             - name: GOFISH_SECOND_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: second-password, optional: true}
-            {{- if not $spread }}
+            {{- end }}
+            {{- if not (or $spread $old) }}
             - name: GOFISH_SENTINEL_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: sentinel-password, optional: true}
@@ -218,14 +226,14 @@ spec:
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
           ports:
-            {{- if $spread }}
+            {{- if or $spread $old }}
             - {name: redis, containerPort: 6379}
             {{- else }}
             - {name: node, containerPort: 6379}
             - {name: redis, containerPort: 6380}
             - {name: sentinel, containerPort: 26379}
             {{- end }}
-            {{- with (.Values.http).port }}
+            {{- with $http }}
             - {name: http, containerPort: {{ . }}}
             {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
