@@ -55,6 +55,7 @@ tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
 # Its builds have idle priority, so it belongs in the background.
 tool_test(runner debug test/tools/runner_test.py LABELS lint)
 tool_test(setup quick test/tools/setup_test.py)
+tool_test(shipping release test/tools/shipping_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one
   gf_add_test(linters BUILDS release LIMIT 1800 LABELS lint
               COMMAND ${CMAKE_SOURCE_DIR}/tools/lint --since ${GF_LAST_RELEASE})

@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""What the package and the chart give their users, without building or installing either."""
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+CHART = "tools/k8s/chart"
+RELEASES = ("c7430c1", "36ed9fff")
+
+
+def output(*words):
+    return subprocess.check_output(words, cwd=ROOT, text=True, stderr=subprocess.PIPE, timeout=100)
+
+
+class Case(unittest.TestCase):
+    def folder(self):
+        return Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+
+class Package(Case):
+    def test_its_manual_has_no_dead_link(self):
+        folder = self.folder()
+        output(ROOT / "tools/deb/handbook", folder)
+        links = [page.parent / target for page in folder.rglob("*.md")
+                 for target in re.findall(r"\]\(([^)#:\s]+)[#)]", page.read_text())]
+        self.assertEqual([link for link in links if not link.is_file()], [])
+        self.assertIn(folder / "docs/../tools/k8s/README.md", links)
+
+    def test_its_rules_name_files_that_exist(self):
+        rules = (ROOT / "tools/deb/debian/rules").read_text()
+        names = re.findall(r"tools/\S+", rules)
+        names += [f"tools/deb/debian/gofish.{unit}.service" for unit in re.findall(r"--name=(\S+)", rules)]
+        self.assertLessEqual({"alerts.yaml", "dashboard.json", "handbook", "gofish.gofish-archive.service"},
+                             {Path(name).name for name in names if (ROOT / name).exists()})
+
+
+@unittest.skipUnless(shutil.which("helm"), "no helm")
+class Chart(Case):
+    def render(self, chart, values=""):
+        return output("helm", "template", "shop", chart, "--kube-version", "1.30.0", "--set", values)
+
+    def needs(self, chart, values=""):
+        """The image, and the flags, variables and ports that it must know."""
+        return sorted(re.findall(r"image: .*|- --.*|GOFISH_\w+|\w*[pP]ort: \d+", self.render(chart, values)))
+
+    def charts_of(self, commit):
+        """Its own, and today's with its values: `helm upgrade --reuse-values` renders that."""
+        old, new = self.folder(), shutil.copytree(ROOT / CHART, self.folder() / "chart")
+        output("git", "archive", "--output", old / "chart.tar", commit, CHART)
+        output("tar", "-C", old, "-xf", old / "chart.tar")
+        shutil.copy(old / CHART / "values.yaml", new)
+        return old / CHART, new
+
+    def test_old_values_ask_nothing_new_of_their_image(self):
+        for old, new in map(self.charts_of, RELEASES):
+            for values in "", "image=registry:5000/gofish:mine":
+                self.assertEqual(self.needs(new, values), self.needs(old, values))
+            self.assertIn("--balancer-port", self.render(new, "image=gofish:0.10.0,backup.to=s3://b,backup.roleArn=r"))
+
+    def test_an_old_image_among_new_values(self):
+        self.assertNotIn("--http-port", self.render(CHART, "image=gofish:0.1.0"))
+        with self.assertRaises(subprocess.CalledProcessError) as failure:
+            self.render(CHART, "image=gofish:0.1.0,tls.secretName=tls")
+        self.assertIn("set a newer image", failure.exception.stderr)
+
+    def test_backup_and_restore_get_the_token_of_the_service_account(self):
+        text = self.render(CHART, "backup.to=s3://a,restore.from=s3://b,backup.roleArn=r,backup.env.AWS_REGION=x")
+        self.assertIn("kind: ServiceAccount\nmetadata:\n  name: shop-backup", text)
+        for part in ("serviceAccountName: shop-backup", "AWS_ROLE_ARN", "AWS_REGION", "value: /identity/token",
+                     "mountPath: /identity", "serviceAccountToken: {path: token"):
+            self.assertEqual(text.count(part), 2, part)
+
+
+if __name__ == "__main__":
+    unittest.main()
