@@ -15,6 +15,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/crash.h"
 #include "core/error.h"
 #include "core/log.h"
 
@@ -271,6 +272,7 @@ static void *thread_main(void *context)
 {
     struct thread_entry entry = *(struct thread_entry *)context;
     struct gf_thread *thread = entry.thread;
+    char crash_stack[GF_CRASH_STACK_SIZE];
     char name[16];
 
     snprintf(name, sizeof(name), "core-%u", thread->core->id);
@@ -279,6 +281,7 @@ static void *thread_main(void *context)
     if (thread->pin)
         thread_pin(thread->core->id);
 
+    gf_crash_use_stack(crash_stack);
     gf_core_enter(thread->core);
     thread->start_error = thread->start(thread->core, thread->context);
     if (gate_pass(entry.gate, thread->start_error) == GF_OK)
@@ -286,6 +289,7 @@ static void *thread_main(void *context)
     if (thread->start_error == GF_OK && thread->stopped)
         thread->stopped(thread->core, thread->context);
     gf_core_enter(NULL);
+    gf_crash_leave_stack(crash_stack);
     return NULL;
 }
 
