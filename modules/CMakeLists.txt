@@ -119,6 +119,7 @@ gf_library(modules
 
   keys/database.c
   keys/debug_keys.c
+  keys/digest.c
   keys/dump_command.c
   keys/expire.c
   keys/generic.c
@@ -292,6 +293,7 @@ gf_library(modules
   shapes/block.c
   shapes/column.c
   shapes/dict.c
+  shapes/dict_class.c
   shapes/dict_expire.c
   shapes/dict_grow.c
   shapes/dict_pieces.c

@@ -8,7 +8,7 @@
 
 #include "core/assert.h"
 #include "core/hash.h"
-#include "modules/hashes/hashes.h"
+#include "modules/keys/digest.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/place.h"
 #include "modules/registry.h"
@@ -21,22 +21,6 @@ struct digest {
     uint64_t words[DIGEST_WORDS];
 };
 
-static uint64_t value_digest(const struct gf_type *type, const struct gf_object *object,
-                             uint64_t seed, uint64_t now_ms)
-{
-    /* Whether an expired field is still in memory depends on the background. */
-    if (type->id == GF_TYPE_HASH)
-        return gf_hash_digest(object, seed, now_ms);
-    if (type->digest)
-        return type->digest(object, seed);
-    if ((object->flags & GF_OBJECT_POINTER) != 0)
-        return seed;
-
-    struct gf_bytes bytes = gf_object_bytes(object);
-
-    return gf_hash64(bytes.data, bytes.size, seed);
-}
-
 /* Type, value and expiry. */
 static struct digest object_digest(const struct gf_type *type, const struct gf_object *object,
                                    uint64_t now_ms)
@@ -47,7 +31,7 @@ static struct digest object_digest(const struct gf_type *type, const struct gf_o
     for (uint64_t i = 0; i < DIGEST_WORDS; i++) {
         uint64_t seed = gf_hash64(&expire_ms, sizeof(expire_ms), i << 8 | type->id);
 
-        digest.words[i] = value_digest(type, object, seed, now_ms);
+        digest.words[i] = gf_digest_value(type, object, seed, now_ms);
     }
     return digest;
 }
