@@ -463,6 +463,13 @@ uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t id)
     return mark;
 }
 
+uint64_t gf_journal_read_index(const struct gf_journal *journal, uint16_t id)
+{
+    const struct gf_group *group = journal_find(journal, id);
+
+    return group ? group->last_index : 0;
+}
+
 uint64_t gf_journal_begun(const struct gf_journal *journal, uint16_t id)
 {
     const struct gf_group *group = journal_find(journal, id);

@@ -111,6 +111,9 @@ uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group_id);
 void gf_journal_end_anew(struct gf_journal *journal, uint16_t group_id);
 void gf_journal_release(struct gf_journal *journal, uint16_t group_id, uint64_t mark);
 void gf_journal_trim(struct gf_journal *journal);
+/* gf_journal_read_index - of the entry that the owner of a single node is given to apply. */
+uint64_t gf_journal_read_index(const struct gf_journal *journal, uint16_t id);
+
 /* gf_journal_begun - while it is opened: the group's last mark that has been read; or 0. */
 uint64_t gf_journal_begun(const struct gf_journal *journal, uint16_t group_id);
 /* gf_journal_before - bytes of the files that go when no group needs what lies before `mark`. */

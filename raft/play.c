@@ -47,7 +47,8 @@ static bool entry_play(struct gf_replica *replica, uint8_t kind, struct gf_bytes
     if (++replica->played < history->commit_index && replica->played + 1 >= history->first_kept)
         playable_add(replica);
     gf_replicas_played(replica->set, payload.size);
-    *ret_play = (struct gf_play){.kind = GF_PLAY_ENTRY, .group = history->group, .entry = payload};
+    *ret_play = (struct gf_play){
+        .kind = GF_PLAY_ENTRY, .group = history->group, .entry = payload, .index = replica->played};
     return (kind & GF_KIND_MASK) == GF_ENTRY_COMMAND;
 }
 

@@ -246,7 +246,7 @@ static const char *answer_receive(struct gf_replica *replica, uint32_t seat,
     return NULL;
 }
 
-static void rewrite_receive(struct gf_replica *replica, uint64_t base_index)
+void gf_replica_want_rewrite(struct gf_replica *replica, uint64_t base_index)
 {
     if (!replica->leads || base_index < replica->history.next_base.index)
         return;
@@ -281,7 +281,7 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
         gf_serve_confirmed(replica, follower->id, message->index);
         break;
     case GF_RPC_REWRITE:
-        rewrite_receive(replica, message->index);
+        gf_replica_want_rewrite(replica, message->index);
         break;
     case GF_RPC_VOTE:
         gf_consensus_voted(replica, follower->id, message);

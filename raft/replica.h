@@ -42,6 +42,7 @@ struct gf_replica {
     bool is_wiped;          /* the owner has yet to be told to forget the partition */
     bool is_loading;        /* it has not caught up since then */
     bool is_ahead;          /* the owner's data has changes that may never be committed */
+    bool is_unsound;        /* the owner's data waits for a fresh copy (refresh.h) */
     bool lacks_quorum;      /* it leads, but no majority has answered for an election timeout */
     uint32_t answered;      /* a bit for each seat that has answered since the leader checked */
     uint32_t leader;        /* seat; or GF_NO_SEAT */
@@ -181,7 +182,7 @@ static inline bool gf_replica_is_established(const struct gf_replica *replica)
 static inline bool gf_replica_is_current(const struct gf_replica *replica)
 {
     return replica->leader != GF_NO_SEAT && !replica->is_loading && !replica->history.lacks_end &&
-           replica->lag_ticks <= 1 &&
+           replica->lag_ticks <= 1 && !replica->is_unsound &&
            gf_members_votes(&replica->history.members, replica->set->options.id);
 }
 
@@ -235,6 +236,9 @@ const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
 /* On a leader. gf_replica_submit takes the caller's reference; gf_replica_append copies. */
 void gf_replica_submit(struct gf_replica *replica, struct gf_kept *entry);
 void gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload);
+
+/* gf_replica_want_rewrite - a member needs a later base than this one. */
+void gf_replica_want_rewrite(struct gf_replica *replica, uint64_t base_index);
 
 /* gf_replica_update - draws the consequences of the library's last steps. */
 void gf_replica_update(struct gf_replica *replica);

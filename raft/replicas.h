@@ -56,6 +56,7 @@ struct gf_play {
     enum gf_play_kind kind;
     uint16_t group;
     struct gf_bytes entry; /* valid until the next gf_replicas_next, however many turns later */
+    uint64_t index;        /* of that entry */
 };
 
 /* gf_replicas_next - the last thing has been applied: the next one, in the order of its group.
