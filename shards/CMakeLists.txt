@@ -63,6 +63,7 @@ gf_library(shards
   commands/cluster_command.c
   commands/cluster_scan.c
   commands/cluster_slot.c
+  commands/compare_command.c
   commands/config_apply.c
   commands/config_command.c
   commands/config_log.c
@@ -358,13 +359,18 @@ gf_library(shards
   log/record.c
   log/record_epoch.c
   log/record_rewrite.c
+  log/repair.c
   log/replay.c
   log/replay_command.c
+  log/replay_fault.c
   log/replay_flat.c
   log/replay_joint.c
   log/replay_pieces.c
   log/replay_steps.c
   log/retrieval.c
+  log/salvage.c
+  log/salvage_folder.c
+  log/scrub.c
   log/serving.c
   log/upkeep.c
   log/verdicts.c

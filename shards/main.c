@@ -9,12 +9,14 @@
 
 #include "core/alloc.h"
 #include "core/buf.h"
+#include "core/crash.h"
 #include "core/daemon.h"
 #include "core/driver.h"
 #include "core/log.h"
 #include "core/pages.h"
 #include "core/thread.h"
 #include "shards/figures/build.h"
+#include "shards/log/replay_fault.h"
 #include "shards/map/plugin.h"
 #include "shards/peers/identity.h"
 #include "shards/probe.h"
@@ -248,6 +250,7 @@ int main(int argc, char **argv)
     gf_daemon_open_streams();
     gf_memory_start();
     gf_signals_block();
+    gf_crash_watch(gf_replay_crashed, argv);
     if (gf_driver_epoll_create(&options, &source.driver) != GF_OK) {
         fprintf(stderr, "gofish: cannot reach the system: out of file descriptors?\n");
         return EXIT_STATUS_FAILED;

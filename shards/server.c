@@ -18,6 +18,7 @@
 #include "shards/clients/ports.h"
 #include "shards/cluster/node.h"
 #include "shards/export/roster.h"
+#include "shards/log/salvage_folder.h"
 #include "shards/memory/footprint.h"
 #include "shards/commands/renaming.h"
 #include "shards/settings/scope.h"
@@ -279,6 +280,7 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
 static void server_free_configuration(struct gf_server *server)
 {
     gf_tls_destroy(server->tls);
+    gf_salvage_folder_close(server->salvage);
     gf_free(GF_MEMORY_OTHER, server->roster);
     gf_identity_destroy(server->identity);
     gf_free(GF_MEMORY_OTHER, server->access);
@@ -306,6 +308,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     gf_datadir_choose_partitions(&server->settings, cores, driver);
     if (error == GF_OK)
         error = server_check(server, driver, ret_why, why_size);
+    if (error == GF_OK)
+        error = gf_salvage_folder_open(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
     if (error == GF_OK)

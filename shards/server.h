@@ -66,21 +66,23 @@ struct gf_server {
     struct gf_tls *tls;           /* has a lock of its own; owned */
     char *access;                 /* the file of clients/access.h, at the start; or NULL; owned */
     size_t access_size;
-    enum gf_move move;       /* to new logs, at this start */
-    struct gf_router former; /* the map of the logs that it reads; zeroed without one */
-    struct gf_pages *pages;  /* memory of all keyspaces; owned                   */
-    struct gf_log *log;      /* borrowed                                         */
-    uint64_t started_ms;     /* Unix time                                        */
-    uint64_t started_ns;     /* the same moment by the monotonic clock           */
-    bool leaves_data;        /* the process ends with the server: keys are not
+    enum gf_move move; /* to new logs, at this start */
+
+    struct gf_salvage_folder *salvage; /* owned; NULL: this start does not salvage */
+    struct gf_router former;           /* the map of the logs that it reads; zeroed without one */
+    struct gf_pages *pages;            /* memory of all keyspaces; owned                   */
+    struct gf_log *log;                /* borrowed                                         */
+    uint64_t started_ms;               /* Unix time                                        */
+    uint64_t started_ns;               /* the same moment by the monotonic clock           */
+    bool leaves_data;                  /* the process ends with the server: keys are not
                                           freed, which would take seconds                  */
-    const char *config_path; /* --config FILE, or NULL; borrowed                 */
-    uint64_t process_id;     /* 0 = not known                                    */
-    const char *executable;  /* path, or ""; borrowed                            */
-    const char *system;      /* name and release of the OS, or NULL; borrowed    */
-    uint64_t memory_size;    /* bytes that this process may use: of the machine,
+    const char *config_path;           /* --config FILE, or NULL; borrowed                 */
+    uint64_t process_id;               /* 0 = not known                                    */
+    const char *executable;            /* path, or ""; borrowed                            */
+    const char *system;                /* name and release of the OS, or NULL; borrowed    */
+    uint64_t memory_size;              /* bytes that this process may use: of the machine,
                                           or its control group's limit                     */
-    const char *driver_name; /* what won: "io_uring" or "epoll"                  */
+    const char *driver_name;           /* what won: "io_uring" or "epoll"                  */
     struct gf_file_budget files;
     /* Makes a core's driver on that core; set by gf_server_init, the simulator sets its own.  */
     int (*make_driver)(struct gf_server *server, struct gf_driver **ret_driver);

@@ -9,6 +9,9 @@
 #include "shards/export/tap.h"
 #include "shards/figures/usage.h"
 #include "shards/indexes/indexes.h"
+#include "shards/log/repair.h"
+#include "shards/log/salvage.h"
+#include "shards/log/scrub.h"
 #include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
@@ -63,6 +66,9 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_heat_tick,
     gf_stamps_tick,
     gf_upkeep_tick,
+    gf_repair_tick,
+    gf_salvage_tick,
+    gf_scrub_tick,
     gf_durable_tick,
     gf_tracking_settle,
     gf_catalog_tick,

@@ -141,6 +141,9 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         printf("%zu keys of database %" PRIu32 " were used", entry->value.bytes.size / GF_USE_SIZE,
                entry->seen.db);
         break;
+    case GF_ENTRY_DIGEST:
+        printf("a digest of some keys of database %" PRIu32, entry->seen.db);
+        break;
     case GF_ENTRY_ANEW:
         printf("written anew from here on: what was before is not needed");
         break;
@@ -215,7 +218,7 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
         [GF_ENTRY_DAMAGED] = "damaged", [GF_ENTRY_EXPIRED] = "expired",
         [GF_ENTRY_CLOCK] = "clock",     [GF_ENTRY_USED] = "used",
-        [GF_ENTRY_DRAFT] = "draft",
+        [GF_ENTRY_DRAFT] = "draft",     [GF_ENTRY_DIGEST] = "digest",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term", [GF_RECORD_TRUNCATE] = "truncate",

@@ -9,6 +9,7 @@
 #include "shards/log/ahead.h"
 #include "shards/log/promise.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/log/salvage.h"
 #include "shards/log/verdicts.h"
 #include "shards/map/release.h"
 #include "shards/peers/peers.h"
@@ -37,6 +38,7 @@ static void serve(struct gf_worker *worker, struct gf_round_core *core)
     gf_ahead_begin(worker);
     gf_record_start(worker);
     gf_replay_discard_drafts(worker);
+    gf_salvage_conclude(worker);
     gf_heat_tick(worker);
     gf_compact_start(worker);
 }

@@ -11,6 +11,7 @@
 #include "modules/trait.h"
 #include "shards/clients/cluster.h"
 #include "shards/clients/conn.h"
+#include "shards/commands/compare_command.h"
 #include "shards/commands/office_command.h"
 #include "shards/commands/spread_status.h"
 #include "shards/commands/topology.h"
@@ -501,6 +502,13 @@ static const struct gf_command cluster_subcommands[] = {
                  GF_ARGS({.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE"},
                          {.name = "map", .type = GF_ARG_TOKEN, .token = "MAP"},
                          {.name = "partition", .type = GF_ARG_INTEGER, .token = "PARTITION"})}),
+    },
+    {
+        .name = "COMPARE", .run = gf_cluster_compare_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .flags = CLUSTER_CHANGE | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(1); O(N) in the background",
+        .summary = "Compares all copies with their leaders, and repairs those that differ. "
+                   "Only go-fish has it.",
     },
     {
         .name = "SPREAD", .run = gf_cluster_spread_run, .arity = -2, .traits = GF_ABOUT_REPLICAS,

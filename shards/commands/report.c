@@ -12,6 +12,7 @@
 #include "modules/registry.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
+#include "shards/log/scrub.h"
 #include "shards/messages/pubsub.h"
 #include "shards/nodes/copies.h"
 #include "shards/nodes/map_group.h"

@@ -168,6 +168,14 @@ const struct gf_metric gf_metric_table[] = {
     {GAUGE("gofish_log_loaded_ratio"), .line = "loading_loaded_perc", .divisor = 100,
      .help = "Progress while the log is read."},
 
+    /* Both kinds of cluster. */
+    {COUNTER("gofish_copy_comparisons_total"), .line = "copy_comparisons",
+     .help = "Partitions that were compared with their leader's."},
+    {COUNTER("gofish_copy_differences_total"), .line = "copy_differences",
+     .help = "Digests that differed from the leader's, and entries that could not be applied."},
+    {COUNTER("gofish_copy_repairs_total"), .line = "copy_repairs",
+     .help = "Partitions that were replaced by a fresh copy."},
+
     /* A cluster with one leader. */
     {GAUGE("gofish_raft_term"), .line = "term", .help = "The term of partition 0."},
     {GAUGE("gofish_raft_leaderless"), .line = "leader_node", .is = "-1",

@@ -178,6 +178,7 @@ static const struct row {
     {.name = "CLIENT", .subcommand = "UNPAUSE", .place = GF_PLACE_LEADER},
     {.name = "CLIENT"},
     /* The node. */
+    {.name = "CLUSTER", .subcommand = "COMPARE", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "FAILOVER", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "FORGET", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "SPREAD", .place = GF_PLACE_LEADER},

@@ -11,7 +11,7 @@ static bool step_is_inert(const struct gf_entry_reader *reader, enum gf_entry_re
 {
     return what == GF_ENTRY_CLOCK || what == GF_ENTRY_EXPIRED || what == GF_ENTRY_USED ||
            what == GF_ENTRY_ANEW || what == GF_ENTRY_WALKED || what == GF_ENTRY_WRITTEN ||
-           (what == GF_ENTRY_VALUE && reader->value.anew);
+           what == GF_ENTRY_DIGEST || (what == GF_ENTRY_VALUE && reader->value.anew);
 }
 
 bool gf_ahead_entry_changes(struct gf_bytes entry)

@@ -13,7 +13,8 @@
  * hides anything there.
  *
  * Failure: the partition stays locked until all cores refuse reads. Then the log is played again.
- * After a second failure the entries are discarded, so the node still acknowledges and votes.
+ * After a second failure the partition's entries are discarded until its leader has sent a fresh
+ * copy (repair.h). The node still acknowledges and votes.
  *
  * On close: finishes the entry that has begun, and its round over the cores.
  */
@@ -26,7 +27,10 @@
 #include "core/log.h"
 #include "raft/replicas.h"
 #include "shards/log/fanout.h"
+#include "shards/log/repair.h"
 #include "shards/log/replay_steps.h"
+#include "shards/log/salvage.h"
+#include "shards/log/scrub.h"
 #include "shards/memory/background.h"
 #include "shards/memory/reclaim.h"
 #include "shards/server.h"
@@ -131,6 +135,7 @@ static void pace_pause(struct gf_pace *pace)
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     struct gf_applier *applier = worker->apply.applier;
     uint64_t now_ns = gf_core_clock_ns(worker->core);
+    struct gf_replay_step *step = worker->replay.step;
     bool is_forced = worker->settings.command_slice_elements > 0;
 
     pace->left = LOOK_ELEMENTS;
@@ -138,7 +143,9 @@ static void pace_pause(struct gf_pace *pace)
     if (!applier->fiber || (!is_forced && now_ns < applier->end_ns + OVERTIME_NS))
         return;
     gf_heap_pin(worker->heap);
+    worker->replay.step = NULL;
     gf_fiber_leave(applier->fiber);
+    worker->replay.step = step;
     gf_heap_unpin(worker->heap);
 }
 
@@ -148,11 +155,16 @@ static void play_run(struct gf_applier *applier)
     const struct gf_play *play = &applier->play;
     uint32_t steps = 0;
 
+    if (GF_UNLIKELY(!gf_repair_admits(worker, play))) {
+        gf_pace_step(&applier->pace, ENTRY_ELEMENTS);
+        return;
+    }
     if (GF_UNLIKELY(play->kind != GF_PLAY_ENTRY)) {
         gf_replay_forget(worker, play->group, play->kind == GF_PLAY_CUT);
         return;
     }
     gf_pace_step(&applier->pace, ENTRY_ELEMENTS + (uint32_t)(play->entry.size / GF_PACE_STEP_SIZE));
+    worker->replay.logs[play->group].index = play->index;
     if (play->entry.size > 0)
         applier->has_failed =
             gf_replay_steps(worker, play->group, play->entry, &steps) != GF_REPLAY_DONE;
@@ -298,39 +310,30 @@ static void failure_handle(struct gf_applier *applier)
 {
     struct gf_worker *worker = applier->worker;
     char *why = worker->replay.refused;
+    bool is_repeated;
 
     if (!applier->is_hidden && !applier->has_left && has_readers(applier)) {
         set_hidden(applier, true);
         return;
     }
-    worker->apply.is_broken = gf_core_clock_ns(worker->core) < applier->probation_ns;
-    gf_log_line(GF_LOG_WARNING, "cluster: an entry of partition %u cannot be applied: %s",
-                applier->play.group, why[0] ? why : "it is damaged");
-    gf_log_line(GF_LOG_WARNING, "cluster: %s",
-                worker->apply.is_broken
-                    ? "THIS NODE IS BROKEN: it still stores the log and votes, but it will not "
-                      "lead or answer reads until the cause is removed and it is restarted"
-                    : "this node builds its data again from its log");
-    why[0] = '\0';
+    is_repeated = gf_core_clock_ns(worker->core) < applier->probation_ns;
+    gf_log_line(GF_LOG_WARNING, "cluster: an entry of partition %u cannot be applied: %s (%s)",
+                applier->play.group, why[0] ? why : "it is damaged", worker->replay.culprit);
+    gf_log_line(GF_LOG_WARNING, "cluster: this node %s",
+                is_repeated ? "asks its leader for a fresh copy"
+                            : "builds its data again from its log");
+    why[0] = worker->replay.culprit[0] = '\0';
+    worker->counters.copy_differences++;
     applier->has_failed = false;
     applier->probation_ns = UINT64_MAX;
+    if (is_repeated && !applier->has_left)
+        gf_repair_fail(worker, applier->play.group, applier->play.index);
     lock_drop(applier);
-    if (!worker->apply.is_broken && !applier->has_left && !has_readers(applier))
+    if (!is_repeated && !applier->has_left && !has_readers(applier))
         gf_replicas_rewind_group(worker->durable.replicas, applier->play.group);
-    else if (!worker->apply.is_broken && !applier->has_left)
+    else if (!is_repeated && !applier->has_left)
         gf_replicas_rewind(worker->durable.replicas);
     applier_wake(applier);
-}
-
-static void entries_discard(struct gf_applier *applier)
-{
-    slice_begin(applier);
-    while (!applier->is_over && play_pull(applier)) {
-        applier->has_play = false;
-        gf_pace_step(&applier->pace, ENTRY_ELEMENTS);
-    }
-    if (!applier->is_dry)
-        applier_wake(applier);
 }
 
 static bool rebuild_is_done(const struct gf_applier *applier)
@@ -353,7 +356,7 @@ static bool news_tell(struct gf_applier *applier)
     struct gf_worker *worker = applier->worker;
 
     if (applier->is_hidden && !rebuild_is_done(applier)) {
-        if (gf_timer_is_idle(&applier->look))
+        if (gf_timer_is_idle(&applier->look) && !worker->apply.is_broken)
             gf_timer_start(worker->core, &applier->look, REBUILD_LOOK_NS);
     } else if (worker->replay.has_news) {
         round_start(applier, (struct gf_fanout){.on_core = share_on_core, .done = share_done});
@@ -395,8 +398,6 @@ static void playable_done(struct gf_op *op, int result)
         failure_handle(applier);
     else if (applier->has_left)
         return;
-    else if (applier->worker->apply.is_broken)
-        entries_discard(applier);
     else
         play_begin(applier);
 }
@@ -460,6 +461,10 @@ void gf_apply_start(struct gf_worker *worker)
     worker->replay.pace = &applier->pace;
     worker->replay.skips_keys = worker->settings.cluster_witness;
     worker->replay.safe = UINT64_MAX; /* what is committed counts, whatever its epoch */
+    worker->replay.compares = !worker->settings.cluster_witness;
+    gf_salvage_start(worker);
+    gf_repair_start(worker);
+    gf_scrub_start(worker);
 }
 
 void gf_apply_leave(struct gf_worker *worker)
@@ -483,6 +488,8 @@ void gf_apply_stop(struct gf_worker *worker)
     gf_timer_stop(worker->core, &applier->look);
     gf_core_defer_cancel(worker->core, &worker->apply.playable);
     gf_fibers_deinit(&applier->fibers);
+    gf_scrub_stop(worker);
+    gf_repair_stop(worker);
     gf_replay_deinit(&worker->replay);
     gf_free(GF_MEMORY_OTHER, applier);
     worker->apply.applier = NULL;

@@ -13,9 +13,11 @@ struct gf_worker;
 /* Of one core. */
 struct gf_apply {
     struct gf_op playable;      /* gf_replicas_options.playable */
-    bool is_broken;             /* an entry has failed, and again after a rebuild */
+    bool is_broken;             /* an entry has failed, and no good copy is in sight */
     uint32_t hidden_count;      /* cores that rebuild: GF_ATTENTION_REBUILD */
     struct gf_applier *applier; /* owned */
+    struct gf_repair *repairs;  /* by partition; owned */
+    struct gf_scrub *scrub;     /* owned */
 };
 
 /* gf_apply_start - before the log is opened. gf_apply_leave - the server stops: no further entry

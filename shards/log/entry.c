@@ -46,6 +46,7 @@ enum entry_step {
     STEP_DRAFT,
     STEP_STORE,
     STEP_STREAMS,
+    STEP_DIGEST,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -368,6 +369,15 @@ void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
     entry_commit(entry, put_word(put_byte(at, STEP_USED), notes));
 }
 
+void gf_entry_add_digest(struct gf_buf *entry, struct gf_entry_state *state,
+                         const struct gf_entry_seen *seen, struct gf_bytes digest)
+{
+    char *at = entry_reserve(entry, HEAD_SIZE_MAX + digest.size);
+
+    at = put_seen(put_begin(at, entry, state), state, seen);
+    entry_commit(entry, put_word(put_byte(at, STEP_DIGEST), digest));
+}
+
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)
 {
     char *at = entry_reserve(entry, HEAD_SIZE_MAX);
@@ -569,6 +579,12 @@ static enum gf_entry_result load_epoch(struct gf_entry_reader *reader, enum gf_e
     return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
 }
 
+static enum gf_entry_result load_bytes(struct gf_entry_reader *reader, enum gf_entry_result what)
+{
+    reader->value.bytes = gf_load_bytes(&reader->loader);
+    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
+}
+
 /* What follows is read from the block, up to its end. */
 static void load_block(struct gf_entry_reader *reader)
 {
@@ -666,8 +682,8 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
         case STEP_CLOCK:
             return load_epoch(reader, GF_ENTRY_CLOCK);
         case STEP_USED:
-            reader->value.bytes = gf_load_bytes(loader);
-            return gf_loader_ok(loader) ? GF_ENTRY_USED : GF_ENTRY_DAMAGED;
+        case STEP_DIGEST:
+            return load_bytes(reader, step == STEP_USED ? GF_ENTRY_USED : GF_ENTRY_DIGEST);
         case STEP_EPOCH:
             return load_epoch(reader, GF_ENTRY_EPOCH);
         case STEP_SAFE:

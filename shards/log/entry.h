@@ -32,6 +32,8 @@
  *                                   In a spread one: only those behind the FORGET before this one
  *   CLOCK       number              no answer depends on a later time; in a cluster (promise.h)
  *   USED        size, bytes         these keys were used; in a cluster (heat.h)
+ *   DIGEST      size, bytes         of some keys, for followers to compare (scrub.h). Since
+ *                                   cluster version 3
  *   EPOCH       number              what follows belongs to what other logs, or partitions, have of
  *                                   this epoch (epoch.h), and counts when a log has a SAFE for it
  *   SAFE        number              all disks have all of this epoch, and of those before
@@ -162,6 +164,8 @@ void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, ui
 void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms);
 void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
                        const struct gf_entry_seen *seen, struct gf_bytes notes);
+void gf_entry_add_digest(struct gf_buf *entry, struct gf_entry_state *state,
+                         const struct gf_entry_seen *seen, struct gf_bytes digest);
 
 /* gf_entry_add_anew, _walked, _written - see above; cursor: of gf_keyspace_scan. */
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state);
@@ -208,6 +212,7 @@ enum gf_entry_result {
     GF_ENTRY_VOID,    /* the same */
     GF_ENTRY_CLOCK,   /* `epoch` is set to the time */
     GF_ENTRY_USED,    /* `seen` and `value.bytes` are set */
+    GF_ENTRY_DIGEST,  /* the same */
     GF_ENTRY_ANEW,
     GF_ENTRY_WALKED,  /* `walk` is set */
     GF_ENTRY_WRITTEN, /* `seen.seed` is set to the ratio, or to 0 */

@@ -21,6 +21,7 @@
 #include "shards/log/record.h"
 #include "shards/log/replay.h"
 #include "shards/log/replay_flat.h"
+#include "shards/log/salvage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -47,16 +48,20 @@ static uint16_t former_cores(const struct gf_worker *worker)
 static void give_up_replay(const struct gf_worker *worker)
 {
     const char *why = worker->replay.refused;
-    char reason[512];
+    const char *culprit = worker->replay.culprit;
+    bool lacks_memory = strstr(why, gf_message_text(GF_MSG_OOM)) != NULL;
+    char reason[GF_LOG_LINE_MAX];
 
     gf_reserve_find_cap();
-    if (strstr(why, gf_message_text(GF_MSG_OOM))) /* maxmemory does not hold for a replay */
+    if (lacks_memory) /* maxmemory does not hold for a replay */
         why = "there is no memory for its data; raise the limit on the process's memory";
     else if (!why[0] && gf_reserve_is_capped())
         why = "there is no memory for an entry, or it is damaged; first raise the limit on the "
               "process's memory";
-    snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s",
-             worker->replay.partition, why[0] ? why : "an entry is damaged");
+    snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s (%s)%s",
+             worker->replay.partition, why[0] ? why : "an entry is damaged",
+             culprit[0] ? culprit : "at an unknown entry",
+             lacks_memory ? "" : "; " GF_SALVAGE_ADVICE);
     gf_durable_give_up(worker, reason);
 }
 
@@ -195,6 +200,7 @@ static void loading_begin(struct gf_worker *worker)
     gf_record_start(worker);
     if (worker->server->move != GF_MOVE_FLATTEN)
         gf_replay_conclude(worker);
+    gf_salvage_conclude(worker);
     gf_compact_start(worker);
     worker->loading.moves = former_cores(worker) > 0;
     gf_durable_started(worker);
@@ -389,6 +395,7 @@ void gf_loading_start(struct gf_worker *worker)
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;
     gf_replay_init(&worker->replay, worker);
+    gf_salvage_start(worker);
     gf_loading_open_log(worker, NULL);
     gf_progress_start(worker);
 }

@@ -7,6 +7,7 @@
 #include "core/error.h"
 #include "core/log.h"
 #include "shards/log/datadir.h"
+#include "shards/log/salvage_folder.h"
 #include "shards/map/lifecycle.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -45,7 +46,7 @@ static enum gf_move plan_single(struct gf_server *server, bool grows)
     const struct gf_datadir *datadir = &server->datadir;
     bool repartitions = datadir->partitions != server->settings.partitions;
 
-    if (!grows && !repartitions && datadir->cores == server->cores_count)
+    if (!grows && !repartitions && datadir->cores == server->cores_count && !server->salvage)
         return GF_MOVE_NONE;
     if (!grows && (!repartitions || datadir->is_flat))
         return GF_MOVE_REWRITE;
@@ -88,6 +89,8 @@ static void directory_switch(const struct gf_worker *worker)
     if (gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why)) !=
         GF_OK)
         gf_durable_give_up(worker, why);
+    if (server->salvage && server->move != GF_MOVE_COPY)
+        gf_salvage_folder_finish(server->salvage, worker->core->driver);
     if (change.from != change.to)
         gf_log_line(GF_LOG_NOTICE, "%s: the data has moved from %u to %u", change.option,
                     change.from, change.to);
@@ -117,7 +120,7 @@ void gf_move_give_up(const struct gf_worker *worker)
     const char *full = gf_error_text(GF_ENOSPACE);
     char reason[256];
 
-    if (worker->server->move == GF_MOVE_FLATTEN)
+    if (worker->server->move == GF_MOVE_FLATTEN || change.from == change.to)
         snprintf(reason, sizeof(reason),
                  "dir: the data cannot be rewritten (%s): make room, or start with the previous "
                  "options",

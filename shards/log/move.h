@@ -2,6 +2,7 @@
  *
  *   what has changed                   moves
  *   --cores of a single node           REWRITE
+ *   --salvage on a single node         REWRITE
  *   --partitions of a single node      FLATTEN with the old partitions, REWRITE with the new ones
  *   a single node becomes a cluster    FLATTEN; then it gets a charter
  *   --cores of a cluster member        COPY

@@ -5,10 +5,12 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/log.h"
 #include "shards/log/record.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/log/replay_steps.h"
+#include "shards/log/salvage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -36,12 +38,18 @@ struct held {
     struct gf_link link;
     struct gf_buf entry; /* owned */
     uint64_t mark;       /* see entry_mark */
+    uint64_t index;
 };
 
 /* Where the partition's latest rewrite begins, as far as the log has been read. */
 static uint64_t entry_mark(const struct gf_worker *worker, uint16_t partition)
 {
     return worker->durable.journal ? gf_journal_begun(worker->durable.journal, partition) : 0;
+}
+
+static uint64_t entry_index(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->durable.journal ? gf_journal_read_index(worker->durable.journal, partition) : 0;
 }
 
 /* Forgets the first one. Returns false: there was none. */
@@ -75,6 +83,7 @@ static bool held_run(struct gf_worker *worker, uint16_t partition)
         struct gf_bytes bytes = {.data = entry->data, .size = entry->size};
 
         log->entry.mark = gf_container(link, struct held, link)->mark;
+        log->index = gf_container(link, struct held, link)->index;
         switch (gf_replay_steps(worker, partition, bytes, &log->steps)) {
         case GF_REPLAY_DONE:
             (void)held_pop(&worker->replay, log);
@@ -105,9 +114,10 @@ static bool entry_hold(struct gf_worker *worker, uint16_t partition, struct gf_b
     }
     gf_buf_add(&held->entry, entry);
     held->mark = entry_mark(worker, partition);
+    held->index = entry_index(worker, partition);
     replay->held_count += gf_list_empty(&log->held);
     gf_list_push_back(&log->held, &held->link);
-    return what == GF_ENTRY_END && held_run(worker, partition);
+    return (what == GF_ENTRY_END || replay->salvage) && held_run(worker, partition);
 }
 
 /* After a crash it was decided what counts of all that is held. */
@@ -155,6 +165,7 @@ static bool entry_take(struct gf_worker *worker, uint16_t partition, struct gf_b
     if (GF_UNLIKELY(!gf_list_empty(&log->held)))
         return entry_hold(worker, partition, entry);
     log->entry.mark = entry_mark(worker, partition);
+    log->index = entry_index(worker, partition);
     switch (gf_replay_steps(worker, partition, entry, &steps)) {
     case GF_REPLAY_DONE:
         return true;
@@ -199,11 +210,19 @@ static bool held_finish(struct gf_worker *worker)
 }
 
 /* Old files go only when a rewrite is complete. Better no start than one with keys missing. */
-static bool all_are_whole(struct gf_replay *replay)
+static bool all_are_whole(struct gf_worker *worker)
 {
+    struct gf_replay *replay = &worker->replay;
+
     for (uint32_t partition = 0; partition < replay->logs_count; partition++) {
         if (replay->logs[partition].state == GF_REPLAY_WHOLE)
             continue;
+        if (replay->salvage) {
+            gf_log_line(GF_LOG_WARNING, "salvage: partition %u has only a part of its keys",
+                        partition);
+            gf_salvage_note_loss(worker, (uint16_t)partition, "keys whose names are not known");
+            continue;
+        }
         replay->partition = (uint16_t)partition;
         snprintf(replay->refused, sizeof(replay->refused),
                  "it has only a part of its keys; restore the data directory from a backup");
@@ -214,7 +233,7 @@ static bool all_are_whole(struct gf_replay *replay)
 
 bool gf_replay_finish(struct gf_worker *worker)
 {
-    return held_finish(worker) && all_are_whole(&worker->replay) && gf_replay_joints_finish(worker);
+    return held_finish(worker) && all_are_whole(worker) && gf_replay_joints_finish(worker);
 }
 
 void gf_replay_conclude(struct gf_worker *worker)
@@ -239,6 +258,7 @@ void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
 
 void gf_replay_deinit(struct gf_replay *replay)
 {
+    gf_salvage_stop(replay);
     gf_replay_joints_deinit(replay);
     for (uint32_t i = 0; i < replay->logs_count; i++) {
         held_free(replay, &replay->logs[i]);

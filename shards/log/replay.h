@@ -47,6 +47,7 @@ struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
+    uint64_t index;            /* of the entry that runs                           */
     uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
     uint64_t expired_ms;       /* of the last EXPIRED                              */
     uint64_t promised_ms;      /* of the last CLOCK                                */
@@ -82,9 +83,13 @@ struct gf_replay {
     uint16_t partition;              /* whose entry ran last                           */
     struct gf_pace *pace;            /* of apply.h; NULL at the start of a single node */
     bool skips_keys;                 /* a witness runs only libraries and settings     */
+    bool compares;                   /* it checks DIGEST steps (scrub.h)               */
     bool has_news;                   /* libraries or settings have changed             */
     bool has_strayed;                /* the command used a key of another partition    */
     char refused[192];               /* why an entry could not run                     */
+    char culprit[384];               /* ... and which step of it (replay_fault.h)      */
+    struct gf_replay_step *step;     /* that runs; NULL while anything else does       */
+    struct gf_salvage *salvage;      /* owned; NULL: a step that fails ends the replay */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);

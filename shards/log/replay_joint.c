@@ -8,7 +8,9 @@
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/log/replay_command.h"
+#include "shards/log/replay_fault.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/log/salvage.h"
 #include "shards/map/keys.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -119,16 +121,26 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
     struct gf_replay *replay = &worker->replay;
     struct gf_limits limits = replay->logs[aside->partition].limits;
     struct gf_partition_space space;
-    enum gf_entry_result result;
+    struct gf_replay_step step = {
+        .entry = aside->entry, .reader = &replay->inner, .what = GF_ENTRY_END};
+    struct gf_replay_step *outer = replay->step;
+    bool ran = true;
 
     gf_replay_space_init(worker, aside->partition, &space);
     gf_entry_read(&replay->inner, aside->entry, &limits);
-    while ((result = gf_entry_next(&replay->inner)) != GF_ENTRY_END) {
-        if (!step_run(worker, &space, result))
-            return false;
+    replay->step = &step;
+    for (; ran && step.what != GF_ENTRY_DAMAGED; step.number++) {
+        step.what = gf_entry_next(&replay->inner);
+        if (step.what == GF_ENTRY_END)
+            break;
+        ran = replay->salvage ? gf_salvage_step(worker, &space, step_run)
+                              : step_run(worker, &space, step.what);
         gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
     }
-    return true;
+    if (!ran)
+        gf_replay_blame(worker);
+    replay->step = outer;
+    return ran;
 }
 
 static bool joints_have(const struct gf_buf *joints, uint64_t number)
@@ -172,6 +184,7 @@ bool gf_replay_joint_done_served(struct gf_worker *worker, uint16_t partition, u
     replay->partitions = worker->partitions;
     replay->pace = NULL;
     ran = gf_replay_joint_done(worker, partition, number);
+    gf_salvage_conclude_partition(worker, partition);
     gf_entry_reader_deinit(&replay->inner);
     replay->inner = paused.inner;
     replay->partitions = paused.partitions;

@@ -4,8 +4,11 @@
 #include "core/extent.h"
 #include "shards/log/compact_room.h"
 #include "shards/log/replay_command.h"
+#include "shards/log/replay_fault.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/log/salvage.h"
+#include "shards/log/scrub.h"
 #include "shards/memory/expiry.h"
 #include "shards/worker.h"
 
@@ -19,6 +22,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
     if (log->state == GF_REPLAY_WHOLE)
         return;
+    gf_salvage_forget(&worker->replay, partition);
     log->state = state;
     log->walk = (struct gf_entry_walk){0};
     for (uint32_t db = 0; db < worker->replay.partitions[partition]->databases_count; db++)
@@ -116,6 +120,8 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return true;
     case GF_ENTRY_USED:
         return gf_heat_replay(worker, partition, &reader->seen, reader->value.bytes);
+    case GF_ENTRY_DIGEST:
+        return gf_scrub_replay(worker, partition, reader);
     case GF_ENTRY_WALKED:
         gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
         replay->logs[partition].walk = reader->walk;
@@ -144,37 +150,54 @@ static void partition_tidy(struct gf_partition *partition)
         continue;
 }
 
+static enum gf_replay_result steps_run(struct gf_worker *worker, struct gf_partition_space *space,
+                                       struct gf_replay_step *step, uint32_t *steps)
+{
+    struct gf_replay *replay = &worker->replay;
+
+    for (; step->what != GF_ENTRY_DAMAGED; step->number++) {
+        step->what = GF_ENTRY_END;
+        gf_read_ahead_next(worker);
+        step->what = gf_entry_next(&replay->reader);
+        if (step->what == GF_ENTRY_END)
+            break;
+        if (step->what == GF_ENTRY_EPOCH && replay->reader.epoch > replay->safe) {
+            replay->logs[replay->partition].epoch = replay->reader.epoch;
+            *steps = step->number;
+            return GF_REPLAY_HELD;
+        }
+        if (step->number >= *steps &&
+            !(GF_UNLIKELY(replay->salvage != NULL) ? gf_salvage_step(worker, space, step_run)
+                                                   : step_run(worker, space, step->what))) {
+            gf_replay_blame(worker);
+            return GF_REPLAY_DAMAGED;
+        }
+        gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
+    }
+    return GF_REPLAY_DONE;
+}
+
 enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partition,
                                       struct gf_bytes entry, uint32_t *steps)
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
-    struct gf_entry_reader *reader = &replay->reader;
+    struct gf_replay_step step = {.entry = entry, .reader = &replay->reader, .what = GF_ENTRY_END};
     struct gf_partition_space space;
+    enum gf_replay_result result;
 
     gf_replay_space_init(worker, partition, &space);
     log->entry.size = entry.size;
-    gf_entry_read(reader, entry, &log->limits);
+    replay->step = &step;
+    gf_entry_read(&replay->reader, entry, &log->limits);
     gf_read_ahead_begin(worker, partition, entry);
-    for (uint32_t step = 0;; step++) {
-        enum gf_entry_result what;
-
-        gf_read_ahead_next(worker);
-        what = gf_entry_next(reader);
-        if (what == GF_ENTRY_END) {
-            log->read_size += entry.size;
-            log->begun.size += entry.size;
-            if (!replay->pace)
-                partition_tidy(worker->replay.partitions[partition]);
-            return GF_REPLAY_DONE;
-        }
-        if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {
-            log->epoch = reader->epoch;
-            *steps = step;
-            return GF_REPLAY_HELD;
-        }
-        if (what == GF_ENTRY_DAMAGED || (step >= *steps && !step_run(worker, &space, what)))
-            return GF_REPLAY_DAMAGED;
-        gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
+    result = steps_run(worker, &space, &step, steps);
+    if (result == GF_REPLAY_DONE) {
+        log->read_size += entry.size;
+        log->begun.size += entry.size;
+        if (!replay->pace)
+            partition_tidy(replay->partitions[partition]);
     }
+    replay->step = NULL;
+    return result;
 }

@@ -7,6 +7,7 @@
 #include "shards/log/open_joints.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/log/salvage.h"
 #include "shards/memory/eviction.h"
 #include "shards/memory/expiry.h"
 #include "shards/server.h"
@@ -38,7 +39,7 @@ bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition)
 {
     return serving_of(worker, partition)->state == GF_SERVING_FOLLOWED &&
            gf_group_standing(worker->durable.replicas, partition).may_serve &&
-           !gf_apply_is_at(worker, partition) && !worker->apply.is_broken &&
+           !gf_apply_is_at(worker, partition) &&
            worker->replay.logs[partition].state == GF_REPLAY_WHOLE;
 }
 
@@ -72,6 +73,7 @@ void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
     gf_promise_extend(worker, partition);
     serving_of(worker, partition)->position = gf_durable_written(worker);
     gf_replay_discard_drafts_of(worker, partition);
+    gf_salvage_conclude_partition(worker, partition);
 }
 
 /* Returns the last time that the partition has seen. */

@@ -387,6 +387,7 @@ static const struct row {
     {.name = "BGSAVE", .run = take_any, .applies = cancels_save, .is_per_port = true},
     {.name = "BGSAVE", .run = tell_all, .applies = has_logs, .is_per_port = true},
     {.name = "BGREWRITEAOF", .run = tell_all, .applies = has_logs, .is_per_port = true},
+    {.name = "CLUSTER", .subcommand = "COMPARE", .run = need_all, .applies = has_logs},
     {.name = "CLUSTER", .subcommand = "RECOVER", .run = wish, .applies = recovers_partitions},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
 };

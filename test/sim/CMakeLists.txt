@@ -59,6 +59,10 @@ sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
+gf_add_test(sim_cluster_compare BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..12 --compare)
+gf_add_test(sim_cluster_compare_repairs BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..3 --compare --episode diverge)
 gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
 gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
@@ -90,6 +94,8 @@ gf_add_test(sim_spread_aborts BUILDS release LIMIT 900 LABELS sim
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
 gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..200,5341,5782 --copies)
+gf_add_test(sim_spread_compare BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..6 --copies --compare)
 gf_add_test(sim_spread_tls BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 2 --copies --tls --twice)
 gf_add_test(sim_spread_users BUILDS release LIMIT 900 LABELS sim

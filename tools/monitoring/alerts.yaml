@@ -26,6 +26,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has seen more than five elections in 15 minutes."}
 
+      - alert: GofishCopyDiffers
+        expr: increase(gofish_copy_differences_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "Data on {{ $labels.instance }} has differed from its leader's. See its log."}
+
       - alert: GofishPeerMissing
         expr: gofish_raft_peer_connected * gofish_raft_peer_votes == 0
         for: 5m

@@ -39,16 +39,18 @@ uint64_t sim_cluster_span(const struct sim_cluster *cluster, uint32_t timeouts)
 /* No fault makes a node fail on an entry or an abort, or accuse a peer or a client. */
 static void line_check(struct sim_member *member, const char *line)
 {
-    static const char *const alarms[] = {
-        "cannot be applied", "it has sent", "it claims",      "its log differs",
-        "it acknowledges",   "an old copy", "it cannot undo", "client-output-buffer-limit",
-        "bad record mac"};
+    static const char *const alarms[] = {"cannot be applied", "it has sent",
+                                         "it claims",         "its log differs",
+                                         "it acknowledges",   "an old copy",
+                                         "it cannot undo",    "client-output-buffer-limit",
+                                         "bad record mac",    "differs from its leader"};
 
     if (member->is_old_copy && strstr(line, "an old copy")) {
         member->is_old_copy = false;
         return;
     }
-    if (member->cluster->may_fail_entries && strstr(line, "cannot be applied"))
+    if (member->cluster->may_fail_entries &&
+        (strstr(line, "cannot be applied") || strstr(line, "differs from its leader")))
         return;
     if (member->cluster->founders == 0 && strstr(line, "no memory for it"))
         return;
@@ -88,10 +90,11 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     snprintf(text, sizeof(text),
              "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
              "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
-             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s%s",
+             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s%s%s",
              peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
              cluster->is_async ? "async" : "sync", cluster->maxmemory_mb,
              cluster->founders > 0 && !member->is_outsider ? spread_options : "",
+             cluster->compares ? "cluster-compare-interval 1\n" : "",
              member->options ? member->options : "");
     SIM_CHECK(disk->world, sim_disk_replace(disk, "/gofish.conf", gf_bytes_of(text)) == GF_OK);
 }

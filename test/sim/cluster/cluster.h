@@ -56,6 +56,7 @@ struct sim_cluster {
     bool trusts_scripts; /* script-trust-tags */
     bool has_names;
     /* What faults have done: */
+    bool compares;          /* the copies, each second */
     bool may_fail_entries;  /* the memory of followers was tampered with */
     uint32_t wipes;         /* and forgotten nodes, since all last had a vote */
     uint64_t troubled_ns;   /* when the last stall, silence or slow operation ends */

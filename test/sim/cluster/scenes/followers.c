@@ -6,7 +6,8 @@
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
 
-/* All followers lose a key from memory, so that a command fails on them. They must rebuild. */
+/* All followers lose a key from memory, so that a command fails on them. They must rebuild. If
+ * copies are compared, no command has to show it. */
 void sim_scene_diverge(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
@@ -21,14 +22,17 @@ void sim_scene_diverge(struct sim_member *leader)
     }
     gf_core_enter(NULL);
     cluster->may_fail_entries = true;
-    sim_ask(cluster, "LSET %s 0 2", key.name);
+    if (cluster->compares)
+        sim_cluster_run(cluster, 2000 * SIM_MS);
+    else
+        sim_ask(cluster, "LSET %s 0 2", key.name);
     for (uint32_t waited = 0; sim_health_of_data(cluster); waited++) {
         if (waited == SIM_STAGE_PATIENCE)
             sim_cluster_fail(cluster, "a follower does not recover from a failed entry");
         sim_cluster_run(cluster, cluster->timeout_ns);
     }
     cluster->may_fail_entries = false;
-    sim_stage_restart_followers(leader); /* a second failure would leave them broken */
+    sim_stage_restart_followers(leader); /* that ends their probation */
 }
 
 /* A follower hears of a PERSIST only after the key would have expired. */

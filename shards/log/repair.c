@@ -1,0 +1,184 @@
+/* The states of a partition that needs a fresh copy. See repair.h. */
+#include "shards/log/repair.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/log.h"
+#include "raft/refresh.h"
+#include "raft/replicas.h"
+#include "shards/log/replay_steps.h"
+#include "shards/log/salvage.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* In election timeouts: */
+#define PATIENCE_TIMEOUTS 10u /* for the leader to begin a copy */
+#define DELAY_TIMEOUTS 4u     /* before the second request; four times as many before each next */
+#define DELAY_TIMEOUTS_MAX 1024u
+
+enum state {
+    SOUND,
+    SUSPECT, /* it asks for a copy, and applies its entries meanwhile */
+    FAILED,  /* it asks for a copy, and discards its entries */
+    REWOUND, /* the copy is in the log, and is about to be played */
+    LOADING, /* the copy is being played */
+};
+
+/* Of one partition. */
+struct gf_repair {
+    enum state state;
+    bool is_broken;
+    uint32_t delay_timeouts; /* before it asks, the next time that it goes wrong */
+    uint64_t index;          /* of the last bad entry */
+    uint64_t ask_ns;         /* when it asks next */
+    uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
+};
+
+static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
+{
+    return count * worker->settings.cluster_election_timeout * 1000000u;
+}
+
+static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (it->state == SUSPECT) {
+        it->index = index > it->index ? index : it->index;
+        return;
+    }
+    GF_ASSERT(it->state != FAILED);
+    if (it->state == SOUND && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
+        it->delay_timeouts = 0;
+    it->index = index;
+    it->ask_ns = now_ns + timeouts_ns(worker, it->delay_timeouts);
+    if (it->delay_timeouts < DELAY_TIMEOUTS_MAX)
+        it->delay_timeouts = it->delay_timeouts > 0 ? 4 * it->delay_timeouts : DELAY_TIMEOUTS;
+    if (worker->durable.replicas)
+        gf_refresh_set_unsound(worker->durable.replicas, partition, true);
+}
+
+static void broken_set(struct gf_worker *worker, uint16_t partition)
+{
+    if (!worker->apply.is_broken)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: THIS NODE IS BROKEN: it still stores the log and votes, but it will "
+                    "not lead or answer reads until it has a good copy of partition %u. Remove the "
+                    "cause, and restart it. If no node has a good copy, " GF_SALVAGE_ADVICE,
+                    partition);
+    worker->apply.repairs[partition].is_broken = true;
+    worker->apply.is_broken = true;
+}
+
+void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    copy_want(worker, partition, index);
+    worker->apply.repairs[partition].state = SUSPECT;
+}
+
+void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (!worker->durable.replicas ||
+        (it->state == LOADING && worker->replay.logs[partition].state != GF_REPLAY_WHOLE))
+        broken_set(worker, partition);
+    copy_want(worker, partition, index);
+    it->state = FAILED;
+    it->hope_ns = worker->core->now_ns;
+    gf_replay_forget(worker, partition, true);
+}
+
+bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play)
+{
+    struct gf_repair *it = &worker->apply.repairs[play->group];
+
+    if (GF_UNLIKELY(it->state == REWOUND) && play->kind != GF_PLAY_ENTRY)
+        it->state = LOADING;
+    return it->state != FAILED && it->state != REWOUND;
+}
+
+bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].state == SOUND;
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void repair_end(struct gf_worker *worker, uint16_t partition)
+{
+    worker->apply.repairs[partition].state = SOUND;
+    worker->apply.repairs[partition].is_broken = false;
+    worker->counters.copy_repairs++;
+    gf_refresh_set_unsound(worker->durable.replicas, partition, false);
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
+}
+
+static void copy_await(struct gf_worker *worker, uint16_t partition,
+                       const struct gf_refresh_status *status)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (now_ns >= it->ask_ns) {
+        it->ask_ns = now_ns + timeouts_ns(worker, 1);
+        gf_refresh_ask(worker->durable.replicas, partition, it->index);
+    }
+    if (status->follows && status->begun_index >= it->index)
+        it->hope_ns = now_ns;
+    if (it->state == FAILED &&
+        (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
+        broken_set(worker, partition);
+}
+
+/* A suspect partition that leads is not rewound: the node may have decided to serve it. */
+static void repair_look(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool is_dropped = !status.serves && status.last_index < it->index;
+
+    if (it->state == LOADING) {
+        if (!status.is_loading && worker->replay.logs[partition].state == GF_REPLAY_WHOLE)
+            repair_end(worker, partition);
+    } else if (status.copy_index < it->index && !is_dropped) {
+        copy_await(worker, partition, &status);
+    } else if (status.serves) {
+        GF_ASSERT(it->state == SUSPECT);
+        repair_end(worker, partition);
+    } else if (it->state == FAILED || !status.leads) {
+        it->state = REWOUND;
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+    }
+}
+
+void gf_repair_tick(struct gf_worker *worker)
+{
+    bool is_broken = false;
+
+    if (!worker->durable.replicas || !worker->apply.repairs || worker->shutdown.since_ms != 0)
+        return;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_repair *it = &worker->apply.repairs[worker->owned[i]];
+
+        if (it->state != SOUND && it->state != REWOUND)
+            repair_look(worker, worker->owned[i]);
+        is_broken |= it->is_broken;
+    }
+    if (worker->apply.is_broken && !is_broken && !gf_op_is_deferred(&worker->apply.playable))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->apply.playable);
+    worker->apply.is_broken = is_broken;
+}
+
+void gf_repair_start(struct gf_worker *worker)
+{
+    worker->apply.repairs = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
+                                                               sizeof(struct gf_repair));
+}
+
+void gf_repair_stop(struct gf_worker *worker)
+{
+    gf_free(GF_MEMORY_OTHER, worker->apply.repairs);
+    worker->apply.repairs = NULL;
+}

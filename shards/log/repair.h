@@ -1,0 +1,34 @@
+/* Replaces a partition whose data is wrong on this node by a fresh copy from its leader.
+ *
+ *     SOUND --> SUSPECT --+--> REWOUND --> LOADING --> SOUND
+ *       '-----> FAILED ---'
+ *                  the leader has rewritten the partition behind the bad entry (raft/refresh.h)
+ *
+ * The node counts as broken (gf_apply.is_broken) only when no copy is in sight, or the copy fails
+ * too. A broken node loses its partitions, and it may have the last good copy of one of them.
+ *
+ * A partition that goes wrong again waits longer each time before it asks.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_play;
+struct gf_worker;
+
+void gf_repair_start(struct gf_worker *worker);
+void gf_repair_stop(struct gf_worker *worker);
+void gf_repair_tick(struct gf_worker *worker);
+
+/* gf_repair_suspect - the partition may differ from its leader's since the entry at `index`. It
+ * stays in use until the copy is here. If this node comes to serve it, it makes the copy itself. */
+void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index);
+
+/* gf_repair_fail - that entry cannot be applied. Empties the partition, which nobody reads. */
+void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index);
+
+/* gf_repair_admits - called once for all that is played. false: it is to be discarded. */
+bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play);
+
+bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition);

@@ -1,0 +1,29 @@
+/* Names the step of the log that fails, or that crashes the process. */
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "shards/log/entry.h"
+
+struct gf_worker;
+
+#define GF_QUOTED_SIZE(size) (4 * (size) + 3)
+
+/* Where a replay is. It lies on the stack of the loop over an entry's steps. */
+struct gf_replay_step {
+    struct gf_bytes entry; /* or the part of a joint */
+    const struct gf_entry_reader *reader;
+    enum gf_entry_result what; /* GF_ENTRY_END: it is between two steps */
+    uint32_t number;           /* of the step in `entry`, from 0 */
+    uint64_t hash;             /* of `entry`; 0 until a salvage needs it */
+};
+
+/* gf_replay_quote - a key as redis-cli reads it, into GF_QUOTED_SIZE bytes. Returns `text`. */
+const char *gf_replay_quote(struct gf_bytes key, char *text);
+
+/* gf_replay_blame - describes the current step in gf_replay.culprit, unless that has one. */
+void gf_replay_blame(struct gf_worker *worker);
+
+/* gf_replay_crashed - for gf_crash_watch. Says nothing unless this thread was replaying. */
+void gf_replay_crashed(int signal_number);
