@@ -18,12 +18,14 @@ static const char usage[] =
     "  archive PLACE      take a full backup, and then store all changes until it is stopped\n"
     "  restore PLACE DIR  make a data directory; DIR must be new or empty\n"
     "  list PLACE         show the backups, and the times that each can restore\n"
-    "  verify PLACE       read the backups, and check that they are whole\n"
+    "  verify PLACE       check that the backups are whole, and replay each in TMPDIR\n"
     "  prune PLACE        remove the backups that neither --keep nor --keep-for keeps\n\n"
     "  --time TIME        restore the last moment up to then (the latest): 2026-01-31T23:59:59,\n"
     "                     in UTC unless an offset follows; or Unix seconds\n"
     "  --backup NAME      restore, list or verify only this backup\n"
     "  --without-settings  restore without what CONFIG SET and ACL have stored\n"
+    "  --load-module PATHS  verify with the server's modules, separated by spaces\n"
+    "  --without-replay   verify only the checksums and the format\n"
     "  --keep N           take, archive, prune: keep the newest N backups (all)\n"
     "  --keep-for SPAN    and what is needed to go back so far: 30s, 15m, 12h, 7d\n"
     "  --full-every SPAN  archive: begin a new full backup so often (1d)\n"
@@ -157,6 +159,8 @@ int main(int argc, char **argv)
         {"--time", RESTORE, .number = &request.time_ms, .parse = backup_time_parse},
         {"--backup", RESTORE | LIST | VERIFY, .text = &request.name, .needs_store = true},
         {"--without-settings", RESTORE, .flag = &request.without_settings},
+        {"--load-module", VERIFY, .text = &request.modules},
+        {"--without-replay", VERIFY, .flag = &request.without_replay},
         {"--keep", TAKE | ARCHIVE | PRUNE, .number = &request.keep_count, .parse = count_parse,
          .needs_store = true},
         {"--keep-for", TAKE | ARCHIVE | PRUNE, .number = &request.keep_ms,

@@ -16,7 +16,9 @@ struct backup_request {
     uint64_t time_ms;             /* or BACKUP_LATEST */
     uint64_t keep_count, keep_ms; /* 0 = no such rule */
     uint64_t full_every_ms, sync_every_ms;
-    uint64_t rate; /* MB a second, and so bytes a microsecond; 0 = any */
+    uint64_t rate;       /* MB a second, and so bytes a microsecond; 0 = any */
+    const char *modules; /* for the server that verify starts, or NULL */
+    bool without_replay;
     bool without_settings;
     bool is_quiet;
 };

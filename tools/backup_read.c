@@ -9,6 +9,7 @@
 #include "tools/backup_catalog.h"
 #include "tools/backup_chunks.h"
 #include "tools/backup_file.h"
+#include "tools/backup_replay.h"
 #include "tools/backup_target.h"
 #include "tools/progress.h"
 
@@ -19,6 +20,7 @@ struct reader {
     struct backup_store *store;   /* NULL = standard input */
     struct backup_target *target; /* NULL = only verify */
     struct backup_chunks chunks;  /* without a target */
+    struct backup_replay replay;  /* the same; zeroed: there is none */
     int chunks_error;
     struct backup_entry entry;
     struct backup_header header; /* of the last good part */
@@ -63,6 +65,8 @@ static void reader_use(struct reader *reader, struct gf_bytes part)
             backup_target_add(reader->target, record);
         else if (record.time_ms == 0 && reader->chunks_error == GF_OK)
             reader->chunks_error = backup_chunks_add(&reader->chunks, record.chunk);
+        if (reader->replay.child != 0 && reader->chunks_error == GF_OK)
+            backup_replay_add(&reader->replay, record);
     }
 }
 
@@ -145,18 +149,20 @@ static void record_drop(struct backup_chunks *chunks, const struct gf_record *re
     (void)record;
 }
 
-/* Like reader_run, and it decodes the log as a restore would. */
+/* Like reader_run, and it decodes and replays the log. */
 static bool reader_verify(struct reader *reader)
 {
     bool is_whole;
 
     reader->chunks = (struct backup_chunks){.record = record_drop, .node = 1};
-    is_whole = reader_run(reader);
+    if (!reader->request->without_replay)
+        backup_replay_open(&reader->replay, reader->request, reader->entry.name.text);
+    is_whole = reader_run(reader) && reader->chunks_error == GF_OK;
     backup_chunks_deinit(&reader->chunks);
     if (reader->chunks_error != GF_OK)
         fprintf(stderr, "%s: %s\n", reader->entry.name.text,
                 backup_chunks_why(reader->chunks_error));
-    return is_whole && reader->chunks_error == GF_OK;
+    return reader->replay.child != 0 ? backup_replay_finish(&reader->replay, is_whole) : is_whole;
 }
 
 static bool entry_verify(const struct backup_request *request, struct backup_store *store,
