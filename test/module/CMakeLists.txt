@@ -5,3 +5,7 @@ target_include_directories(tally PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
 
 add_library(recent MODULE recent.c)
 target_include_directories(recent PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
+
+add_library(fault MODULE fault.c)
+set_target_properties(fault PROPERTIES PREFIX "")
+target_include_directories(fault PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)

@@ -1,0 +1,312 @@
+#!/usr/bin/python3
+"""Entries that cannot be applied, and copies that differ. test/module/fault.c makes both."""
+
+import binascii
+import contextlib
+import json
+import os
+import pathlib
+import resource
+import shutil
+import signal
+import socket
+import tarfile
+import tempfile
+import unittest
+
+from cluster_nodes import Cluster, Node
+from spread_nodes import Spread, info
+from support.fixture import binary, eventually, run, shell
+from support.resp import Closed, plain
+from support.server import PATIENCE, free_port
+
+PARTITIONS = 4
+SMALL = ("--durability-segment-size", "64kb")
+SALVAGE = ("--salvage", "salvaged")
+RELEASED_PORTS = (9361, 9362, 9363)   # their map names the archive's members so
+OTHERS = [f"other:{number}" for number in range(40)]
+
+
+def built(path):
+    return os.path.join(os.path.dirname(binary()), path)
+
+
+def options():
+    return (*SMALL, "--load-module", built("test/module/fault.so"), "--partitions", PARTITIONS,
+            "--durability", "sync")
+
+
+def ask(node, *words):
+    """None while it cannot be reached."""
+    try:
+        return plain(node.call(*words))
+    except (OSError, Closed):
+        return None
+
+
+def set_aside(*nodes):
+    return {line for node in nodes for path in pathlib.Path(node.directory).glob("salvaged/keys-*.txt")
+            for line in path.read_text().splitlines()}
+
+
+def log_files(folder):
+    return {path.relative_to(folder): path.read_bytes() for path in pathlib.Path(folder).glob("logs-*/*/*")}
+
+
+class Case(unittest.TestCase):
+    def until(self, condition):
+        self.assertTrue(eventually(condition, 60))
+
+    def send(self, node, *lines):
+        with node.client(60) as client:
+            replies = client.pipeline([it.split() if isinstance(it, str) else it for it in lines])
+        self.assertEqual([reply for reply in replies if reply.is_error()], [])
+        return plain(replies[-1])
+
+    def fill(self, node):
+        self.send(node, *(f"SET {key} v" for key in OTHERS))
+
+    def single(self, *words):
+        node = Node(free_port(3), words, cores=2)
+        self.addCleanup(node.discard)
+        return node
+
+    def start(self, node, *words):
+        node.start(*words)
+        node.wait_ready()
+
+    def refusal(self, node, *words, status=1):
+        node.start(*words)
+        self.assertEqual(node.wait_exit(), status)
+        self.assertIn("--salvage FOLDER", node.log())
+        return node.log()
+
+
+class OneNode(Case):
+    def setUp(self):
+        self.node = self.single(*options())
+        self.start(self.node)
+        self.fill(self.node)
+
+    def test_salvage_names_what_depends_on_a_failed_entry_and_keeps_the_files(self):
+        node = self.node
+        for key in "{a}bad", "{a}replaced", "{a}deleted", "{a}moved", "odd\n\0":
+            self.send(node, ("SADD", key, 1), ("FAULT.REPLAY", key, "ERROR"))
+        self.send(node, "SADD {a}bad 2", "SADD {a}read 3", "SUNIONSTORE {a}union {a}bad {a}read",
+                  "SET {a}replaced v EX 1000", "DEL {a}deleted", "SADD {a}deleted 4", "MOVE {a}moved 1",
+                  "SELECT 2", "SET {a}bad v", "SELECT 3", "FAULT.REPLAY flushed ERROR", "FLUSHDB",
+                  "INCR flushed", "FAULT.REPLAY swapped ERROR", "SWAPDB 3 4")
+        self.send(node, "MULTI", "FAULT.REPLAY joint ERROR", *(f"SET {key} w" for key in OTHERS), "EXEC")
+        node.end()
+        self.assertRegex(self.refusal(node), r'entry \d+, FAULT.REPLAY ".+" in database \d')
+        before = log_files(node.directory)
+        for words in SALVAGE, ():
+            self.start(node, *words)
+            self.assertEqual(ask(node, "MGET", *OTHERS), [b"w"] * len(OTHERS))
+            self.assertCountEqual(ask(node, "KEYS", "{a}*"), [b"{a}read", b"{a}replaced", b"{a}deleted"])
+            self.assertEqual(self.send(node, "SELECT 2", "GET {a}bad"), b"v")
+            self.assertEqual(self.send(node, "SELECT 4", "GET flushed"), b"1")
+            node.end()
+        self.assertEqual(set_aside(node), {'0 "{a}bad"', '0 "{a}union"', '0 "{a}moved"', '1 "{a}moved"',
+                                           r'0 "odd\x0a\x00"', '4 "swapped"', '0 "joint"'})
+        self.assertEqual(log_files(os.path.join(node.directory, "salvaged/data")), before)
+
+    def test_a_salvage_that_is_over_sets_nothing_more_aside(self):
+        self.node.end()
+        self.start(self.node, *SALVAGE)
+        self.send(self.node, "FAULT.REPLAY bad ERROR")
+        self.node.end()
+        self.assertIn("needs a new folder", self.refusal(self.node, *SALVAGE))
+
+    def test_a_crash_names_its_entry_and_a_salvage_gets_past_it(self):
+        node = self.node
+        self.send(node, "MSET {a}1 v {a}2 v", "FAULT.REPLAY {a}1 ABORT", "FAULT.REPLAY {a}2 TRAP",
+                  "SET {a}3 v")
+        node.end()
+        self.assertRegex(self.refusal(node, status=-signal.SIGABRT), r'entry \d+, FAULT.REPLAY "{a}1"')
+        for words in SALVAGE, ():
+            self.start(node, *words)
+            self.assertEqual(ask(node, "DBSIZE"), len(OTHERS) + 1)
+            node.end()
+        self.assertEqual(set_aside(node), {'0 "{a}1"', '0 "{a}2"'})
+
+    def test_verify_replays(self):
+        place, scratch = (self.enterContext(tempfile.TemporaryDirectory()) for _ in range(2))
+
+        def tool(*words):
+            return shell([built("tools/backup"), *words], 120,
+                         environment={"TMPDIR": scratch, "GOFISH_DURABILITY": "none"})
+
+        for line in "FAULT.RENAME other:0 other:0", "FAULT.REPLAY bad ABORT":
+            self.send(self.node, line)
+            self.assertEqual(tool("take", place, "--port", self.node.port)[0], 0)
+        status, output, errors = tool("verify", place, "--load-module", built("test/module/fault.so"))
+        self.assertEqual((status, output.count("good")), (1, 1), errors)
+        self.assertIn('FAULT.REPLAY "bad"', errors)
+        self.assertEqual(tool("verify", place, "--without-replay")[0], 0)
+        self.assertEqual(os.listdir(scratch), [])
+
+
+class Released(Case):
+    """Release 0.2.0 lost keys from its log that a transaction renamed over nodes just as they expired.
+    The archive has three such members after an LSET of each key, a backup of them, and keys.json."""
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        with tarfile.open(pathlib.Path(__file__).parent / "data/36ed9fff-unappliable.tar.xz") as archive:
+            archive.extractall(self.folder)
+        self.keys = json.loads((self.folder / "keys.json").read_text())
+
+    def check(self, *nodes):
+        values = {key: self.send(nodes[0], f"LRANGE {key} 0 -1") for key in self.keys}
+        self.assertEqual({f'0 "{key}"' for key in values if values[key] != [b"y"]}, set_aside(*nodes))
+        self.assertTrue(0 < len(set_aside(*nodes)) < len(self.keys))
+
+    def test_backup(self):
+        node, place = self.single(*SMALL), self.folder / "backup"
+        status, _, errors = shell([built("tools/backup"), "verify", place])
+        self.assertEqual((status, "LSET" in errors), (1, True), errors)
+        self.assertEqual(shell([built("tools/backup"), "restore", place, self.folder / "restored"])[0], 0)
+        shutil.copytree(self.folder / "restored", node.directory, dirs_exist_ok=True)
+        self.refusal(node)
+        self.start(node, *SALVAGE)
+        self.check(node)
+        node.end()
+
+    def test_spread_cluster(self):
+        claim = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+
+        def has_ports():   # another run of this test may have them
+            with contextlib.suppress(OSError):
+                claim.bind(("127.0.0.1", RELEASED_PORTS[0]))
+            return claim.getsockname()[1] != 0
+
+        self.until(has_ports)
+        words = (*SMALL, "--peers", ",".join(f"127.0.0.1:{port}" for port in RELEASED_PORTS),
+                 "--cluster-leaders", "spread", "--cluster-election-timeout", int(1000 * PATIENCE))
+        nodes = [Node(port, words) for port in RELEASED_PORTS]
+        for seat, node in enumerate(nodes):
+            self.addCleanup(node.discard)
+            shutil.copytree(self.folder / str(seat), node.directory, dirs_exist_ok=True)
+            node.start()
+        self.until(lambda: any("--salvage FOLDER" in node.log() for node in nodes))
+        for node in nodes:
+            node.kill()
+            node.start(*SALVAGE)
+        for node in nodes:
+            node.wait_log("salvage: done")
+        self.until(lambda: all(map(Node.is_ready, nodes)))
+        self.check(*nodes)
+
+
+def value_lines(key, odd):
+    """Of each type a value that is compared in parts. `odd` is one element in its middle."""
+    words = [odd if number == 1500 else f"w{number}" for number in range(2000)]
+    pairs = [it for pair in enumerate(words) for it in pair]
+    return {
+        "small": [("SET", key, odd)],
+        "string": [("SETRANGE", key, 400000, "end"), ("SETRANGE", key, 200000, odd)],
+        "list": [("RPUSH", key, *words)],
+        "set": [("SADD", key, *words)],
+        "hash": [("HSET", key, *pairs)],
+        "zset": [("ZADD", key, *pairs)],
+        "stream": [("XADD", key, number + 1, "f", word) for number, word in enumerate(words[1000:1600])],
+        "json": [("JSON.SET", key, "$", json.dumps(words))],
+        "bloom": [("BF.RESERVE", key, 0.01, 200000), ("BF.ADD", key, odd)],
+    }
+
+
+class OneLeader(Case):
+    """Only a leader has what FAULT.RENAME makes, so the timeout is too long for a chance election."""
+
+    def form(self, *words):
+        self.cluster = self.enterContext(Cluster(*options(), *words, cores=(1, 2, 1), election_ms=1500))
+        self.settle()
+
+    def settle(self):
+        self.cluster.wait_ready()
+
+    def total(self, name):
+        return sum(int(info(node, "stats")[name]) for node in self.cluster)
+
+    def compare(self):
+        """How many copies differ."""
+        done, differences = self.total("copy_comparisons"), self.total("copy_differences")
+        self.send(self.cluster[2], "CLUSTER COMPARE")
+        self.until(lambda: self.total("copy_comparisons") >= done + 2 * self.partitions())
+        return self.total("copy_differences") - differences
+
+    def partitions(self):
+        return int(ask(self.cluster[0], "CONFIG", "GET", "partitions")[1])
+
+    def restart(self, *words):
+        for node in self.cluster:
+            node.kill()
+        for node in self.cluster:
+            node.start(*words)
+
+    def test_followers_heal_from_their_leader(self):
+        self.form("--cluster-compare-interval", 1)
+        self.fill(self.cluster[0])
+        self.send(self.cluster[0], "RPUSH {a}draft x", "FAULT.RENAME {a}draft {a}list", "LSET {a}list 0 y")
+        self.until(lambda: self.total("copy_repairs") >= 2)
+        self.settle()
+        self.send(self.cluster[0], "SET {b}draft x", "FAULT.RENAME {b}draft {b}quiet")
+        self.until(lambda: self.total("copy_repairs") >= 4)
+        self.restart()
+        self.settle()
+        self.until(lambda: ask(self.cluster[0], "EXISTS", "{a}list", "{b}quiet", *OTHERS) == len(OTHERS) + 2)
+
+    def test_one_element_of_any_type_is_found(self):
+        self.form("--partitions", 16)
+        node, tags = self.cluster[0], {}
+        for tag in map(str, range(100)):
+            tags.setdefault(binascii.crc_hqx(tag.encode(), 0) % 16384 // 1024, "{" + tag + "}")
+        kinds = list(zip(value_lines("", ""), tags.values()))
+        for kind, tag in kinds:
+            self.send(node, *value_lines(tag + "key", "one")[kind], *value_lines(tag + "draft", "two")[kind])
+        self.send(node, "SET brief v PX 50", *value_lines("fields", "one")["hash"],
+                  ("HPEXPIRE", "fields", 50, "FIELDS", 1000, *range(1000)))
+        self.assertEqual(self.compare(), 0)
+        self.send(node, *(f"FAULT.RENAME {tag}draft {tag}key" for _, tag in kinds))
+        self.assertEqual(self.compare(), 2 * len(kinds))
+        self.until(lambda: self.total("copy_repairs") == 2 * len(kinds))
+        self.settle()
+        self.assertEqual(self.compare(), 0)
+
+    def test_salvage_when_no_copy_is_good(self):
+        self.form()
+        self.fill(self.cluster[0])
+        with self.cluster[0].client() as client, contextlib.suppress(OSError, Closed):
+            client.call("FAULT.REPLAY", OTHERS[0], "ABORT")
+        self.until(lambda: sum(node.runs() for node in self.cluster) <= 1)
+        for node in self.cluster:
+            node.process.kill()
+            node.process.wait()
+        for node in self.cluster:
+            node.start(*SALVAGE)
+        for node in self.cluster:
+            node.wait_log("salvage: done")
+        self.assertEqual(set_aside(*self.cluster), {f'0 "{OTHERS[0]}"'})
+        self.until(lambda: ask(self.cluster[0], "SADD", OTHERS[0], "new") in (0, 1))
+        self.restart()
+        self.settle()
+        self.until(lambda: ask(self.cluster[0], "EXISTS", *OTHERS) == len(OTHERS))
+        self.assertEqual(self.total("copy_differences"), 0)
+
+
+class SpreadCopies(OneLeader):
+    def form(self, *words):
+        self.cluster = self.enterContext(
+            Spread(*options(), *words, cores=(1, 2, 1), election_ms=1500, copies_count=3))
+        self.settle()
+
+    def settle(self):
+        self.cluster.wait_ready()
+        self.cluster.partitions = self.partitions()
+        self.cluster.wait_settled()
+
+
+if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    run()
