@@ -113,6 +113,7 @@ gf_library(shards
   source/link.c
   source/primaries.c
   source/routine.c
+  source/sentinels.c
   source/sink.c
   source/snapshot.c
   source/source.c

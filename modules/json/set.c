@@ -197,13 +197,17 @@ static void key_remove(struct gf_json_call *call, const char *event)
     gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
 }
 
-/* As in Redis 8, the key goes with the root's last child. */
+/* As in Redis 8, the key goes with the root's last child, unless KEEPEMPTY is given. */
 static bool del_body(struct gf_json_call *call)
 {
     static const char event[] = "json.del";
+    bool keeps_empty;
     size_t count;
 
-    if (!gf_json_begin(call) || !gf_json_words_end(call) || !call->object)
+    if (!gf_json_begin(call))
+        return false;
+    keeps_empty = gf_args_skip_if(call->x->args, "KEEPEMPTY");
+    if (!gf_json_words_end(call) || !call->object)
         return count_answer(call, 0);
     if (gf_jsonpath_is_root(&call->path)) {
         key_remove(call, event);
@@ -211,7 +215,7 @@ static bool del_body(struct gf_json_call *call)
     }
     gf_json_visit(call, match_remove, call);
     count = gf_json_commit(call, event);
-    if (count > 0 && gf_doc_root(gf_object_bytes(call->object)).size == 0)
+    if (count > 0 && !keeps_empty && gf_doc_root(gf_object_bytes(call->object)).size == 0)
         key_remove(call, NULL);
     return count_answer(call, count);
 }
@@ -247,6 +251,10 @@ GF_JSON_COMMAND(clear)
 
 /* clang-format off */
 #define ARG_TOKEN(name_, token_) {.name = (name_), .type = GF_ARG_TOKEN, .token = (token_)}
+#define DEL_ARGS                                                                                   \
+    GF_ARGS(GF_JSON_ARG_KEY, GF_JSON_ARG("path", GF_ARG_OPTIONAL),                                 \
+            {.name = "keepempty", .type = GF_ARG_TOKEN, .token = "KEEPEMPTY",                      \
+             .flags = GF_ARG_OPTIONAL})
 
 static const struct gf_command commands[] = {
     {
@@ -268,11 +276,11 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "JSON.DEL", .run = json_del, GF_JSON_WRITES(0), .arity = -2, .since = "1.0.0",
-        .summary = "Removes the values at a path; answers how many.", GF_JSON_ARGS_KEY_PATH,
+        .summary = "Removes the values at a path; answers how many.", DEL_ARGS,
     },
     {
         .name = "JSON.FORGET", .run = json_del, GF_JSON_WRITES(0), .arity = -2, .since = "1.0.0",
-        .summary = "The same as JSON.DEL.", GF_JSON_ARGS_KEY_PATH,
+        .summary = "The same as JSON.DEL.", DEL_ARGS,
     },
     {
         .name = "JSON.CLEAR", .run = json_clear, GF_JSON_WRITES(0), .arity = -2, .since = "2.0.0",

@@ -1,6 +1,8 @@
 /* See replicaof_command.h. */
 #include "shards/commands/replicaof_command.h"
 
+#include <stdio.h>
+
 #include "shards/clients/conn_log.h"
 #include "shards/commands/info.h"
 #include "shards/requests/fanout_command.h"
@@ -30,12 +32,17 @@ static bool order_again(struct gf_fanout_command *fanout)
 
 static void order_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const char *refusal = gf_container(fanout, struct order_fanout, fanout)->order.refusal;
+    const struct gf_source_order *order = &gf_container(fanout, struct order_fanout, fanout)->order;
+    bool cuts_over = !order->address.host[0] && !order->is_forced;
+    char text[GF_SOURCE_WHY_MAX];
 
-    if (refusal)
-        gf_reply_error_explain(reply, GF_MSG_PROTOCOL, refusal, "");
-    else
+    if (!order->refusal) {
         gf_reply_ok(reply);
+        return;
+    }
+    snprintf(text, sizeof(text), "%s%s", order->refusal,
+             cuts_over ? " REPLICAOF NO WAIT stops with the data as it is." : "");
+    gf_reply_error_explain(reply, GF_MSG_PROTOCOL, text, "");
 }
 
 static const struct gf_fanout_command_kind order_kind = {

@@ -18,6 +18,11 @@ static bool compares_value(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool keeps_empty(const struct gf_bytes *words, uint32_t count)
+{
+    return count > 3 && gf_bytes_is(words[3], "KEEPEMPTY");
+}
+
 static bool is_new_bitop(const struct gf_bytes *words, uint32_t count)
 {
     (void)count;
@@ -123,6 +128,8 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 static const struct gf_novelty novelties[] = {
     {.name = "set", .version = 2, .applies = compares_value},
     {.name = "json.", .version = 2},
+    {.name = "json.del", .version = 3, .applies = keeps_empty},
+    {.name = "json.forget", .version = 3, .applies = keeps_empty},
     {.name = "bf.", .version = 2},
     {.name = "rev.", .version = 2},
     {.name = "rev.bump", .version = 3, .applies = bumps_to},

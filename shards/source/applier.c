@@ -50,6 +50,7 @@ bool gf_source_applier_check(struct gf_source_applier *applier)
 
 struct stream {
     struct gf_source_link *link;
+    struct gf_source_sentinels *sentinels;
     struct gf_translator translator;
     struct gf_parser parser;
     struct gf_words words;
@@ -87,6 +88,8 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
         why = gf_translate(&stream->translator, stream->words.items, parsed.words_count);
     if (why)
         return stream_refuse(stream, stream->words.items[0], why);
+    gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
+                             stream->link->id);
     *rest = gf_text_skip(*rest, parsed.size);
     stream->offset += parsed.size;
     if (!stream->translator.is_in_transaction)
@@ -138,7 +141,10 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
     struct gf_source_link *link = &applier->link;
     struct stream stream = {
         .link = link,
-        .translator = {.sink = &writer->sink, .is_one_of_several = applier->is_one_of_several},
+        .sentinels = &applier->sentinels,
+        .translator = {.sink = &writer->sink,
+                       .is_one_of_several = applier->primaries->count > 1,
+                       .keeps_empty_documents = applier->primaries->keeps_empty_documents},
         .offset = link->first_offset,
         .whole_offset = link->first_offset,
     };
@@ -176,8 +182,9 @@ static void applier_run(struct gf_routine *routine)
     gf_source_writer_close(&writer);
 }
 
-void gf_source_applier_start(struct gf_source_applier *applier, bool is_one_of_several)
+void gf_source_applier_start(struct gf_source_applier *applier,
+                             const struct gf_primaries *primaries)
 {
-    applier->is_one_of_several = is_one_of_several;
+    applier->primaries = primaries;
     gf_routines_start(applier->link.attempt->routines, &applier->routine, applier_run);
 }

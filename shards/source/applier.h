@@ -2,13 +2,16 @@
 #pragma once
 
 #include "shards/source/link.h"
+#include "shards/source/primaries.h"
+#include "shards/source/sentinels.h"
 #include "shards/source/snapshot.h"
 
 struct gf_source_applier {
     struct gf_source_link link;
     struct gf_source_snapshot snapshot;
     struct gf_routine routine;
-    bool is_one_of_several;
+    struct gf_source_sentinels sentinels;
+    const struct gf_primaries *primaries; /* borrowed */
     bool is_loaded;
     uint64_t handled_offset; /* all whole commands and transactions before it have run */
 };
@@ -17,4 +20,5 @@ struct gf_source_applier {
  * ended. */
 bool gf_source_applier_check(struct gf_source_applier *applier);
 
-void gf_source_applier_start(struct gf_source_applier *applier, bool is_one_of_several);
+void gf_source_applier_start(struct gf_source_applier *applier,
+                             const struct gf_primaries *primaries);

@@ -20,14 +20,17 @@ static bool primaries_find(struct gf_source_copy *copy, struct gf_primaries *ret
     return is_found;
 }
 
-static void primaries_watch(struct gf_source_copy *copy)
+/* Returns whether the primaries are known to be the same as before. */
+static bool primaries_watch(struct gf_source_copy *copy)
 {
     struct gf_primaries found;
     char why[GF_SOURCE_WHY_MAX];
 
-    if (copy->primaries.is_cluster && primaries_find(copy, &found, why) &&
-        found.digest != copy->primaries.digest)
-        (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_RETRY, "its slots have other primaries");
+    if (!copy->primaries.is_cluster)
+        return !copy->primaries.is_guess;
+    return primaries_find(copy, &found, why) &&
+           (found.digest == copy->primaries.digest ||
+            gf_attempt_end(&copy->attempt, GF_ATTEMPT_RETRY, "its slots have other primaries"));
 }
 
 static bool links_start(struct gf_source_copy *copy)
@@ -74,64 +77,58 @@ static void data_replace(struct gf_source_copy *copy)
     GF_SINK_COMMAND(&writer.sink, GF_BYTES("FUNCTION"), GF_BYTES("FLUSH"));
     if (gf_source_writer_flush(&writer)) {
         for (uint32_t i = 0; i < copy->appliers_count; i++)
-            gf_source_applier_start(&copy->appliers[i], copy->appliers_count > 1);
+            gf_source_applier_start(&copy->appliers[i], &copy->primaries);
     }
     gf_source_writer_close(&writer);
 }
 
-/* Waits for all that the primary has written by now, or if it is gone, for all that has come. */
-static bool stream_await(struct gf_attempt *attempt, const struct gf_source_applier *applier)
+/* Waits for all that the primary has written by now. Returns why that has failed; or NULL. */
+static const char *stream_await(struct gf_attempt *attempt, const struct gf_source_applier *applier)
 {
     const struct gf_source_link *link = &applier->link;
-    uint64_t goal = 0;
-    enum gf_offset_answer answer =
-        gf_primaries_ask_offset(attempt, &link->address, link->id, &goal);
-    uint64_t busy_ns;
+    uint64_t goal = 0, handled = 0;
+    const char *why = gf_primaries_ask_offset(attempt, &link->address, link->id, &goal);
+    uint64_t busy_ns = gf_attempt_now_ns(attempt);
 
-    if (answer == GF_OFFSET_WITHHELD || (answer == GF_OFFSET_GONE && link->is_up))
-        return false;
-    if (answer == GF_OFFSET_GONE)
-        gf_log_line(GF_LOG_WARNING, "replicaof: %s:%u is gone, so its last writes may be missing",
-                    link->address.host, link->address.port);
+    if (why)
+        return why;
     if (goal < gf_source_link_received_offset(link))
         goal = gf_source_link_received_offset(link);
-    busy_ns = gf_attempt_now_ns(attempt);
     while (applier->handled_offset < goal) {
-        if (link->is_up || applier->handled_offset < gf_source_link_received_offset(link))
+        if (handled < gf_source_link_received_offset(link))
             busy_ns = gf_attempt_now_ns(attempt);
+        handled = applier->handled_offset;
         if (gf_attempt_now_ns(attempt) - busy_ns > CUT_OVER_NS || !gf_attempt_wait(attempt))
-            return false;
+            return "The source's last writes have not arrived.";
     }
-    return true;
+    if (gf_source_sentinels_have_deposed(&applier->sentinels, link->id))
+        return "The source's Sentinels have chosen another primary.";
+    return NULL;
 }
 
-static bool streams_await(struct gf_source_copy *copy)
+static const char *streams_await(struct gf_source_copy *copy)
 {
     for (uint32_t i = 0; i < copy->appliers_count; i++) {
-        if (!stream_await(&copy->attempt, &copy->appliers[i]))
-            return false;
-    }
-    return true;
-}
+        const char *why = stream_await(&copy->attempt, &copy->appliers[i]);
 
-static bool is_resharding(struct gf_source_copy *copy)
-{
+        if (why)
+            return why;
+    }
     for (uint32_t i = 0; copy->primaries.is_cluster && i < copy->primaries.count; i++) {
         if (gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]))
-            return true;
+            return "The source is moving slots, or does not answer CLUSTER NODES.";
     }
-    return false;
+    return primaries_watch(copy) ? NULL : "The source may have primaries that are not followed.";
 }
 
 /* Clearing `cuts_over` answers the order. After any wait, it may stand for the next order. */
 static void cut_over(struct gf_source_copy *copy)
 {
-    if (!streams_await(copy) || is_resharding(copy)) {
+    copy->refusal = streams_await(copy);
+    if (copy->refusal)
         copy->cuts_over = false;
-        return;
-    }
-    primaries_watch(copy);
-    (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_DONE, "all is applied");
+    else
+        (void)gf_attempt_end(&copy->attempt, GF_ATTEMPT_DONE, "all is applied");
 }
 
 static void copy_run(struct gf_routine *routine)
@@ -143,7 +140,7 @@ static void copy_run(struct gf_routine *routine)
         data_replace(copy);
     while (gf_attempt_wait(&copy->attempt)) {
         if (gf_attempt_now_ns(&copy->attempt) >= watch_ns) {
-            primaries_watch(copy);
+            (void)primaries_watch(copy);
             watch_ns = gf_attempt_now_ns(&copy->attempt) + WATCH_NS;
         }
         if (copy->cuts_over)

@@ -17,6 +17,7 @@ struct gf_source_copy {
     struct gf_source_applier *appliers; /* owned */
     uint32_t appliers_count;
     bool is_checked;
+    const char *refusal; /* why it has last cleared `cuts_over`; static text */
 
     /* Set by the owner. */
     bool may_flush;

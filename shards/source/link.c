@@ -12,7 +12,8 @@
 #define RECONNECT_NS (GF_SECOND_NS / 4)
 
 /* Valkey sends the expiry of hash fields only to a replica of version 9. Others refuse that
- * line. */
+ * line. No listening-port is announced: the source's Sentinels would take this server for
+ * theirs. */
 static bool link_open(struct gf_source_link *link)
 {
     const struct gf_settings *settings = &link->attempt->worker->settings;
@@ -21,10 +22,9 @@ static bool link_open(struct gf_source_link *link)
     if (!gf_dialog_open(dialog, link->attempt, &link->address,
                         settings->repl_timeout * GF_SECOND_NS))
         return false;
-    gf_dialog_send(dialog, "REPLCONF listening-port %u", (unsigned)gf_settings_main_port(settings));
     gf_dialog_send(dialog, "REPLCONF capa eof capa psync2");
     gf_dialog_send(dialog, "REPLCONF version 9.0.0");
-    for (int i = 0; i < 3; i++)
+    for (int i = 0; i < 2; i++)
         (void)gf_dialog_reply(dialog);
     return !dialog->why[0];
 }

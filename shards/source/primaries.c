@@ -8,6 +8,8 @@
 #include "shards/source/dialog.h"
 
 #define PATIENCE_NS (10 * GF_SECOND_NS)
+#define CHAIN_MAX 8u /* replicas of replicas */
+#define REJSON_8 80000u
 
 static bool primary_add(struct gf_primaries *primaries, const struct gf_source_address *address)
 {
@@ -59,32 +61,50 @@ static struct gf_bytes field_of(struct gf_bytes text, const char *name)
     return GF_BYTES("");
 }
 
+/* Only the JSON module of Redis 8 removes an emptied document. Valkey calls itself Redis 7. */
+static bool keeps_empty_documents(struct gf_bytes info)
+{
+    struct gf_bytes module = field_of(info, "module:name=ReJSON,ver=");
+    struct gf_bytes server = field_of(info, "redis_version:");
+    uint64_t version;
+
+    if (gf_bytes_parse_u64(gf_text_cut(&module, ','), &version))
+        return version < REJSON_8;
+    return gf_bytes_parse_u64(gf_text_cut(&server, '.'), &version) && version < 8;
+}
+
 /* A go-fish may be this very one, which would flush the data that it is about to send. */
 static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_address *asked,
                            struct gf_primaries *ret_primaries)
 {
     struct gf_bytes reply;
-    bool is_alone;
+    bool is_alone, keeps_empty;
 
     gf_dialog_send(dialog, "INFO");
     reply = gf_dialog_reply(dialog);
     if (field_of(reply, "gofish_version:").size > 0)
         return gf_attempt_end(dialog->attempt, GF_ATTEMPT_STOP,
                               "it is a go-fish; those replicate with the option peers");
+    keeps_empty = keeps_empty_documents(reply);
     is_alone = gf_bytes_is(field_of(reply, "cluster_enabled:"), "0");
     if (!is_alone) {
         bool is_cluster = field_of(reply, "cluster_enabled:").size > 0;
 
         gf_dialog_send(dialog, "CLUSTER SLOTS");
         reply = gf_dialog_reply(dialog);
-        if (gf_resp_is(reply, '*'))
-            return gf_primaries_parse(reply, asked, ret_primaries) ||
-                   gf_dialog_reject(dialog, "CLUSTER SLOTS",
-                                    GF_BYTES("unserved slots, or over 128 primaries"));
+        if (gf_resp_is(reply, '*')) {
+            bool is_parsed = gf_primaries_parse(reply, asked, ret_primaries);
+
+            ret_primaries->keeps_empty_documents = keeps_empty;
+            return is_parsed || gf_dialog_reject(dialog, "CLUSTER SLOTS",
+                                                 GF_BYTES("unserved slots, or over 128 primaries"));
+        }
         if (is_cluster || reply.size == 0)
             return gf_dialog_reject(dialog, "CLUSTER SLOTS", reply);
+        is_alone = gf_bytes_match(GF_BYTES("*cluster support disabled*"), reply, false);
     }
-    *ret_primaries = (struct gf_primaries){.is_guess = !is_alone};
+    *ret_primaries =
+        (struct gf_primaries){.is_guess = !is_alone, .keeps_empty_documents = keeps_empty};
     return primary_add(ret_primaries, asked);
 }
 
@@ -100,22 +120,47 @@ bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address
     return is_known;
 }
 
-enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
-                                              const struct gf_source_address *asked, const char *id,
-                                              uint64_t *ret_offset)
+/* ret_primary gets no host if the server is a primary. */
+static const char *offset_read(struct gf_dialog *dialog, const char *id, uint64_t *ret_offset,
+                               struct gf_source_address *ret_primary)
 {
-    enum gf_offset_answer answer = GF_OFFSET_TOLD;
-    struct gf_dialog dialog;
-    struct gf_bytes reply;
+    struct gf_bytes info = gf_dialog_reply(dialog);
+    int64_t port;
 
-    if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
-        gf_dialog_send(&dialog, "INFO replication");
-    reply = gf_dialog_reply(&dialog);
-    if (!gf_bytes_equal(field_of(reply, "master_replid:"), gf_bytes_of(id)) ||
-        !gf_bytes_parse_u64(field_of(reply, "master_repl_offset:"), ret_offset))
-        answer = dialog.outbound.was_open ? GF_OFFSET_WITHHELD : GF_OFFSET_GONE;
-    gf_dialog_close(&dialog);
-    return answer;
+    *ret_primary = (struct gf_source_address){0};
+    if (!dialog->outbound.was_open)
+        return "The source, or its own primary, cannot be reached. Another server may have later "
+               "writes.";
+    if (!gf_bytes_parse_u64(field_of(info, "master_repl_offset:"), ret_offset))
+        return "The source, or its own primary, does not answer INFO.";
+    if (!gf_bytes_equal(field_of(info, "master_replid:"), gf_bytes_of(id)))
+        return "The source has restarted or failed over, and its last writes have not arrived.";
+    if (!gf_bytes_parse_i64(field_of(info, "master_port:"), &port))
+        return NULL;
+    *ret_primary = gf_source_address_of(field_of(info, "master_host:"), port);
+    if (!ret_primary->host[0] || !gf_bytes_is(field_of(info, "master_link_status:"), "up"))
+        return "The source is a replica that has lost its primary.";
+    return NULL;
+}
+
+const char *gf_primaries_ask_offset(struct gf_attempt *attempt,
+                                    const struct gf_source_address *asked, const char *id,
+                                    uint64_t *ret_offset)
+{
+    struct gf_source_address address = *asked;
+
+    for (uint32_t i = 0; i < CHAIN_MAX; i++) {
+        struct gf_dialog dialog;
+        const char *why;
+
+        if (gf_dialog_open(&dialog, attempt, &address, PATIENCE_NS))
+            gf_dialog_send(&dialog, "INFO replication");
+        why = offset_read(&dialog, id, ret_offset, &address);
+        gf_dialog_close(&dialog);
+        if (why || !address.host[0])
+            return why;
+    }
+    return "The source is a replica that is too far from its primary.";
 }
 
 bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked)
@@ -127,8 +172,7 @@ bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_sour
     if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
         gf_dialog_send(&dialog, "CLUSTER NODES");
     reply = gf_dialog_reply(&dialog);
-    is_resharding = gf_resp_is(reply, '$') ? gf_bytes_match(GF_BYTES("*->-*"), reply, false)
-                                           : dialog.outbound.was_open;
+    is_resharding = !gf_resp_is(reply, '$') || gf_bytes_match(GF_BYTES("*->-*"), reply, false);
     gf_dialog_close(&dialog);
     return is_resharding;
 }

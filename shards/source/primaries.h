@@ -8,8 +8,9 @@
 struct gf_primaries {
     uint32_t count;
     bool is_cluster;
-    bool is_guess;   /* the source does not tell whether it is a cluster */
-    uint64_t digest; /* of who has which slots, and at which address */
+    bool is_guess;              /* the source does not tell whether it is a cluster */
+    bool keeps_empty_documents; /* its JSON.DEL of the last member leaves the key */
+    uint64_t digest;            /* of who has which slots, and at which address */
     struct gf_source_address addresses[GF_PRIMARIES_MAX];
 };
 
@@ -22,17 +23,15 @@ bool gf_primaries_parse(struct gf_bytes reply, const struct gf_source_address *a
 bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address *asked,
                       struct gf_primaries *ret_primaries, char ret_why[GF_SOURCE_WHY_MAX]);
 
-enum gf_offset_answer {
-    GF_OFFSET_TOLD,
-    GF_OFFSET_WITHHELD, /* it takes a connection, but refuses INFO, is silent, or has another id */
-    GF_OFFSET_GONE,
-};
-
-/* gf_primaries_ask_offset - the end of a server's stream with that replication id. */
-enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
-                                              const struct gf_source_address *asked, const char *id,
-                                              uint64_t *ret_offset);
+/* gf_primaries_ask_offset - the end of the stream with that replication id. If the server is a
+ * replica, its primary has to tell.
+ *
+ * Returns    NULL, or why the end is not known; static text
+ */
+const char *gf_primaries_ask_offset(struct gf_attempt *attempt,
+                                    const struct gf_source_address *asked, const char *id,
+                                    uint64_t *ret_offset);
 
 /* gf_primaries_is_resharding - some keys of that primary's slots may be on another node. That is
- * also assumed of one that runs, but does not tell. */
+ * also assumed of one that does not tell. */
 bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked);

@@ -17,7 +17,6 @@
 #define REPORT_NS (10 * GF_SECOND_NS)
 #define LAG_NOTABLE (16u << 20) /* bytes */
 #define RESULTS_MAX 64u
-#define OR_FORCE " REPLICAOF NO WAIT stops with the data as it is."
 
 struct gf_source {
     struct gf_routines routines;
@@ -272,17 +271,10 @@ static bool has_whole_copy(const struct gf_source *source)
            source->status.state == GF_SOURCE_RECONNECTING;
 }
 
-/* Giving up a source that has never replaced the data loses nothing, if it is known to fail. */
 static const char *cut_over(struct gf_source *source)
 {
     const struct gf_source_status *status = &source->status;
 
-    while (!status->has_replaced && status->state == GF_SOURCE_CONNECTING && !status->why[0]) {
-        if (!source_step(source))
-            return IN_DOUBT;
-    }
-    if (!status->has_replaced && status->why[0])
-        return NULL;
     source->copy->cuts_over = has_whole_copy(source);
     while (source->copy->cuts_over) {
         if (!source_step(source))
@@ -291,11 +283,10 @@ static const char *cut_over(struct gf_source *source)
     if (status->state == GF_SOURCE_ENDING || !source->address.host[0])
         return NULL;
     if (status->state == GF_SOURCE_STOPPED)
-        return "Following has stopped, so data is missing: see INFO replication." OR_FORCE;
-    if (has_whole_copy(source))
-        return "The source does not answer INFO or CLUSTER NODES, is moving slots, or its last "
-               "writes have not arrived." OR_FORCE;
-    return "The copy is not complete. Wait for source_state:following in INFO." OR_FORCE;
+        return "Following has stopped, so data is missing: see INFO replication.";
+    if (has_whole_copy(source) && source->copy->refusal)
+        return source->copy->refusal;
+    return "The copy is not complete. Wait for source_state:following in INFO.";
 }
 
 static const char *unfollow(struct gf_source *source, bool is_forced)

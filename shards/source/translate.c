@@ -152,6 +152,31 @@ static void function_rewrite(struct request *r)
     }
 }
 
+static void json_del_rewrite(struct request *r)
+{
+    if (r->translator->keeps_empty_documents && r->count == 3)
+        word_append(r, GF_BYTES("KEEPEMPTY"));
+}
+
+/* The source has skipped a path without a parent, for which our JSON.MSET would set nothing. */
+static void json_mset_rewrite(struct request *r)
+{
+    struct gf_sink *sink = r->translator->sink;
+    bool has_only_roots = true;
+
+    for (uint32_t i = 2; i < r->count; i += 3)
+        has_only_roots &= gf_bytes_is(r->words[i], "$") || gf_bytes_is(r->words[i], ".");
+    if (has_only_roots || r->count % 3 != 1)
+        return;
+    if (!r->translator->is_in_transaction)
+        GF_SINK_COMMAND(sink, GF_BYTES("MULTI"));
+    for (uint32_t i = 1; i < r->count; i += 3)
+        GF_SINK_COMMAND(sink, r->words[0], r->words[i], r->words[i + 1], r->words[i + 2]);
+    if (!r->translator->is_in_transaction)
+        GF_SINK_COMMAND(sink, GF_BYTES("EXEC"));
+    r->count = 0;
+}
+
 #define REWRITE(name, function)                                                                    \
     {                                                                                              \
         {name, sizeof(name) - 1}, function                                                         \
@@ -177,6 +202,9 @@ static const struct {
     REWRITE("XADD", stream_rewrite),
     REWRITE("XTRIM", stream_rewrite),
     REWRITE("FUNCTION", function_rewrite),
+    REWRITE("JSON.DEL", json_del_rewrite),
+    REWRITE("JSON.FORGET", json_del_rewrite),
+    REWRITE("JSON.MSET", json_mset_rewrite),
 };
 
 static void request_send(struct request *r)
@@ -244,8 +272,11 @@ const char *gf_translate(struct gf_translator *translator, struct gf_bytes *word
 {
     struct request r = {.translator = translator, .words = words, .count = count};
     const struct gf_command *container;
+    const struct gf_command *named = gf_registry_find_public(translator->registry, words[0]);
     const char *why;
 
+    if (named && (named->flags & GF_DISABLED)) /* the source has the same rename-command */
+        words[0] = gf_bytes_of(named->name);
     if (gf_bytes_is(words[0], "REPLCONF")) {
         translator->wants_ack = true;
         return NULL;

@@ -13,7 +13,8 @@ struct gf_translator {
     const struct gf_registry *registry;
     struct gf_sink *sink;
     uint64_t now_ms;
-    bool is_one_of_several; /* primaries */
+    bool is_one_of_several;     /* primaries */
+    bool keeps_empty_documents; /* as in gf_primaries */
 
     /* Results. */
     bool is_in_transaction;

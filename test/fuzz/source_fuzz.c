@@ -26,6 +26,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("MSETEX 1 k v PX 5\nHSETEX h FIELDS 1 f v EX 5\nRESTORE k 5 x REPLACE\n"),
     GF_BYTES("HPEXPIRE h 5 FIELDS 1 f\nGETEX k PX 1\nPING\nREPLCONF GETACK *\nFLUSHALL\n"),
     GF_BYTES("XADD x IDMP p i MAXLEN = 5 LIMIT 3 1-1 LIMIT v\nXTRIM x MINID 5 LIMIT 1\n"),
+    GF_BYTES("JSON.MSET a $ 1 b $.c.d 2\nJSON.DEL a $.b\n"),
     GF_BYTES("*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n$3\r\n::1\r\n:7000\r\n$2\r\nid\r\n"),
     {0},
 };
@@ -98,8 +99,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_bytes input = {.data = size > 0 ? (const char *)data : "", .size = size};
     struct gf_sink sink = {.add = sink_add, .end = sink_end};
-    struct gf_translator translator = {
-        .sink = &sink, .now_ms = 1000, .is_one_of_several = size % 2};
+    struct gf_translator translator = {.sink = &sink,
+                                       .now_ms = 1000,
+                                       .is_one_of_several = size % 2,
+                                       .keeps_empty_documents = true};
     struct gf_bytes rest = input;
     struct gf_primaries primaries;
     struct gf_words words = {0};

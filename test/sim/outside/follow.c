@@ -158,7 +158,8 @@ uint64_t sim_outside_follow(struct sim_side nodes, struct sim_member *outsider)
     sim_load_stop(&load);
     catch_up(source);
     sim_outside_stop(source.first); /* its INFO does not name the stream, as a cut-over needs */
-    sim_side_insist(replica, "REPLICAOF NO ONE", "OK");
+    sim_side_insist_either(replica, "REPLICAOF NO ONE", "ERR", "cannot be reached");
+    sim_side_insist(replica, "REPLICAOF NO WAIT", "OK");
     sim_member_rest(source.first, 0);
     sim_cluster_run(cluster, EXPIRED_NS);
     for (uint32_t seat = 0; seat < cluster->size; seat++)
