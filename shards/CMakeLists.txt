@@ -20,7 +20,9 @@ gf_library(shards
   search/runner.c
   search/search.c
 
+  export/audit.c
   export/catch_up.c
+  export/counts.c
   export/feed.c
   export/fetch.c
   export/key_queue.c
@@ -148,6 +150,8 @@ gf_library(shards
   spread/logged.c
   spread/missed_events.c
   spread/participant.c
+  spread/pause_call.c
+  spread/quiescence.c
   spread/round.c
   spread/route.c
   spread/script_search.c

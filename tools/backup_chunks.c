@@ -65,7 +65,8 @@ static bool is_unwanted_setting(const struct backup_chunks *chunks)
 
     if (chunks->without_settings)
         return !gf_bytes_is(name, "SEARCH-INDEXES"); /* indexes belong to the data */
-    return gf_bytes_is(name, "REPLICAOF") || gf_bytes_is(name, "REPLICAOF-STATUS");
+    return gf_bytes_is(name, "REPLICAOF") || gf_bytes_is(name, "REPLICAOF-STATUS") ||
+           gf_bytes_is(name, "CLIENT-PAUSE-STATUS");
 }
 
 /* Of the command that was read last, in the partition of shards/log/hooks.h.

@@ -1,8 +1,12 @@
 /* CLIENT PAUSE. */
 #include "shards/clients/pause.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "modules/module.h"
 #include "modules/trait.h"
 #include "shards/clients/conn.h"
@@ -67,4 +71,51 @@ void gf_pause_hold(struct gf_conn *conn)
     GF_ASSERT(!conn->paused);
     conn->paused = true;
     gf_conn_hold(conn);
+}
+
+/* A node's own circuits bring shared commands, and parts of requests that were admitted elsewhere.
+ * A restart does not end a shared pause, so an operator must be able to log in. */
+bool gf_pause_spares(const struct gf_conn *conn, const struct gf_command *command)
+{
+    if (conn->session.is_circuit)
+        return conn->session.user == GF_USER_UNCHECKED;
+    return (command->flags & GF_NO_AUTH) && conn->worker->settings.client_pause_status[0];
+}
+
+bool gf_pause_is_shared(const struct gf_worker *worker)
+{
+    return (gf_view_is_cluster(&worker->view) || worker->directory) &&
+           gf_view_has_version(&worker->view, 3);
+}
+
+void gf_pause_format(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX])
+{
+    const struct gf_pause *pause = &worker->pause;
+
+    snprintf(ret_status, GF_PAUSE_STATUS_MAX, "%" PRIu64 " %" PRIu64 " %s", pause->epoch,
+             pause->until_ms, pause->writes_only ? "write" : "all");
+}
+
+/* The time makes the epoch a new one even if this node has missed the latest. */
+void gf_pause_format_end(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX])
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    snprintf(ret_status, GF_PAUSE_STATUS_MAX, "%" PRIu64 " 0 write",
+             now_ms > worker->pause.epoch ? now_ms : worker->pause.epoch + 1);
+}
+
+void gf_pause_apply_settings(struct gf_worker *worker)
+{
+    struct gf_bytes rest = gf_bytes_of(worker->settings.client_pause_status);
+    uint64_t epoch, until_ms;
+
+    if (!gf_bytes_parse_u64(gf_text_cut(&rest, ' '), &epoch) ||
+        !gf_bytes_parse_u64(gf_text_cut(&rest, ' '), &until_ms))
+        return;
+    if (epoch != worker->pause.epoch)
+        gf_pause_end(worker);
+    worker->pause.epoch = epoch;
+    if (until_ms > gf_core_now_ms(worker->core))
+        gf_pause_start(worker, until_ms, !gf_bytes_is(rest, "all"));
 }

@@ -4,10 +4,11 @@
 #include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/client_command.h"
+#include "shards/commands/config_apply.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
-#include "shards/scripts/scripts.h"
 #include "shards/spread/blocked.h"
+#include "shards/spread/quiescence.h"
 #include "shards/worker.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
@@ -17,43 +18,50 @@ struct pause_fanout {
     bool ends;
     bool writes_only;
     uint64_t timeout_ms; /* from when a core hears of it: its clock may differ from this one's */
+    bool is_logged;      /* by the leader of a cluster */
+    char end_status[GF_PAUSE_STATUS_MAX];
     bool begun;
-    uint64_t patient_until_ns; /* the answer waits so long for scripts that may write */
-    _Atomic bool has_writers;
+    struct gf_quiescence wave;
+    int64_t last_result; /* of the wave before */
 };
+
+static void pause_change(struct gf_worker *worker, const struct pause_fanout *pause)
+{
+    char status[GF_PAUSE_STATUS_MAX];
+
+    if (pause->ends)
+        gf_pause_end(worker);
+    else
+        gf_pause_start(worker, gf_core_now_ms(worker->core) + pause->timeout_ms,
+                       pause->writes_only);
+    if (!pause->is_logged)
+        return;
+    gf_pause_format(worker, status);
+    gf_worker_set_option(worker, gf_settings_find(GF_BYTES(GF_PAUSE_OPTION)),
+                         gf_bytes_of(pause->ends ? pause->end_status : status), 0);
+    gf_pause_apply_settings(worker);
+}
 
 static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
 
-    if (pause->ends)
-        gf_pause_end(worker);
-    else if (!pause->begun)
-        gf_pause_start(worker, gf_core_now_ms(worker->core) + pause->timeout_ms,
-                       pause->writes_only);
-    if (worker->scripts->writers > 0 && worker->pause.until_ms != 0)
-        atomic_store(&pause->has_writers, true);
+    if (!pause->begun)
+        pause_change(worker, pause);
+    gf_quiescence_look(&pause->wave, worker);
 }
 
+/* In a transaction there is no waiting: the writes may need its keys. */
 static bool pause_again(struct gf_fanout_command *fanout)
 {
     struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+    int64_t result = gf_quiescence_result(&pause->wave);
+    bool is_quiet = pause->begun && result != GF_QUIESCENCE_BUSY && result == pause->last_result;
 
     pause->begun = true;
-    return atomic_exchange(&pause->has_writers, false) &&
-           fanout->worker->core->now_ns < pause->patient_until_ns;
-}
-
-/* In a transaction there is no waiting: the scripts may need its keys. */
-static uint64_t patient_until_ns(const struct gf_session_exec *session)
-{
-    uint64_t threshold_ms = (uint64_t)session->worker->settings.busy_reply_threshold;
-
-    if (session->queued)
-        return 0;
-    if (threshold_ms == 0 || threshold_ms >= GF_TIMER_MAX_MS)
-        return UINT64_MAX;
-    return session->worker->core->now_ns + threshold_ms * 1000000u;
+    pause->last_result = result;
+    fanout->rest_ns = result == GF_QUIESCENCE_BUSY ? GF_QUIESCENCE_REST_NS : 0;
+    return !is_quiet && !pause->ends && !fanout->queued && fanout->worker->pause.until_ms != 0;
 }
 
 static const struct gf_fanout_command_kind pause_kind = {
@@ -61,6 +69,26 @@ static const struct gf_fanout_command_kind pause_kind = {
     .on_core = pause_on_core,
     .again = pause_again,
 };
+
+static const struct gf_fanout_command_kind logged_pause_kind = {
+    .size = sizeof(struct pause_fanout),
+    .settled = true,
+    .on_core = pause_on_core,
+    .again = pause_again,
+};
+
+/* A spread cluster shares it afterwards (spread/pause_call.h). */
+static struct pause_fanout *pause_create(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    bool is_logged = gf_pause_is_shared(worker) && !worker->directory;
+    struct gf_fanout_command *fanout =
+        gf_fanout_command_create(x, is_logged ? &logged_pause_kind : &pause_kind);
+    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+
+    pause->is_logged = is_logged;
+    return pause;
+}
 
 static void client_pause(struct gf_exec *x)
 {
@@ -90,19 +118,18 @@ static void client_pause(struct gf_exec *x)
     }
     if ((uint64_t)timeout_ms > PAUSE_MAX_MS)
         timeout_ms = (int64_t)PAUSE_MAX_MS;
-    pause = gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_fanout, fanout);
+    pause = pause_create(x);
     pause->timeout_ms = (uint64_t)timeout_ms;
     pause->writes_only = writes_only;
-    pause->patient_until_ns = patient_until_ns(gf_session_of(x));
     gf_fanout_command_start(&pause->fanout);
 }
 
 static void client_unpause(struct gf_exec *x)
 {
-    struct pause_fanout *pause =
-        gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_fanout, fanout);
+    struct pause_fanout *pause = pause_create(x);
 
     pause->ends = true;
+    gf_pause_format_end(pause->fanout.worker, pause->end_status);
     gf_fanout_command_start(&pause->fanout);
 }
 

@@ -78,6 +78,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_catalog_apply_settings(worker);
     gf_indexes_apply_settings(worker);
     gf_usage_apply_settings(worker);
+    gf_pause_apply_settings(worker);
     gf_source_apply_settings(worker);
     gf_source_clock_apply_settings(worker);
     gf_notify_apply(worker);

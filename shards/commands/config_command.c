@@ -545,7 +545,7 @@ static void config_rewrite(struct gf_exec *x)
         gf_users_format(&worker->users, "", "\t", &users);
     gf_buf_add(&users, GF_BYTES("\0"));
     settings.user = users.data;
-    settings.replicaof_status = (char[]){""};
+    settings.client_pause_status = settings.replicaof_status = (char[]){""};
     if (has_peers(worker))
         settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);

@@ -83,6 +83,8 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "process_supervised:%s", gf_daemon_supervisor(server->daemon));
     gf_info_line(text, "run_id:%s", server->run_id);
     gf_info_number(text, "tcp_port", gf_settings_main_port(report->settings));
+    if (report->shown != &report->sum && (report->cores_count > 1 || report->worker->directory))
+        gf_info_number(text, "port_of_core", report->worker->core->id);
     gf_info_number(text, "server_time_usec", report->worker->core->wall_us);
     gf_info_number(text, "uptime_in_seconds", uptime_s);
     gf_info_number(text, "uptime_in_days", uptime_s / S_PER_DAY);

@@ -26,7 +26,8 @@ static void timer_fired(struct gf_timer *timer)
         wait->since_ns = worker->core->now_ns;
     wait->count = 0;
     for (uint32_t i = 0; i < replicas.count; i++)
-        wait->count += replicas.items[i].is_online && replicas.items[i].synced_ns > wait->since_ns;
+        wait->count +=
+            replicas.items[i].is_complete && replicas.items[i].synced_ns > wait->since_ns;
     if ((wait->count == 0 || wait->count < replicas.count) && worker->core->now_ns < wait->end_ns &&
         !gf_fanout_command_is_deserted(&wait->fanout)) {
         gf_timer_start(worker->core, timer, LOOK_NS);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "core/hash.h"
 #include "protocol/rdb/crc64.h"
 #include "shards/clients/conn_log.h"
 #include "shards/server.h"
@@ -15,6 +16,8 @@
 
 #define WAIT_NS 10000000u
 #define DRAIN_NS 500000u
+#define PING_NS 1000000000u
+#define BARRED_NS UINT64_C(30000000000)
 #define SILENCE_S 60u
 #define UNSENT_MAX (256u << 10) /* bytes in the replica's connection; then the feed waits */
 #define SLICE_STEPS 512u
@@ -54,6 +57,23 @@ void gf_feed_fail(struct gf_feed *feed, const char *format, ...)
     }
     gf_conn_close(conn, !feed->has_sent);
     GF_ASSERT(!gf_feed_is_on(feed));
+}
+
+static _Atomic uint64_t *bar_of(const struct gf_feed *feed)
+{
+    uint64_t hash = gf_hash64(feed->status.ip, strlen(feed->status.ip), 0) + feed->status.port;
+
+    return &feed->worker->server->roster->barred_until_ns[hash % GF_BARS_COUNT];
+}
+
+void gf_feed_bar(const struct gf_feed *feed)
+{
+    *bar_of(feed) = feed->worker->core->now_ns + BARRED_NS;
+}
+
+bool gf_feed_is_barred(const struct gf_feed *feed)
+{
+    return !feed->terms.is_file && feed->worker->core->now_ns < *bar_of(feed);
 }
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
@@ -112,6 +132,17 @@ void gf_feed_flush(struct gf_feed *feed)
             gf_feed_fail(feed, "it has not read for %u seconds", SILENCE_S);
         (void)feed_rest(feed, DRAIN_NS);
     }
+}
+
+void gf_feed_ping(struct gf_feed *feed)
+{
+    uint64_t now_ns = feed->worker->core->now_ns;
+
+    if (!feed->status.is_online || now_ns - feed->pinged_ns < PING_NS)
+        return;
+    feed->pinged_ns = now_ns;
+    gf_resp_put_request(&feed->out, &GF_BYTES("PING"), 1);
+    gf_feed_flush(feed);
 }
 
 static void pace_pause(struct gf_pace *pace)
@@ -190,6 +221,7 @@ static void feed_destroy(struct gf_feed *feed)
     gf_bridge_deinit(&feed->bridge);
     gf_timer_stop(feed->worker->core, &feed->timer);
     gf_core_defer_cancel(feed->worker->core, &feed->wake);
+    (void)gf_key_queue_drop(&feed->trees, UINT64_MAX);
     gf_fibers_deinit(&feed->fibers);
     gf_chain_clear(&feed->out);
     gf_free(GF_MEMORY_OTHER, feed);
@@ -259,6 +291,7 @@ struct gf_feed *gf_feed_create(struct gf_conn *conn, const struct gf_feed_terms 
         .wake.done = wake_done,
         .timer.fired = timer_fired,
     };
+    gf_key_queue_init(&feed->trees, feed->worker->server->hash_seed);
     gf_fibers_init(&feed->fibers);
     gf_bridge_open(&feed->bridge, feed->worker, &feed->wake);
     gf_feed_wake(feed);

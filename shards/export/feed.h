@@ -14,6 +14,8 @@
 #include "core/pace.h"
 #include "core/timer.h"
 #include "shards/caller/bridge.h"
+#include "shards/export/audit.h"
+#include "shards/export/key_queue.h"
 #include "shards/export/roster.h"
 
 /* What a client has said with REPLCONF, and how it has asked. */
@@ -23,6 +25,7 @@ struct gf_feed_terms {
     uint32_t rdb_version; /* the best that it loads; 0: not known */
     bool is_valkey;
     bool takes_eof;
+    bool takes_psync2;
     bool is_file; /* it wants only the snapshot */
     bool omits_keys;
     bool omits_libraries;
@@ -34,14 +37,17 @@ struct gf_feed {
     struct gf_conn *conn; /* the replica's; NULL once it closes */
     struct gf_feed_terms terms;
     struct gf_bridge bridge;
-    bool has_met_tree; /* from then on, fetch.c asks for the type of each key first */
+    bool has_met_tree;         /* from then on, fetch.c asks for the type of each key first */
+    struct gf_key_queue trees; /* that were left out, and still exist */
 
     struct gf_chain out;
     struct gf_pace pace;
     bool has_sent;      /* so it is too late for an error reply */
     uint64_t *checksum; /* continued over what is sent; or NULL; borrowed */
     uint64_t offset;    /* bytes sent; it begins again behind the snapshot */
+    uint64_t pinged_ns;
 
+    struct gf_audit audit;
     bool has_acked;
     uint64_t acked_offset;
     uint64_t heard_size; /* bytes that the replica has sent */
@@ -71,6 +77,18 @@ static inline bool gf_feed_is_on(const struct gf_feed *feed)
     return feed->conn != NULL;
 }
 
+/* gf_feed_is_for_server - the replica introduces itself as a Redis or Valkey does. */
+static inline bool gf_feed_is_for_server(const struct gf_feed *feed)
+{
+    const struct gf_feed_terms *terms = &feed->terms;
+
+    return terms->is_psync && terms->takes_psync2 && terms->port != 0 && !terms->is_file;
+}
+
+/* gf_feed_bar - this replica would only fail again. For 30 s, gf_feed_is_barred says so. */
+void gf_feed_bar(const struct gf_feed *feed);
+bool gf_feed_is_barred(const struct gf_feed *feed);
+
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
 /* gf_feed_wait - until gf_feed_wake, or for some milliseconds. Returns gf_feed_is_on. */
@@ -78,6 +96,9 @@ bool gf_feed_wait(struct gf_feed *feed);
 
 /* gf_feed_await_replica - the same, but it fails if the replica has long been silent. */
 bool gf_feed_await_replica(struct gf_feed *feed);
+
+/* gf_feed_ping - once a second, if the replica is online. Only between two commands. */
+void gf_feed_ping(struct gf_feed *feed);
 
 /* gf_feed_flush - sends `out`, and waits until the replica has taken most of it. */
 void gf_feed_flush(struct gf_feed *feed);

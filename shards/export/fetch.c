@@ -8,11 +8,9 @@
 #include "protocol/rdb/payload.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
-#include "shards/server.h"
 #include "shards/worker.h"
 
 #define BATCH_SIZE (1u << 20) /* bytes of memory of the values that are read together */
-#define BARRED_NS UINT64_C(30000000000)
 #define SCAN_COUNT "512"
 #define RETRIES 8u      /* of a key whose expiry changes around its DUMP */
 #define QUOTED_MAX 100u /* bytes of a key in the log */
@@ -36,7 +34,7 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
     struct gf_rdb_reader *reader = &fetched->reader;
 
     if (!gf_rdb_payload_open(reader, fetched->payload, &feed->pace)) {
-        feed->worker->server->roster->barred_until_ns = feed->worker->core->now_ns + BARRED_NS;
+        gf_feed_bar(feed);
         key_refuse(feed, fetched, "has a value that Redis cannot hold, such as a module's");
         return;
     }
@@ -46,6 +44,10 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
         key_refuse(feed, fetched,
                    "has fields that expire, which need Redis 8 or Valkey 9; "
                    "for Redis 7.4 set export-rdb-version 12");
+    else if (feed->terms.is_file && !gf_rdb_is_portable(reader))
+        key_refuse(feed, fetched,
+                   "is a stream that Redis 8.8 and Valkey 9.1 cannot read from a file; "
+                   "let them follow with REPLICAOF, or use gofish-rdb-export");
     else
         fetch->take(fetch, fetched);
     if (!gf_rdb_ok(&reader->cursor))
@@ -62,15 +64,32 @@ static void absence_hand_over(struct gf_fetch *fetch, uint32_t db, struct gf_byt
 /* A tree counts as absent, so the replica drops a value that the key had before. */
 static void tree_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes name)
 {
+    struct gf_feed *feed = fetch->feed;
     struct gf_bytes quoted = gf_text_head(name, QUOTED_MAX);
+    bool is_allowed = feed->worker->settings.export_skip_trees;
 
-    if (!fetch->feed->has_met_tree)
-        gf_incident_log(fetch->feed->worker, GF_INCIDENT_REPLICA_LOST,
+    if (feed->terms.is_file && !is_allowed)
+        key_refuse(feed, &(struct gf_fetched){.db = db, .key.name = name},
+                   "is a tree, which Redis cannot hold: see export-skip-trees");
+    else if (!feed->has_met_tree)
+        gf_incident_log(feed->worker, GF_INCIDENT_REPLICA_LOST,
                         "SYNC: trees are left out, because Redis cannot hold them; "
-                        "the first is key '%.*s' of database %u",
-                        (int)quoted.size, quoted.data, db);
-    fetch->feed->has_met_tree = true;
+                        "the first is key '%.*s' of database %u%s",
+                        (int)quoted.size, quoted.data, db,
+                        is_allowed ? ""
+                                   : ". CATCH-UP needs export-skip-trees to count the replica");
+    if (!gf_key_queue_push(&feed->trees, db, name, 0))
+        gf_feed_fail(feed, "there is no memory for the name of a key");
+    feed->has_met_tree = true;
     absence_hand_over(fetch, db, name);
+}
+
+static void tree_forget(struct gf_feed *feed, uint32_t db, struct gf_bytes name)
+{
+    struct gf_queued_key *tree = gf_key_queue_find(&feed->trees, db, name);
+
+    if (tree)
+        gf_key_queue_remove(&feed->trees, tree);
 }
 
 /* A transaction would do, too, but a server that is full takes none. */
@@ -108,6 +127,8 @@ static void key_take(struct gf_fetch *fetch, struct gf_query *batch, struct gf_f
         gf_query_run(&retry);
         is_steady = key_read(&retry, fetched);
     }
+    if (feed->has_met_tree)
+        tree_forget(feed, fetched->db, fetched->key.name);
     if (fetched->payload.size == 0)
         absence_hand_over(fetch, fetched->db, fetched->key.name);
     else if (gf_payload_is_own(fetched->payload) && fetched->payload.data[0] == GF_TYPE_REVISIONS)
@@ -202,15 +223,17 @@ void gf_fetch_database(struct gf_fetch *fetch, uint32_t db)
     do {
         struct gf_query query = {.feed = fetch->feed};
         char text[GF_I64_TEXT_MAX];
-        struct gf_bytes words[] = {GF_BYTES("SCAN"), gf_bytes_of_u64(text, cursor),
-                                   GF_BYTES("COUNT"), GF_BYTES(SCAN_COUNT)};
-        struct gf_bytes page = gf_resp_body(gf_query_ask(&query, words, GF_COUNT(words)));
+        struct gf_bytes words[] = {GF_BYTES("SCAN"),  gf_bytes_of_u64(text, cursor),
+                                   GF_BYTES("COUNT"), GF_BYTES(SCAN_COUNT),
+                                   GF_BYTES("TYPE"),  gf_bytes_of(fetch->type ? fetch->type : "")};
+        struct gf_bytes page = gf_resp_body(gf_query_ask(&query, words, fetch->type ? 6 : 4));
 
         if (gf_bytes_parse_u64(gf_resp_next_text(&page), &cursor) && gf_resp_is(page, '*'))
             gf_fetch_keys(fetch, db, gf_resp_body(page));
         else
             gf_feed_fail(fetch->feed, "SCAN has given no keys");
         gf_query_deinit(&query);
+        gf_feed_ping(fetch->feed);
     } while (cursor != 0 && !fetch->has_enough && gf_feed_is_on(fetch->feed));
 }
 

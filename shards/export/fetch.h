@@ -1,5 +1,5 @@
 /* Reads keys and libraries for a feed, on its fiber. What the replica cannot take fails the feed.
- * Only trees of the REV commands are left out instead.
+ * Only trees of the REV commands are left out instead, and noted in gf_feed.trees.
  *
  * It holds about a megabyte of values at a time, or one larger value.
  */
@@ -21,7 +21,8 @@ struct gf_fetched {
 struct gf_fetch {
     struct gf_feed *feed;
     void (*take)(struct gf_fetch *fetch, struct gf_fetched *fetched);
-    bool has_enough; /* set by `take`: the walk of a database may end */
+    const char *type; /* the walk of a database takes only such keys; or NULL */
+    bool has_enough;  /* set by `take`: the walk of a database may end */
 };
 
 /* gf_fetch_keys - `names` is a row of RESP strings. */

@@ -3,7 +3,10 @@
 
 #include <stdlib.h>
 
+#include "core/alloc.h"
 #include "core/text.h"
+#include "protocol/rdb/bloom.h"
+#include "protocol/rdb/document.h"
 #include "protocol/rdb/value_requests.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
@@ -129,8 +132,34 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
                                 feed->worker->core->now_ns + size * REST_NS_PER_BYTE);
 }
 
+void gf_resend_module_values(struct gf_resend *resend)
+{
+    static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME};
+
+    for (uint32_t db = 0; db < resend->fetch.feed->worker->settings.databases; db++) {
+        for (size_t i = 0; i < GF_COUNT(types) && resend->lacks_module_values[db]; i++) {
+            resend->fetch.type = types[i];
+            gf_fetch_database(&resend->fetch, db);
+        }
+    }
+    resend->fetch.type = NULL;
+}
+
+static void trees_forget(struct gf_feed *feed, uint32_t db)
+{
+    struct gf_queued_key *next;
+
+    for (struct gf_queued_key *key = gf_key_queue_next(&feed->trees, NULL); key; key = next) {
+        next = gf_key_queue_next(&feed->trees, key);
+        if (key->node.db == db)
+            gf_key_queue_remove(&feed->trees, key);
+        gf_pace_step(&feed->pace, 1);
+    }
+}
+
 void gf_resend_database(struct gf_resend *resend, uint32_t db)
 {
+    trees_forget(resend->fetch.feed, db);
     if (gf_fetch_has_database(resend->fetch.feed, db)) {
         select_write(resend, db);
         command_write(resend->fetch.feed, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
@@ -229,12 +258,15 @@ void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed)
 {
     resend->fetch = (struct gf_fetch){.feed = feed, .take = key_write};
     resend->db = UINT32_MAX;
+    resend->lacks_module_values =
+        gf_alloc_zero(GF_MEMORY_OTHER, feed->worker->settings.databases * sizeof(bool));
     gf_key_queue_init(&resend->resting, feed->worker->server->hash_seed);
     gf_key_queue_init(&resend->postponed, feed->worker->server->hash_seed);
 }
 
 void gf_resend_deinit(struct gf_resend *resend)
 {
+    gf_free(GF_MEMORY_OTHER, resend->lacks_module_values);
     (void)gf_key_queue_drop(&resend->resting, UINT64_MAX);
     (void)gf_key_queue_drop(&resend->postponed, UINT64_MAX);
 }

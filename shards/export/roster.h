@@ -8,15 +8,17 @@
 #include "core/driver.h"
 
 #define GF_REPLICAS_MAX 16u /* of a node, with those that only fetch a file */
+#define GF_BARS_COUNT 1024u
 
 struct gf_replica {
     char ip[GF_ADDRESS_TEXT_MAX]; /* empty: there is none */
     uint16_t port;
     bool is_online;     /* it has loaded the snapshot */
+    bool is_complete;   /* ... and all keys that were left out of it */
     uint64_t offset;    /* bytes of commands sent; one more while changes are unsent */
     uint64_t lacking;   /* of `offset`: what changes data, and is not acknowledged */
     uint64_t heard_ns;  /* its last sign of life */
-    uint64_t synced_ns; /* if it is online, it has every write from before this time */
+    uint64_t synced_ns; /* if it is complete, it has every write from before this time */
 };
 
 /* A sequence lock. Zeroed: free. */
@@ -28,7 +30,7 @@ struct gf_roster_entry {
 
 struct gf_roster {
     struct gf_roster_entry entries[GF_REPLICAS_MAX];
-    _Atomic uint64_t barred_until_ns; /* a new replica would only fail at the same key */
+    _Atomic uint64_t barred_until_ns[GF_BARS_COUNT]; /* by the hash of a replica's address */
 };
 
 struct gf_replicas {

@@ -9,15 +9,13 @@
 #include "shards/export/snapshot.h"
 #include "shards/export/sources.h"
 #include "shards/export/tap.h"
-#include "shards/server.h"
 #include "shards/worker.h"
-
-#define PING_NS 1000000000u
 
 /* A replica with this offset has all writes from before this time. */
 struct checkpoint {
     uint64_t offset;
     uint64_t time_ns;
+    bool lacks_trees; /* ... but for these */
 };
 
 struct rounds {
@@ -25,9 +23,10 @@ struct rounds {
     struct gf_export_sources *sources;
     struct gf_resend resend;
     uint64_t reported_ns; /* the taps have reported all changes from before this time */
-    uint64_t pinged_ns;
+    uint64_t begun_ns;    /* the time of the keys that the snapshot has postponed */
     struct checkpoint sent;
     struct checkpoint awaited; /* an earlier `sent`, which stays until it is acknowledged */
+    struct checkpoint reached; /* an earlier `awaited`, which has also passed its audit */
 };
 
 /* The sum of one poll's reports. */
@@ -48,35 +47,27 @@ static void progress_show(struct rounds *rounds, bool has_unsent)
 {
     struct gf_feed *feed = rounds->feed;
 
+    feed->status.synced_ns = rounds->reached.time_ns;
+    feed->status.is_complete =
+        rounds->reached.time_ns > rounds->begun_ns && feed->audit.state != GF_AUDIT_IMPOSSIBLE &&
+        (!rounds->reached.lacks_trees || feed->worker->settings.export_skip_trees);
+    has_unsent |= !feed->status.is_complete;
     feed->status.offset = feed->offset + has_unsent;
-    feed->status.lacking = has_unsent;
-    if (rounds->sent.offset > feed->acked_offset)
-        feed->status.lacking += rounds->sent.offset - feed->acked_offset;
+    feed->status.lacking = rounds->sent.offset - rounds->reached.offset + has_unsent;
 }
 
 static void checkpoint_advance(struct rounds *rounds)
 {
     struct gf_feed *feed = rounds->feed;
 
-    if (feed->acked_offset < rounds->awaited.offset)
+    if (feed->acked_offset < rounds->awaited.offset || !gf_audit_has_passed(feed))
         return;
-    feed->status.synced_ns = rounds->awaited.time_ns;
+    rounds->reached = rounds->awaited;
     rounds->awaited = rounds->sent;
-    if (feed->acked_offset >= rounds->sent.offset)
-        feed->status.synced_ns = rounds->sent.time_ns;
-    else if (feed->terms.is_psync)
-        gf_resp_put_request(
-            &feed->out, GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
-}
-
-static void ping_if_due(struct rounds *rounds)
-{
-    uint64_t now_ns = rounds->feed->worker->core->now_ns;
-
-    if (now_ns - rounds->pinged_ns < PING_NS)
-        return;
-    rounds->pinged_ns = now_ns;
-    gf_resp_put_request(&rounds->feed->out, &GF_BYTES("PING"), 1);
+    if (rounds->reached.offset == rounds->sent.offset)
+        rounds->reached = rounds->sent;
+    else
+        gf_audit_ask(feed);
 }
 
 /* ---- a round --------------------------------------------------------------------------------- */
@@ -147,8 +138,9 @@ static bool round_run(struct rounds *rounds)
     if (age_ns < (int64_t)(start_ns - rounds->reported_ns))
         rounds->reported_ns = start_ns - (age_ns > 0 ? (uint64_t)age_ns : 0);
     rounds->sent.time_ns = earlier_of(rounds->reported_ns, postponed_ns);
+    rounds->sent.lacks_trees = feed->trees.size > 0;
     checkpoint_advance(rounds);
-    ping_if_due(rounds);
+    gf_feed_ping(feed);
     gf_feed_flush(feed);
     progress_show(rounds, age_ns >= 0 || postponed_ns != UINT64_MAX);
     return has_sent && age_ns >= 0;
@@ -166,6 +158,10 @@ static void rounds_run(struct rounds *rounds)
     gf_conn_log(feed->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
     feed->offset = feed->acked_offset = 0;
     feed->status.is_online = true;
+    gf_audit_begin(feed);
+    gf_resend_module_values(&rounds->resend);
+    gf_feed_flush(feed);
+    rounds->sent.offset = feed->offset;
     while (round_run(rounds) || gf_feed_await_replica(feed))
         continue;
 }
@@ -176,11 +172,13 @@ static void replica_serve(struct gf_feed *feed, struct gf_export_sources *source
         .feed = feed,
         .sources = sources,
         .reported_ns = feed->status.synced_ns,
+        .begun_ns = feed->status.synced_ns,
         .awaited.time_ns = feed->status.synced_ns,
+        .reached.time_ns = feed->status.synced_ns,
     };
 
     gf_resend_init(&rounds.resend, feed);
-    gf_export_snapshot_send(sources, &rounds.resend.postponed);
+    gf_export_snapshot_send(sources, &rounds.resend);
     rounds_run(&rounds);
     gf_resend_deinit(&rounds.resend);
 }
@@ -193,9 +191,8 @@ void gf_export_run(struct gf_feed *feed)
     (void)gf_query_ask(&query,
                        GF_QUERY_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
     gf_query_deinit(&query);
-    if (!feed->terms.is_file &&
-        feed->worker->core->now_ns < feed->worker->server->roster->barred_until_ns)
-        gf_feed_fail(feed, "a key had a value that Redis cannot hold, moments ago: see the log");
+    if (gf_feed_is_barred(feed))
+        gf_feed_fail(feed, "there was data that this Redis cannot hold, moments ago: see the log");
     gf_export_sources_open(&sources, feed);
     gf_export_snapshot_prepare(&sources);
     gf_export_sources_tap(&sources, feed->terms.is_file ? "guard" : "open");

@@ -9,8 +9,8 @@
 #include "protocol/rdb/writer.h"
 #include "shards/export/feed.h"
 #include "shards/export/fetch.h"
-#include "shards/export/key_queue.h"
 #include "shards/export/query.h"
+#include "shards/export/resend.h"
 #include "shards/export/sources.h"
 #include "shards/worker.h"
 
@@ -19,7 +19,7 @@
 
 struct snapshot {
     struct gf_fetch fetch;
-    struct gf_key_queue *postponed;
+    struct gf_resend *resend;
     uint32_t db; /* of the last key; UINT32_MAX before the first */
 };
 
@@ -108,20 +108,32 @@ static void libraries_write(struct gf_feed *feed, struct gf_bytes payload)
     gf_rdb_reader_deinit(&reader);
 }
 
-/* Returns false for a file, which has no later chance. */
-static bool key_postpone(struct snapshot *snapshot, const struct gf_fetched *fetched)
+/* Returns whether the key goes as a command later. A server survives one that it cannot take. */
+static bool key_postpone(struct gf_resend *resend, const struct gf_fetched *fetched)
 {
-    struct gf_feed *feed = snapshot->fetch.feed;
+    struct gf_feed *feed = resend->fetch.feed;
 
-    if (!snapshot->postponed)
-        gf_incident_log(feed->worker, GF_INCIDENT_REPLICA_LOST,
-                        "SYNC: Redis 8.8 and Valkey 9.1 cannot read a stream of database %u "
-                        "from this file; let them follow with REPLICAOF",
-                        fetched->db);
-    else if (!gf_key_queue_push(snapshot->postponed, fetched->db, fetched->key.name,
-                                feed->status.synced_ns))
+    if (fetched->reader.type == GF_RDB_MODULE_2 && gf_feed_is_for_server(feed)) {
+        resend->lacks_module_values[fetched->db] = true;
+        return true;
+    }
+    if (gf_rdb_is_portable(&fetched->reader))
+        return false;
+    if (!gf_key_queue_push(&resend->postponed, fetched->db, fetched->key.name,
+                           feed->status.synced_ns))
         gf_feed_fail(feed, "there is no memory for the name of a key");
-    return snapshot->postponed != NULL;
+    return true;
+}
+
+/* An auxiliary field, which loaders ignore, keeps a replica from timing out meanwhile. */
+static void filler_write(struct gf_feed *feed)
+{
+    if (feed->worker->core->now_ns - feed->status.heard_ns < NEWLINE_NS)
+        return;
+    gf_rdb_write_number(&feed->out, GF_RDB_AUX, 1);
+    gf_rdb_write_string(&feed->out, GF_BYTES("gofish-filler"));
+    gf_rdb_write_string(&feed->out, GF_BYTES(""));
+    gf_feed_flush(feed);
 }
 
 static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
@@ -131,8 +143,10 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 
     if (fetched->payload.size == 0)
         return;
-    if (!gf_rdb_is_portable(&fetched->reader) && key_postpone(snapshot, fetched))
+    if (snapshot->resend && key_postpone(snapshot->resend, fetched)) {
+        filler_write(feed);
         return;
+    }
     if (snapshot->db != fetched->db) {
         snapshot->db = fetched->db;
         gf_rdb_write_number(&feed->out, GF_RDB_DATABASE, 1);
@@ -141,12 +155,43 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
     gf_rdb_convert_to_record(&fetched->reader, feed->terms.rdb_version, fetched->key, &feed->out);
 }
 
+/* See counts.h. An older leader does not tell. */
+static int64_t count_ask(struct gf_feed *feed, struct gf_bytes subject)
+{
+    struct gf_query query = {.feed = feed};
+    int64_t count;
+
+    gf_query_add(&query, GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("COUNT"), subject));
+    gf_query_run(&query);
+    count = gf_resp_is(query.rest, ':') ? gf_resp_number(query.rest) : 0;
+    gf_query_deinit(&query);
+    return count;
+}
+
+/* A replica gets moved data afterwards, and a file cannot. */
+static void keys_write(struct snapshot *snapshot, struct gf_export_sources *sources)
+{
+    struct gf_feed *feed = sources->feed;
+    int64_t moves = feed->terms.is_file ? count_ask(feed, GF_BYTES("MOVES")) : 0;
+    int64_t changes = feed->terms.is_file ? count_ask(feed, GF_BYTES("CHANGES")) : 0;
+
+    for (uint32_t db = 0; db < feed->worker->settings.databases; db++)
+        gf_fetch_database(&snapshot->fetch, db);
+    if (!feed->terms.is_file)
+        return;
+    gf_export_sources_tap(sources, "poll");
+    if (count_ask(feed, GF_BYTES("CHANGES")) != changes &&
+        count_ask(feed, GF_BYTES("MOVES")) != moves)
+        gf_feed_fail(feed, "the file may lack what RENAME, LMOVE or the like have moved meanwhile; "
+                           "use CLIENT PAUSE, or gofish-backup");
+}
+
 static void file_write(struct gf_export_sources *sources, struct gf_bytes libraries,
-                       struct gf_key_queue *postponed)
+                       struct gf_resend *resend)
 {
     struct gf_feed *feed = sources->feed;
     struct snapshot snapshot = {
-        .fetch = {.feed = feed, .take = key_write}, .postponed = postponed, .db = UINT32_MAX};
+        .fetch = {.feed = feed, .take = key_write}, .resend = resend, .db = UINT32_MAX};
     uint64_t checksum = 0;
 
     gf_feed_flush(feed);
@@ -154,10 +199,8 @@ static void file_write(struct gf_export_sources *sources, struct gf_bytes librar
     gf_rdb_write_header(&feed->out, feed->terms.rdb_version);
     if (!feed->terms.omits_libraries)
         libraries_write(feed, libraries);
-    for (uint32_t db = 0; db < feed->worker->settings.databases && !feed->terms.omits_keys; db++)
-        gf_fetch_database(&snapshot.fetch, db);
-    if (feed->terms.is_file)
-        gf_export_sources_tap(sources, "poll");
+    if (!feed->terms.omits_keys)
+        keys_write(&snapshot, sources);
     gf_rdb_write_number(&feed->out, GF_RDB_END, 1);
     gf_feed_flush(feed);
     feed->checksum = NULL;
@@ -175,7 +218,7 @@ static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
 }
 
 /* No two feeds send the same bytes, so each has a replication id of its own. */
-void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_key_queue *postponed)
+void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_resend *resend)
 {
     struct gf_feed *feed = sources->feed;
     struct gf_query query = {.feed = feed};
@@ -192,7 +235,7 @@ void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_key_qu
     gf_chain_append(&feed->out, GF_BYTES("$EOF:"));
     gf_chain_append(&feed->out, mark);
     gf_chain_append(&feed->out, GF_BYTES("\r\n"));
-    file_write(sources, libraries, postponed);
+    file_write(sources, libraries, resend);
     gf_chain_append(&feed->out, mark);
     gf_feed_flush(feed);
     gf_query_deinit(&query);

@@ -2,7 +2,7 @@
 #pragma once
 
 struct gf_export_sources;
-struct gf_key_queue;
+struct gf_resend;
 
 /* gf_export_snapshot_prepare - chooses the RDB version. If the counts of keys suggest that the
  * replica cannot take them, it finds out now, while the replica can still be told why. */
@@ -10,6 +10,6 @@ void gf_export_snapshot_prepare(struct gf_export_sources *sources);
 
 /* gf_export_snapshot_send - with the reply to SYNC or PSYNC.
  *
- * postponed  takes the keys that fail gf_rdb_is_portable; NULL: they are in the file too
+ * resend     takes the keys at which a replica might exit while it loads; NULL for a file
  */
-void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_key_queue *postponed);
+void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_resend *resend);

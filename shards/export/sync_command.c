@@ -10,6 +10,7 @@
 #include "shards/clients/conn_log.h"
 #include "shards/clients/envelope.h"
 #include "shards/export/catch_up.h"
+#include "shards/export/counts.h"
 #include "shards/export/feed.h"
 #include "shards/export/rounds.h"
 #include "shards/export/tap.h"
@@ -117,6 +118,7 @@ static bool ip_take(struct gf_feed_terms *terms, struct gf_bytes value)
 static bool capability_take(struct gf_feed_terms *terms, struct gf_bytes value)
 {
     terms->takes_eof |= gf_bytes_is(value, "eof");
+    terms->takes_psync2 |= gf_bytes_is(value, "psync2");
     if (gf_bytes_is(value, "rdb-channel-repl"))
         terms->rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
     return true;
@@ -158,6 +160,7 @@ static void ack_run(struct gf_exec *x, struct gf_export *state, struct gf_bytes 
         return;
     }
     state->feed->has_acked = true;
+    gf_audit_note_ack(&state->feed->audit, state->feed->acked_offset);
     gf_reply_ok(x->reply);
 }
 
@@ -226,6 +229,10 @@ static bool option_apply(struct gf_exec *x, struct gf_bytes name, struct gf_byte
 
 static void replconf(struct gf_exec *x)
 {
+    if (x->args->count == 3 && gf_bytes_is(x->args->words[1], "COUNT")) {
+        gf_export_count(x, x->args->words[2]);
+        return;
+    }
     if (gf_session_of(x)->queued) {
         refuse(x, "REPLCONF is not allowed in a transaction");
         return;

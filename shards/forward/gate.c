@@ -91,7 +91,8 @@ static void change_role(struct gf_gate *gate, enum gf_role role)
     case GF_ROLE_LEADER:
         break;
     case GF_ROLE_FOLLOWER:
-        gf_pause_end(worker); /* CLIENT UNPAUSE would go to the new leader */
+        gf_pause_end(worker); /* held requests go to the new leader */
+        gf_pause_apply_settings(worker);
         break;
     case GF_ROLE_YIELDING:
         sweep_fired(&gate->sweep);

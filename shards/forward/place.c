@@ -108,7 +108,8 @@ static enum gf_place of_watch(const struct request *r)
 /* A feed runs on the node that has the replica, and taps the leader (export/tap.h). */
 static enum gf_place of_replconf(const struct request *r)
 {
-    return leader_if(r->count > 1 && gf_bytes_is(r->words[1], "tap"));
+    return leader_if(r->count > 1 &&
+                     (gf_bytes_is(r->words[1], "tap") || gf_bytes_is(r->words[1], "count")));
 }
 
 /* A client must see its own CONFIG SET, which this node may not have applied yet. */

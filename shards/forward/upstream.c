@@ -26,6 +26,7 @@ static void placeholder_begin(struct gf_upstream *upstream)
 
     GF_ASSERT(conn->requests_count == 0);
     upstream->placeholder = gf_request_acquire(conn->worker, conn);
+    upstream->placeholder->command = NULL;
     upstream->worker->gate->placeholders_count++;
     gf_list_push_back(&conn->requests, &upstream->placeholder->link);
     conn->requests_count++;

@@ -245,7 +245,7 @@ static void pause_put(struct gf_chain *out, const struct gf_worker *worker)
 {
     uint64_t now_ms = gf_core_now_ms(worker->core);
 
-    if (worker->pause.until_ms <= now_ms)
+    if (worker->pause.until_ms <= now_ms || worker->settings.client_pause_status[0])
         return;
     gf_resp_put_header(out, '*', 4);
     gf_resp_put_word(out, GF_BYTES("CLIENT"));

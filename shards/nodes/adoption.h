@@ -1,7 +1,7 @@
 /* Runs the cluster's shared commands (placement/shared.h) on this node, over a circuit to itself.
  *
- * Scripts and a pause of clients are not in that list: they last only while some node runs. So a
- * node that has its first map asks another one for its *heritage*, the commands that make them.
+ * Scripts are not in that list, nor is a pause of clients from before version 3. So a node that has
+ * its first map asks another one for its *heritage*, the commands that make them.
  */
 #pragma once
 

@@ -167,7 +167,8 @@ static enum gf_admission_verdict check_paused(struct gf_admission *a)
     if (a->worker->pause.writes_only && !a->conn->transaction &&
         (a->command->traits & GF_RUNS_SCRIPT))
         return GF_ADMIT_GO; /* that depends on the script's flags */
-    if (!gf_pause_applies(a->worker, a->command, flags_of(a)))
+    if (!gf_pause_applies(a->worker, a->command, flags_of(a)) ||
+        gf_pause_spares(a->conn, a->command))
         return GF_ADMIT_GO;
     gf_pause_hold(a->conn);
     return GF_ADMIT_LATER;
@@ -300,7 +301,7 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
 {
     size_t size = 0;
 
-    if (a->command->flags & GF_NO_MULTI) {
+    if ((a->command->flags & GF_NO_MULTI) || gf_source_mode_is_order(a)) {
         gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
         return GF_ADMIT_REFUSE;
     }

@@ -11,6 +11,7 @@ struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_rep
 {
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
+    request->command = NULL;
     gf_reply_init_budgeted(ret_reply, &request->reply, conn->session.resp, gf_conn_budget(conn));
     return request;
 }

@@ -56,3 +56,10 @@ enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a)
     gf_reply_error(a->reply, why);
     return GF_ADMIT_REFUSE;
 }
+
+bool gf_source_mode_is_order(const struct gf_admission *a)
+{
+    return (a->command->flags & GF_ADMIN) &&
+           (gf_bytes_is(a->words[0], "REPLICAOF") || gf_bytes_is(a->words[0], "SLAVEOF")) &&
+           (a->worker->settings.replicaof[0] || !gf_bytes_is(a->words[1], "NO"));
+}

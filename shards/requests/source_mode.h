@@ -12,3 +12,7 @@ enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a);
 /* gf_source_mode_is_stale - that user writes for a source that another node has taken over. A job
  * asks again after it has waited. */
 bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user);
+
+/* gf_source_mode_is_order - a REPLICAOF that would change something. It aborts its transaction, in
+ * which a Sentinel also sends CLIENT KILL. */
+bool gf_source_mode_is_order(const struct gf_admission *a);

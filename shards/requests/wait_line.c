@@ -150,6 +150,26 @@ bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_p
     return line && line_is_busy(line);
 }
 
+static void line_note_if_busy(void *is_busy, struct gf_key_node *node)
+{
+    *(bool *)is_busy |= line_is_busy(line_of(node));
+}
+
+bool gf_waiters_have_turns(const struct gf_worker *worker)
+{
+    bool is_busy = false;
+
+    for (uint32_t i = 0; i < worker->owned_count && !is_busy; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (partition->owner == worker->core->id)
+            gf_key_table_visit(&partition->waited, line_note_if_busy, &is_busy);
+        else
+            is_busy = partition->waited_known > 0;
+    }
+    return is_busy;
+}
+
 static void line_count_if_needed(void *context, struct gf_key_node *node)
 {
     *(uint64_t *)context += line_of(node)->needs_key > 0;

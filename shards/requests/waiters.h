@@ -99,6 +99,9 @@ void gf_waiters_ran(struct gf_worker *worker, struct gf_request *request);
 struct gf_wait *gf_waiters_wait_in_slices(const struct gf_request *request);
 void gf_waiters_ran_in_slices(struct gf_worker *worker, struct gf_request *request);
 
+/* gf_waiters_have_turns - a line of this core's partitions may not have been served to its end. */
+bool gf_waiters_have_turns(const struct gf_worker *worker);
+
 /* gf_waiters_serve - the slow half of gf_waiters_after. */
 void gf_waiters_serve(struct gf_worker *worker);
 

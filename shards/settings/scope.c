@@ -13,6 +13,7 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, loglevel),
     offsetof(struct gf_settings, export_rdb_version),
     offsetof(struct gf_settings, export_databases),
+    offsetof(struct gf_settings, export_skip_trees),
     offsetof(struct gf_settings, cluster_announce_ip),
     offsetof(struct gf_settings, cluster_announce_port),
     offsetof(struct gf_settings, cluster_announce_tls_port),
@@ -37,6 +38,8 @@ bool gf_settings_is_indexes(const struct gf_option *row)
 
 bool gf_settings_is_shared(const struct gf_option *row)
 {
+    if (row && row->offset == offsetof(struct gf_settings, client_pause_status))
+        return true;
     if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
         return gf_settings_is_users(row) || gf_settings_is_indexes(row) ||
                gf_settings_is_of_source(row); /* commands change them */

@@ -609,6 +609,12 @@ bool gf_blocked_is_counted(const struct gf_conn *conn)
            conn->remote->blocked->state != AWAY;
 }
 
+bool gf_blocked_may_write(const struct gf_blocked *blocked)
+{
+    return (blocked->command->flags & GF_WRITE) && blocked->state != AWAY &&
+           (blocked->state != SLEEPING || blocked->is_woken);
+}
+
 bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end)
 {
     struct gf_blocked *blocked = conn->remote ? conn->remote->blocked : NULL;

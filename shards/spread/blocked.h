@@ -21,6 +21,7 @@
 #include "core/bytes.h"
 #include "shards/requests/waiters.h"
 
+struct gf_blocked;
 struct gf_command;
 struct gf_remote;
 struct gf_waiter;
@@ -41,6 +42,9 @@ void gf_blocked_pass(struct gf_conn *conn, const struct gf_bytes *words, uint32_
 /* gf_blocked_is_counted - in blocked_clients, on any kind of server. A client counts once: on the
  * node where it blocks, or on its own if it has scouts. */
 bool gf_blocked_is_counted(const struct gf_conn *conn);
+
+/* gf_blocked_may_write - it may take a value without a further turn in a line. */
+bool gf_blocked_may_write(const struct gf_blocked *blocked);
 
 /* gf_blocked_end - CLIENT UNBLOCK. false: it does not wait on this node. */
 bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end);

@@ -10,6 +10,7 @@
 #include "shards/settings/scope.h"
 #include "shards/spread/listeners.h"
 #include "shards/spread/locks.h"
+#include "shards/spread/pause_call.h"
 #include "shards/spread/round.h"
 #include "shards/spread/state.h"
 #include "shards/spread/watches.h"
@@ -257,6 +258,14 @@ static void need_all(struct span *span)
     gf_call_reply_with(span->call, span->own);
 }
 
+static void pause_all(struct span *span)
+{
+    if (gf_pause_is_shared(span->batch->hold.worker))
+        gf_pause_call_share(span->batch, span->call);
+    else
+        need_all(span);
+}
+
 static void ask_leader(struct span *span)
 {
     const struct gf_cluster_map *map = &span->batch->hold.worker->directory->map;
@@ -295,6 +304,12 @@ static bool sets_shared(const struct gf_conn *conn, const struct gf_bytes *words
 {
     (void)conn;
     return gf_config_set_is_shared(words, count);
+}
+
+static bool asks_count(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    (void)conn;
+    return count == 3 && gf_bytes_is(words[1], "COUNT");
 }
 
 static bool has_logs(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -357,8 +372,8 @@ static const struct row {
     {.name = "PUBSUB", .subcommand = "NUMPAT", .run = count_patterns, .is_per_port = true},
     {.name = "CLIENT", .subcommand = "UNBLOCK", .run = add_up},
     {.name = "CLIENT", .subcommand = "KILL", .run = add_up, .applies = kills_elsewhere},
-    {.name = "CLIENT", .subcommand = "PAUSE", .run = tell_all},
-    {.name = "CLIENT", .subcommand = "UNPAUSE", .run = tell_all},
+    {.name = "CLIENT", .subcommand = "PAUSE", .run = pause_all, .check = adoption_await},
+    {.name = "CLIENT", .subcommand = "UNPAUSE", .run = pause_all},
     {.name = "CLIENT", .subcommand = "TRACKING", .run = track, .check = track_check},
     {.name = "SCRIPT", .subcommand = "LOAD", .run = tell_all},
     {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
@@ -381,6 +396,7 @@ static const struct row {
     {.name = "FT.ALIASDEL", .run = propose, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+    {.name = "REPLCONF", .run = add_up, .applies = asks_count},
     {.name = "REPLICAOF", .run = ask_leader},
     {.name = "SLAVEOF", .run = ask_leader},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},

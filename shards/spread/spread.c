@@ -19,6 +19,7 @@
 #include "shards/spread/locks.h"
 #include "shards/spread/missed_events.h"
 #include "shards/spread/participant.h"
+#include "shards/spread/quiescence.h"
 #include "shards/spread/route.h"
 #include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
@@ -66,6 +67,7 @@ static const struct {
     {"@ask", gf_doubt_answer},
     {"@part", gf_testimony_answer},
     {"@wish", gf_wishes_receive},
+    {"@writes", gf_quiescence_answer},
     {"@scout", gf_blocked_scout},
     {"@pass", gf_blocked_pass},
     {"@invalidate", gf_listeners_invalidate},
@@ -77,6 +79,7 @@ bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t
 {
     for (size_t i = 0; i < GF_COUNT(steps); i++) {
         if (gf_bytes_equal(words[0], gf_bytes_of(steps[i].name))) {
+            conn->session.last_command = NULL; /* of an earlier user of the circuit */
             steps[i].run(conn, words, count);
             return true;
         }

@@ -117,6 +117,14 @@ static enum gf_wish_result settings_share(struct gf_batch *batch, const struct g
     return result;
 }
 
+bool gf_wishes_set(struct gf_batch *batch, struct gf_bytes name, struct gf_bytes value)
+{
+    struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), name, value};
+    struct gf_call set = {.words = words, .words_count = GF_COUNT(words)};
+
+    return settings_share(batch, &set, 0) == GF_WISH_DONE;
+}
+
 static enum gf_wish_result library_share(struct gf_batch *batch, struct gf_bytes name,
                                          const struct gf_bytes *words, uint32_t count)
 {

@@ -17,5 +17,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
 void gf_wishes_propose(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
                        uint64_t known_version);
 
+/* gf_wishes_set - a shared option. Returns whether all serving nodes have the value. */
+bool gf_wishes_set(struct gf_batch *batch, struct gf_bytes name, struct gf_bytes value);
+
 /* gf_wishes_receive - on any core of any node. */
 void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);

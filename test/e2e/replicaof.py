@@ -8,6 +8,7 @@ redis-benchmark sends meanwhile, and GF_VALUE_MB the size of the large string.
 import contextlib
 import itertools
 import os
+import select
 import socket
 import socketserver
 import subprocess
@@ -106,24 +107,42 @@ class Mock:
         self.listener.settimeout(WAIT_S * PATIENCE)
         self.link = None
         self.offset = 1
+        self.about = b""   # further lines of its INFO
 
     def close(self):
         self.listener.close()
         if self.link:
             self.link.close()
 
+    def answer(self):
+        """Answers a new connection up to a PSYNC. Gives the connection, and that request if it comes."""
+        link = resp.Client.__new__(resp.Client)
+        link.sock, link.buffer, link.offset = self.listener.accept()[0], bytearray(), 0
+        link.sock.settimeout(WAIT_S * PATIENCE)
+        text = b"cluster_enabled:0\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n%s" % (
+            b"a" * 40, self.offset, self.about)
+        with contextlib.suppress(resp.Closed):
+            while (words := resp.plain(link.read()))[0] != b"PSYNC":
+                link.send_raw(b"$%d\r\n%s\r\n" % (len(text), text) if words[0] == b"INFO" else b"+OK\r\n")
+            return link, words
+        link.close()
+        return None, None
+
     def accept(self):
         """Answers all up to a PSYNC, and gives that."""
+        if self.link:
+            self.link.close()
         while True:
-            if self.link:
-                self.link.close()
-            self.link = resp.Client.__new__(resp.Client)
-            self.link.sock, self.link.buffer, self.link.offset = self.listener.accept()[0], bytearray(), 0
-            self.link.sock.settimeout(WAIT_S * PATIENCE)
-            with contextlib.suppress(resp.Closed):
-                while (words := resp.plain(self.link.read()))[0] != b"PSYNC":
-                    self.link.send_raw(b"$17\r\ncluster_enabled:0\r\n" if words[0] == b"INFO" else b"+OK\r\n")
+            self.link, words = self.answer()
+            if words:
                 return words
+
+    def try_cut_over(self, server):
+        with server.client(WAIT_S) as client:
+            client.send("REPLICAOF", "NO", "ONE")
+            while self.listener in select.select([self.listener, client.sock], [], [], WAIT_S * PATIENCE)[0]:
+                self.answer()
+            return client.read()
 
     def begin(self, server, file=snapshot(), header=None):
         order(server, "127.0.0.1", self.port)
@@ -175,8 +194,7 @@ class Case(unittest.TestCase):
         mock.apply("APPEND old b", "PERSIST old", "HINCRBY h f 1", "HPERSIST h FIELDS 1 f", "XADD x 2-1 f v",
                    "PERSIST x", *(f"RPOPLPUSH l{i} all" for i in range(8)),
                    *(f"RENAME l{i} m{i}" for i in range(8)), "MULTI", *(f"PERSIST m{i}" for i in range(8)), "EXEC")
-        mock.close()
-        order(server, "NO", "ONE")
+        self.assertTrue(eventually(lambda: mock.try_cut_over(server) == resp.OK, WAIT_S))
         self.check_revived(server)
 
     def check_revived(self, server):
@@ -316,6 +334,31 @@ class OneNode(Case):
             call(source, "ACL", "SETUSER", "default", "+psync")
             self.cut_over(self.server, source)
 
+    def test_a_source_that_is_gone_is_not_cut_over(self):
+        with start_source(SOURCE) as source:
+            follow(self.server, source)
+        wait_for(self.server, state="reconnecting")
+        self.assertRegex(call(self.server, "REPLICAOF", "NO", "ONE").value, b"cannot be reached.*NO WAIT")
+
+    def test_a_replica_is_only_as_current_as_its_primary_says(self):
+        with start_source(SOURCE) as primary, primary.client() as client, \
+                start_source(SOURCE, "--replicaof", "127.0.0.1", primary.port) as source:
+            follow(self.server, source)
+            client.pipeline([line.split() for line in
+                             ("ACL SETUSER default -psync -sync", "CLIENT KILL TYPE replica", "SET last 1")])
+            self.assertTrue(call(self.server, "REPLICAOF", "NO", "ONE").is_error())
+            client.call("ACL", "SETUSER", "default", "+@all")
+            self.cut_over(self.server, primary)
+
+    def test_sentinels_neither_find_it_nor_kill_its_clients(self):
+        with start_source(SOURCE) as source, self.server.client() as sentinel, self.server.client() as client:
+            follow(self.server, source)
+            self.assertIn(",port=0,", info(source)["slave0"])
+            self.cut_over(self.server, source)
+            lines = "MULTI", f"SLAVEOF 127.0.0.1 {source.port}", "CLIENT KILL TYPE normal", "EXEC"
+            self.assertIn(b"EXECABORT", sentinel.pipeline([line.split() for line in lines])[-1].value)
+            self.assertEqual(client.call("INCR", "mine").value, 2)
+
     def test_a_waiting_cut_over_loses_its_client_and_is_forced(self):
         with start_source(SOURCE) as source, self.server.client() as client:
             follow(self.server, source)
@@ -442,6 +485,37 @@ class Mocked(Case):
         mock.send(resp.encode(["FT._DROPINDEXIFX", "i", "DD"]))
         wait_for(self.server, state="stopped", error="does not know")
 
+    def test_documents_change_by_the_rules_of_the_source(self):
+        for about, emptied in ((b"redis_version:8.2.0", None), (b"redis_version:7.2.4", b"{}"),
+                               (b"redis_version:8.0.0\r\nmodule:name=ReJSON,ver=20809,api=1", b"{}")):
+            mock = self.mock()
+            mock.about = about
+            mock.begin(self.server)
+            mock.apply('JSON.SET cart $ {"a":1}', "JSON.MSET one $ 1 cart $.no.parent 1", "MULTI",
+                       "JSON.MSET cart $.no.parent 1 two $ 2", "JSON.DEL cart $.a", "EXEC")
+            self.assertEqual(resp.plain(call(self.server, "JSON.MGET", "one", "two", "cart", ".")),
+                             [b"1", b"2", emptied])
+        self.assertEqual(mock.try_cut_over(self.server), resp.OK)
+        self.server.end()
+        self.server.restart()
+        self.assertEqual(call(self.server, "JSON.GET", "cart").value, b"{}")
+
+    def test_a_renamed_command_comes_by_either_name(self):
+        with start_server("--renamed-commands", "SETEX put MULTI begin", *PATIENT) as server:
+            mock = self.mock()
+            mock.begin(server)
+            mock.apply("begin", "put a 9000 1", "SETEX b 9000 1", "EXEC")
+            self.assertEqual(call(server, "EXISTS", "a", "b").value, 2)
+
+    def test_a_source_that_its_sentinels_have_replaced_is_not_cut_over(self):
+        hello = "PUBLISH __sentinel__:hello 127.0.0.1,26379,id,9,shop,127.0.0.1,"
+        for later, expected in ("1,5", b"OK"), ("2,4", b"OK"), ("2,6", b"another primary"):
+            mock = self.mock()
+            mock.begin(self.server)
+            mock.apply(hello + "1,5", hello + later)
+            wait_for(self.server, state="following")
+            self.assertIn(expected, mock.try_cut_over(self.server).value)
+
     def test_suggestions_are_keys_and_no_index(self):
         mock = self.mock()
         mock.begin(self.server, snapshot())
@@ -460,7 +534,8 @@ class Mocked(Case):
         order(self.server, "127.0.0.1", self.server.port)
         wait_for(self.server, state="stopped", error="it is a go-fish")
         order(self.server, "127.0.0.1", free_port())
-        self.assertEqual(call(self.server, "SLAVEOF", "NO", "ONE"), resp.OK)
+        self.assertIn(b"not complete", call(self.server, "SLAVEOF", "NO", "ONE").value)
+        self.assertEqual(call(self.server, "SLAVEOF", "NO", "WAIT"), resp.OK)
         self.assertEqual(call(self.server, "INCR", "mine").value, 2)
 
     def test_an_unfinished_copy_is_not_cut_over(self):

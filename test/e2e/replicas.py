@@ -322,6 +322,53 @@ class Refusals(Case):
         self.assertFalse(link.read_until_closed(1 << 30).endswith(mark))
         master.wait_log("after a SWAPDB")
 
+    def test_a_move_fails_a_file_and_other_writes_do_not(self):
+        master = self.start("--durability", "none")
+        write(master, *(("SET", i, "v" * 100000) for i in range(400)))
+        for words, is_whole in (("SET", "a", 1), True), (("RENAME", "a", "b"), False):
+            link = self.ask(master, "rdb-only", 1)
+            link.read()
+            mark = link._line().removeprefix(b"$EOF:")
+            while len(link.buffer) < 100000:   # the walk has begun
+                link._receive()
+            write(master, words)
+            self.assertEqual(link.read_until_closed(1 << 30).endswith(mark), is_whole)
+
+    def test_a_stream_that_servers_pack_differently_fails_a_file(self):
+        master = self.start()
+        write(master, ("XADD", "events", "*", "f", "v" * 16378))
+        self.assertNotIn(b"vvv", self.ask(master, "rdb-only", 1).read_until_closed())
+        master.wait_log("key 'events'")
+
+    def test_a_replica_that_refuses_a_write_does_not_count(self):
+        for program in ("redis-server", *NEWEST):
+            for requests in ([("JSON.SET", "doc", "$", 1)], [("SELECT", 5), ("SET", "k", 1)], [("FLUSHDB",)]):
+                master = self.start()
+                self.follow(master, "--databases", 5, "--rename-command", "FLUSHDB", "other", program=program)
+                self.catch_up(master)
+                write(master, *requests)
+                self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
+                master.wait_log("has refused a write")
+
+    def test_a_replica_outlives_a_value_that_it_lacks_the_module_for(self):
+        master, other = self.start(), self.start()
+        write(master, ("SELECT", 2), *(("BF.ADD", i, "a") for i in range(5)))
+        replica = self.follow(master, program="valkey-server")
+        master.wait_log("has refused a write")
+        self.assertEqual(info(replica, "stats")["unexpected_error_replies"], "5")
+        write(replica, ("REPLICAOF", "127.0.0.1", other.port))
+        self.catch_up(other)   # its earlier faults do not count
+        write(other, ("JSON.SET", "doc", "$", 1))
+        other.wait_log("has refused a write")
+
+    def test_a_replica_that_cannot_be_checked_follows_and_does_not_count(self):
+        master = self.start()
+        replica = self.follow(master, "--rename-command", "EVAL", "other")
+        master.wait_log("cannot be checked")
+        write(master, ("SET", "k", 1))
+        self.assertTrue(eventually(lambda: replica.call("GET", "k").value == b"1", 30))
+        self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
+
     def test_a_replica_that_does_not_read_holds_little_memory(self):
         master = self.start("--client-output-buffer-limit", "replica 64kb 0 0", "--durability", "none")
         write(master, *(("SET", i, "v" * 100000) for i in range(400)))

@@ -15,6 +15,9 @@ const struct gf_bytes fuzz_seeds[] = {
              "MULTI\nREPLCONF tap open\nEXEC\nSUBSCRIBE x\nMONITOR\nBLPOP l 0.1\nQUIT\n"),
     GF_BYTES("24REPLCONF capa eof capa rdb-channel-repl\n" KEYS
              "PSYNC ? -1\nREPLCONF ACK 0\nBLPOP l 0.1\n" KEYS "SHUTDOWN\n"),
+    GF_BYTES(
+        "15JSON.SET d $ 1\nREPLCONF COUNT MOVES\nREPLCONF listening-port 7 capa eof capa psync2\n"
+        "PSYNC ? -1\nREPLCONF ACK 0\nREPLCONF CATCH-UP 90\nREPLCONF ACK 999999\n" KEYS),
     {0},
 };
 

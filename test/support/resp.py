@@ -176,7 +176,7 @@ class Client:
 
     def read_until_closed(self, limit=1 << 24):
         """Everything that is left until the server closes, as bytes."""
-        data = bytes(self.buffer[self.offset:])
+        data = self.buffer[self.offset:]
         self.buffer.clear()
         self.offset = 0
         while len(data) < limit:
@@ -187,7 +187,7 @@ class Client:
             if not more:
                 break
             data += more
-        return data
+        return bytes(data)
 
     def is_closed(self, timeout=0.0):
         """True when the server has closed (waits up to `timeout` seconds for it)."""

@@ -1,0 +1,98 @@
+#!/usr/bin/python3
+"""When CLIENT PAUSE has answered, each write is done or held: on all nodes, and through a failover."""
+
+import contextlib
+import unittest
+
+from cluster_nodes import Cluster
+from spread_nodes import Spread, info
+from support import resp
+from support.fixture import eventually, run
+from support.resp import OK, number
+
+WORKERS = 60
+WAIT_S = 90
+
+
+def insist(node, *words):
+    """The first reply that is no error. An election may refuse a request, or close its connection."""
+    replies = []
+
+    def attempt():
+        with contextlib.suppress(resp.Closed), node.client(WAIT_S) as client:
+            replies.append(client.call(*words))
+        return replies and not replies[-1].is_error()
+
+    assert eventually(attempt, WAIT_S), replies[-1:]
+    return replies[-1]
+
+
+def blocked_count(cluster):
+    return sum(int(info(node, "clients").get("blocked_clients", 0)) for node in cluster if node.runs())
+
+
+class Pause(unittest.TestCase):
+    def check_moves_end_first(self, cluster):
+        workers = [self.enterContext(cluster[i % 3].client(WAIT_S)) for i in range(WORKERS)]
+        for i, worker in enumerate(workers):
+            worker.send("BLMOVE", "queue", f"job:{i}", "LEFT", "LEFT", 0)
+        self.assertTrue(eventually(lambda: blocked_count(cluster) == WORKERS, WAIT_S))
+        with cluster[1].client(WAIT_S) as client:
+            self.assertEqual(client.pipeline([("RPUSH", "queue", *range(WORKERS - 3)),
+                                              ("CLIENT", "PAUSE", 3_600_000, "WRITE"), ("LLEN", "queue")]),
+                             [number(WORKERS - 3), OK, number(0)])
+        for worker in workers:
+            worker.close()
+        self.assertTrue(eventually(lambda: blocked_count(cluster) == 0, WAIT_S))
+
+    def check_writes_are_held(self, cluster):
+        nodes = [node for node in cluster if node.runs()]
+        writers = [self.enterContext(node.client(WAIT_S)) for node in nodes]
+        for node, writer in zip(nodes, writers):
+            insist(node, "GET", "count")
+            writer.send("INCR", "count")
+        self.assertTrue(eventually(lambda: blocked_count(cluster) == len(writers), WAIT_S))
+        self.assertIsNone(insist(nodes[0], "GET", "count").value)
+        insist(nodes[0], "CLIENT", "PAUSE", 3_600_000, "ALL")
+        insist(nodes[1], "CLIENT", "UNPAUSE")
+        self.assertEqual(sorted(writer.read().value for writer in writers), list(range(1, len(writers) + 1)))
+
+    def test_one_leader(self):
+        with Cluster(cores=2, election_ms=3000) as cluster:
+            cluster.wait_ready()
+            self.assertTrue(eventually(lambda: all(info(node, "replication")["cluster_version"] not in "012"
+                                                   for node in cluster), WAIT_S))
+            self.check_moves_end_first(cluster)
+            leader = cluster.wait_leader()
+            leader.kill()
+            cluster.wait_leader(other_than=leader, timeout=WAIT_S)
+            self.check_writes_are_held(cluster)
+
+    def test_spread_with_a_node_that_misses_it(self):
+        with Spread(cores=(2, 1, 1), partitions=8, copies_count=3, election_ms=2000) as cluster:
+            cluster.wait_settled()
+            self.check_moves_end_first(cluster)
+            insist(cluster[0], "CLIENT", "UNPAUSE")
+            asked, absent = cluster.others(cluster.map_leader())
+            absent.pause()
+            insist(asked, "CLIENT", "PAUSE", 3_600_000, "WRITE")
+            absent.resume()
+            cluster.wait_settled()
+            self.check_writes_are_held(cluster)
+
+    def test_a_script_on_another_node_ends_first(self):
+        script = ("redis.call('SET', KEYS[1], 0) for i = 1, 3e7 do end "
+                  "return redis.call('INCR', KEYS[1])")
+        with Spread("--busy-reply-threshold", 1, partitions=8, election_ms=3000) as cluster:
+            cluster.wait_settled()
+            key = cluster.key_on(cluster[1])
+            with cluster[1].client(WAIT_S) as client:
+                cluster[1].call("CONFIG", "RESETSTAT")
+                client.send("EVAL", script, 1, key)
+                self.assertTrue(eventually(lambda: "cmdstat_set" in info(cluster[1], "commandstats"), WAIT_S))
+                insist(cluster[0], "CLIENT", "PAUSE", 3_600_000, "WRITE")
+                self.assertIn("cmdstat_incr", info(cluster[1], "commandstats"))
+
+
+if __name__ == "__main__":
+    run()
