@@ -1,9 +1,9 @@
 # Programs for users come first: they are all there is here in a build without tests.
-add_library(tools_client STATIC about.c client.c client_tls.c progress.c)
+add_library(tools_client STATIC about.c client.c client_tls.c progress.c server_facts.c)
 target_include_directories(tools_client PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(tools_client PUBLIC gf_protocol PRIVATE OpenSSL::SSL)
 add_executable(rdb_import rdb_import.c)
-add_executable(rdb_export rdb_export.c rdb_file.c old_dump.c)
+add_executable(rdb_export rdb_export.c rdb_file.c rdb_losses.c old_dump.c)
 target_link_libraries(rdb_export PRIVATE gf_modules)
 foreach(direction import export)
   set_target_properties(rdb_${direction} PROPERTIES OUTPUT_NAME rdb-${direction})

@@ -7,6 +7,7 @@
 
 #include "core/text.h"
 #include "tools/compare_digest.h"
+#include "tools/server_facts.h"
 
 #define NODES_MAX 1000
 
@@ -130,13 +131,11 @@ void side_open(struct side *side, bool is_quiet)
 {
     struct side_node address = address_parse(side->name);
     struct side_node seed = address;
-    struct client_element info;
 
     side->nodes = calloc(NODES_MAX, sizeof(*side->nodes));
     GF_ASSERT(side->nodes != NULL);
     node_open(&seed, side->options, is_quiet);
-    info = checked(&seed, node_call(&seed, "INFO", "server"));
-    if (says(info, "_mode:cluster") && !says(info, "gofish_version:")) {
+    if (server_facts_ask(&seed.client).is_redis_cluster) {
         for (int64_t n = checked(&seed, node_call(&seed, "CLUSTER", "SLOTS")).number; n > 0; n--)
             range_read(side, &seed);
     }
@@ -176,9 +175,10 @@ bool side_select(struct side *side, uint32_t database)
 
 uint64_t side_functions(struct side *side)
 {
+    bool has_libraries = server_facts_ask(&side->nodes->client).has_libraries;
     struct client_element reply = node_call(side->nodes, "FUNCTION", "DUMP");
 
-    if (reply.type == '-' && says(reply, "unknown command"))
+    if (reply.type == '-' && !has_libraries && says(reply, "unknown command"))
         return DIGEST_NOTHING;
     return digest_of_functions(checked(side->nodes, reply).text);
 }

@@ -14,6 +14,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/streams/stream_rdb.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/convert.h"
 #include "protocol/rdb/document.h"
@@ -26,8 +27,9 @@
 #include "tools/old_dump.h"
 #include "tools/progress.h"
 #include "tools/rdb_file.h"
+#include "tools/rdb_losses.h"
+#include "tools/server_facts.h"
 
-#define DATABASES_MAX 1024
 /* Keys read at once. All their answers wait in the server, which allows 1 GB (and the client that
  * takes more is cut off): the larger values are, the fewer. */
 #define PAGE_KEYS_MAX 128
@@ -45,10 +47,12 @@ static const char usage[] =
     "(default),\n"
     "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, also JSON and Bloom filters\n"
+    "  --accept LIST      write the file in spite of these, separated by commas: trees,\n"
+    "                     field-expiry, stream-marks, old-streams, moves\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
-    "Each key is as it was at one moment, but not all keys at the same one. Fields of hashes\n"
-    "keep their expiry with --version 12 or 80 only. Trees of the REV commands are left out.\n"
+    "Each key is as it was at one moment, but not all keys at the same one. What the file\n"
+    "cannot hold ends the export, with the name by which --accept allows it.\n"
     "status: 0 the file is complete, 1 there is none, 2 wrong arguments\n";
 
 struct export
@@ -67,9 +71,9 @@ struct export
     uint64_t keys;
     uint64_t libraries;
     uint64_t modules;
-    uint64_t trees;
-    uint64_t expiring_hashes; /* whose fields have lost their expiry */
-    uint32_t page_keys;       /* wanted */
+    struct rdb_losses losses;
+    struct server_facts facts;
+    uint32_t page_keys; /* wanted */
 };
 
 /* What is asked of a key before and after its value. */
@@ -93,12 +97,28 @@ static void request_add(struct export *export, const char *command, struct gf_by
     gf_rdb_request_end(&export->requests);
 }
 
+static struct client_element ask(struct export *export, const char *command, struct gf_bytes word)
+{
+    request_add(export, command, word);
+    client_send(&export->client, &export->requests.chain);
+    return client_read(&export->client);
+}
+
 static _Noreturn void key_fail(struct gf_bytes key, struct gf_bytes why)
 {
     char text[CLIENT_QUOTED_MAX + 4];
 
     client_fail(CLIENT_FAILED, "DUMP of key '%s': %.*s", client_quote(key, text), (int)why.size,
                 why.data);
+}
+
+static bool has_stream_marks(const struct gf_rdb_reader *reader)
+{
+    struct gf_bytes mark = GF_BYTES(GF_STREAM_ANNEX_END);
+
+    return gf_rdb_value_kind(reader) == GF_RDB_KIND_STREAM &&
+           (size_t)(reader->cursor.end - reader->cursor.at) > mark.size &&
+           memcmp(reader->cursor.end - mark.size, mark.data, mark.size) == 0;
 }
 
 static void key_write(struct export *export, struct gf_bytes key, int64_t expire_ms)
@@ -109,7 +129,11 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
     if (!gf_rdb_payload_open(&reader, payload, NULL))
         key_fail(key, GF_BYTES("the RDB format cannot hold its value, or it is damaged"));
     if (gf_rdb_has_field_expiry(&reader) && export->version < GF_RDB_VERSION_FIELD_EXPIRY)
-        export->expiring_hashes++;
+        rdb_losses_add(&export->losses, RDB_LOSS_FIELD_EXPIRY, &key);
+    if (has_stream_marks(&reader))
+        rdb_losses_add(&export->losses, RDB_LOSS_STREAM_MARKS, &key);
+    if (!gf_rdb_is_portable(&reader))
+        rdb_losses_add(&export->losses, RDB_LOSS_OLD_STREAMS, &key);
     gf_rdb_convert_to_record(&reader, export->version,
                              (struct gf_rdb_key){key, expire_ms > 0 ? (uint64_t)expire_ms : 0},
                              &export->file.out);
@@ -151,35 +175,42 @@ static void key_ask(struct export *export, struct gf_bytes key)
         request_add(export, commands[i], key);
 }
 
-static struct look look_read(struct export *export)
+static struct client_element answer_read(struct export *export, struct gf_bytes key, char type)
 {
-    struct gf_bytes type = client_read(&export->client).text;
+    struct client_element answer = client_read(&export->client);
+
+    if (answer.type != type)
+        key_fail(key, answer.text);
+    return answer;
+}
+
+static struct look look_read(struct export *export, struct gf_bytes key)
+{
+    struct gf_bytes type = answer_read(export, key, '+').text;
     struct look look;
 
     snprintf(look.type, sizeof(look.type), "%.*s", (int)type.size, type.data);
-    look.expire_ms = client_read(&export->client).number;
+    look.expire_ms = answer_read(export, key, ':').number;
     return look;
 }
 
 /* The answers to key_ask. Returns false when the key was changed between them. */
 static bool key_read(struct export *export, struct gf_bytes key)
 {
-    struct look before = look_read(export);
-    struct client_element dump = client_read(&export->client);
+    struct look before = look_read(export, key);
+    struct client_element dump = answer_read(export, key, '$');
     struct look after;
 
-    if (dump.type != '$')
-        key_fail(key, dump.text);
     export->payload.size = 0;
     if (dump.number > 0)
         gf_buf_add(&export->payload, dump.text);
-    after = look_read(export);
+    after = look_read(export, key);
     if (before.expire_ms != after.expire_ms || strcmp(before.type, after.type) != 0)
         return false;
     if (dump.number < 0 || strcmp(after.type, "none") == 0)
         return true; /* it is gone */
     if (strcmp(after.type, "revtree") == 0)
-        export->trees++;
+        rdb_losses_add(&export->losses, RDB_LOSS_TREES, &key);
     else if (!type_is_exported(export, after.type))
         module_skip(export, key, after.type);
     else if (old_dump_convert(&export->old, &export->payload) != GF_PAYLOAD_EXPIRED)
@@ -207,13 +238,11 @@ static void page_write(struct export *export, struct page *page)
 
 static void libraries_write(struct export *export)
 {
-    struct client_element dump;
+    struct client_element dump = ask(export, "FUNCTION", GF_BYTES("DUMP"));
     struct gf_rdb_reader reader;
 
-    request_add(export, "FUNCTION", GF_BYTES("DUMP"));
-    client_send(&export->client, &export->requests.chain);
-    dump = client_read(&export->client);
-    if (dump.type == '-' && gf_bytes_match(GF_BYTES("ERR unknown *"), dump.text, false)) {
+    if (dump.type == '-' && !export->facts.has_libraries &&
+        gf_bytes_match(GF_BYTES("ERR unknown *"), dump.text, false)) {
         if (!export->quiet)
             fputs("no function libraries: the server does not know FUNCTION DUMP\n", stderr);
         return;
@@ -267,9 +296,9 @@ static void database_write(struct export *export, uint64_t database)
 {
     struct page page = {0};
     char cursor[GF_I64_TEXT_MAX + 1] = "0";
+    bool is_named = false; /* only if it has keys: the loader may have fewer databases */
 
-    gf_rdb_write_number(&export->file.out, GF_RDB_DATABASE, 1);
-    gf_rdb_write_length(&export->file.out, database);
+    export->page_keys = 1;
     do {
         uint64_t size = export->file.size;
         struct client_element element;
@@ -286,6 +315,11 @@ static void database_write(struct export *export, uint64_t database)
         element = client_read(&export->client);
         snprintf(cursor, sizeof(cursor), "%.*s", (int)element.text.size, element.text.data);
         page_read(export, &page);
+        if (page.count > 0 && !is_named) {
+            gf_rdb_write_number(&export->file.out, GF_RDB_DATABASE, 1);
+            gf_rdb_write_length(&export->file.out, database);
+            is_named = true;
+        }
         page_write(export, &page);
         page_size_choose(export, export->file.size - size);
         progress_tell(&export->progress, "%" PRIu64 " keys written, database %" PRIu64,
@@ -295,49 +329,64 @@ static void database_write(struct export *export, uint64_t database)
     gf_buf_deinit(&page.names);
 }
 
-/* The databases that have keys: lines of INFO like "db0:keys=12,expires=3,avg_ttl=9,subexpiry=1".
- * Returns how many. */
-static uint32_t databases_list(struct export *export, uint64_t databases[DATABASES_MAX])
+static bool says(struct client_element answer, const char *pattern)
 {
-    struct client_element element;
-    uint32_t count = 0;
-    char *text;
-    char *rest;
+    return answer.type == '-' && gf_bytes_match(gf_bytes_of(pattern), answer.text, false);
+}
 
-    request_add(export, "INFO", GF_BYTES("keyspace"));
-    client_send(&export->client, &export->requests.chain);
-    element = client_read(&export->client);
-    if (element.type != '$')
-        client_fail(CLIENT_FAILED, "the server does not tell its databases: %.*s",
-                    (int)element.text.size, element.text.data);
-    text = strndup(element.text.data, element.text.size);
-    GF_ASSERT(text != NULL);
-    for (char *line = strtok_r(text, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest)) {
-        if (count < DATABASES_MAX && sscanf(line, "db%" SCNu64 ":", &databases[count]) == 1)
-            count++;
+/* INFO speaks of one node, so in a cluster it cannot vouch for a database that the user lacks. */
+static void databases_write(struct export *export)
+{
+    for (uint32_t db = 0; db < SERVER_DATABASES_MAX; db++) {
+        char text[GF_I64_TEXT_MAX];
+        struct client_element answer = ask(export, "SELECT", gf_bytes_of_u64(text, db));
+
+        if (says(answer, "*out of range*"))
+            return;
+        if (answer.type != '-')
+            database_write(export, db);
+        else if (!says(answer, "NOPERM*") || export->facts.is_member || export->facts.has_keys[db])
+            client_fail(CLIENT_FAILED, "the server does not give database %" PRIu32 ": %.*s", db,
+                        (int)answer.text.size, answer.text.data);
     }
-    free(text);
-    return count;
+}
+
+/* See shards/export/counts.h. Returns -1 from an earlier release, and for a user without
+ * REPLCONF. */
+static int64_t count_ask(struct export *export, const char *subject)
+{
+    struct client_element answer;
+
+    gf_rdb_request_begin(&export->requests, "REPLCONF", GF_BYTES("COUNT"));
+    gf_rdb_request_add_text(&export->requests, subject);
+    gf_rdb_request_end(&export->requests);
+    client_send(&export->client, &export->requests.chain);
+    answer = client_read(&export->client);
+    return answer.type == ':' ? answer.number : -1;
+}
+
+static void facts_check(struct export *export)
+{
+    export->facts = server_facts_ask(&export->client);
+    if (export->facts.is_redis_cluster)
+        client_fail(CLIENT_FAILED, "a node of a Redis Cluster has only some of the keys");
+    if (export->facts.has_partial_copy)
+        client_fail(CLIENT_FAILED, "the server's copy of its source is not complete");
 }
 
 static void content_write(struct export *export)
 {
-    uint64_t databases[DATABASES_MAX];
-    uint32_t count = databases_list(export, databases);
+    int64_t moves = count_ask(export, "MOVES");
+    int64_t changes = count_ask(export, "CHANGES");
 
+    facts_check(export);
     libraries_write(export);
-    for (uint32_t i = 0; i < count; i++) {
-        char text[GF_I64_TEXT_MAX];
-        struct client_element answer;
-
-        request_add(export, "SELECT", gf_bytes_of_u64(text, databases[i]));
-        client_send(&export->client, &export->requests.chain);
-        answer = client_read(&export->client);
-        if (answer.type == '-')
-            client_fail(CLIENT_FAILED, "the server does not give database %" PRIu64 ": %.*s",
-                        databases[i], (int)answer.text.size, answer.text.data);
-        database_write(export, databases[i]);
-    }
+    databases_write(export);
+    facts_check(export);
+    if (count_ask(export, "CHANGES") != changes && count_ask(export, "MOVES") != moves)
+        rdb_losses_add(&export->losses, RDB_LOSS_MOVES, NULL);
+    else if (moves < 0 && !export->losses.is_accepted[RDB_LOSS_MOVES])
+        fputs("without REPLCONF COUNT, it is not known whether data has moved meanwhile\n", stderr);
 }
 
 /* ---- the program --------------------------------------------------------------------------- */
@@ -364,6 +413,8 @@ static void arguments_read(struct export *export, int argc, char **argv)
             export->path = argv[i];
         else if (i + 1 < argc && strcmp(argv[i], "--version") == 0)
             export->version = version_parse(argv[++i]);
+        else if (i + 1 < argc && strcmp(argv[i], "--accept") == 0)
+            rdb_losses_accept(&export->losses, argv[++i]);
         else if (!client_option(&export->server, argv, &i))
             client_fail(CLIENT_USAGE, "what is '%s'? --help tells what there is", argv[i]);
     }
@@ -375,10 +426,7 @@ static void summary_show(const struct export *export)
 {
     FILE *summary = export->file.fd == STDOUT_FILENO ? stderr : stdout;
 
-    if (export->trees > 0)
-        fprintf(stderr,
-                "left out: %" PRIu64 " trees, which Redis cannot hold; gofish-backup keeps them\n",
-                export->trees);
+    rdb_losses_show(&export->losses, export->quiet);
     if (export->quiet)
         return;
     fprintf(summary, "%s: %" PRIu64 " keys\n", export->path, export->keys);
@@ -386,17 +434,11 @@ static void summary_show(const struct export *export)
         fprintf(summary, "%" PRIu64 " libraries of functions\n", export->libraries);
     if (export->modules > 0)
         fprintf(summary, "left out: %" PRIu64 " values of modules\n", export->modules);
-    if (export->expiring_hashes > 0)
-        fprintf(stderr,
-                "left out: the expiry of fields of up to %" PRIu64 " hashes, so these fields stay; "
-                "--version 12 (Redis) or 80 (Valkey) keeps it\n",
-                export->expiring_hashes);
 }
 
 int main(int argc, char **argv)
 {
-    struct export export = {
-        .server = CLIENT_OPTIONS_DEFAULT, .version = GF_RDB_VERSION_STREAM_2, .page_keys = 1};
+    struct export export = {.server = CLIENT_OPTIONS_DEFAULT, .version = GF_RDB_VERSION_STREAM_2};
 
     arguments_read(&export, argc, argv);
     progress_start(&export.progress, export.quiet);

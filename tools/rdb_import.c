@@ -18,15 +18,22 @@
 
 #include "core/assert.h"
 #include "core/list.h"
+#include "core/text.h"
+#include "protocol/rdb/convert.h"
+#include "protocol/rdb/functions.h"
+#include "protocol/rdb/payload.h"
+#include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/value_requests.h"
 #include "protocol/rdb/values.h"
+#include "protocol/rdb/writer.h"
 #include "tools/about.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 
-#define STATUS_NOTHING CLIENT_FAILED /* nothing was changed */
-#define STATUS_PART 3                /* some keys are there, some are not */
-#define ON_THE_WAY_MAX 8192          /* requests that are not answered */
+#define STATUS_NOTHING CLIENT_FAILED  /* nothing was changed */
+#define STATUS_PART 3                 /* some keys are there, some are not */
+#define ON_THE_WAY_MAX 8192           /* requests that are not answered */
+#define RESTORE_SIZE_MAX (500u << 20) /* below the default of proto-max-bulk-len */
 #define SEND_SIZE 65536
 #define DATABASES_MAX 1024
 
@@ -41,6 +48,7 @@ static const char usage[] =
     "  --replace          into databases that have keys; the keys and function libraries\n"
     "                     of the file replace those of the same name\n"
     "  --skip-modules     leave out what unknown modules have stored\n"
+    "  --skip-functions   leave out the libraries of functions\n"
     "  --check            only look whether the file is good; no server is needed\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
@@ -74,6 +82,7 @@ struct import {
     uint32_t moves_count;
     bool replace;
     bool skip_modules;
+    bool skip_functions;
     bool check;
     bool quiet;
     struct progress progress;
@@ -87,6 +96,8 @@ struct import {
     uint64_t functions; /* libraries of them */
     uint64_t functions_done;
     uint64_t expired;
+    bool is_partial; /* the server has refused something, and the rest was loaded */
+    bool is_gofish;
 
     struct gf_rdb_reader reader;
     struct gf_rdb_requests requests;
@@ -239,6 +250,11 @@ static struct client_element ask(struct import *import, const char *command, con
     return client_read(&import->client);
 }
 
+static bool is_gofish(struct import *import)
+{
+    return gf_bytes_match(GF_BYTES("*gofish_version:*"), ask(import, "INFO", "server").text, false);
+}
+
 /* Every database that keys go to exists, and none of them is there already. */
 static void targets_check(struct import *import)
 {
@@ -314,6 +330,16 @@ static bool request_done(struct gf_rdb_requests *requests)
     return true;
 }
 
+/* Ends a request whose refusal does not end the import, and waits for its answer. */
+static struct client_element request_try(struct import *import)
+{
+    gf_rdb_request_end(&import->requests);
+    client_send(&import->client, &import->requests.chain);
+    answers_read(import, 1);
+    import->answered++;
+    return client_read(&import->client);
+}
+
 /* Pass over a value. */
 static void key_skip(struct import *import)
 {
@@ -336,6 +362,74 @@ static void database_select(struct import *import)
     import->selected = target;
 }
 
+/* What a stream has, and commands cannot make. */
+struct stream_extras {
+    bool has_consumers; /* with their times */
+    bool has_marks;     /* of IDMP or XNACK */
+};
+
+static void consumer_note(void *extras, const struct gf_rdb_consumer *consumer)
+{
+    (void)consumer;
+    ((struct stream_extras *)extras)->has_consumers = true;
+}
+
+static void released_note(void *extras, const struct gf_rdb_pending *pending)
+{
+    (void)pending;
+    ((struct stream_extras *)extras)->has_marks = true;
+}
+
+static void idmp_note(void *extras, const struct gf_rdb_idmp *idmp)
+{
+    ((struct stream_extras *)extras)->has_marks |= idmp->added > 0;
+}
+
+/* `value` spans the last key's value. Returns whether the server has taken it. */
+static bool value_restore(struct import *import, const struct gf_rdb_reader *value)
+{
+    struct gf_bytes bytes = {value->cursor.at, (size_t)(value->cursor.end - value->cursor.at)};
+    struct gf_chain chain = {0};
+    struct gf_buf payload = {0};
+
+    if (bytes.size > RESTORE_SIZE_MAX || !(import->is_gofish || gf_rdb_is_portable(value)))
+        return false;
+    gf_rdb_write_number(&chain, value->type, 1);
+    gf_chain_append(&chain, bytes);
+    gf_rdb_payload_seal(&chain, value->version, NULL);
+    gf_chain_seal(&chain);
+    for (const struct gf_chunk *chunk = chain.first; chunk; chunk = chunk->next)
+        gf_buf_add(&payload, gf_chunk_bytes(chunk));
+    gf_chain_clear(&chain);
+    gf_rdb_request_begin(&import->requests, "RESTORE", value->key);
+    gf_rdb_request_add_text(&import->requests, "0");
+    gf_rdb_request_add(&import->requests, gf_buf_bytes(&payload));
+    gf_buf_deinit(&payload);
+    return request_try(import).type != '-';
+}
+
+static void stream_load(struct import *import)
+{
+    static const struct gf_rdb_stream_visitor visitor = {
+        .consumer = consumer_note, .released = released_note, .idmp = idmp_note};
+    struct gf_rdb_reader value = import->reader; /* only for its cursor and its key */
+    struct stream_extras extras = {0};
+    char key[CLIENT_QUOTED_MAX + 4];
+
+    gf_rdb_stream_read(&import->reader, &visitor, &extras);
+    value.cursor.end = import->reader.cursor.at;
+    if (extras.has_consumers || extras.has_marks) {
+        if (value_restore(import, &value))
+            return;
+        fprintf(
+            stderr, "key '%s' cannot go by RESTORE, and loses %s\n", client_quote(value.key, key),
+            extras.has_marks ? "its marks of IDMP or XNACK" : "the idle times of its consumers");
+        import->is_partial |= extras.has_marks;
+    }
+    import->reader.cursor.at = value.cursor.at;
+    gf_rdb_value_read(&import->reader, &import->requests);
+}
+
 static void key_load(struct import *import)
 {
     struct gf_rdb_reader *reader = &import->reader;
@@ -346,7 +440,10 @@ static void key_load(struct import *import)
         gf_rdb_request_begin(requests, "UNLINK", reader->key);
         gf_rdb_request_end(requests);
     }
-    gf_rdb_value_read(reader, requests);
+    if (gf_rdb_value_kind(reader) == GF_RDB_KIND_STREAM)
+        stream_load(import);
+    else
+        gf_rdb_value_read(reader, requests);
     if (reader->expire_ms > 0) {
         gf_rdb_request_begin(requests, "PEXPIREAT", reader->key);
         gf_rdb_request_add_number(requests, (int64_t)reader->expire_ms);
@@ -355,27 +452,40 @@ static void key_load(struct import *import)
     import->keys_done++;
 }
 
-/* A library that the server refuses is left out, so that keys can still go to a server without
- * functions, or a second time to other databases. */
+/* As after an earlier import of the same file into other databases. */
+static bool library_is_there(struct import *import)
+{
+    struct gf_rdb_reader dump;
+    bool is_there = false;
+
+    gf_rdb_request_begin(&import->requests, "FUNCTION", GF_BYTES("DUMP"));
+    if (!gf_rdb_payload_verify(&dump, request_try(import).text, NULL))
+        return false;
+    while (!is_there && gf_rdb_functions_next(&dump))
+        is_there = gf_bytes_equal(dump.library, import->reader.library);
+    gf_rdb_reader_deinit(&dump);
+    return is_there;
+}
+
+/* The keys are loaded even if the server refuses a library. */
 static void library_load(struct import *import)
 {
     struct gf_rdb_requests *requests = &import->requests;
     struct client_element answer;
+    char why[CLIENT_WHY_MAX];
 
     gf_rdb_request_begin(requests, "FUNCTION", GF_BYTES("LOAD"));
     if (import->replace)
         gf_rdb_request_add_text(requests, "REPLACE");
     gf_rdb_request_add(requests, import->reader.library);
-    gf_rdb_request_end(requests);
-    client_send(&import->client, &requests->chain);
-    answers_read(import, 1);
-    answer = client_read(&import->client);
-    import->answered++;
-    if (answer.type == '-')
-        fprintf(stderr, "the server refused a library of functions: %.*s\n", (int)answer.text.size,
-                answer.text.data);
-    else
+    answer = request_try(import);
+    snprintf(why, sizeof(why), "%.*s", (int)answer.text.size, answer.text.data);
+    if (answer.type != '-' || library_is_there(import)) {
         import->functions_done++;
+        return;
+    }
+    fprintf(stderr, "the server refused a library of functions: %s\n", why);
+    import->is_partial = true;
 }
 
 /* The whole file again, for the server. */
@@ -395,7 +505,7 @@ static void file_load(struct import *import)
     while ((found = gf_rdb_reader_next(&import->reader)) < GF_RDB_FOUND_END) {
         bool has_expired = reader->expire_ms > 0 && reader->expire_ms <= now_ms;
 
-        if (found == GF_RDB_FOUND_FUNCTION)
+        if (found == GF_RDB_FOUND_FUNCTION && !import->skip_functions)
             library_load(import);
         if (found != GF_RDB_FOUND_KEY)
             continue;
@@ -435,11 +545,12 @@ static void summary_show(const struct import *import, uint64_t took_ms)
 
 static bool flag_read(struct import *import, const char *name)
 {
-    bool *flag = strcmp(name, "--replace") == 0        ? &import->replace
-                 : strcmp(name, "--skip-modules") == 0 ? &import->skip_modules
-                 : strcmp(name, "--check") == 0        ? &import->check
-                 : strcmp(name, "--quiet") == 0        ? &import->quiet
-                                                       : NULL;
+    bool *flag = strcmp(name, "--replace") == 0          ? &import->replace
+                 : strcmp(name, "--skip-modules") == 0   ? &import->skip_modules
+                 : strcmp(name, "--skip-functions") == 0 ? &import->skip_functions
+                 : strcmp(name, "--check") == 0          ? &import->check
+                 : strcmp(name, "--quiet") == 0          ? &import->quiet
+                                                         : NULL;
 
     if (flag)
         *flag = true;
@@ -485,6 +596,7 @@ int main(int argc, char **argv)
 {
     struct import *import = calloc(1, sizeof(struct import));
     uint64_t started = progress_now_ms();
+    int status;
 
     if (import == NULL)
         return STATUS_NOTHING;
@@ -498,11 +610,13 @@ int main(int argc, char **argv)
         client_wait(&import->client, import->quiet);
         import->requests.reply.discard = false;
         targets_check(import);
+        import->is_gofish = is_gofish(import);
         file_load(import);
         client_close(&import->client);
         gf_rdb_requests_deinit(&import->requests);
         summary_show(import, progress_now_ms() - started);
     }
+    status = import->is_partial ? STATUS_PART : EXIT_SUCCESS;
     free(import);
-    return EXIT_SUCCESS;
+    return status;
 }

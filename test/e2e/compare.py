@@ -57,6 +57,12 @@ class Compare(ServerCase):
             "the function libraries differ", "keys compared: 15; differences: 17"])
         self.assertEqual(status, 3)
 
+    def test_libraries_behind_a_renamed_command_are_not_overlooked(self):
+        with Server("redis-server", "--rename-command", "FUNCTION", "other") as redis, redis.client() as client:
+            self.assertEqual(self.compare(port=redis.port)[0], 0)
+            client.call("other", "LOAD", "#!lua name=a\nredis.register_function('f', function() end)")
+            self.assertEqual(self.compare(port=redis.port)[0], 1)
+
     def test_a_side_that_cannot_be_read_is_never_the_same(self):
         self.theirs.pipeline([("SET", "a", 1), ("CONFIG", "SET", "requirepass", "sesame")])
         self.client.call("SET", "a", 1)

@@ -24,6 +24,7 @@ import unittest
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", folder)
                 for folder in ("", "differential")]
 
+from spread_nodes import Spread
 from support import rdb_old as old
 from support import rdb_samples, resp
 from support.fixture import run, shell, start_server
@@ -205,8 +206,51 @@ class Files(unittest.TestCase):
             client.call("HSET", "hash", "field", 1)
             self.assertNotIn("expiry", self.tool("rdb-export", server))
             client.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")
-            self.assertIn("fields of up to 1 hashes", self.tool("rdb-export", server))
-            self.assertEqual(self.tool("rdb-export", server, "--quiet"), "")
+            self.assertIn("fields of up to 1 hashes", self.tool("rdb-export", server, "--accept", "field-expiry"))
+            self.assertEqual(self.tool("rdb-export", server, "--quiet", "--accept", "field-expiry"), "")
+
+    def test_a_loss_must_be_accepted(self):
+        with start_server() as server, server.client() as client:
+            for loss, line in {"field-expiry": "HSETEX k EX 9999 FIELDS 1 f v", "trees": "REV.SET k /a 1",
+                               "stream-marks": "XADD k IDMP p i * f v",
+                               "old-streams": "XADD k * f " + "v" * 16378}.items():
+                client.pipeline([("FLUSHALL",), line.split()])
+                self.assertRegex(self.tool("rdb-export", server, status=1), f"key 'k' .* --accept {loss}")
+                self.assertFalse(os.path.exists(self.path))
+                self.tool("rdb-export", server, "--accept", "moves," + loss)
+                os.remove(self.path)
+            self.tool("rdb-export", server, "--accept", "anything", status=2)
+
+    def test_a_server_that_hides_something_gives_no_file(self):
+        with start_server("--disabled-commands", "PEXPIRETIME", "--renamed-commands", "FUNCTION other",
+                          "--cluster-enabled", "yes", cores=2) as server, server.client() as client:
+            core_port = resp.plain(client.call("CLUSTER", "SLOTS"))[0][2][1]
+            self.assertIn("one core", self.tool("rdb-export", server, "--port", core_port, status=1))
+            client.call("SETEX", "k", 9999, 1)
+            self.assertIn("PEXPIRETIME", self.tool("rdb-export", server, status=1))
+            client.call("other", "LOAD", "#!lua name=a\nredis.register_function('f', function() end)")
+            self.assertIn("FUNCTION DUMP", self.tool("rdb-export", server, status=1))
+
+    def test_any_node_gives_all_databases_and_notices_a_move(self):
+        with Spread(partitions=8, election_ms=3000) as cluster:
+            cluster.wait_settled()
+            old_name, new_name = cluster.key_on(cluster[1]), cluster.key_on(cluster[2])
+            with cluster[1].client() as client:
+                client.pipeline([("FLUSHALL",), ("SELECT", 9), ("SET", old_name, 1)])
+                self.assertIn(": 1 keys", self.tool("rdb-export", cluster[0]))
+
+                def move(words):
+                    if words == [b"SELECT", b"9"]:
+                        client.call("RENAME", old_name, new_name)
+
+                self.assertIn("--accept moves", self.tool("rdb-export", Between(cluster[0], move), status=1))
+
+    def test_consumers_keep_their_times(self):
+        self.write(old_records()[-1], version=9)
+        with start_server() as server, server.client() as client:
+            self.tool("rdb-import", server)
+            [consumer] = resp.plain(client.call("XINFO", "CONSUMERS", "stream", "group"))
+            self.assertGreater(consumer[consumer.index(b"idle") + 1], 10 ** 10)
 
     def test_fields_that_keep_their_expiry(self):
         with start_server() as server, server.client() as client:
@@ -269,7 +313,8 @@ class Files(unittest.TestCase):
         with start_server() as server, server.client() as client:
             self.assertIn("'TREETYPES'", self.tool("rdb-import", server, status=1))
             self.assertEqual(client.call("DBSIZE"), resp.number(0))
-            said = self.tool("rdb-import", server, "--skip-modules")
+            said = self.tool("rdb-import", server, "--skip-modules", status=3)
+            self.tool("rdb-import", server, "--skip-modules", "--skip-functions", "--replace")
             self.assertIn("left out: 2 values of modules", said)
             self.assertIn("left out: 1 libraries of functions", said)
             self.assertEqual(client.call("MGET", "a", "b", "a tree"),
@@ -287,8 +332,9 @@ class Files(unittest.TestCase):
                 self.assertIn("1 libraries of functions loaded", self.tool("rdb-import", server))
                 self.assertEqual(client.call(*listing), expected)
                 client.call("FUNCTION", "LOAD", "REPLACE", source.replace("7", "8"))
-                self.assertIn("'mine' already exists", self.tool("rdb-import", server, "--quiet"))
+                self.assertIn("'mine' already exists", self.tool("rdb-import", server, "--quiet", status=3))
                 self.tool("rdb-import", server, "--replace")
+                self.tool("rdb-import", server)   # the same library is there
                 os.remove(self.path)
                 self.tool("rdb-export", server)
             with self.load(binary) as target, target.client() as client:

@@ -112,7 +112,17 @@ class ForRedis(replicas.Case):
         self.node.call("SET", "plain", 1)
         grow(self.node, "/a")
 
+    def test_a_replica_counts_only_while_it_lacks_no_tree(self):
+        self.follow(self.node)
+        self.node.wait_log("trees are left out")
+        for words in ("DEL", "tree"), ("FLUSHALL",):
+            rev(self.node, "SET", "/b", 1)
+            self.assertEqual(self.node.call("REPLCONF", "CATCH-UP", 300).value, 0)
+            self.node.call(*words)
+            self.catch_up(self.node)
+
     def test_a_replica_gets_all_other_keys(self):
+        self.node.call("CONFIG", "SET", "export-skip-trees", "yes")
         replica = self.follow(self.node)
         self.catch_up(self.node)
         self.assertEqual(plain(replica.call("KEYS", "*")), [b"plain"])
@@ -128,10 +138,14 @@ class ForRedis(replicas.Case):
         self.assertEqual(self.node.log().count("trees are left out"), 1)
 
     def test_files_have_all_other_keys(self):
+        self.assertRaises(AssertionError, self.fetch, self.node)
+        self.node.wait_log("key 'tree' of database 0 is a tree")
+        self.node.call("CONFIG", "SET", "export-skip-trees", "yes")
         path = self.fetch(self.node)
         self.assertIn(" 1 keys read", shell(["redis-check-rdb", path])[1])
         self.node.wait_log("trees are left out")
-        self.assertIn("left out: 1 trees", tool("rdb-export", path, "--port", self.node.port, "--quiet"))
+        self.assertIn("left out: 1 trees",
+                      tool("rdb-export", path, "--port", self.node.port, "--quiet", "--accept", "trees"))
         self.assertIn(" 1 keys read", shell(["redis-check-rdb", path])[1])
 
     def test_a_refused_migrate_keeps_the_tree(self):

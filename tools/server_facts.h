@@ -1,0 +1,18 @@
+/* What INFO tells a program that must see all data of a server. */
+#pragma once
+
+#include "tools/client.h"
+
+#define SERVER_DATABASES_MAX 1024u
+
+struct server_facts {
+    bool is_gofish;
+    bool is_redis_cluster;
+    bool is_member;                      /* of a cluster of go-fish */
+    bool has_libraries;                  /* of functions */
+    bool has_partial_copy;               /* of the server that it follows */
+    bool has_keys[SERVER_DATABASES_MAX]; /* on this node */
+};
+
+/* server_facts_ask - it ends the program if INFO is refused, or if the port is that of one core. */
+struct server_facts server_facts_ask(struct client *client);
