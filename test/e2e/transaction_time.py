@@ -8,9 +8,10 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from spread_nodes import Spread                 # noqa: E402
-from support import resp                        # noqa: E402
-from support.fixture import run, start_server   # noqa: E402
+from cluster_nodes import VERSION                           # noqa: E402
+from spread_nodes import Spread, info                       # noqa: E402
+from support import resp                                    # noqa: E402
+from support.fixture import eventually, run, start_server   # noqa: E402
 
 # It takes some milliseconds, which is longer than the keys live.
 DELAY = ("EVAL", "for i = 1, 300000 do end", 0)
@@ -46,6 +47,7 @@ class Nodes(unittest.TestCase):
     def test_a_value_that_is_moved_and_kept_outlives_its_leader(self):
         cluster = self.enterContext(Spread(cores=(1, 2, 2), partitions=8, copies_count=3))
         cluster.wait_settled()
+        self.assertTrue(eventually(lambda: info(cluster[0], "replication")["cluster_version"] == str(VERSION), 60))
         client, kept = self.enterContext(cluster[0].client(60)), []
         for way in in_multi, in_script, with_late_keys:
             for verb, answer in ("RENAME", b"OK"), ("COPY", 1):
