@@ -6,6 +6,7 @@
 #include "core/text.h"
 #include "modules/trait.h"
 #include "shards/catalog/change.h"
+#include "shards/clients/permit.h"
 #include "shards/commands/config_apply.h"
 #include "shards/indexes/edit.h"
 #include "shards/indexes/indexes.h"
@@ -60,12 +61,26 @@ static void change_done(struct gf_worker *home, struct gf_change *base)
     gf_fanout_command_finish(&gf_container(base, struct indexes_change, change)->fanout);
 }
 
+static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn,
+                        struct gf_reply *reply)
+{
+    if (edit->is_denied && gf_conn_is_open(conn))
+        gf_permit_log(&(struct gf_permit_refusal){
+            .denial = {.reason = GF_DENIED_KEY, .word = 1},
+            .request =
+                gf_permit_request_of(conn, edit->command, edit->words - 1, edit->words_count + 1),
+            .user = gf_bytes_of(gf_permit_user_name(conn)),
+            .conn = conn,
+        });
+    gf_reply_error_text(reply, edit->error);
+}
+
 static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     const struct indexes_change *it = gf_container(fanout, struct indexes_change, fanout);
 
     if (it->edit.error[0]) {
-        gf_reply_error_text(reply, it->edit.error);
+        edit_refuse(&it->edit, fanout->conn, reply);
         return;
     }
     if (fanout->worker->directory) {
@@ -90,6 +105,17 @@ static const struct gf_fanout_command_kind change_kind = {
     .deinit = change_deinit,
 };
 
+static struct gf_indexes_edit edit_of(struct gf_exec *x, const struct gf_bytes *words)
+{
+    return (struct gf_indexes_edit){
+        .worker = gf_session_of(x)->worker,
+        .user = gf_session_of(x)->conn->session.user,
+        .command = x->command,
+        .words = words + 1,
+        .words_count = x->args->count - 1,
+    };
+}
+
 static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *edit))
 {
     struct gf_worker *worker = gf_session_of(x)->worker;
@@ -107,8 +133,7 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
     it = gf_container(gf_fanout_command_create(x, &change_kind), struct indexes_change, fanout);
     it->run = run;
     it->words = gf_words_copy(x->args->words, x->args->count);
-    it->edit.words = it->words + 1;
-    it->edit.words_count = x->args->count - 1;
+    it->edit = edit_of(x, it->words);
     it->change =
         (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
     gf_fanout_command_hold(&it->fanout);
@@ -130,6 +155,17 @@ static void ft_alter(struct gf_exec *x)
     change_start(x, gf_indexes_edit_alter);
 }
 
+/* No document is deleted for a user who could not drop the index afterwards. */
+static void documents_drop(struct gf_exec *x)
+{
+    struct gf_indexes_edit edit = edit_of(x, x->args->words);
+
+    if (gf_indexes_edit_permit(&edit, edit.words[0]))
+        edit.worker->indexes->drop_documents(x);
+    else
+        edit_refuse(&edit, gf_session_of(x)->conn, x->reply);
+}
+
 /* redis-py sends an empty word in the place of the option. */
 static void drop(struct gf_exec *x, const char *option, bool option_deletes)
 {
@@ -138,7 +174,7 @@ static void drop(struct gf_exec *x, const char *option, bool option_deletes)
     if (x->args->count > 3 || (has_option && !gf_bytes_is(x->args->words[2], option)))
         gf_reply_error_text(x->reply, "Unknown argument");
     else if (has_option == option_deletes)
-        gf_session_of(x)->worker->indexes->drop_documents(x);
+        documents_drop(x);
     else
         change_start(x, gf_indexes_edit_drop);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "modules/aggregate/index_filter.h"
+#include "shards/clients/permit.h"
 #include "shards/indexes/definition.h"
 #include "shards/indexes/indexes.h"
 #include "shards/worker.h"
@@ -15,6 +16,28 @@
 void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error)
 {
     snprintf(edit->error, sizeof(edit->error), "%s", error);
+}
+
+static bool schema_permit(struct gf_indexes_edit *edit, const struct gf_schema *schema,
+                          enum gf_grant need)
+{
+    struct gf_user *user = gf_permit_limits_of(edit->worker, edit->user);
+    struct gf_rights_request request =
+        gf_permit_request(edit->worker, edit->command, edit->words - 1, edit->words_count + 1);
+
+    if (!user ||
+        gf_rights_allow_prefixes(user, &request, schema->prefixes, schema->prefixes_count, need))
+        return true;
+    edit->is_denied = true;
+    gf_indexes_edit_fail(edit, "NOPERM No permissions to access all keys of the index's prefixes");
+    return false;
+}
+
+bool gf_indexes_edit_permit(struct gf_indexes_edit *edit, struct gf_bytes name)
+{
+    const struct gf_instance *instance = gf_indexes_find(edit->worker, name);
+
+    return !instance || schema_permit(edit, instance->schema, GF_GRANT_WRITE);
 }
 
 /* Writes the setting with a new line for the name words[0], and without its old one. Indexes
@@ -56,7 +79,7 @@ static void schema_put(struct gf_indexes_edit *edit, const struct gf_schema *sch
     if (!schema)
         return;
     edit->error[0] = '\0';
-    if (gf_index_filter_check(schema, edit->error))
+    if (schema_permit(edit, schema, GF_GRANT_READ) && gf_index_filter_check(schema, edit->error))
         setting_put(edit, GF_DEFINITION_INDEX, schema->words, schema->words_count);
     gf_schema_release(schema);
 }
@@ -67,7 +90,8 @@ static const struct gf_schema *schema_find(struct gf_indexes_edit *edit)
 
     if (!instance)
         gf_indexes_edit_fail(edit, GF_INDEX_UNKNOWN);
-    return instance ? instance->schema : NULL;
+    return instance && schema_permit(edit, instance->schema, GF_GRANT_WRITE) ? instance->schema
+                                                                             : NULL;
 }
 
 void gf_indexes_edit_create(struct gf_indexes_edit *edit)
@@ -119,7 +143,8 @@ void gf_indexes_edit_update_alias(struct gf_indexes_edit *edit)
         gf_indexes_edit_fail(edit, GF_INDEX_UNKNOWN " (or name is an alias itself)");
     else if (is_index(edit, edit->words[0]))
         gf_indexes_edit_fail(edit, "Alias conflicts with an existing index name");
-    else
+    else if (gf_indexes_edit_permit(edit, edit->words[0]) &&
+             gf_indexes_edit_permit(edit, edit->words[1]))
         setting_put(edit, GF_DEFINITION_ALIAS, edit->words, 2);
 }
 
@@ -133,8 +158,8 @@ void gf_indexes_edit_add_alias(struct gf_indexes_edit *edit)
 
 void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit)
 {
-    if (is_alias(edit, edit->words[0]))
-        setting_put(edit, NULL, edit->words, 1);
-    else
+    if (!is_alias(edit, edit->words[0]))
         gf_indexes_edit_fail(edit, "Alias does not exist");
+    else if (gf_indexes_edit_permit(edit, edit->words[0]))
+        setting_put(edit, NULL, edit->words, 1);
 }

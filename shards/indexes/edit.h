@@ -3,14 +3,18 @@
 
 #include "modules/index/schema.h"
 
+struct gf_command;
 struct gf_worker;
 
 struct gf_indexes_edit {
     const struct gf_worker *worker;
-    const struct gf_bytes *words; /* behind the command's name */
+    uint64_t user; /* its id */
+    const struct gf_command *command;
+    const struct gf_bytes *words; /* of the request, behind the command's name */
     uint32_t words_count;
     struct gf_buf setting;            /* out, unless there is an error; owned */
     char error[GF_SCHEMA_ERROR_SIZE]; /* out: the whole reply; or empty */
+    bool is_denied;                   /* out: the error is that the index has keys of others */
 };
 
 void gf_indexes_edit_create(struct gf_indexes_edit *edit);
@@ -20,5 +24,9 @@ void gf_indexes_edit_drop_all(struct gf_indexes_edit *edit);
 void gf_indexes_edit_add_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_update_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit);
+
+/* gf_indexes_edit_permit - the user may write all keys that the index of this name or alias covers,
+ * or there is none. Otherwise the edit fails. The functions above check that themselves. */
+bool gf_indexes_edit_permit(struct gf_indexes_edit *edit, struct gf_bytes name);
 
 void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error);

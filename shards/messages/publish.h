@@ -87,6 +87,7 @@ struct gf_publication {
     uint8_t resp;        /* REDIRECT: protocol of the caching client */
     uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
     uint32_t keys_count; /* REDIRECT: 0 = a flush */
+    uint32_t db;         /* BCAST: of the key */
     uint32_t legs_out;
     uint64_t receivers;
     uint64_t writer;                  /* CLIENT ID of the writer; REDIRECT: of the caching client */

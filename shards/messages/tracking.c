@@ -62,9 +62,9 @@ static void invalidate(struct gf_worker *worker, struct gf_partition *partition,
     tracked_free(partition, tracked);
 }
 
-static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t writer,
-                      bool is_committed)
+static void broadcast(struct gf_worker *worker, const struct gf_event *event, bool is_committed)
 {
+    struct gf_bytes key = event->key;
     struct gf_publication *publication =
         gf_publication_create(worker, GF_PUBLICATION_BCAST, GF_ALL_CORES, key.size);
 
@@ -73,29 +73,38 @@ static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t wr
     if (key.size > 0)
         memcpy(publication->bytes, key.data, key.size);
     publication->channel = (struct gf_bytes){.data = publication->bytes, .size = key.size};
-    publication->writer = writer;
+    publication->writer = event->client;
+    publication->db = event->db;
     if (is_committed)
         gf_publication_send(worker, publication);
     else
         gf_publication_start(worker, publication);
 }
 
-/* Each key is its size, then its bytes. */
-static void changed_add(struct gf_buf *changed, struct gf_bytes key)
+/* In gf_readers.changed, it stands before the bytes of each key. */
+struct changed_key {
+    uint32_t db;
+    uint32_t size;
+};
+
+static void changed_add(struct gf_buf *changed, const struct gf_event *event)
 {
-    gf_buf_add(changed,
-               (struct gf_bytes){.data = (const char *)&key.size, .size = sizeof(key.size)});
-    gf_buf_add(changed, key);
+    struct changed_key head = {.db = event->db, .size = (uint32_t)event->key.size};
+
+    gf_buf_add(changed, (struct gf_bytes){.data = (const char *)&head, .size = sizeof(head)});
+    gf_buf_add(changed, event->key);
 }
 
 void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer)
 {
-    struct gf_bytes key;
+    struct gf_event event = {.client = writer};
+    struct changed_key head;
 
-    for (size_t at = 0; at < changed->size; at += sizeof(key.size) + key.size) {
-        memcpy(&key.size, changed->data + at, sizeof(key.size));
-        key.data = changed->data + at + sizeof(key.size);
-        broadcast(worker, key, writer, true);
+    for (size_t at = 0; at < changed->size; at += sizeof(head) + head.size) {
+        memcpy(&head, changed->data + at, sizeof(head));
+        event.db = head.db;
+        event.key = (struct gf_bytes){.data = changed->data + at + sizeof(head), .size = head.size};
+        broadcast(worker, &event, true);
     }
     gf_buf_deinit(changed);
 }
@@ -135,9 +144,9 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
     if (!any_core_has(worker, true))
         return;
     if (worker->readers.changed && event->x) /* an expiry is not the writer's doing */
-        changed_add(worker->readers.changed, event->key);
+        changed_add(worker->readers.changed, event);
     else
-        broadcast(worker, event->key, event->client, false);
+        broadcast(worker, event, false);
 }
 
 /* The first key from `*bucket` on, wrapping round; the table is not empty. A caller that removes

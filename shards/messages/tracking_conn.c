@@ -135,8 +135,10 @@ void gf_tracking_tell(struct gf_conn *conn, const struct gf_bytes *keys, uint32_
 static bool wants_change(const struct gf_tracking *tracking, const struct gf_publication *change)
 {
     const struct gf_user *limits = tracking->conn->limits;
+    char db[GF_I64_TEXT_MAX];
 
-    if (tracking->bcast && limits && !gf_rights_allow_news(limits, GF_BYTES(""), change->channel))
+    if (tracking->bcast && limits &&
+        !gf_rights_allow_news(limits, gf_bytes_of_u64(db, change->db), change->channel))
         return false;
     return !tracking->noloop || change->writer != tracking->conn->session.id;
 }

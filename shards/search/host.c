@@ -75,7 +75,7 @@ static bool key_may_read(struct gf_search_host *callbacks, struct gf_bytes key)
 {
     struct gf_host *host = host_of(callbacks);
 
-    return gf_rights_allow_finding(host->user, &host->rights, key, false);
+    return gf_rights_allow_finding(host->user, &host->rights, key);
 }
 
 /* The marks of a partition that is away must not be read. */
@@ -147,7 +147,8 @@ static bool user_admit(struct gf_host *host, const struct gf_search_order *order
     if (gf_rights_check(host->user, &host->rights).reason != GF_DENIED_NOTHING)
         return gf_runner_fail(host->runner, "NOPERM the user's rights have changed");
     for (uint32_t i = 0; i < schema->prefixes_count && !host->host.may_read; i++) {
-        if (!gf_rights_allow_finding(host->user, &host->rights, schema->prefixes[i], true))
+        if (!gf_rights_allow_prefixes(host->user, &host->rights, &schema->prefixes[i], 1,
+                                      GF_GRANT_READ))
             host->host.may_read = key_may_read;
     }
     return true;

@@ -35,6 +35,28 @@ static bool rules_include(const struct gf_rules *rules, struct gf_bytes text, ui
     return rules->has_all;
 }
 
+/* A pattern that ends in a star matches whatever begins with one of its matches. After a bracket
+ * or a backslash, that star may be a plain character. */
+static bool patterns_cover(const struct gf_rules *keys, struct gf_bytes prefix, uint8_t need)
+{
+    for (uint32_t i = 0; i < keys->count; i++) {
+        const struct gf_rules one = {.items = &keys->items[i], .count = 1};
+        struct gf_bytes text = one.items->text;
+
+        if (text.size > 0 && text.data[text.size - 1] == '*' &&
+            !gf_text_has_any(text, GF_BYTES("[\\")) && patterns_grant(&one, prefix, need))
+            return true;
+    }
+    return keys->has_all;
+}
+
+/* Such a command reaches keys of database 0, whichever database its client has selected. */
+static bool uses_indexes(const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) && (command->flags & (GF_READ | GF_WRITE)) &&
+           command->group && strcmp(command->group, "search") == 0;
+}
+
 /* ---- databases ------------------------------------------------------------------------------- */
 
 /* A command refuses any other word by itself. */
@@ -80,6 +102,7 @@ static struct gf_denial databases_check(const struct gf_rules *databases,
             return (struct gf_denial){.reason = GF_DENIED_DATABASE, .word = i};
     }
     if ((command->traits & GF_ALL_DATABASES) ||
+        (uses_indexes(command) && !db_is_allowed(databases, 0)) ||
         ((uses_own || (command->traits & GF_COUNTS_KEYS)) && !db_is_allowed(databases, r->db)))
         return (struct gf_denial){.reason = GF_DENIED_DATABASE};
     return ALLOWED;
@@ -152,6 +175,10 @@ static struct gf_denial keys_check(const struct gf_rules *rules, const struct gf
 
     if (rules->has_all || (command->traits & GF_ROUTED_ONLY))
         return ALLOWED;
+    /* A change of indexes that names none is about all. indexes/edit.c checks the others. */
+    if (command->arity == 1 && (command->flags & GF_WRITE) && uses_indexes(command) &&
+        !patterns_cover(rules, GF_BYTES(""), GF_GRANT_WRITE))
+        return (struct gf_denial){.reason = GF_DENIED_KEY};
     gf_keys_init(&keys, command, r->words, r->words_count);
     if (keys.count == 0 && command->key_first > 0 && (uint32_t)command->key_first < r->words_count)
         keys.indexes[keys.count++] = (uint32_t)command->key_first; /* of a malformed request */
@@ -279,28 +306,35 @@ bool gf_rights_allow_reading_all(const struct gf_user *user)
     return false;
 }
 
-static bool prefix_is_readable(const struct gf_rules *keys, struct gf_bytes prefix)
+static bool selector_runs(struct gf_selector *selector, const struct gf_rights_request *r)
 {
-    for (uint32_t i = 0; i < keys->count; i++) {
-        const struct gf_rules one = {.items = &keys->items[i], .count = 1};
-
-        if (one.items->is_prefix && patterns_grant(&one, prefix, GF_GRANT_READ))
-            return true;
-    }
-    return keys->has_all;
+    return db_is_allowed(&selector->rules[GF_RULES_DATABASES], r->db) &&
+           command_is_allowed(selector, r);
 }
 
 bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *r,
-                             struct gf_bytes key, bool is_prefix)
+                             struct gf_bytes key)
 {
     for (uint32_t i = 0; i < user->selectors_count; i++) {
         struct gf_selector *selector = &user->selectors[i];
-        const struct gf_rules *keys = &selector->rules[GF_RULES_KEYS];
 
-        if ((is_prefix ? prefix_is_readable(keys, key)
-                       : patterns_grant(keys, key, GF_GRANT_READ)) &&
-            db_is_allowed(&selector->rules[GF_RULES_DATABASES], r->db) &&
-            command_is_allowed(selector, r))
+        if (patterns_grant(&selector->rules[GF_RULES_KEYS], key, GF_GRANT_READ) &&
+            selector_runs(selector, r))
+            return true;
+    }
+    return false;
+}
+
+bool gf_rights_allow_prefixes(struct gf_user *user, const struct gf_rights_request *r,
+                              const struct gf_bytes *prefixes, uint32_t count, enum gf_grant need)
+{
+    for (uint32_t i = 0; i < user->selectors_count; i++) {
+        const struct gf_rules *keys = &user->selectors[i].rules[GF_RULES_KEYS];
+        uint32_t covered = 0;
+
+        while (covered < count && patterns_cover(keys, prefixes[covered], (uint8_t)need))
+            covered++;
+        if (covered == count && selector_runs(&user->selectors[i], r))
             return true;
     }
     return false;
@@ -313,7 +347,7 @@ bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct
         const struct gf_rules *rules = user->selectors[i].rules;
 
         if (patterns_grant(&rules[GF_RULES_KEYS], key, GF_GRANT_NONE) &&
-            (db.size == 0 || rules_include(&rules[GF_RULES_DATABASES], db, GF_GRANT_ALL)))
+            rules_include(&rules[GF_RULES_DATABASES], db, GF_GRANT_ALL))
             return true;
     }
     return false;

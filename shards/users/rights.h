@@ -52,16 +52,18 @@ bool gf_rights_allow_channel(const struct gf_user *user, struct gf_bytes name, b
 
 /* gf_rights_allow_news - it may be told that this key has changed.
  *
- * db         its number, as text; empty: not known
+ * db         its number, as text
  */
 bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct gf_bytes key);
 
-/* gf_rights_allow_finding - a request that names no keys may show this key and its value.
- *
- * is_prefix  every key that begins so; false then means only that each key must be checked
- */
+/* gf_rights_allow_finding - a request that names no keys may show this key and its value. */
 bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *request,
-                             struct gf_bytes key, bool is_prefix);
+                             struct gf_bytes key);
+
+/* gf_rights_allow_prefixes - one selector allows the request, and grants `need` on every key that
+ * begins with one of the prefixes. */
+bool gf_rights_allow_prefixes(struct gf_user *user, const struct gf_rights_request *request,
+                              const struct gf_bytes *prefixes, uint32_t count, enum gf_grant need);
 
 /* gf_rights_allow_reading_all - every key of every database. */
 bool gf_rights_allow_reading_all(const struct gf_user *user);

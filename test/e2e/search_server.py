@@ -103,7 +103,9 @@ class Everywhere:
         self.check("FT.TAGVALS i g", [b"a"], half)
         self.assertEqual(figure(half, b"num_docs"), COUNT // 2)
         self.assertIn(b"NOPERM", ask(self.login("reader", "+@all %R~*"), "FT.DROPINDEX i DD"))
-        self.check("FT.DROPINDEX i DD", b"OK", half)
+        self.assertIn(b"NOPERM", ask(half, "FT.DROPINDEX i DD"))
+        self.check("DBSIZE", COUNT)
+        self.check("FT.DROPINDEX i DD", b"OK", self.login("writer", "+@all ~d:a* %W~d:*"))
         self.check("DBSIZE", COUNT // 2)
 
     def test_a_cursor_is_read_on_any_connection(self):

@@ -184,6 +184,33 @@ class Paths:
             self.assertEqual([plain(listener.read())[2:] for _ in range(2)],
                              [[b"__keyspace@0__:" + key, b"set"], [b"__keyevent@0__:set", key]])
 
+    def test_names_in_other_databases_are_not_told(self):
+        client = self.log_in("~* db=1 +@all", 3)
+        self.assertEqual(client.call("CLIENT", "TRACKING", "ON", "BCAST"), OK)
+        self.admin.pipeline([("SET", "{a}0", 1), ("MSET", *KEYS), ("SELECT", 1), ("SET", "{a}1", 1)])
+        self.assertEqual(plain(client.read()), [b"invalidate", [b"{a}1"]])
+
+    def test_indexes_of_others(self):
+        for line in ("FT.CREATE hr PREFIX 2 app: hr: SCHEMA n TEXT", "FT.CREATE app PREFIX 1 app:x SCHEMA n TEXT",
+                     "FT.ALIASADD people hr", "HMSET app:1 n ada"):
+            self.assertEqual(self.admin.call(*line.split()), OK)
+        lines = ["FT.ALTER people SCHEMA ADD n AS m NUMERIC", "FT.ALIASUPDATE people app", "FT.ALIASUPDATE new hr",
+                 "FT.ALIASADD new hr", "FT.ALIASDEL people", "FT.DROPINDEX hr", "FT.DROPINDEX hr DD", "FT.DROP people",
+                 "FT.DROP hr KEEPDOCS", "FT._DROPALL", "FT.CREATE all SCHEMA n TEXT"]
+        writes = [set(plain(self.admin.call("ACL", "CAT", name))) for name in ("search", "write")]
+        self.assertEqual({line.split()[0].lower().encode() for line in lines}, writes[0] & writes[1])
+        for rules, db in (("~app:* ~hr: ~hr:?*", 0), ("~app:* %R~hr:* (~* +get)", 0), ("~* db=1", 1)):
+            client = self.log_in("+@all " + rules)
+            client.call("SELECT", db)
+            for line in lines:
+                self.assertError(client.call(*line.split()), "^NOPERM")
+                self.assertIn("NOPERM", repr(client.pipeline([("MULTI",), line.split(), ("EXEC",)])), line)
+        self.assertEqual(plain(self.admin.call("FT.SEARCH", "people", "ada", "NOCONTENT")), [1, b"app:1"])
+        client = self.log_in("+@all ~a?p:*")
+        for line in ("FT.CREATE own PREFIX 1 app: SCHEMA n TEXT", "FT.ALTER own SCHEMA ADD m TAG", "FT.ALIASADD a app",
+                     "FT.ALIASUPDATE a own", "FT.ALIASDEL a", "FT.DROPINDEX own DD", "FLUSHALL"):
+            self.assertEqual(client.call(*line.split()), OK, line)
+
     def test_off_and_deleted(self):
         client = self.log_in("~* +@all")
         self.change("off")
