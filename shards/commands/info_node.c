@@ -8,6 +8,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/info.h"
+#include "shards/commands/module_command.h"
 #include "shards/figures/build.h"
 #include "shards/forward/gate.h"
 #include "shards/memory/background.h"
@@ -290,9 +291,9 @@ void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
 
 void gf_info_modules(const struct gf_report *report, struct gf_buf *text)
 {
-    const struct gf_plugin_set *set = report->worker->plugins;
+    struct gf_listed_module module;
 
-    for (uint32_t i = 0; i < set->count; i++)
-        gf_info_line(text, "module:name=%s,ver=1,api=1,filters=0,usedby=[],using=[],options=[]",
-                     set->plugins[i].module->name);
+    for (uint32_t cursor = 0; gf_modules_next(report->worker->plugins, &cursor, &module);)
+        gf_info_line(text, "module:name=%s,ver=%u,api=1,filters=0,usedby=[],using=[],options=[]",
+                     module.name, module.version);
 }

@@ -285,19 +285,49 @@ static void module_unload(struct gf_exec *x)
     gf_reply_error_explain(x->reply, GF_MSG_MODULE_UNLOAD, "no such module with that name", "");
 }
 
+/* Clients choose their syntax by these versions. They are those that came with Redis 7.4, which
+ * INFO reports. */
+static const struct gf_listed_module built_in[] = {
+    {.name = "search", .version = 21005, .path = ""},
+    {.name = "ReJSON", .version = 20803, .path = ""},
+    {.name = "bf", .version = 20802, .path = ""},
+};
+
+bool gf_modules_next(const struct gf_plugin_set *set, uint32_t *cursor,
+                     struct gf_listed_module *ret_module)
+{
+    if (*cursor < set->count) {
+        *ret_module = (struct gf_listed_module){.name = set->plugins[*cursor].module->name,
+                                                .version = 1,
+                                                .path = set->plugins[*cursor].path};
+        ++*cursor;
+        return true;
+    }
+    while (*cursor < set->count + GF_COUNT(built_in)) {
+        *ret_module = built_in[(*cursor)++ - set->count];
+        if (gf_plugin_set_find(set, gf_bytes_of(ret_module->name)) < 0)
+            return true;
+    }
+    return false;
+}
+
 void gf_modules_reply(struct gf_exec *x)
 {
     const struct gf_plugin_set *set = gf_session_of(x)->worker->plugins;
+    struct gf_listed_module module;
+    uint32_t count = 0;
 
-    gf_reply_array(x->reply, set->count);
-    for (uint32_t i = 0; i < set->count; i++) {
+    for (uint32_t cursor = 0; gf_modules_next(set, &cursor, &module);)
+        count++;
+    gf_reply_array(x->reply, count);
+    for (uint32_t cursor = 0; gf_modules_next(set, &cursor, &module);) {
         gf_reply_map(x->reply, 4);
         gf_reply_bulk_text(x->reply, "name");
-        gf_reply_bulk_text(x->reply, set->plugins[i].module->name);
+        gf_reply_bulk_text(x->reply, module.name);
         gf_reply_bulk_text(x->reply, "ver");
-        gf_reply_int(x->reply, 1);
+        gf_reply_int(x->reply, module.version);
         gf_reply_bulk_text(x->reply, "path");
-        gf_reply_bulk_text(x->reply, set->plugins[i].path);
+        gf_reply_bulk_text(x->reply, module.path);
         gf_reply_bulk_text(x->reply, "args");
         gf_reply_array(x->reply, 0);
     }
@@ -311,7 +341,7 @@ static const struct gf_command subcommands[] = {
         .name = "LIST", .run = gf_modules_reply, .arity = 2,
         .flags = GF_ADMIN | GF_NOSCRIPT | GF_HOME,
         .since = "4.0.0", .group = "server", .complexity = "O(N), N = modules that were loaded",
-        .summary = "The modules that were loaded.",
+        .summary = "The modules that were loaded, and the built-in search, ReJSON and bf.",
         .tips = "nondeterministic_output_order",
     },
     {

@@ -126,7 +126,7 @@ class Loaded(ServerCase):
 
     def test_it_is_listed(self):
         reply = plain(self.client.call("MODULE", "LIST"))
-        self.assertEqual(reply, [[b"name", b"tally", b"ver", 1, b"path", TALLY.encode(), b"args", []]])
+        self.assertEqual(reply[:-3], [[b"name", b"tally", b"ver", 1, b"path", TALLY.encode(), b"args", []]])
         self.assertEqual(plain(self.client.call("COMMAND", "GETKEYS", "TALLY.GET", "k", "n")), [b"k"])
         self.assertEqual(plain(self.client.call("HELLO", "2"))[-1], reply)
         self.assertIn(b"module:name=tally,", self.client.call("INFO", "modules").value)
@@ -167,7 +167,8 @@ class WhileRunning(ServerCase):
             self.assertIn("Bad data format", self.message("RESTORE", "t0", 0, dump))
             for other in others:
                 self.assertTrue(other.call("TALLY.GET", "t", "a").is_error())
-            self.assertEqual(plain(self.client.call("MODULE", "LIST")), [])
+            self.assertEqual([module[1] for module in plain(self.client.call("MODULE", "LIST"))],
+                             [b"search", b"ReJSON", b"bf"])
             self.assertEqual(plain(self.client.call("COMMAND", "LIST", "FILTERBY", "PATTERN",
                                                     "tally*")), [])
 

@@ -256,7 +256,12 @@ class Acl(ServerCase):
         self.assertIn(bulk("del"), self.client.call("ACL", "CAT", "keyspace").value)
 
     def test_modules(self):
-        self.check(array(), "MODULE", "LIST")
+        listed = plain(self.client.call("MODULE", "LIST"))
+        self.assertEqual(listed, [[b"name", name, b"ver", version, b"path", b"", b"args", []]
+                                  for name, version in ((b"search", 21005), (b"ReJSON", 20803), (b"bf", 20802))])
+        self.assertEqual(plain(self.client.call("HELLO", 2))[-1], listed)
+        for module in listed:
+            self.assertIn(b"module:name=%s,ver=%d," % (module[1], module[3]), self.client.call("INFO").value)
         answer = self.client.call("MODULE", "LOAD", "/x.so") # off unless it was asked for
         self.assertTrue(answer.is_error(), answer)
         self.assertIn(b"enable-module-command", answer.value)
