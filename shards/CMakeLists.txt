@@ -470,6 +470,7 @@ gf_library(shards
   map/slot.c
   map/source_clock.c
 
+  settings/command_names.c
   settings/slot_metrics.c
   settings/user_line.c
   settings/directive.c

@@ -7,24 +7,9 @@
 #include "core/error.h"
 #include "core/log.h"
 #include "modules/registry.h"
+#include "shards/settings/command_names.h"
 #include "shards/settings/settings.h"
 #include "shards/settings/word_list.h"
-
-/* Commands of Redis and Valkey that a config file may name, and that this server may lack. */
-static const char *const foreign_commands[] = {
-    "ARCOUNT",     "ARDEL", "ARDELRANGE", "ARGET",  "ARGETRANGE", "ARGREP", "ARINFO",  "ARINSERT",
-    "ARLASTITEMS", "ARLEN", "ARMGET",     "ARMSET", "ARNEXT",     "AROP",   "ARRING",  "ARSCAN",
-    "ARSEEK",      "ARSET", "HOST:",      "POST",   "SENTINEL",   "SFLUSH", "STRALGO", "TRIMSLOTS",
-};
-
-static bool is_foreign(struct gf_bytes name)
-{
-    for (size_t i = 0; i < GF_COUNT(foreign_commands); i++) {
-        if (gf_bytes_is(name, foreign_commands[i]))
-            return true;
-    }
-    return false;
-}
 
 /* Disables the commands that are listed by their own names, or else those listed by new names.
  * Returns the first name that is no command; empty if there is none. */
@@ -38,10 +23,24 @@ static struct gf_bytes disable_commands(struct gf_registry *registry, const char
         bool is_own_name = gf_registry_find(registry, name) != NULL;
 
         if (is_own_name == by_own_name && !gf_registry_disable(registry, name) && !is_own_name &&
-            !is_foreign(name))
+            !gf_command_name_is_foreign(name))
             break;
     }
     return name;
+}
+
+/* A line that an earlier release took keeps its meaning, so the newer command gives way. */
+static void name_vacate(struct gf_registry *registry, const struct gf_command *command,
+                        struct gf_bytes new_name)
+{
+    const struct gf_command *holder = gf_registry_find_public(registry, new_name);
+
+    if (holder != command && holder == gf_registry_find(registry, new_name) &&
+        gf_command_name_was_free(new_name) && gf_registry_disable(registry, new_name))
+        gf_log_line(GF_LOG_WARNING,
+                    "rename-command %s: the new name is that of another command, which clients "
+                    "cannot use now; choose another name",
+                    command->name);
 }
 
 static int rename_command(struct gf_registry *registry, struct gf_bytes name,
@@ -49,6 +48,8 @@ static int rename_command(struct gf_registry *registry, struct gf_bytes name,
 {
     const struct gf_command *command = gf_registry_find_public(registry, name);
 
+    if (command)
+        name_vacate(registry, command, new_name);
     if (command && gf_registry_rename(registry, name, new_name) == GF_OK)
         return GF_OK;
     if (!command && gf_registry_find(registry, name)) {
@@ -57,7 +58,7 @@ static int rename_command(struct gf_registry *registry, struct gf_bytes name,
                     (int)name.size, name.data);
         return GF_OK;
     }
-    if (!command && is_foreign(name))
+    if (!command && gf_command_name_is_foreign(name))
         return GF_OK;
     if (command)
         snprintf(ret_why, why_size, "rename-command %s: the new name is taken", command->name);

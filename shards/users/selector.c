@@ -8,6 +8,7 @@
 #include "core/text.h"
 #include "modules/command/category.h"
 #include "modules/registry.h"
+#include "shards/settings/command_names.h"
 
 #define UNKNOWN_NAME "Unknown command or category name in ACL"
 #define AFTER_ALL(kind, items)                                                                     \
@@ -121,6 +122,8 @@ static const char *command_check(const struct gf_registry *registry, struct gf_b
     struct gf_bytes words[2] = {gf_text_cut(&rest, '|')};
     const struct gf_command *row = gf_registry_find(registry, words[0]);
 
+    if (gf_command_name_is_foreign(name))
+        return NULL;
     if (gf_text_take(&name, "@"))
         return gf_category_find(name) != 0 ? NULL : UNKNOWN_NAME;
     if (!row || words[0].size == name.size)

@@ -378,6 +378,16 @@ class Stored(Case):
         self.assertIn("the users of the options are ignored", self.server.stderr())
         self.log_in()
 
+    def test_lines_about_commands_that_only_redis_has(self):
+        rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
+        self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
+                             'rename-command FT.SUGADD ""\nrename-command ECHO archive\n')
+        self.start("--config", self.file)
+        self.assertIn(rules, repr(plain(self.admin.call("ACL", "LIST"))))
+        self.assertEqual(self.log_in().call("ARCHIVE", "hello"), bulk("hello"))
+        for typo in "-flushal", "-ft.serch", "-@dangerus", "-cluster|rest":
+            self.assertError(self.admin.call("ACL", "SETUSER", "app", typo), "Unknown")
+
     def test_user_lines_and_config_rewrite(self):
         self.file.write_text('user app on ">open sesame" (~a +get)\nuser old\nrequirepass first\n')
         self.start("--config", self.file, "--durability", "none")
