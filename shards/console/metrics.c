@@ -2,6 +2,7 @@
 #include "shards/console/metrics.h"
 
 #include "core/text.h"
+#include "protocol/messages.h"
 #include "shards/console/metric_table.h"
 
 struct line {
@@ -133,20 +134,51 @@ static void metric_write(struct writer *writer, const struct gf_metric *metric)
     }
 }
 
+/* A script can begin its error with any word, such as a value. Metrics need no login, so they
+ * show only the server's own codes. */
+static bool is_error_of_script(struct gf_bytes name)
+{
+    if (!gf_text_take(&name, "errorstat_"))
+        return false;
+    for (enum gf_message_id id = GF_MSG_NONE + 1; id < GF_MESSAGES_COUNT; id++) {
+        struct gf_bytes text = gf_bytes_of(gf_message_text(id));
+
+        if (gf_bytes_equal(gf_text_cut(&text, ' '), name))
+            return false;
+    }
+    return true;
+}
+
+static void line_add(struct gf_buf *lines, struct line line)
+{
+    gf_buf_add(lines, (struct gf_bytes){.data = (const char *)&line, .size = sizeof(line)});
+}
+
 void gf_metrics_format(struct gf_bytes text, struct gf_buf *out)
 {
     struct writer writer = {.out = out};
     struct gf_buf lines = {0};
+    struct gf_buf others = {0};
+    uint64_t others_count = 0;
+    uint64_t count;
 
-    for (; text.size > 0; writer.lines_count++) {
+    while (text.size > 0) {
         struct gf_bytes rest = gf_text_cut(&text, '\n');
         struct line line = {.name = gf_text_cut(&rest, ':')};
 
         line.value = gf_text_cut(&rest, '\r');
-        gf_buf_add(&lines, (struct gf_bytes){.data = (const char *)&line, .size = sizeof(line)});
+        if (!is_error_of_script(line.name))
+            line_add(&lines, line);
+        else if (gf_text_take(&line.value, "count=") && gf_bytes_parse_u64(line.value, &count))
+            others_count += count;
     }
+    gf_text_format(&others, "count=%llu", (unsigned long long)others_count);
+    if (others_count > 0)
+        line_add(&lines, (struct line){GF_BYTES("errorstat_OTHER"), gf_buf_bytes(&others)});
+    writer.lines_count = lines.size / sizeof(struct line);
     writer.lines = (const void *)lines.data;
     for (size_t i = 0; i < gf_metric_table_count; i++)
         metric_write(&writer, &gf_metric_table[i]);
     gf_buf_deinit(&lines);
+    gf_buf_deinit(&others);
 }

@@ -44,6 +44,9 @@ bool gf_http_login_as_user(struct gf_http_login *login, struct gf_conn *conn, st
     struct gf_bytes name =
         gf_text_has_any(token, GF_BYTES(":")) ? gf_text_cut(&token, ':') : GF_BYTES("");
 
+    /* What names no user may be the start of a password, which ACL LOG must not show. */
+    if (name.size > 0 && !gf_users_find(&conn->worker->users, name))
+        name = GF_BYTES("(unknown user)");
     if (name.size > 0)
         return gf_auth_log_in(conn, name, token);
     if (certificate_logs_in(login, conn, tls))

@@ -149,8 +149,8 @@ class Exporter(unittest.TestCase):
 
 class Text(unittest.TestCase):
     def test_labels_stay_text(self):
-        text = metrics_of(b'errorstat_a"} 1\\\xff\t:count=2\r\n')
-        self.assertEqual(samples(text), {("redis_errors_total", r'err="a\"} 1\\\\xff\\x09"'): 2})
+        text = metrics_of(b'cmdstat_a"} 1\\\xff\t:failed_calls=2\r\n')
+        self.assertEqual(samples(text), {("redis_commands_failed_calls_total", r'cmd="a\"} 1\\\\xff\\x09"'): 2})
         self.assertEqual(shell(["promtool", "check", "metrics"], LIMIT_S, text.encode()), (0, "", ""))
 
     def test_only_numbers_are_values(self):

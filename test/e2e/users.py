@@ -8,6 +8,7 @@ import sys
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection
 from pathlib import Path
 
 import redis
@@ -387,6 +388,24 @@ class Stored(Case):
         self.assertEqual(self.log_in().call("ARCHIVE", "hello"), bulk("hello"))
         for typo in "-flushal", "-ft.serch", "-@dangerus", "-cluster|rest":
             self.assertError(self.admin.call("ACL", "SETUSER", "app", typo), "Unknown")
+
+    def test_metrics_and_the_acl_log_show_no_secrets(self):
+        def get(path, **headers):
+            connection = HTTPConnection("127.0.0.1", port, timeout=30 * PATIENCE)
+            self.addCleanup(connection.close)
+            connection.request("GET", path, headers=headers)
+            return connection.getresponse().read().decode()
+
+        port = free_port()
+        self.start("--http-port", port, "--http-commands", "yes")
+        for word in "sesame", "SESAME", "WRONGTYPE":
+            self.admin.call("EVAL", "return redis.error_reply(ARGV[1] .. ' is wrong')", 0, word)
+        self.assertTrue(eventually(lambda: 'redis_errors_total{err="WRONGTYPE"} 1' in get("/metrics"), 30))
+        self.assertIn('redis_errors_total{err="OTHER"} 2', get("/metrics"))
+        get("/ping", Authorization="Bearer sesame:sesame")
+        log = plain(self.admin.call("ACL", "LOG"))
+        self.assertEqual(len(log), 1)
+        self.assertNotIn("sesame", (get("/metrics") + repr(log)).lower())
 
     def test_user_lines_and_config_rewrite(self):
         self.file.write_text('user app on ">open sesame" (~a +get)\nuser old\nrequirepass first\n')
