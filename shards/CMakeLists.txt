@@ -279,6 +279,7 @@ gf_library(shards
   catalog/script_record.c
   catalog/script_text.c
 
+  messages/barrier.c
   messages/monitor.c
   messages/notify.c
   messages/publish.c

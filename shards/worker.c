@@ -27,6 +27,7 @@
 #include "shards/indexes/indexes.h"
 #include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
+#include "shards/messages/barrier.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
@@ -151,6 +152,7 @@ static const struct gf_conn_hooks conn_hooks = {
     .received = gf_receive_done,
     .resumed = gf_receive_resume,
     .sent = gf_pipeline_sent,
+    .holds_output = gf_barrier_holds,
     .queued_size = conn_queued_size,
     .describe = gf_client_describe,
     .check = gf_pipeline_check,

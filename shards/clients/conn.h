@@ -44,7 +44,6 @@ struct gf_remote;
 struct gf_request;
 struct gf_timer;
 struct gf_transaction;
-struct gf_redirect_target;
 struct gf_subscriber;
 struct gf_tracking;
 struct gf_upstream;
@@ -139,6 +138,7 @@ struct gf_conn {
     struct gf_link throttle_link; /* it is held for the log (throttle.h) */
     struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
     uint8_t lobby_state;          /* enum gf_lobby_state */
+    struct gf_barrier *barrier;   /* `out` waits for invalidations; or NULL; owned */
     struct gf_export *exporting;  /* since its first REPLCONF; or NULL; owned */
 
     /* In a cluster (forward/, spread/). */

@@ -1,6 +1,7 @@
 /* What a connection needs from the rooms above it. shards/worker.c fills it in. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct gf_buf;
@@ -12,6 +13,9 @@ struct gf_conn_hooks {
     void (*received)(struct gf_op *op, int result);
     void (*resumed)(struct gf_op *op, int result);
     void (*sent)(struct gf_op *op, int result);
+
+    /* Whether `out` must wait for invalidations of a client's cache. It is flushed again then. */
+    bool (*holds_output)(struct gf_conn *conn);
 
     /* Bytes of the commands that it has queued for EXEC, and of its HTTP buffers. */
     size_t (*queued_size)(const struct gf_conn *conn);

@@ -171,6 +171,12 @@ static bool conn_cork(struct gf_conn *conn)
     return true;
 }
 
+static bool awaits_invalidations(struct gf_conn *conn)
+{
+    return GF_UNLIKELY(conn->tracking || conn->session.is_circuit) &&
+           conn->worker->conn_hooks->holds_output(conn);
+}
+
 void gf_conn_flush_done(struct gf_op *op, int result)
 {
     struct gf_conn *conn = gf_container(op, struct gf_conn, flush);
@@ -184,7 +190,8 @@ void gf_conn_flush_done(struct gf_op *op, int result)
         return;
     if (GF_UNLIKELY(conn->broken)) {
         gf_chain_clear(&conn->out);
-    } else if (gf_conn_has_output(conn) && !conn->sending && !conn_cork(conn)) {
+    } else if (gf_conn_has_output(conn) && !conn->sending && !conn_cork(conn) &&
+               !awaits_invalidations(conn)) {
         gf_conn_uncork(conn);
         conn->uncorked = false;
         conn_leave(conn);

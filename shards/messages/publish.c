@@ -9,6 +9,7 @@
 #include "modules/trait.h"
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
+#include "shards/messages/barrier.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/messages/publish_held.h"
 #include "shards/messages/pubsub.h"
@@ -57,6 +58,8 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
         deliveries->gap = false;
     if (publication->kind == GF_PUBLICATION_REDIRECT && publication->receivers == 0)
         gf_tracking_lost(worker, publication);
+    if (publication->kind >= GF_PUBLICATION_INVALIDATE)
+        gf_barrier_reached(worker, publication);
     if (publication->request)
         request_answer(worker, publication->request, publication->receivers);
     if (publication->queued) {
@@ -171,7 +174,8 @@ void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
                                              size_t size)
 {
-    if (worker->pubsub->deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
+    if (kind == GF_PUBLICATION_BARRIER ||
+        worker->pubsub->deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
         return publication_create(worker, kind, core, size);
     gf_publish_gap(worker, kind, core);
     return NULL;

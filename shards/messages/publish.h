@@ -60,6 +60,7 @@ enum gf_publication_kind {
     GF_PUBLICATION_BCAST,          /* channel: the key; to all who broadcast                  */
     GF_PUBLICATION_FLUSH,          /* to all who track                                        */
     GF_PUBLICATION_REDIRECT,       /* bytes: gf_bytes of each key; to the connection `target` */
+    GF_PUBLICATION_BARRIER,        /* comes home behind the invalidations of `writer` (barrier.h) */
 };
 
 #define GF_ALL_CORES UINT16_MAX        /* that have somebody for it */
@@ -95,6 +96,10 @@ struct gf_publication {
     struct gf_tracking_flush tells;   /* FLUSH: of which command                           */
     struct gf_request *request;       /* PUBLISH's, which holds the words; NULL: nobody waits  */
     struct gf_publish_fanout *queued; /* instead of `request`, within a transaction          */
+    struct gf_barrier *barrier;       /* BARRIER: who waits for it; or NULL */
+    const struct gf_settle *embargo;  /* while it is held; or NULL */
+    struct gf_link link;              /* of an invalidation: gf_trackings.undelivered ... */
+    uint64_t counted;                 /* ... and the first barrier that waits for it there; or 0 */
     struct gf_bytes channel;
     struct gf_bytes message;
     char *bytes; /* room for both, `size` of it                           */

@@ -4,6 +4,7 @@
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/messages/barrier.h"
 #include "shards/messages/notify.h"
 #include "shards/messages/publish.h"
 #include "shards/messages/pubsub.h"
@@ -232,6 +233,8 @@ static void deliver_tracking(struct gf_worker *worker, struct gf_publish_leg *le
 {
     uint64_t cost = 0;
 
+    if (leg->publication->kind == GF_PUBLICATION_BARRIER)
+        return;
     if (leg->publication->kind != GF_PUBLICATION_BCAST) {
         leg->receivers = gf_tracking_deliver(worker, leg->publication);
         cost = leg->receivers;
@@ -299,6 +302,8 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
     struct gf_pubsub *pubsub = worker->pubsub;
 
+    if (leg->publication->kind == GF_PUBLICATION_BARRIER && gf_barrier_detains(worker, leg))
+        return;
     leg->sequence = ++pubsub->sequence;
     leg->receivers = 0;
     leg->due_turn = leg->publication->fenced ? worker->core->turns + FENCE_TURNS : 0;

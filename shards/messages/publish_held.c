@@ -50,6 +50,7 @@ static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
             gf_name_table_remove(&deliveries->publishers, &held->named);
         deliveries->publications_live--;
         deliveries->waiting_size -= held_size(held->publication);
+        held->publication->embargo = NULL;
         gf_publication_send(worker, held->publication);
         gf_free(GF_MEMORY_BUFFERS, held);
         held = behind;
@@ -61,6 +62,7 @@ static struct held *held_create(struct gf_worker *worker, struct gf_publication 
     struct held *held = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*held));
 
     *held = (struct held){.settle.done = held_settled, .publication = publication, .waits = 1};
+    publication->embargo = &held->settle;
     worker->pubsub->deliveries.publications_live++;
     worker->pubsub->deliveries.waiting_size += held_size(publication);
     return held;

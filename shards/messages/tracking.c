@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "shards/messages/barrier.h"
 #include "shards/messages/pubsub.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -50,7 +51,7 @@ static void invalidate_on_core(struct gf_worker *worker, const struct gf_tracked
     publication->channel = (struct gf_bytes){.data = (char *)clients, .size = key.size};
     if (key.size > 0)
         memcpy(clients, key.data, key.size);
-    publication->writer = writer;
+    gf_barrier_note(worker, publication, writer);
     gf_publication_start(worker, publication);
 }
 
@@ -73,7 +74,7 @@ static void broadcast(struct gf_worker *worker, const struct gf_event *event, bo
     if (key.size > 0)
         memcpy(publication->bytes, key.data, key.size);
     publication->channel = (struct gf_bytes){.data = publication->bytes, .size = key.size};
-    publication->writer = event->client;
+    gf_barrier_note(worker, publication, event->client);
     publication->db = event->db;
     if (is_committed)
         gf_publication_send(worker, publication);
@@ -182,6 +183,7 @@ static void tracking_cleared(struct gf_event_sink *sink, struct gf_partition *pa
     publication = gf_publication_create(worker, GF_PUBLICATION_FLUSH, GF_ALL_CORES, 0);
     if (!publication)
         return;
+    gf_barrier_note(worker, publication, worker->events.client);
     publication->tells = worker->readers.flush;
     gf_publication_start(worker, publication);
 }
@@ -267,6 +269,8 @@ void gf_tracking_init(struct gf_worker *worker)
         .swapped = tracking_swapped,
     };
     gf_list_init(&trackings->list);
+    gf_list_init(&trackings->undelivered);
+    gf_list_init(&trackings->detained);
     gf_events_add(&worker->events, &trackings->sink);
 }
 

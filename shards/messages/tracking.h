@@ -8,6 +8,7 @@
  *
  * The answer and the invalidation travel from B to A in that order, and A puts the push behind the
  * outstanding answers. So an invalidation never arrives before the value that it is about.
+ * Nor does it arrive after the reply to the client's own write (barrier.h).
  *
  * Broadcasting mode. Nothing is remembered: every change goes to the cores that have such clients,
  * and is compared with their prefixes there. Keys that arrive together go out as one push per
@@ -64,8 +65,11 @@ struct gf_trackings {
     struct gf_name_table clients; /* gf_tracking of this core's connections */
     struct gf_list list;          /* the same                               */
     struct gf_name_table targets; /* gf_redirect_target                     */
-    uint64_t prefixes_count;      /* of them all                            */
-    uint64_t flush_seed;          /* of the command whose flush was told    */
+    struct gf_list
+        undelivered;         /* gf_publication.link: invalidations that clients have caused here */
+    struct gf_list detained; /* gf_publish_leg.link: barriers that wait for some of them */
+    uint64_t prefixes_count; /* of them all                            */
+    uint64_t flush_seed;     /* of the command whose flush was told    */
     struct gf_tracking_flushing flushing[GF_TRACKING_FLUSHES];
     /* In a spread cluster: sends an invalidation to the node of the client's target. */
     void (*to_node)(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count);
@@ -85,6 +89,9 @@ void gf_tracking_leave(struct gf_conn *conn);
 /* gf_tracking_expect - count a client that is about to enter BCAST mode (1), or stop counting it
  * (-1). The cores broadcast changes while the count is above 0. */
 void gf_tracking_expect(struct gf_worker *worker, int by);
+
+/* gf_tracking_find - by CLIENT ID, on this core; or NULL. */
+struct gf_tracking *gf_tracking_find(struct gf_worker *worker, uint64_t id);
 
 /* gf_tracking_target - others redirect to this connection from now on. */
 void gf_tracking_target(struct gf_conn *conn);

@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/hash.h"
 #include "shards/clients/conn.h"
+#include "shards/messages/barrier.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/push.h"
 #include "shards/messages/tracking.h"
@@ -27,7 +28,7 @@ static uint64_t id_hash(uint64_t id)
     return gf_hash64(&id, sizeof(id), 0);
 }
 
-static struct gf_tracking *client_find(struct gf_worker *worker, uint64_t id)
+struct gf_tracking *gf_tracking_find(struct gf_worker *worker, uint64_t id)
 {
     struct gf_named *named = gf_name_table_find(&worker->tracking->clients, id_hash(id));
 
@@ -76,6 +77,8 @@ static void tell(struct gf_conn *conn, struct keys keys, bool redirected, uint8_
     if (conn->session.resp == 2 && (!redirected || !conn->subscriber))
         return;
     request = gf_push_begin(conn, &reply);
+    if (request && conn->tracking)
+        conn->tracking->has_parked = true;
     if (conn->session.resp == 3) {
         gf_reply_push(&reply, 2);
         gf_reply_bulk_text(&reply, "invalidate");
@@ -108,7 +111,7 @@ static void redirect(struct gf_worker *worker, const struct gf_tracking *trackin
         at += copies[i].size;
     }
     onward->keys_count = keys.count;
-    onward->writer = tracking->conn->session.id;
+    gf_barrier_note(worker, onward, tracking->conn->session.id);
     onward->resp = tracking->conn->session.resp;
     onward->target = tracking->redirect;
     gf_publication_send(worker, onward);
@@ -293,7 +296,7 @@ uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publicati
         uint64_t id;
 
         memcpy(&id, ids + at, sizeof(id));
-        tracking = client_find(worker, id);
+        tracking = gf_tracking_find(worker, id);
         if (tracking && !tracking->bcast && wants_change(tracking, publication)) {
             tell_client(worker, tracking,
                         (struct keys){.items = &publication->channel, .count = 1});
@@ -320,7 +323,7 @@ void gf_tracking_break(struct gf_conn *conn)
 
 void gf_tracking_lost(struct gf_worker *worker, const struct gf_publication *publication)
 {
-    struct gf_tracking *tracking = client_find(worker, publication->writer);
+    struct gf_tracking *tracking = gf_tracking_find(worker, publication->writer);
 
     if (tracking && tracking->redirect == publication->target)
         gf_tracking_break(tracking->conn);
@@ -390,6 +393,7 @@ void gf_tracking_off(struct gf_conn *conn)
     struct gf_worker *worker = conn->worker;
     struct gf_tracking *tracking = conn->tracking;
 
+    gf_barrier_end(conn);
     if (!tracking)
         return;
     gf_name_table_remove(&worker->tracking->clients, &tracking->named);

@@ -24,6 +24,16 @@ static bool remembers(const struct gf_tracking *tracking)
     return !(tracking->optout && tracking->caching);
 }
 
+void gf_readers_wait(struct gf_conn *conn)
+{
+    GF_ASSERT(conn->barrier);
+    conn->tracking->holds_conn = conn->requests_count == 0;
+    if (conn->tracking->holds_conn)
+        gf_conn_hold(conn);
+    else
+        gf_conn_drain(conn);
+}
+
 void gf_readers_begin(struct gf_conn *conn)
 {
     conn->tracks = remembers(conn->tracking);

@@ -49,6 +49,8 @@ struct gf_tracking {
     bool noloop;
     bool caching;      /* CLIENT CACHING: the next command is an exception */
     bool broken;       /* the connection of `redirect` is gone                    */
+    bool has_parked;   /* an invalidation was put behind outstanding answers */
+    bool holds_conn;   /* its next request waits for gf_conn.barrier */
     uint64_t redirect; /* CLIENT ID; 0 = none                                */
     uint16_t redirect_core;
     bool takes_all;                /* it has the empty prefix, which may overlap the others */
@@ -68,6 +70,10 @@ struct gf_readers {
     struct gf_tracking_flush flush; /* of the part that runs now */
     struct gf_buf *changed;         /* ... gets the keys to broadcast; or NULL */
 };
+
+/* gf_readers_wait - the connection has a barrier, which further writes would keep from ending. So
+ * it is held, and its request must come again. */
+void gf_readers_wait(struct gf_conn *conn);
 
 /* gf_readers_begin, gf_readers_end - called around each command of a connection that tracks.
  * Between them, conn->tracks says whether its reads are recorded. */

@@ -254,6 +254,10 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
     struct gf_reply parked_reply;
     bool ran = true;
 
+    if (conn->tracking && conn->barrier) {
+        gf_readers_wait(conn);
+        return false;
+    }
     resolve(&a, ahead);
     if (conn->requests_count > 0 && must_drain(conn, a.command)) {
         gf_conn_drain(conn);
