@@ -388,6 +388,7 @@ gf_library(shards
   txn/txn_commit.c
 
   clients/access.c
+  clients/access_file.c
   clients/auth.c
   clients/client_memory.c
   clients/cluster.c
@@ -488,6 +489,7 @@ gf_library(shards
   settings/settings.c
   settings/settings_load.c
   settings/settings_text.c
+  settings/splice.c
   settings/word_list.c
 )
 

@@ -283,7 +283,7 @@ static void server_free_configuration(struct gf_server *server)
     gf_salvage_folder_close(server->salvage);
     gf_free(GF_MEMORY_OTHER, server->roster);
     gf_identity_destroy(server->identity);
-    gf_free(GF_MEMORY_OTHER, server->access);
+    gf_buf_deinit(&server->access);
     gf_settings_deinit(&server->settings);
 }
 

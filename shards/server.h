@@ -64,9 +64,8 @@ struct gf_server {
     struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
     struct gf_roster *roster;     /* its replicas; all atomic; owned */
     struct gf_tls *tls;           /* has a lock of its own; owned */
-    char *access;                 /* the file of clients/access.h, at the start; or NULL; owned */
-    size_t access_size;
-    enum gf_move move; /* to new logs, at this start */
+    struct gf_buf access;         /* the file of clients/access.h, at the start */
+    enum gf_move move;            /* to new logs, at this start */
 
     struct gf_salvage_folder *salvage; /* owned; NULL: this start does not salvage */
     struct gf_router former;           /* the map of the logs that it reads; zeroed without one */

@@ -408,6 +408,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, worker->commands);
     gf_free(GF_MEMORY_OTHER, worker->settings_versions);
     gf_denials_trim(&worker->denials, 0);
+    gf_access_file_deinit(&worker->access.file);
     gf_users_deinit(&worker->users);
     for (uint32_t kind = 0; kind < GF_SLOWLOG_KINDS; kind++)
         gf_slowlog_clear(&worker->slowlogs[kind]);

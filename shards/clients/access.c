@@ -38,12 +38,6 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 
 /* ---- the file ------------------------------------------------------------------------------ */
 
-static const char *path_of(const struct gf_settings *settings, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/access", settings->dir);
-    return path;
-}
-
 static struct gf_buf content_of(const struct gf_worker *worker)
 {
     char number[GF_SETTINGS_VALUE_SIZE];
@@ -85,8 +79,8 @@ void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool 
 static bool content_apply(const struct gf_server *server, struct gf_settings *settings,
                           uint32_t *logged)
 {
-    const char *content = server->access;
-    size_t size = server->access_size;
+    const char *content = server->access.data;
+    size_t size = server->access.size;
     size_t at = 0;
     char why[512];
 
@@ -173,11 +167,9 @@ int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size)
 {
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_settings trial;
     uint32_t logged = 0;
-    int error = driver->ops->file_read(driver, path_of(&server->settings, path), &server->access,
-                                       &server->access_size);
+    int error = gf_access_file_read(driver, server->settings.dir, &server->access);
 
     gf_settings_copy(&trial, &server->settings);
     if (error == GF_OK && !content_apply(server, &trial, &logged))
@@ -234,23 +226,21 @@ void gf_access_store(struct gf_worker *worker)
 {
     struct gf_driver *driver = worker->core->driver;
     uint64_t digest = gf_access_digest(worker);
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_buf content;
     int error;
 
     if (digest == worker->access.stored)
         return;
     content = content_of(worker);
-    error =
-        driver->ops->file_replace(driver, path_of(&worker->settings, path),
-                                  (struct gf_bytes){.data = content.data, .size = content.size});
+    error = gf_access_file_write(&worker->access.file, driver, worker->settings.dir,
+                                 gf_buf_bytes(&content), gf_view_has_version(&worker->view, 3));
     gf_buf_deinit(&content);
     if (error == GF_OK)
         worker->access.stored = digest;
     else
         gf_log_line(GF_LOG_WARNING,
-                    "cannot write %s: %s; the next start begins with the old passwords", path,
-                    gf_error_text(error));
+                    "cannot write %s/access: %s; the next start begins with the old passwords",
+                    worker->settings.dir, gf_error_text(error));
 }
 
 /* ---- passwords that differ between nodes --------------------------------------------------- */

@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "shards/clients/access_file.h"
+
 struct gf_conn;
 struct gf_driver;
 struct gf_option;
@@ -32,6 +34,7 @@ struct gf_access {
     bool is_unconfirmed; /* there is no leader, or it has other values */
     uint64_t digest;     /* of the logged values */
     uint64_t stored;     /* the digest of the file, on the core that writes it */
+    struct gf_access_file file;
 };
 
 /* gf_access_check - without a secret, any local process can pose as a peer. So settings that

@@ -7,11 +7,13 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/log.h"
+#include "core/text.h"
 #include "shards/catalog/change.h"
 #include "shards/commands/config_apply.h"
 #include "shards/server.h"
 #include "shards/settings/replicaof.h"
 #include "shards/settings/scope.h"
+#include "shards/settings/splice.h"
 #include "shards/worker.h"
 
 #define RECORD_WORDS 4u
@@ -51,22 +53,46 @@ static void log_remember(struct gf_config_log *log, const struct gf_settings *fr
     log->has_record[row - gf_settings_rows(&count)] = true;
 }
 
-static void record_write(struct gf_worker *keeper, const struct gf_option *row)
+static void record_write(struct gf_worker *keeper, const struct gf_option *row,
+                         struct gf_bytes text, bool is_splice)
 {
-    struct gf_buf *entry = gf_record_command(keeper, GF_LIBRARIES_PARTITION, RECORD_WORDS);
-    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_buf *entry =
+        gf_record_command(keeper, GF_LIBRARIES_PARTITION, RECORD_WORDS + is_splice);
     char name[64];
 
     gf_entry_add_word(entry, GF_BYTES("CONFIG"));
     gf_entry_add_word(entry, GF_BYTES("SET"));
     gf_entry_add_word(entry, gf_bytes_of(gf_option_public_name(row, name)));
-    gf_entry_add_word(entry, gf_settings_value(&keeper->config_log->settings, row, number));
+    gf_entry_add_word(entry, text);
+    if (is_splice)
+        gf_entry_add_word(entry, GF_BYTES("SPLICE"));
+}
+
+static bool is_list(const struct gf_option *row)
+{
+    return gf_settings_is_users(row) || gf_settings_is_indexes(row);
+}
+
+static void change_write(struct gf_worker *keeper, const struct gf_option *row)
+{
+    const struct gf_settings *logged = gf_config_log_find(keeper, row);
+    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_bytes value = gf_settings_value(&keeper->settings, row, number);
+    struct gf_buf splice = {0};
+
+    if (!logged || !is_list(row) || value.size < GF_SPLICE_TEXT_MIN ||
+        !gf_view_has_version(&keeper->view, 3)) {
+        record_write(keeper, row, value, false);
+        return;
+    }
+    gf_splice_write(&splice, gf_settings_value(logged, row, number), value);
+    record_write(keeper, row, gf_buf_bytes(&splice), true);
+    gf_buf_deinit(&splice);
 }
 
 static bool is_logged_alone(const struct gf_option *row)
 {
-    return gf_settings_is_users(row) || gf_settings_is_indexes(row) ||
-           gf_settings_is_of_source(row);
+    return is_list(row) || gf_settings_is_of_source(row);
 }
 
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
@@ -83,9 +109,9 @@ void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
     gf_access_note(worker, row, true);
     if (worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
         return;
-    log_remember(log_of(worker), &worker->settings, row);
     gf_record_tie(worker, GF_LIBRARIES_PARTITION);
-    record_write(worker, row);
+    change_write(worker, row);
+    log_remember(log_of(worker), &worker->settings, row);
     gf_access_store(worker);
     gf_durable_watch(worker);
 }
@@ -112,9 +138,30 @@ void gf_config_log_rewrite(struct gf_worker *keeper)
     const struct gf_option *rows = gf_settings_rows(&count);
 
     for (size_t i = 0; i < count; i++) {
-        if (gf_config_log_find(keeper, &rows[i]) && !is_needless(keeper, &rows[i]))
-            record_write(keeper, &rows[i]);
+        const struct gf_settings *logged = gf_config_log_find(keeper, &rows[i]);
+        char number[GF_SETTINGS_VALUE_SIZE];
+
+        if (logged && !is_needless(keeper, &rows[i]))
+            record_write(keeper, &rows[i], gf_settings_value(logged, &rows[i], number), false);
     }
+}
+
+/* Without an earlier record, the log's front is cut off, and a rewrite brings the whole value. */
+static bool splice_replay(struct gf_worker *keeper, const struct gf_option *row,
+                          struct gf_bytes splice)
+{
+    struct gf_settings *logged = &log_of(keeper)->settings;
+    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_buf value = {0};
+    char why[512];
+    bool is_valid;
+
+    if (!gf_config_log_find(keeper, row))
+        return true;
+    is_valid = gf_splice_apply(splice, gf_settings_value(logged, row, number), &value) &&
+               gf_settings_set(logged, row, gf_buf_bytes(&value), why, sizeof(why)) == GF_OK;
+    gf_buf_deinit(&value);
+    return is_valid;
 }
 
 bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count)
@@ -124,10 +171,13 @@ bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words
     char why[512];
     bool is_valid;
 
-    if (count != RECORD_WORDS || !gf_bytes_is(words[0], "CONFIG") ||
-        !gf_config_set_is_shared(words, count))
+    if (count < RECORD_WORDS || !gf_bytes_is(words[0], "CONFIG") ||
+        !gf_config_set_is_shared(words, RECORD_WORDS))
         return false;
     row = gf_settings_find(words[2]);
+    if (count > RECORD_WORDS)
+        return count == RECORD_WORDS + 1 && gf_bytes_is(words[4], "SPLICE") && is_list(row) &&
+               splice_replay(keeper, row, words[3]);
     gf_settings_copy(&trial, &log_of(keeper)->settings);
     is_valid = gf_settings_set(&trial, row, words[3], why, sizeof(why)) == GF_OK &&
                gf_settings_check(&trial, why, sizeof(why)) == GF_OK;

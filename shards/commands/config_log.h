@@ -2,6 +2,7 @@
  * indexes and its source.
  *
  * Each record is "CONFIG SET name value", in the partition that has the libraries (log/hooks.h).
+ * From version 3 on, "CONFIG SET name splice SPLICE" changes a long value (settings/splice.h).
  * An option with a record has that value on every node. Any other option has the value that the
  * node was started with.
  */

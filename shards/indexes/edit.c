@@ -9,7 +9,7 @@
 #include "shards/indexes/indexes.h"
 #include "shards/worker.h"
 
-/* Each change logs the whole setting, and each core reads it in one go. */
+/* At each change, each core reads the whole setting in one go. */
 #define SETTING_SIZE_MAX (1u << 20)
 #define NAMES_MAX 2048u
 

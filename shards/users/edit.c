@@ -33,14 +33,38 @@ static struct gf_user *user_create(const struct gf_users_edit *edit, struct gf_b
     return user;
 }
 
-static void user_add(struct gf_users_edit *edit, const struct gf_user *user)
+static void size_check(struct gf_users_edit *edit)
 {
-    gf_users_entry_format(user, &edit->setting);
     if (edit->setting.size > GF_USERS_SIZE_MAX)
         gf_buf_add_text(&edit->why, TOO_LARGE);
 }
 
-static void others_add(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
+static void user_add(struct gf_users_edit *edit, const struct gf_user *user)
+{
+    gf_users_entry_format(user, &edit->setting);
+    size_check(edit);
+}
+
+/* An entry keeps its place, so that little of the setting changes (settings/splice.h). */
+static void user_put(struct gf_users_edit *edit, const struct gf_user *user)
+{
+    struct gf_bytes rest = gf_bytes_of(edit->settings->user);
+    struct gf_bytes front = gf_text_head(rest, 0);
+
+    while (rest.size > 0) {
+        struct gf_bytes entry = gf_text_cut(&rest, '\t');
+
+        if (gf_bytes_equal(gf_text_cut(&entry, ' '), gf_bytes_of(user->name)))
+            break;
+        front.size = (size_t)(rest.data - front.data);
+    }
+    gf_buf_add(&edit->setting, front);
+    gf_users_entry_format(user, &edit->setting);
+    gf_buf_add(&edit->setting, rest);
+    size_check(edit);
+}
+
+void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
 {
     for (struct gf_bytes rest = gf_bytes_of(edit->settings->user); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
@@ -123,15 +147,9 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
             passwords_restore(user, entry);
         if (is_default)
             user->replaced_options = options_replaced(edit, user);
-        others_add(edit, words, 1);
-        user_add(edit, user);
+        user_put(edit, user);
     }
     gf_user_release(user);
-}
-
-void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
-{
-    others_add(edit, names, count);
 }
 
 void gf_users_edit_deinit(struct gf_users_edit *edit)

@@ -13,7 +13,7 @@
 
 struct gf_settings;
 
-#define GF_USERS_SIZE_MAX (1u << 20) /* bytes of the setting; each change logs all of it */
+#define GF_USERS_SIZE_MAX (1u << 20) /* bytes of the setting; each change reads all of it */
 
 /* Zeroed, it is empty. */
 struct gf_users {

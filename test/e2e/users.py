@@ -407,6 +407,25 @@ class Stored(Case):
         self.assertEqual(len(log), 1)
         self.assertNotIn("sesame", (get("/metrics") + repr(log)).lower())
 
+    def test_a_change_does_not_store_all_users_again(self):
+        self.start("--durability", "sync", "--log-compression", "no")
+        self.change("~" + "x" * 200000, name="large")
+        access = next(Path(self.server.directory).rglob("access"))
+        size, versions = int(info(self.admin, "persistence")["aof_current_size"]), set()
+        for turn in range(40):
+            self.change("on", "resetpass", f">{turn}", f"~{turn:0500}", name=f"u{turn % 7}")
+            self.change(f"&{turn}", name="large")
+            versions.add(access.read_bytes())
+        self.assertEqual(self.admin.call("ACL", "DELUSER", "u1"), number(1))
+        self.assertLess(len(versions), 10)
+        self.assertLess(int(info(self.admin, "persistence")["aof_current_size"]) - size, 1000000)
+        before = self.admin.call("ACL", "LIST")
+        for _ in ("with the file", "from the log alone"):
+            self.restart()
+            self.assertTrue(eventually(lambda: info(self.admin, "persistence")["loading"] == "0", 30))
+            self.assertEqual(self.admin.call("ACL", "LIST"), before)
+            access.unlink()
+
     def test_user_lines_and_config_rewrite(self):
         self.file.write_text('user app on ">open sesame" (~a +get)\nuser old\nrequirepass first\n')
         self.start("--config", self.file, "--durability", "none")

@@ -1,0 +1,17 @@
+/* The difference between two texts, as one range that is replaced.
+ *
+ * All users are one setting, and so are all indexes. Storing the whole text at each change would
+ * write a number of bytes that is quadratic in their number.
+ */
+#pragma once
+
+#include "core/buf.h"
+
+#define GF_SPLICE_TEXT_MIN 4096u /* bytes; a shorter text takes one block of the disk anyway */
+
+/* gf_splice_write - appends "size head tail middle": of a text of `size` bytes, the first `head`
+ * and the last `tail` stay, and `middle` replaces those between. */
+void gf_splice_write(struct gf_buf *splice, struct gf_bytes before, struct gf_bytes after);
+
+/* gf_splice_apply - appends the new text. false: the splice is malformed, or for another size. */
+bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_buf *after);
