@@ -52,6 +52,7 @@ gf_library(shards
 
   commands/acl_change.c
   commands/acl_command.c
+  commands/acl_edits.c
   commands/acl_log.c
   commands/acl_review.c
   commands/archive_command.c
@@ -390,6 +391,7 @@ gf_library(shards
   clients/access.c
   clients/access_file.c
   clients/auth.c
+  clients/baseline_file.c
   clients/client_memory.c
   clients/cluster.c
   clients/conn.c
@@ -433,6 +435,7 @@ gf_library(shards
   figures/top_keys.c
   figures/usage.c
 
+  users/baseline.c
   users/denials.c
   users/edit.c
   users/rights.c

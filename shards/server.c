@@ -284,6 +284,7 @@ static void server_free_configuration(struct gf_server *server)
     gf_free(GF_MEMORY_OTHER, server->roster);
     gf_identity_destroy(server->identity);
     gf_buf_deinit(&server->access);
+    gf_buf_deinit(&server->edits.users);
     gf_settings_deinit(&server->settings);
 }
 
@@ -383,7 +384,7 @@ int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret
         error =
             gf_users_seed(&server->settings, server->plugins->registry, driver, ret_why, why_size);
     if (error == GF_OK)
-        error = gf_access_compare(server, ret_why, why_size);
+        error = gf_access_compare(server, driver, ret_why, why_size);
     return error;
 }
 

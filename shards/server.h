@@ -26,6 +26,7 @@
 #include "shards/map/router.h"
 #include "shards/scripts/scripts.h"
 #include "shards/settings/settings.h"
+#include "shards/users/baseline.h"
 #include "shards/worker.h"
 
 #define GF_RUN_ID_SIZE 40 /* hex digits, as Redis's run_id and node ids */
@@ -58,14 +59,15 @@ struct gf_server {
     struct gf_partition **partitions; /* by id; the pointers never change; owned          */
     char run_id[GF_RUN_ID_SIZE + 1];  /* this process                                     */
     uint64_t hash_seed;
-    struct gf_datadir datadir;    /* as it was found, or made; node 0: there is none  */
-    struct gf_charter charter;    /* the same, for its place in a cluster */
-    struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
-    struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
-    struct gf_roster *roster;     /* its replicas; all atomic; owned */
-    struct gf_tls *tls;           /* has a lock of its own; owned */
-    struct gf_buf access;         /* the file of clients/access.h, at the start */
-    enum gf_move move;            /* to new logs, at this start */
+    struct gf_datadir datadir;      /* as it was found, or made; node 0: there is none  */
+    struct gf_charter charter;      /* the same, for its place in a cluster */
+    struct gf_identity *identity;   /* the rest of that (peers/identity.h); or NULL; owned */
+    struct gf_beacon *beacon;       /* in a cluster, while its threads run; or NULL; owned */
+    struct gf_roster *roster;       /* its replicas; all atomic; owned */
+    struct gf_tls *tls;             /* has a lock of its own; owned */
+    struct gf_buf access;           /* the file of clients/access.h, at the start */
+    struct gf_baseline_edits edits; /* of its configuration, which that file lacks */
+    enum gf_move move;              /* to new logs, at this start */
 
     struct gf_salvage_folder *salvage; /* owned; NULL: this start does not salvage */
     struct gf_router former;           /* the map of the logs that it reads; zeroed without one */

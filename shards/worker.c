@@ -13,6 +13,7 @@
 #include "shards/catalog/script_record.h"
 #include "shards/clients/listener.h"
 #include "shards/cluster/node.h"
+#include "shards/commands/acl_edits.h"
 #include "shards/commands/client_command.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
@@ -353,6 +354,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_tick_start(worker);
     gf_worker_apply_settings(worker);
     gf_searches_init(worker);
+    gf_acl_edits_init(worker);
     gf_stats_init(worker);
     return GF_OK;
 }
@@ -374,6 +376,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         return;
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
+    gf_acl_edits_deinit(worker);
     gf_searches_deinit(worker);
     gf_source_deinit(worker);
     gf_indexes_deinit(worker);

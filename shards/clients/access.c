@@ -9,6 +9,7 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "shards/clients/auth.h"
+#include "shards/clients/baseline_file.h"
 #include "shards/clients/conn_log.h"
 #include "shards/map/lifecycle.h"
 #include "shards/server.h"
@@ -130,38 +131,49 @@ static bool opens_default(const struct gf_settings *own, const struct gf_setting
     return opens;
 }
 
-/* Whoever puts a new password into the options must learn that it opens nothing. */
-int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_size)
+static void overruled_log(const struct gf_settings *own, const struct gf_settings *stored)
 {
-    const struct gf_settings *own = &server->settings;
-    struct gf_settings stored;
-    uint32_t logged = 0;
-    bool is_unsafe;
-
-    gf_settings_copy(&stored, own);
-    (void)content_apply(server, &stored, &logged); /* it was checked */
     for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (!(logged & (1u << i)) || meaning_of(own, row_at(i)) == meaning_of(&stored, row_at(i)))
+        if (!gf_settings_differ(own, stored, row_at(i)) ||
+            meaning_of(own, row_at(i)) == meaning_of(stored, row_at(i)))
             continue;
         if (!gf_settings_is_users(row_at(i)))
             gf_log_line(GF_LOG_WARNING,
                         "cluster: %s of this node's options is ignored: CONFIG SET has given the "
-                        "cluster another value, and only CONFIG SET can change that",
+                        "cluster another value",
                         names[i]);
         else if (own->user[0])
-            gf_log_line(GF_LOG_WARNING, "the users of the options are ignored, because the log has "
-                                        "others; change those with ACL SETUSER or ACL LOAD");
+            gf_log_line(GF_LOG_WARNING, "the users of the options are ignored where commands have "
+                                        "changed them; ACL LIST shows those in force");
     }
-    if (own->acl_rescue)
+}
+
+int gf_access_compare(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                      size_t why_size)
+{
+    const struct gf_settings *own = &server->settings;
+    struct gf_settings stored;
+    uint32_t logged = 0;
+    int error;
+
+    gf_settings_copy(&stored, own);
+    (void)content_apply(server, &stored, &logged); /* it was checked */
+    error = gf_baseline_file_open(server, driver, &stored);
+    gf_baseline_apply(&server->edits, own, &stored);
+    overruled_log(own, &stored);
+    if (error != GF_OK) {
+        snprintf(ret_why, why_size, "dir: cannot read %s/access-baseline: %s", own->dir,
+                 gf_error_text(error));
+    } else if (own->acl_rescue) {
         gf_log_line(GF_LOG_WARNING, "acl-rescue: local clients may do everything, without AUTH");
-    is_unsafe = !own->acl_rescue && opens_default(own, &stored);
+    } else if (opens_default(own, &stored)) {
+        snprintf(ret_why, why_size,
+                 "the configuration protects the user `default`, but the log's users would leave "
+                 "it open: start once with --acl-rescue yes, and run ACL LOAD or ACL SETUSER");
+        error = GF_EINVAL;
+    }
     gf_settings_deinit(&stored);
-    if (!is_unsafe)
-        return GF_OK;
-    snprintf(ret_why, why_size,
-             "the configuration protects the user `default`, but the log's users would leave it "
-             "open: start once with --acl-rescue yes, and run ACL LOAD or ACL SETUSER");
-    return GF_EINVAL;
+    return error;
 }
 
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
@@ -199,6 +211,7 @@ void gf_access_init(struct gf_worker *worker)
     gf_access_drop_replaced(worker);
     digest_renew(worker);
     access->stored = gf_access_digest(worker);
+    access->has_edits = gf_baseline_has_edits(&worker->server->edits);
     access->is_unconfirmed = gf_view_is_cluster(&worker->view);
 }
 
@@ -231,6 +244,7 @@ void gf_access_store(struct gf_worker *worker)
 
     if (digest == worker->access.stored)
         return;
+    gf_baseline_file_follow(worker);
     content = content_of(worker);
     error = gf_access_file_write(&worker->access.file, driver, worker->settings.dir,
                                  gf_buf_bytes(&content), gf_view_has_version(&worker->view, 3));

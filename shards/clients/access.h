@@ -35,6 +35,10 @@ struct gf_access {
     uint64_t digest;     /* of the logged values */
     uint64_t stored;     /* the digest of the file, on the core that writes it */
     struct gf_access_file file;
+    uint64_t aclfile_digest; /* of its text, when that core last read it ... */
+    uint64_t aclfile_users;  /* ... and of the users in it */
+    bool has_edits; /* gf_server.edits overrule the logged values, until the log has them */
+    struct gf_acl_edits *edits; /* on core 0, while it sends them; or NULL; owned */
 };
 
 /* gf_access_check - without a secret, any local process can pose as a peer. So settings that
@@ -45,9 +49,11 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size);
 
-/* gf_access_compare - logs which of the node's options the file overrules. Returns GF_OK; or
- * GF_EINVAL and ret_why, if its users would open a server that those of the options close. */
-int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_size);
+/* gf_access_compare - fills server->edits, and logs which other options of the node the file
+ * overrules. Returns GF_OK; or an error and ret_why, as when its users would open a server that
+ * those of the options close. */
+int gf_access_compare(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                      size_t why_size);
 
 /* gf_access_init - puts the values of the file into the core's settings. */
 void gf_access_init(struct gf_worker *worker);

@@ -13,7 +13,7 @@ struct gf_user *gf_permit_limits_of(const struct gf_worker *worker, uint64_t use
     struct gf_user *user;
 
     if (user_id == GF_USER_UNCHECKED || GF_USER_IS_SOURCE(user_id) ||
-        (user_id == GF_USER_DEFAULT && !worker->settings.user[0]))
+        (user_id == GF_USER_DEFAULT && !worker->settings.user[0] && !worker->access.has_edits))
         return NULL;
     user = gf_users_find_id(&worker->users, user_id);
     user = user ? user : worker->users.nobody;

@@ -9,6 +9,7 @@
 #include "core/alloc.h"
 #include "core/text.h"
 #include "shards/catalog/change.h"
+#include "shards/clients/baseline_file.h"
 #include "shards/clients/conn_log.h"
 #include "shards/commands/acl_command.h"
 #include "shards/commands/config_apply.h"
@@ -29,6 +30,7 @@ struct users_change {
     enum action action;
     struct gf_bytes *words; /* of the request; owned */
     uint32_t words_count;
+    bool is_own; /* of a node (acl_edits.h), whose clients may have the new user already */
     struct gf_users_edit edit;
     uint64_t version; /* of the settings; 0: nothing changes */
     uint64_t patient_until_ns;
@@ -71,7 +73,8 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     edit->users = &keeper->users;
     edit->registry = keeper->plugins->registry;
     edit->is_spread = keeper->directory != NULL;
-    driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
+    if (!it->is_own)
+        driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
     if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
         gf_buf_add_text(&edit->why, "only the leader can change the cluster's users");
     else if (it->action == REMOVE)
@@ -159,9 +162,11 @@ static const struct gf_fanout_command_kind change_kind = {
 static void change_start(struct gf_exec *x, enum action action)
 {
     struct gf_conn *conn = gf_session_of(x)->conn;
+    bool is_own = conn->session.user == GF_USER_UNCHECKED;
     struct users_change *it;
 
-    if (gf_loading_is_on(conn->worker)) { /* the log would not get it */
+    /* The log would not get it, or the edits of the start would undo it. */
+    if (gf_loading_is_on(conn->worker) || (conn->worker->access.has_edits && !is_own)) {
         gf_reply_error(x->reply, GF_MSG_LOADING);
         return;
     }
@@ -174,6 +179,7 @@ static void change_start(struct gf_exec *x, enum action action)
     gf_conn_log(conn, GF_INCIDENT_CONFIG_SET, "ran ACL %s", x->command->name);
     it = gf_container(gf_fanout_command_create(x, &change_kind), struct users_change, fanout);
     it->action = action;
+    it->is_own = is_own;
     it->words = gf_words_copy(x->args->words, x->args->count);
     it->words_count = x->args->count;
     it->change =
@@ -220,9 +226,11 @@ void gf_acl_save(struct gf_exec *x)
     gf_users_format(&worker->users, "user ", "\n", &text);
     error = driver->ops->file_replace(driver, worker->settings.aclfile, gf_buf_bytes(&text));
     gf_buf_deinit(&text);
-    if (error == GF_OK)
-        gf_reply_ok(x->reply);
-    else
+    if (error != GF_OK) {
         gf_reply_error_explain(x->reply, GF_MSG_ACL_NOT_SAVED, worker->settings.aclfile,
                                gf_error_text(error));
+        return;
+    }
+    gf_baseline_file_saved(worker);
+    gf_reply_ok(x->reply);
 }

@@ -6,6 +6,7 @@
 #include "shards/commands/acl_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/waiter.h"
+#include "shards/server.h"
 #include "shards/spread/blocked.h"
 #include "shards/worker.h"
 
@@ -65,13 +66,27 @@ static void conn_review(struct gf_conn *conn)
     }
 }
 
+static bool users_update(struct gf_worker *worker)
+{
+    struct gf_settings edited;
+    bool has_changed;
+
+    if (!worker->access.has_edits)
+        return gf_users_update(&worker->users, &worker->settings);
+    gf_settings_copy(&edited, &worker->settings);
+    gf_baseline_apply(&worker->server->edits, &worker->server->settings, &edited);
+    has_changed = gf_users_update(&worker->users, &edited);
+    gf_settings_deinit(&edited);
+    return has_changed;
+}
+
 /* All connections get their new users first, because the end of one wait may notify any other. */
 void gf_acl_apply_settings(struct gf_worker *worker)
 {
     const struct gf_list *conns = &worker->conns;
 
     gf_denials_trim(&worker->denials, worker->settings.acllog_max_len);
-    if (!gf_users_update(&worker->users, &worker->settings))
+    if (!users_update(worker))
         return;
     for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);

@@ -12,6 +12,7 @@
  * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
  * For a password it also waits until the followers ask for it: the client's next command is AUTH.
  */
+#include "shards/clients/baseline_file.h"
 #include "shards/settings/secret.h"
 
 #include <stdio.h>
@@ -549,6 +550,8 @@ static void config_rewrite(struct gf_exec *x)
     if (has_peers(worker))
         settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);
+    if (error == GF_OK)
+        gf_baseline_file_rewritten(worker, &settings);
     gf_buf_deinit(&users);
     if (error != GF_OK) {
         gf_log_line(GF_LOG_WARNING, "CONFIG REWRITE: %s: %s", worker->server->config_path,

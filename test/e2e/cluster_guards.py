@@ -201,17 +201,20 @@ class PasswordChange(Case):
                 self.assertNotIn("differs", node.log())
         self.assertEqual(self.opened_by("old"), [False] * 3)
 
-    def test_config_set_changes_both_and_a_start_says_that_they_hold(self):
+    def test_config_set_changes_both_and_they_hold_until_an_option_is_edited(self):
         self.start(password="old")
         admin = self.connect(self.follower, "AUTH old", "CONFIG SET second-password new")
         self.until(lambda: self.opened_by("old") + self.opened_by("new") == [True] * 6)
         admin.call("CONFIG", "SET", "requirepass", "new", "second-password", "")
         self.until(lambda: self.opened_by("old") == [False] * 3)
         self.other.end()
-        self.other.password = "third"
         self.other.start()
         self.other.wait_log("warning cluster: requirepass of this node's options is ignored")
         self.until(lambda: self.opened_by("new") == [True] * 3)
+        self.other.end()
+        self.other.password = "third"
+        self.other.start()
+        self.until(lambda: self.opened_by("third") + self.opened_by("new") == [True] * 3 + [False] * 3)
 
     def test_node_with_another_password_is_not_ready(self):
         self.start(password="old")

@@ -376,8 +376,59 @@ class Stored(Case):
         self.assertNotIn("are ignored", self.server.stderr())
         self.file.write_text("user app off")
         self.restart()
-        self.assertIn("the users of the options are ignored", self.server.stderr())
-        self.log_in()
+        self.assertFalse(admits(self.server, "app", "sesame"))
+
+    def wait_stored(self):
+        """Changes of users are refused until the log has the edits of the start."""
+        self.assertTrue(eventually(lambda: self.admin.call("ACL", "DELUSER", "nobody") == number(0), 30))
+
+    def test_the_later_of_an_edit_and_a_command_wins(self):
+        def working(name):
+            return "".join(word for word in "abcd" if admits(self.server, name, word))
+
+        for option, save in ("--aclfile", ("ACL", "SAVE")), ("--config", ("CONFIG", "REWRITE")):
+            self.file.write_text("user app on >a\nuser gone on >a\nuser same on >a\n")
+            self.start(option, self.file, "--durability", "sync")
+            for name in "same", "made":
+                self.change("on", "resetpass", ">c", name=name)
+            self.file.write_text("user app on >b (~k +get)\nuser same on >a\nuser new on >b +ping\n")
+            for _ in range(2):
+                self.restart()
+                early = self.connect()
+                self.assertEqual(early.call("AUTH", "new", "b"), OK)
+                self.assertEqual([*map(working, ("app", "gone", "same", "made"))], ["b", "", "c", "c"])
+                self.wait_stored()
+                self.assertTrue(eventually(lambda: early.call("PING") == PONG, 30))
+            self.assertEqual(self.admin.call(*save), OK)
+            self.change("resetpass", ">d", name="made")
+            self.restart()
+            self.assertEqual(working("made"), "d")
+            self.assertIn("the users of the options are ignored", self.server.stderr())
+
+    def test_an_edit_reaches_the_whole_cluster(self):
+        def working():
+            return {word for node in cluster for word in "abcd" if admits(node, "app", word)}
+
+        def restart():
+            node.kill()
+            node.start()
+            cluster.wait_ready()
+
+        for kind in Cluster, Spread:
+            self.file.write_text("user app on >a")
+            with kind("--aclfile", self.file, secret=True) as cluster:
+                cluster.wait_ready()
+                node = cluster.others(cluster.wait_leader())[0] if kind is Cluster else cluster[2]
+                self.file.write_text("user app on >b")
+                for line, word in ("ACL LOAD", "b"), ("ACL SETUSER app resetpass >c", "c"):
+                    self.assertTrue(eventually(lambda: cluster[0].call(*line.split()) == OK, 30))
+                    self.assertTrue(eventually(lambda: working() == {word}, 30))
+                restart()
+                self.assertEqual(working(), {"c"})
+                self.file.write_text("user app on >d")
+                restart()
+                self.assertFalse(admits(node, "app", "c"))
+                self.assertTrue(eventually(lambda: working() == {"d"}, 30))
 
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"

@@ -1,0 +1,28 @@
+/* The file `access-baseline`: a node's configuration as it last saw it (users/baseline.h).
+ *
+ * It matters only beside the file `access`. Without a baseline, nothing counts as edited.
+ * All calls block, and a failed write is logged.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+struct gf_driver;
+struct gf_server;
+struct gf_settings;
+struct gf_worker;
+
+/* gf_baseline_file_open - before the cores start: fills server->edits. Returns GF_OK, or why the
+ * file cannot be read. */
+int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
+                          const struct gf_settings *logged);
+
+/* gf_baseline_file_renew - the log has all edits of this start. */
+void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver);
+
+/* gf_baseline_file_follow - logged values have changed, on the core that stores them. */
+void gf_baseline_file_follow(struct gf_worker *worker);
+
+/* What the server writes itself is no edit: ACL SAVE, or CONFIG REWRITE with these settings. */
+void gf_baseline_file_saved(const struct gf_worker *worker);
+void gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_settings *settings);

@@ -1,0 +1,186 @@
+/* A client inside the server, which sends CONFIG SET, ACL SETUSER and DELUSER. See acl_edits.h. */
+#include "shards/commands/acl_edits.h"
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/caller/bridge.h"
+#include "shards/catalog/change.h"
+#include "shards/clients/baseline_file.h"
+#include "shards/commands/acl_command.h"
+#include "shards/log/upkeep.h"
+#include "shards/placement/wire_format.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define LOOK_NS 2000000u
+#define RETRY_NS 250000000u
+#define FAILURES_PER_WARNING 40u
+
+struct gf_acl_edits {
+    struct gf_worker *worker;
+    bool has_passwords;    /* they are still to be logged ... */
+    struct gf_bytes users; /* ... and so is this rest of gf_server.edits */
+    uint32_t failures_count;
+    struct gf_bridge bridge;
+    struct gf_op wake;
+    struct gf_timer rest; /* before the bridge is opened */
+    struct gf_change end;
+};
+
+static bool is_done(const struct gf_acl_edits *it)
+{
+    return !it->has_passwords && it->users.size == 0;
+}
+
+static void passwords_put(struct gf_chain *out, const struct gf_settings *own)
+{
+    struct gf_bytes words[] = {GF_BYTES("CONFIG"),          GF_BYTES("SET"),
+                               GF_BYTES("requirepass"),     gf_bytes_of(own->requirepass),
+                               GF_BYTES("second-password"), gf_bytes_of(own->second_password)};
+
+    gf_resp_put_request(out, words, GF_COUNT(words));
+}
+
+/* The rules are those of the core's user. So `default` has the passwords of the options, which
+ * other ones would replace. */
+static void user_put(struct gf_chain *out, const struct gf_users *users, struct gf_bytes entry)
+{
+    struct gf_bytes name = gf_text_cut(&entry, ' ');
+    const struct gf_user *user = gf_users_find(users, name);
+    struct gf_buf text = {0};
+    struct gf_bytes rules;
+    uint32_t count = user ? 4 : 3;
+
+    if (user)
+        gf_user_format(user, &text);
+    for (size_t i = 0; i < text.size; i++)
+        count += text.data[i] == ' ';
+    rules = gf_buf_bytes(&text);
+    (void)gf_text_cut(&rules, ' ');
+    gf_resp_put_header(out, '*', count);
+    gf_resp_put_word(out, GF_BYTES("ACL"));
+    gf_resp_put_word(out, user ? GF_BYTES("SETUSER") : GF_BYTES("DELUSER"));
+    gf_resp_put_word(out, name);
+    if (user)
+        gf_resp_put_word(out, GF_BYTES("reset"));
+    while (rules.size > 0)
+        gf_resp_put_word(out, gf_text_cut(&rules, ' '));
+    gf_buf_deinit(&text);
+}
+
+static void command_submit(struct gf_acl_edits *it)
+{
+    struct gf_bytes rest = it->users;
+    struct gf_chain out = {0};
+    struct gf_buf command = {0};
+
+    GF_ASSERT(!is_done(it));
+    if (it->has_passwords)
+        passwords_put(&out, &it->worker->server->settings);
+    else
+        user_put(&out, &it->worker->users, gf_text_cut(&rest, '\t'));
+    gf_buf_take_chain(&command, &out);
+    gf_bridge_submit(&it->bridge, &command, 1);
+}
+
+static void end_apply(struct gf_worker *worker, const struct gf_change *change)
+{
+    (void)change;
+    worker->access.has_edits = false;
+    gf_acl_apply_settings(worker);
+}
+
+static void end_decide(struct gf_worker *keeper, struct gf_change *change)
+{
+    end_apply(keeper, change);
+    gf_change_spread(keeper, change);
+}
+
+static void end_done(struct gf_worker *home, struct gf_change *change)
+{
+    (void)home;
+    (void)change;
+    gf_log_line(GF_LOG_NOTICE, "the edited users and passwords of the configuration are stored");
+}
+
+/* Returns whether the next command can follow. */
+static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
+{
+    if (gf_text_take(&reply, "-")) {
+        if (++it->failures_count % FAILURES_PER_WARNING == 0)
+            gf_log_line(GF_LOG_WARNING,
+                        "the edited users and passwords hold only on this node so far: %.*s",
+                        (int)reply.size - 2, reply.data);
+        return false;
+    }
+    if (it->has_passwords)
+        it->has_passwords = false;
+    else
+        (void)gf_text_cut(&it->users, '\t');
+    if (!is_done(it))
+        return true;
+    gf_baseline_file_renew(it->worker->server, it->worker->core->driver);
+    gf_change_start(it->worker, &it->end);
+    return false;
+}
+
+static void bridge_woken(struct gf_op *op, int result)
+{
+    struct gf_acl_edits *it = gf_container(op, struct gf_acl_edits, wake);
+    struct gf_bridge *bridge = &it->bridge;
+
+    (void)result; /* always GF_OK */
+    if (bridge->close) {
+        gf_bridge_deinit(bridge);
+        gf_core_defer_cancel(bridge->core, op);
+        if (!is_done(it))
+            gf_timer_start(bridge->core, &it->rest, RETRY_NS);
+        return;
+    }
+    gf_bridge_collect(bridge, SIZE_MAX);
+    if (gf_bridge_replies(bridge).size > 0 && reply_take(it, gf_bridge_replies(bridge)))
+        command_submit(it);
+    gf_bridge_consume(bridge);
+    gf_bridge_confirm(bridge);
+    gf_bridge_deliver(bridge, bridge->owed_count == 0);
+}
+
+static void rest_fired(struct gf_timer *timer)
+{
+    struct gf_acl_edits *it = gf_container(timer, struct gf_acl_edits, rest);
+    struct gf_worker *worker = it->worker;
+
+    if (atomic_load(&worker->server->stopping) != 0)
+        return;
+    if (gf_loading_is_on(worker)) {
+        gf_timer_start(worker->core, timer, LOOK_NS);
+        return;
+    }
+    gf_bridge_open(&it->bridge, worker, &it->wake);
+    command_submit(it);
+}
+
+void gf_acl_edits_init(struct gf_worker *worker)
+{
+    struct gf_acl_edits *it;
+
+    if (!worker->access.has_edits || worker->core->id != 0)
+        return;
+    it = worker->access.edits = gf_alloc(GF_MEMORY_OTHER, sizeof(*it));
+    *it = (struct gf_acl_edits){
+        .worker = worker,
+        .has_passwords = worker->server->edits.has_passwords,
+        .users = gf_buf_bytes(&worker->server->edits.users),
+        .wake.done = bridge_woken,
+        .rest.fired = rest_fired,
+        .end = {.decide = end_decide, .apply = end_apply, .done = end_done},
+    };
+    gf_timer_start(worker->core, &it->rest, LOOK_NS);
+}
+
+void gf_acl_edits_deinit(struct gf_worker *worker)
+{
+    if (worker->access.edits)
+        gf_timer_stop(worker->core, &worker->access.edits->rest);
+    gf_free(GF_MEMORY_OTHER, worker->access.edits);
+}
