@@ -63,16 +63,16 @@ class OwnWrites(unittest.TestCase):
         self.check(leader)
         self.check(cluster.others(leader)[0])
 
-    def check_spread(self, *options):
-        cluster = self.enterContext(Spread(*options, cores=(2, 1, 2), election_ms=ELECTION_MS))
+    def check_spread(self, copies_count):
+        cluster = self.enterContext(Spread(copies_count=copies_count, partitions=8, cores=(2, 1, 2), election_ms=ELECTION_MS))
         cluster.wait_settled()
         self.check(cluster[0])
 
     def test_spread_cache(self):
-        self.check_spread()
+        self.check_spread(1)
 
     def test_spread_with_copies(self):
-        self.check_spread("--durability", "sync", "--cluster-copies", 3)
+        self.check_spread(3)
 
 
 if __name__ == "__main__":
