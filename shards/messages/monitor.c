@@ -10,6 +10,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/words.h"
@@ -266,11 +267,22 @@ static void batch_add(struct gf_monitor_batch *batch, const struct gf_chain *lin
         gf_chain_append(&batch->lines, (struct gf_bytes){.data = c->data, .size = c->used});
 }
 
+/* A node of a spread cluster has shown its own client's request before it sent that to itself. */
+static bool is_shown_already(const struct gf_conn *conn)
+{
+    const struct gf_directory *directory = conn->worker->directory;
+
+    return conn->session.is_circuit && directory && directory->self != GF_NO_NODE &&
+           gf_life_has_client(directory->map.nodes[directory->self].life, conn->session.id);
+}
+
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_monitors *monitors = worker->monitors;
 
+    if (is_shown_already(conn))
+        return;
     if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
         line_write(&monitors->line, conn, words, words_count);
     else

@@ -9,6 +9,7 @@
 #include "shards/catalog/script_text.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
+#include "shards/messages/monitor.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/served.h"
@@ -126,6 +127,26 @@ static enum gf_admission_verdict not_here(const struct request *r, const struct 
                                                : GF_ADMIT_GO;
 }
 
+/* MONITOR shows all requests of this node's clients, also those that run elsewhere. */
+static void show(const struct request *r)
+{
+    if (GF_UNLIKELY(r->conn->worker->attention & GF_ATTENTION_MONITOR) &&
+        !(r->command->flags & GF_ADMIN))
+        gf_monitor_feed(r->conn, r->words, r->count);
+}
+
+static void exec_show(const struct request *r)
+{
+    const struct gf_transaction *transaction = r->conn->transaction;
+
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *it = &transaction->commands[i];
+
+        show(&(struct request){r->conn, it->command, it->words, it->words_count});
+    }
+    show(r);
+}
+
 static enum gf_admission_verdict route_on_keys(const struct request *r,
                                                const struct gf_where *where)
 {
@@ -139,6 +160,7 @@ static enum gf_admission_verdict route_on_keys(const struct request *r,
     verdict = not_here(r, where);
     if (verdict != GF_ADMIT_GO)
         return verdict;
+    show(r);
     if (r->command->flags & GF_BLOCKING)
         gf_blocked_start(conn, r->command, r->words, r->count);
     else if (where->is_several)
@@ -154,6 +176,8 @@ static enum gf_admission_verdict as_job(const struct request *r, gf_spread_job_r
 {
     if (r->conn->requests_count > 0)
         return gf_spread_drain(r->conn);
+    if (run != gf_session_call_run) /* that shows its command itself */
+        show(r);
     gf_spread_job_start(r->conn, r->command, r->words, r->count, run);
     return GF_ADMIT_PASSED;
 }
@@ -217,6 +241,7 @@ static enum gf_admission_verdict route_exec(const struct request *r)
     transaction->is_over_nodes = where.is_several;
     if (where.is_several)
         return GF_ADMIT_GO;
+    exec_show(r);
     gf_forward_exec(conn, where.node, r->command);
     return GF_ADMIT_PASSED;
 }
@@ -336,6 +361,7 @@ static enum gf_admission_verdict script_forward(const struct request *r,
 
     if (!is_proven && conn->requests_count > 0)
         return gf_spread_drain(conn);
+    show(r);
     if (conn->session.is_circuit && gf_eval_source_of(r->command) == GF_PROGRAM_BY_SHA)
         script_forward_text(r, script, node);
     else

@@ -321,6 +321,17 @@ class OverNodes(Paths, Case):
         cls.nodes = [*cluster]
         cls.server = cls.nodes[0]
 
+    def test_monitor_shows_each_command_of_its_node_once(self):
+        monitor = self.connect()
+        client = self.log_in("~app:* +@all")
+        self.assertEqual(monitor.call("MONITOR"), OK)
+        requests = [("MSET", *KEYS), ("DBSIZE",), ("SCAN", "0"), ("FLUSHALL",)]
+        for key in KEYS:
+            requests += [("MULTI",), ("LPUSH", key, "v"), ("EXEC",), ("BLPOP", key, "0"), ("EVAL_RO", "return", "1", key)]
+        client.pipeline([*requests, ("PING",)])
+        lines = iter(lambda: tuple(monitor.read().value.decode().split('"')[1::2]), ("PING",))
+        self.assertEqual([*lines], requests)
+
 
 class Stored(Case):
     def setUp(self):
