@@ -5,7 +5,8 @@
 
 # These programs keep a CPU busy. The others mostly wait, so three times as many run at a time.
 set(busy atomicity big_keys cache cluster_clients crash document_apps large_values loading memory
-         memory_cap redis_benchmark script_apps script_keys search_recorded start_memory)
+         memory_cap redis_benchmark rolling_update script_apps script_keys search_recorded
+         start_memory)
 # A plain `tools/test` runs these as well, in the debug build.
 set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis_cli_2 redis_py_2)
 # CI runs all of these without a sanitizer, and a third under asan. The commit chooses the third.
@@ -181,6 +182,30 @@ e2e_part(backup_cuts     300 asan -k slow_archive -k wrong_requests -k after_a_c
 e2e_part(backup_cuts     300 tsan SpreadOut.test_every_second NEEDS backup)
 e2e_test(backup_cuts_long backup_cuts 3600 full -k every_second -k many_faults NEEDS backup)
 set_property(TEST backup_cuts_long APPEND PROPERTY ENVIRONMENT GF_BACKUP_SECONDS=60)
+
+# update_from(<commit> <build> <argument>...) - rolling_update.py, from the real server of that commit.
+function(update_from commit build)
+  execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} cat-file -e ${commit} RESULT_VARIABLE is_missing
+                  ERROR_QUIET)
+  if(is_missing) # a shallow clone, or none
+    gf_add_test(update_from_${commit} BUILDS ${build} LIMIT 10 COMMAND false)
+    set_tests_properties(update_from_${commit} PROPERTIES SKIP_RETURN_CODE 1)
+    return()
+  endif()
+  set(folder ${CMAKE_BINARY_DIR}/${commit})
+  add_custom_command(OUTPUT ${folder}/gofish
+                     COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DCOMMIT=${commit}
+                             -DFOLDER=${folder} -P ${CMAKE_CURRENT_SOURCE_DIR}/release.cmake)
+  add_custom_target(gofish_${commit} DEPENDS ${folder}/gofish)
+  e2e_test(update_from_${commit} rolling_update 900 ${build} --old ${folder}/gofish ${ARGN}
+           NEEDS cluster)
+  set_property(TEST update_from_${commit} APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
+endfunction()
+
+if(NOT GF_VERIFY)
+  update_from(${GF_LAST_RELEASE} release)
+  update_from(c7430c1 full OneLeader)
+endif()
 
 add_executable(metrics_of metrics_of.c)
 target_link_libraries(metrics_of PRIVATE gf_shards)

@@ -1,36 +1,30 @@
 #!/usr/bin/python3
-"""A cluster of the previous release is updated node by node under load, and then spreads.
+"""Each kind of cluster of a released version is updated node by node under load.
 
-    test/e2e/rolling_update.py --server build/release/gofish [--old OLD/gofish]
+    test/e2e/rolling_update.py --server build/release/gofish --old OLD/gofish
 
-Without --old it builds that release from the git history, once, in build/. That takes minutes, so CI
-does not run this program. Run it before a release, and after a change to what nodes log or send.
+`tools/test update_from` builds the released servers from the git history, and runs this with them.
 """
 
 import collections
 import contextlib
 import itertools
 import os
-import pathlib
-import subprocess
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import VERSION                          # noqa: E402
-from spread_nodes import Convertible, share                # noqa: E402
-from spread_operating import Case                          # noqa: E402
-from support import resp, stored                           # noqa: E402
-from support.fixture import binary, eventually, run        # noqa: E402
-from support.server import ROOT                            # noqa: E402
+from cluster_nodes import VERSION                           # noqa: E402
+from spread_nodes import Convertible, Spread, info, share   # noqa: E402
+from spread_operating import Case                           # noqa: E402
+from support import resp, stored                            # noqa: E402
+from support.fixture import binary, eventually, run         # noqa: E402
 
-RELEASE, RELEASE_VERSION = "c7430c1", 1
-OPTIONS = ("--durability", "sync", "--durability-segment-size", "1mb", "--partitions", 8,
-           "--enable-debug-command", "yes")
+OPTIONS = ("--durability-segment-size", "1mb", "--enable-debug-command", "yes")
 ELEMENT_SIZE = 1000
-FIRST_STEPS = 2000      # before the update, so that each collection has megabytes
+FIRST_STEPS = 1200      # before the update, so that each collection is logged in pieces
 STEPS_MAX = 30000       # of a writer
 STEPS_AT_ONCE = 20
 PATIENCE_S = 120
@@ -48,19 +42,6 @@ SCRIPT = "local keys, args = KEYS, ARGV" + APPEND
 LIBRARY = f"#!lua name=steps\nredis.register_function('append', function(keys, args){APPEND}end)"
 
 
-def build_release():
-    folder = pathlib.Path(ROOT, "build", RELEASE)
-    if not (folder / "gofish").exists():
-        (folder / "source").mkdir(parents=True, exist_ok=True)
-        for command in (["git", "-C", ROOT, "archive", "--output", folder / "source.tar", RELEASE],
-                        ["tar", "-xf", folder / "source.tar", "-C", folder / "source"],
-                        ["cmake", "-S", folder / "source", "-B", folder, "-G", "Ninja",
-                         "-DGF_TESTS=OFF"],
-                        ["cmake", "--build", folder, "--target", "gofish"]):
-            subprocess.run(command, check=True)
-    return str(folder / "gofish")
-
-
 def element(step):
     return (b"%d " % step * ELEMENT_SIZE)[:ELEMENT_SIZE]
 
@@ -71,6 +52,10 @@ def answer(node, *words):
         reply = node.call(*words)
         return None if reply.is_error() else resp.plain(reply)
     return None
+
+
+def has_version(node, version):
+    return b"cluster_version:%d" % version in (answer(node, "INFO") or b"")
 
 
 class Writer(threading.Thread):
@@ -144,15 +129,21 @@ class Scripts(Writer):
         return [elements, [entry[1][1] for entry in answer(node, "XRANGE", stream, "-", "+")]]
 
 
-class RollingUpdate(Case):
+class Update(Case):
+    has_log = True
+
     def until(self, condition):
         self.assertTrue(eventually(condition, PATIENCE_S))
 
-    def setUp(self):
-        self.cluster = self.enterContext(Convertible(*OPTIONS, cores=(2, 1, 2), program=OLD,
-                                                     secret=True))
-        self.cluster.wait_ready()
-        leader = self.cluster.wait_leader()
+    def leader(self):
+        """The node through which the test reads and writes."""
+        return self.cluster[0]
+
+    def start_load(self, old_version):
+        self.old_version = old_version
+        leader = self.leader()
+        if old_version >= 2:
+            stored.share(leader)
         self.assertEqual(leader.call("FUNCTION", "LOAD", LIBRARY), resp.bulk("steps"))
         self.turns = itertools.count(1)
         self.write_all_types()
@@ -164,11 +155,13 @@ class RollingUpdate(Case):
             self.addCleanup(setattr, writer, "ends", True)
         self.until(lambda: all(writer.acknowledged >= FIRST_STEPS for writer in self.writers))
         for writer in self.writers:
-            writer.rest_s, writer.goal = 0.2, STEPS_MAX
+            writer.rest_s, writer.goal = 0.5, STEPS_MAX
 
     def write_all_types(self):
-        leader = self.cluster.wait_leader()
-        stored.write(leader, next(self.turns))
+        leader, turn = self.leader(), next(self.turns)
+        stored.write(leader, turn)
+        if self.old_version >= 2 and turn <= 3:   # each turn adds megabytes
+            stored.write_newer(leader, turn, trees=self.has_log)
         self.assertFalse(leader.call("SCRIPT", "LOAD", f"return {time.time()}").is_error())
         self.others = self.other_keys(leader)
 
@@ -178,7 +171,7 @@ class RollingUpdate(Case):
     def work(self):
         """The writers get on, and the leader rewrites its log meanwhile."""
         goals = [min(STEPS_MAX, writer.acknowledged + 5 * STEPS_AT_ONCE) for writer in self.writers]
-        leader = self.cluster.wait_leader()
+        leader = self.leader()
         answer(leader, "BGREWRITEAOF")      # refused if one is under way
         self.until(lambda: b"aof_rewrite_in_progress:0" in (answer(leader, "INFO") or b""))
         self.until(lambda: all(writer.acknowledged >= goal
@@ -193,21 +186,18 @@ class RollingUpdate(Case):
         self.assertTrue(self.other_keys(node) == self.others, stage)
 
     def check(self, stage, version):
-        """The leader has every acknowledged write, and all nodes have the same data."""
+        """Every acknowledged write is there, and the nodes agree."""
         self.work()
         with contextlib.ExitStack() as locks:
             for writer in self.writers:
                 locks.enter_context(writer.lock)
-            leader = self.cluster.wait_leader()
+            leader = self.leader()
             self.check_data(stage, leader)
             self.write_all_types()
-            self.until(lambda: self.all_say(answer(leader, "DEBUG", "DIGEST"), version))
+            self.until(lambda: self.nodes_agree(version))
+            if self.old_version >= 2:
+                stored.check_shared(leader)
         print(f"{stage}: steps {[writer.acknowledged for writer in self.writers]}", file=sys.stderr)
-
-    def all_say(self, digest, version):
-        return digest and all(answer(node, "DEBUG", "DIGEST") == digest and
-                              b"cluster_version:%d" % version in (answer(node, "INFO") or b"")
-                              for node in self.cluster)
 
     def restart(self, node, program, wipe=False):
         node.end()
@@ -215,7 +205,40 @@ class RollingUpdate(Case):
             node.wipe()
         node.binary = program
         node.start()
-        self.until(lambda: all(other.is_ready() for other in self.cluster))
+        self.until(self.is_well)
+
+    def crash_all(self):
+        self.work()
+        for node in self.cluster:
+            node.kill()
+        self.cluster.start()
+        self.until(self.is_well)
+        self.check("after a crash of all", VERSION)
+
+    def check_old_is_refused(self, node):
+        node.binary = OLD
+        node.start()
+        self.assertEqual(node.wait_exit(60), 1)
+
+
+class OneLeader(Update):
+    def setUp(self):
+        self.cluster = self.enterContext(Convertible(
+            *OPTIONS, "--durability", "sync", "--partitions", 8, cores=(2, 1, 2), program=OLD,
+            secret=True))
+        self.cluster.wait_ready()
+        self.start_load(int(info(self.leader(), "replication")["cluster_version"]))
+
+    def leader(self):
+        return self.cluster.wait_leader()
+
+    def is_well(self):
+        return all(node.is_ready() for node in self.cluster)
+
+    def nodes_agree(self, version):
+        digest = answer(self.leader(), "DEBUG", "DIGEST")
+        return digest and all(answer(node, "DEBUG", "DIGEST") == digest and has_version(node, version)
+                              for node in self.cluster)
 
     def let_lead(self, node):
         def leads():
@@ -230,28 +253,23 @@ class RollingUpdate(Case):
         first, second, third = self.cluster
         self.let_lead(third)
         self.restart(first, binary())
-        self.check("a new follower", RELEASE_VERSION)
+        self.check("a new follower", self.old_version)
         self.restart(first, binary(), wipe=True)
         self.let_lead(first)
-        self.check("a new leader that an old one has refilled", RELEASE_VERSION)
+        self.check("a new leader that an old one has refilled", self.old_version)
         self.restart(second, OLD, wipe=True)
         self.let_lead(second)
-        self.check("an old leader that a new one has refilled", RELEASE_VERSION)
+        self.check("an old leader that a new one has refilled", self.old_version)
         self.restart(first, OLD)
         self.let_lead(first)
-        self.check("a leader that was rolled back", RELEASE_VERSION)
+        self.check("a leader that was rolled back", self.old_version)
         self.restart(first, binary())
         self.restart(second, binary())
         self.let_lead(second)
-        self.check("one old follower", RELEASE_VERSION)
+        self.check("one old follower", self.old_version)
         self.restart(third, binary())
         self.check("all are new", VERSION)
-        self.work()
-        for node in self.cluster:
-            node.kill()
-        self.cluster.start()
-        self.until(lambda: all(node.is_ready() for node in self.cluster))
-        self.check("after a crash of all", VERSION)
+        self.crash_all()
         print("errors:", sum((writer.errors for writer in self.writers), collections.Counter()),
               file=sys.stderr)
 
@@ -259,10 +277,11 @@ class RollingUpdate(Case):
         first, second, third = self.cluster
         self.restart(first, binary())
         self.restart(second, binary())
-        self.let_lead(third)
-        self.check_tool(1, f"{third.name} runs an older release", first, "spread", "--yes")
-        self.let_lead(first)
-        self.check_error(second.call("CLUSTER", "SPREAD"), f"{third.name} runs an older release")
+        if self.old_version < 2:
+            self.let_lead(third)
+            self.check_tool(1, f"{third.name} runs an older release", first, "spread", "--yes")
+            self.let_lead(first)
+            self.check_error(second.call("CLUSTER", "SPREAD"), f"{third.name} runs an older release")
         self.restart(third, binary())
         self.check_tool(0, "It is decided", third, "spread", "--yes")
         first.kill()
@@ -278,15 +297,51 @@ class RollingUpdate(Case):
             writer.ends = True
             writer.join()
         self.check_data("spread", self.cluster[3])
-        second.binary = OLD
-        second.start()
-        self.assertEqual(second.wait_exit(60), 1)
+        self.check_old_is_refused(second)
+
+
+class SpreadOut(Update):
+    def is_well(self):
+        return self.cluster.is_settled()
+
+    def nodes_agree(self, version):
+        return all(has_version(node, version) for node in self.cluster if node.binary != OLD)
+
+    def update(self, copies_count):
+        self.has_log = copies_count > 1
+        self.cluster = self.enterContext(Spread(*OPTIONS, size=4, cores=(2, 1, 2, 1), partitions=8,
+                                                copies_count=copies_count, program=OLD, secret=True))
+        self.cluster.wait_settled()
+        self.start_load(2)
+        *founders, last = self.cluster
+        self.restart(founders[0], binary())
+        self.restart(last, binary())
+        self.check("two new nodes", self.old_version)
+        self.restart(last, OLD)
+        for node in founders[1:]:
+            self.restart(node, binary())
+        self.check("new founders, and a node that was rolled back", self.old_version)
+        self.restart(founders[1], OLD)
+        self.restart(last, binary())
+        self.check("a founder that was rolled back", self.old_version)
+        self.restart(founders[1], binary())
+        self.check("all are new", VERSION)
+        if self.has_log:
+            self.crash_all()
+        founders[2].end()
+        self.check_old_is_refused(founders[2])
+
+    def test_a_database_loses_nothing(self):
+        self.update(3)
+
+    def test_a_cache_loses_nothing(self):
+        self.update(1)
 
 
 def old_from(argv):
     """Takes `--old PATH` out of the arguments."""
     if "--old" not in argv:
-        return build_release()
+        sys.exit(__doc__)
     at = argv.index("--old")
     path = argv[at + 1]
     del argv[at:at + 2]
