@@ -33,6 +33,7 @@ gf_test(shards support/follower_fixture.c support/node_fixture.c support/pair_fi
 add_subdirectory(module)
 add_subdirectory(e2e)
 add_subdirectory(chaos)
+add_subdirectory(mix)
 add_subdirectory(differential)
 add_subdirectory(sim)
 add_subdirectory(model)

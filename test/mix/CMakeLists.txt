@@ -1,0 +1,14 @@
+gf_add_test(mix_checks BUILDS quick LIMIT 60
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
+
+set(redis $ENV{GF_NEWEST}) # see test/README.md
+list(FILTER redis INCLUDE REGEX "redis-server$")
+list(TRANSFORM redis PREPEND --redis=)
+set(layouts single leader spread cache)
+set(seeds   790    347    61     2722) # their plans have all types, pieces, and keys at the edge
+foreach(layout seed IN ZIP_LISTS layouts seeds)
+  gf_add_test(mix_${layout} BUILDS release LIMIT 600 LABELS e2e soak NEEDS backup
+              COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
+                      ${layout} --seeds ${seed} --seconds 6 ${redis})
+  set_tests_properties(mix_${layout} PROPERTIES RESOURCE_LOCK mix) # each can keep both CPUs busy
+endforeach()

@@ -1,0 +1,48 @@
+#!/usr/bin/python3
+"""The checks of histories and tokens can say no."""
+
+import pathlib
+import random
+import sys
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+import tokens                                    # noqa: E402
+from appends import Transaction, check_history   # noqa: E402
+from plan import Plan                            # noqa: E402
+from run import Run                              # noqa: E402
+
+
+def findings(check, *arguments, history=()):
+    run = Run(Plan("single", random.Random(1), ["durability=sync", "policy="]), None, False)
+    run.history = [Transaction("client", *fields) for fields in history]
+    check(run, *arguments)
+    return ", ".join(run.findings)
+
+
+class Checks(unittest.TestCase):
+    def test_histories(self):
+        write = 1, [("a", 1)], [], 3
+        for expected, final, *history in (
+                ("^$", {"a": [1]}, write, (2, [], [("a", [])], 4)),
+                ("serializable", {"a": [1]}, write, (4, [], [("a", [])], 5)),
+                ("serializable", {"a": [1], "b": [2]},
+                 (1, [("a", 1)], [("b", [])], 3), (2, [("b", 2)], [("a", [])], 4)),
+                ("lost", {"a": []}, write),
+                ("twice", {"a": [1, 1]}, write),
+                ("contradicts", {"a": [1]}, write, (4, [], [("a", [2])], 5)),
+                ("half", {"a": [1], "b": []}, (1, [("a", 1), ("b", 2)], [])),
+                ("refused", {"a": [1]}, (1, [("a", 1)], [], 0, "OOM"))):
+            self.assertRegex(findings(check_history, final, history=history), expected)
+
+    def test_tokens(self):
+        self.assertFalse(findings(tokens.check_ring, [list("56789"), list("01234")], ""))
+        self.assertTrue(findings(tokens.check_ring, [list("56789"), list("012345")], ""))
+        for second, is_wrong in ("5 1 2", False), ("6 2 2", False), ("5 2 2", True), ("4 2 2", True):
+            data = {(tokens.FENCE_DATABASE, "guarded"): ["list", -1, ["5 1 1", second]]}
+            self.assertEqual(bool(findings(tokens.check_fencing, data)), is_wrong)
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
