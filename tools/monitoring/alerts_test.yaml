@@ -2,16 +2,6 @@
 # Each alert fires for the instance "ill", and for no other.
 rule_files: [alerts.yaml]
 tests:
-  - input_series:
-      - {series: 'gofish_copy_differences_total{instance="ill"}', values: '0x5 1x15'}
-      - {series: 'gofish_copy_differences_total{instance="well"}', values: '3x20'}
-    alert_rule_test:
-      - alertname: GofishCopyDiffers
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {instance: ill, severity: warning}
-            exp_annotations: {summary: "Data on ill has differed from its leader's. See its log."}
-
   - interval: 1m
     input_series:
       - {series: 'up{instance="ill",job="gofish"}', values: '0x20'}
@@ -56,6 +46,17 @@ tests:
         exp_alerts:
           - exp_labels: {instance: ill, severity: warning}
             exp_annotations: {summary: "ill has seen more than five elections in 15 minutes."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_copy_differences_total{instance="ill"}', values: '0x5 1x15'}
+      - {series: 'gofish_copy_differences_total{instance="well"}', values: '3x20'}
+    alert_rule_test:
+      - alertname: GofishCopyDiffers
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "Data on ill has differed from its leader's. See its log."}
 
   - interval: 1m
     input_series:
