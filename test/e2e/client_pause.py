@@ -27,12 +27,19 @@ def insist(node, *words):
     return replies[-1]
 
 
+def wait_version(cluster):
+    """A new cluster shares a pause only once it has version 3, which this option needs too."""
+    for node in cluster:
+        insist(node, "JSON.DEL", "none", "$.a", "KEEPEMPTY")
+
+
 def blocked_count(cluster):
     return sum(int(info(node, "clients").get("blocked_clients", 0)) for node in cluster if node.runs())
 
 
 class Pause(unittest.TestCase):
     def check_moves_end_first(self, cluster):
+        wait_version(cluster)
         workers = [self.enterContext(cluster[i % 3].client(WAIT_S)) for i in range(WORKERS)]
         for i, worker in enumerate(workers):
             worker.send("BLMOVE", "queue", f"job:{i}", "LEFT", "LEFT", 0)
@@ -60,8 +67,6 @@ class Pause(unittest.TestCase):
     def test_one_leader(self):
         with Cluster(cores=2, election_ms=3000) as cluster:
             cluster.wait_ready()
-            self.assertTrue(eventually(lambda: all(info(node, "replication")["cluster_version"] not in "012"
-                                                   for node in cluster), WAIT_S))
             self.check_moves_end_first(cluster)
             leader = cluster.wait_leader()
             leader.kill()
@@ -85,6 +90,7 @@ class Pause(unittest.TestCase):
                   "return redis.call('INCR', KEYS[1])")
         with Spread("--busy-reply-threshold", 1, partitions=8, election_ms=3000) as cluster:
             cluster.wait_settled()
+            wait_version(cluster)
             key = cluster.key_on(cluster[1])
             with cluster[1].client(WAIT_S) as client:
                 cluster[1].call("CONFIG", "RESETSTAT")
