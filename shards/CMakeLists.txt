@@ -111,6 +111,7 @@ gf_library(shards
 
   source/applier.c
   source/attempt.c
+  source/bloom_defaults.c
   source/copy.c
   source/dialog.c
   source/link.c

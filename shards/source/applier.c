@@ -144,6 +144,7 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
         .sentinels = &applier->sentinels,
         .translator = {.sink = &writer->sink,
                        .is_one_of_several = applier->primaries->count > 1,
+                       .bloom_defaults = applier->primaries->bloom_defaults,
                        .keeps_empty_documents = applier->primaries->keeps_empty_documents},
         .offset = link->first_offset,
         .whole_offset = link->first_offset,

@@ -75,7 +75,7 @@ static bool keeps_empty_documents(struct gf_bytes info)
 
 /* A go-fish may be this very one, which would flush the data that it is about to send. */
 static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_address *asked,
-                           struct gf_primaries *ret_primaries)
+                           struct gf_primaries *ret_primaries, bool *ret_has_bloom)
 {
     struct gf_bytes reply;
     bool is_alone, keeps_empty;
@@ -85,6 +85,7 @@ static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_addr
     if (field_of(reply, "gofish_version:").size > 0)
         return gf_attempt_end(dialog->attempt, GF_ATTEMPT_STOP,
                               "it is a go-fish; those replicate with the option peers");
+    *ret_has_bloom = field_of(reply, "module:name=bf,").size > 0;
     keeps_empty = keeps_empty_documents(reply);
     is_alone = gf_bytes_is(field_of(reply, "cluster_enabled:"), "0");
     if (!is_alone) {
@@ -112,8 +113,10 @@ bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address
                       struct gf_primaries *ret_primaries, char ret_why[GF_SOURCE_WHY_MAX])
 {
     struct gf_dialog dialog;
+    bool has_bloom = false;
     bool is_known = gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS) &&
-                    primaries_read(&dialog, asked, ret_primaries);
+                    primaries_read(&dialog, asked, ret_primaries, &has_bloom) &&
+                    (!has_bloom || gf_bloom_defaults_ask(&dialog, &ret_primaries->bloom_defaults));
 
     gf_dialog_close(&dialog);
     memcpy(ret_why, dialog.why, sizeof(dialog.why));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "shards/source/attempt.h"
+#include "shards/source/bloom_defaults.h"
 
 #define GF_PRIMARIES_MAX 128u
 
@@ -11,6 +12,7 @@ struct gf_primaries {
     bool is_guess;              /* the source does not tell whether it is a cluster */
     bool keeps_empty_documents; /* its JSON.DEL of the last member leaves the key */
     uint64_t digest;            /* of who has which slots, and at which address */
+    struct gf_bloom_defaults bloom_defaults;
     struct gf_source_address addresses[GF_PRIMARIES_MAX];
 };
 

@@ -177,6 +177,13 @@ static void json_mset_rewrite(struct request *r)
     r->count = 0;
 }
 
+static void bloom_rewrite(struct request *r)
+{
+    if (gf_bloom_defaults_send(&r->translator->bloom_defaults, r->translator->sink, r->words,
+                               r->count))
+        r->count = 0;
+}
+
 #define REWRITE(name, function)                                                                    \
     {                                                                                              \
         {name, sizeof(name) - 1}, function                                                         \
@@ -205,6 +212,10 @@ static const struct {
     REWRITE("JSON.DEL", json_del_rewrite),
     REWRITE("JSON.FORGET", json_del_rewrite),
     REWRITE("JSON.MSET", json_mset_rewrite),
+    REWRITE("BF.ADD", bloom_rewrite),
+    REWRITE("BF.MADD", bloom_rewrite),
+    REWRITE("BF.INSERT", bloom_rewrite),
+    REWRITE("BF.RESERVE", bloom_rewrite),
 };
 
 static void request_send(struct request *r)

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "shards/source/bloom_defaults.h"
 #include "shards/source/sink.h"
 
 struct gf_registry;
@@ -15,6 +16,7 @@ struct gf_translator {
     uint64_t now_ms;
     bool is_one_of_several;     /* primaries */
     bool keeps_empty_documents; /* as in gf_primaries */
+    struct gf_bloom_defaults bloom_defaults;
 
     /* Results. */
     bool is_in_transaction;

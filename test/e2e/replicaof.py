@@ -108,6 +108,7 @@ class Mock:
         self.link = None
         self.offset = 1
         self.about = b""   # further lines of its INFO
+        self.replies = {}  # by command; others get OK
 
     def close(self):
         self.listener.close()
@@ -123,7 +124,8 @@ class Mock:
             b"a" * 40, self.offset, self.about)
         with contextlib.suppress(resp.Closed):
             while (words := resp.plain(link.read()))[0] != b"PSYNC":
-                link.send_raw(b"$%d\r\n%s\r\n" % (len(text), text) if words[0] == b"INFO" else b"+OK\r\n")
+                link.send_raw(b"$%d\r\n%s\r\n" % (len(text), text) if words[0] == b"INFO" else
+                              self.replies.get(words[0], b"+OK\r\n"))
             return link, words
         link.close()
         return None, None
@@ -464,6 +466,27 @@ class Mocked(Case):
         self.assertEqual(call(self.server, "XLEN", "x").value, 2)
         order(self.server, "NO", "WAIT")
         self.assertEqual(call(self.server, *"XADD x IDMP p i * f v".split()).value, b"4000000000000-1")
+
+    def test_bloom_filters_get_the_defaults_of_the_source(self):
+        mock = self.mock()
+        mock.about = b"module:name=bf,ver=80000\r\n"
+        mock.replies[b"CONFIG"] = resp.encode("bf-error-rate 0.001 bf-initial-size 7 bf-expansion-factor 3".split())
+        mock.begin(self.server)
+        for key, (line, options) in enumerate({
+                "ADD %d error": "0.001 7 EXPANSION 3", "MADD %d error error": "0.001 7 EXPANSION 3",
+                "INSERT %d capacity 9 ITEMS error": "0.001 9 EXPANSION 3", "RESERVE %d 0.1 5": "0.1 5 EXPANSION 3",
+                "INSERT %d NONSCALING ITEMS error": "0.001 7 NONSCALING"}.items()):
+            mock.apply("BF." + line % key, f"BF.ADD {key} error",
+                       "DEL like", "BF.RESERVE like " + options, "BF.ADD like error")
+            self.assertEqual(call(self.server, "DUMP", key), call(self.server, "DUMP", "like"), line)
+
+    def test_a_source_that_withholds_its_bloom_defaults(self):
+        mock = self.mock()
+        mock.about = b"module:name=bf,ver=80000\r\n"
+        mock.replies[b"CONFIG"] = b"-NOPERM\r\n"
+        mock.begin(self.server)
+        mock.apply("BF.ADD f a")
+        self.assertTrue(eventually(lambda: "defaults for Bloom" in self.server.stderr(), WAIT_S))
 
     def test_a_full_bloom_filter_is_no_failure(self):
         mock = self.mock()
