@@ -36,7 +36,7 @@ static void member_stop(struct sim_member *member)
 
 /* ---- a rewrite ------------------------------------------------------------------------------- */
 
-static bool rewrite_strike(const struct sim_trial *trial)
+static bool rewrite_strike(struct sim_trial *trial)
 {
     sim_faults_rewrite(sim_trial_owner(trial));
     return sim_trial_strike(trial, sim_trial_is_in_pieces);
@@ -165,12 +165,12 @@ static bool replica_play(struct sim_trial *trial)
     struct sim_member *replica = outsider_of(trial);
     bool has_hit;
 
-    if (trial->type->id == GF_TYPE_REVISIONS) /* Redis has no such type */
-        sim_trial_expect_nothing(trial);
     sim_member_replace_disk(replica, NULL);
     replica->options = OPTIONS "replicaof 10.0.0.0 6379\n";
     sim_member_rest(replica, 0);
     has_hit = sim_trial_strike(trial, replica_is_loading);
+    if (trial->type->id == GF_TYPE_REVISIONS) /* Redis has no such type */
+        sim_trial_expect_nothing(trial);
     sim_trial_read(trial, replica);
     member_stop(replica);
     return has_hit;

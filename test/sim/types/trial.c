@@ -23,6 +23,17 @@ static void answer_await(struct sim_probe *probe)
         sim_fail(probe->client.world, "a request gets: %s", probe->text);
 }
 
+static struct sim_digest digest_ask(struct sim_probe *probe, const char *key)
+{
+    struct sim_digest digest;
+
+    sim_probe_send(probe, "DEBUG DIGEST-VALUE %s", key);
+    answer_await(probe);
+    memcpy(digest.text, probe->text, sizeof(digest.text));
+    SIM_CHECK(probe->client.world, strcmp(digest.text, absent.text) != 0);
+    return digest;
+}
+
 /* ---- where the keys are ---------------------------------------------------------------------- */
 
 static struct sim_member *owner_find(const struct sim_trial *trial)
@@ -86,10 +97,7 @@ static void keys_make(struct sim_trial *trial, struct sim_probe *probe, enum sim
     sim_probe_send(probe, "COPY %s %s", victim, longer);
     sim_sample_add(probe, trial->type, longer, elements_counts[bulk]);
     answer_await(probe);
-    sim_probe_send(probe, "DEBUG DIGEST-VALUE %s", longer);
-    answer_await(probe);
-    memcpy(digest.text, probe->text, sizeof(digest.text));
-    SIM_CHECK(probe->client.world, strcmp(digest.text, absent.text) != 0);
+    digest = digest_ask(probe, longer);
     expected[SIM_VICTIM] =
         trial->fate == SIM_RENAMED_OVER || trial->fate == SIM_CHANGED ? digest : absent;
     expected[SIM_LONGER] =
@@ -164,8 +172,7 @@ static void slow_turn(const struct sim_trial *trial, struct sim_member *owner)
     SIM_RUN_UNTIL(owner->cluster, 1, core->now_ns != before_ns);
 }
 
-bool sim_trial_strike(const struct sim_trial *trial,
-                      bool (*is_midway)(const struct sim_trial *trial))
+bool sim_trial_strike(struct sim_trial *trial, bool (*is_midway)(const struct sim_trial *trial))
 {
     struct sim_member *owner = sim_trial_owner(trial);
     const struct gf_worker *worker = sim_stage_owner(owner, trial->partition);
@@ -187,6 +194,11 @@ bool sim_trial_strike(const struct sim_trial *trial,
     }
     sim_probe_send(&probe, "SET " TAG "last %u.", trial->number);
     answer_await(&probe);
+    /* A copy of a tree skips revisions, so only the owner can say what the change has given. */
+    if (trial->fate == SIM_CHANGED && trial->type->id == GF_TYPE_REVISIONS) {
+        for (enum sim_bulk bulk = 0; bulk < SIM_BULKS_COUNT; bulk++)
+            trial->expected[bulk][SIM_VICTIM] = digest_ask(&probe, trial->keys[bulk][SIM_VICTIM]);
+    }
     sim_probe_close(&probe);
     return was_midway;
 }

@@ -49,8 +49,7 @@ bool sim_trial_is_in_pieces(const struct sim_trial *trial);
 
 /* sim_trial_strike - waits until `is_midway`, and brings the fate about. Returns whether that still
  * held just before the large victim met it. */
-bool sim_trial_strike(const struct sim_trial *trial,
-                      bool (*is_midway)(const struct sim_trial *trial));
+bool sim_trial_strike(struct sim_trial *trial, bool (*is_midway)(const struct sim_trial *trial));
 
 /* sim_trial_has_left - after the strike: the node has no copy of the keys any more. */
 bool sim_trial_has_left(const struct sim_trial *trial, const struct sim_member *member);
