@@ -59,9 +59,9 @@ sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
-gf_add_test(sim_cluster_compare BUILDS release LIMIT 900 LABELS sim
+gf_add_test(sim_cluster_compare BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..12 --compare)
-gf_add_test(sim_cluster_compare_repairs BUILDS release LIMIT 900 LABELS sim
+gf_add_test(sim_cluster_compare_repairs BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..3 --compare --episode diverge)
 gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
