@@ -55,8 +55,8 @@ static void name_copy(void *context, const char *name)
 /* The directory may hold other things, such as earlier salvages. */
 static void own_name_copy(void *context, const char *name)
 {
-    static const char *const files[] = {"cluster", "access", "access-baseline", "access-changes",
-                                        "drained", "shared", "scripts"};
+    static const char *const files[] = {
+        "cluster", "access", "access-changes", "access-baseline", "drained", "shared", "scripts"};
     struct gf_bytes rest = gf_bytes_of(name);
     uint64_t number;
     bool is_own = (gf_text_take(&rest, "logs-") || gf_text_take(&rest, "map-")) &&

@@ -111,6 +111,19 @@ class OneNode(Case):
                                            r'0 "odd\x0a\x00"', '4 "swapped"', '0 "joint"'})
         self.assertEqual(log_files(os.path.join(node.directory, "salvaged/data")), before)
 
+    def test_salvage_keeps_every_file_beside_the_log(self):
+        def files(folder):
+            return {path.name: path.read_bytes() for path in folder.iterdir()
+                    if path.is_file() and path.name not in ("lock", "stderr")}
+
+        folder = pathlib.Path(self.node.directory)
+        self.send(self.node, *(f"ACL SETUSER user{number} on >secret" for number in range(60)))
+        self.node.end()
+        before = files(folder)
+        self.start(self.node, *SALVAGE)
+        self.node.end()
+        self.assertEqual(files(folder / "salvaged/data"), before)
+
     def test_a_salvage_that_is_over_sets_nothing_more_aside(self):
         self.node.end()
         self.start(self.node, *SALVAGE)
