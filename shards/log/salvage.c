@@ -171,6 +171,17 @@ static struct gf_bytes call_key(const struct call *call, uint32_t i)
     return call->words[call->keys.indexes[i]];
 }
 
+static uint32_t call_key_flags(const struct call *call, uint32_t i)
+{
+    return gf_command_key_flags(call->command, call->words, call->count, call->keys.indexes[i]);
+}
+
+/* It gets a value that is made of other keys, as by RENAME or SUNIONSTORE. */
+static bool call_key_is_target(const struct call *call, uint32_t i)
+{
+    return call->command->key_specs_count > 1 && (call_key_flags(call, i) & GF_KEY_OW);
+}
+
 /* What its keys hold afterwards does not depend on what they held before. A command is logged only
  * if it has changed something, so NX has held. */
 static bool call_replaces(const struct call *call)
@@ -194,7 +205,8 @@ static bool call_replaces(const struct call *call)
 static bool call_needs_lost_key(const struct gf_worker *worker, const struct call *call)
 {
     for (uint32_t i = 0; i < call->keys.count; i++) {
-        if (lost_find(worker, i == 0 ? call->db : call->target_db, call_key(call, i)))
+        if (lost_find(worker, i == 0 ? call->db : call->target_db, call_key(call, i)) &&
+            !call_key_is_target(call, i))
             return !call_replaces(call);
     }
     return false;
@@ -208,8 +220,7 @@ static bool call_set_aside(struct gf_worker *worker, const struct call *call)
     if (!call->command)
         return call->count > 1 && key_set_aside(worker, call->db, call->words[1]);
     for (uint32_t i = 0; i < call->keys.count; i++) {
-        if (gf_command_key_flags(call->command, call->words, call->count, call->keys.indexes[i]) &
-            GF_KEY_RO)
+        if (call_key_flags(call, i) & GF_KEY_RO)
             continue;
         has_key |= key_set_aside(worker, call->target_db, call_key(call, i));
         if (i == 0)
@@ -255,8 +266,10 @@ static void step_succeed(struct gf_worker *worker, const struct call *call)
     struct salvage_partition *partition = current_of(worker);
 
     if (worker->replay.step->what == GF_ENTRY_RAN) {
-        for (uint32_t i = 0; i < call->keys.count; i++)
-            lost_free(partition, lost_find(worker, call->target_db, call_key(call, i)));
+        for (uint32_t i = 0; i < call->keys.count; i++) {
+            if (!(call_key_flags(call, i) & GF_KEY_RO))
+                lost_free(partition, lost_find(worker, call->target_db, call_key(call, i)));
+        }
         databases_follow(partition, call);
     } else if (worker->replay.step->what == GF_ENTRY_VALUE) {
         const struct gf_partition *data = worker->replay.partitions[worker->replay.partition];

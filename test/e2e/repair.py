@@ -124,6 +124,18 @@ class OneNode(Case):
         self.node.end()
         self.assertEqual(files(folder / "salvaged/data"), before)
 
+    def test_salvage_keeps_a_good_value_that_has_replaced_a_lost_one(self):
+        node = self.node
+        self.send(node, *(f"FAULT.REPLAY {{a}}{key} ERROR" for key in ("renamed", "stored", "merged")),
+                  "SET {a}draft v", "RENAME {a}draft {a}renamed", "SADD {a}set 1",
+                  "SUNIONSTORE {a}stored {a}set", "SUNIONSTORE {a}merged {a}merged {a}set",
+                  "SELECT 1", "FAULT.REPLAY {a}set ERROR", "SELECT 0", "COPY {a}set {a}copy DB 1")
+        node.end()
+        self.start(node, *SALVAGE)
+        self.assertEqual(set_aside(node), {'0 "{a}merged"', '1 "{a}set"'})
+        self.assertCountEqual(ask(node, "KEYS", "{a}*"), [b"{a}renamed", b"{a}stored", b"{a}set"])
+        node.end()
+
     def test_a_salvage_that_is_over_sets_nothing_more_aside(self):
         self.node.end()
         self.start(self.node, *SALVAGE)
