@@ -2,6 +2,7 @@
 #include "shards/cluster/health.h"
 
 #include "shards/log/compact_room.h"
+#include "shards/log/repair.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -34,6 +35,8 @@ uint32_t gf_health_of_core(const struct gf_worker *worker, struct gf_disk_watch 
         flags |= GF_NODE_TIGHT_DISK;
     if (worker->apply.is_broken)
         flags |= GF_NODE_BROKEN;
+    else if (worker->durable.serving && worker->durable.replicas && gf_repair_awaits_copy(worker))
+        flags |= GF_NODE_LOADING; /* with one leader, the standing of the groups says so */
     if (gf_maxmemory_is_exceeded(worker) && !worker->settings.cluster_witness)
         flags |= GF_NODE_OVER_MEMORY;
     return flags;

@@ -104,6 +104,20 @@ bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
     return worker->apply.repairs[partition].state == SOUND;
 }
 
+bool gf_repair_awaits_copy(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; worker->apply.repairs && i < worker->owned_count; i++) {
+        struct gf_refresh_status status;
+
+        if (gf_repair_is_sound(worker, worker->owned[i]))
+            continue;
+        status = gf_refresh_status(worker->durable.replicas, worker->owned[i]);
+        if (!status.serves && status.last_index > 1)
+            return true;
+    }
+    return false;
+}
+
 /* ---- each tick ------------------------------------------------------------------------------- */
 
 static void repair_end(struct gf_worker *worker, uint16_t partition)

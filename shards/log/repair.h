@@ -32,3 +32,6 @@ void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index
 bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play);
 
 bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition);
+
+/* gf_repair_awaits_copy - of a partition that this core holds, and does not serve. */
+bool gf_repair_awaits_copy(const struct gf_worker *worker);

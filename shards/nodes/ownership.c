@@ -501,7 +501,7 @@ static uint64_t copies_rest_ns(const struct gf_ownership *ownership)
     return ownership->report.copies.is_pending && rest_ns < tick_ns ? rest_ns : tick_ns;
 }
 
-/* A broken node discards its entries, which looks like keeping up. */
+/* A node with a wrong copy applies or discards its entries, which looks like keeping up. */
 static void flags_sum(struct gf_ownership *ownership)
 {
     const struct gf_worker *worker = ownership->worker;
@@ -510,8 +510,10 @@ static void flags_sum(struct gf_ownership *ownership)
     report->flags = GF_NODE_CURRENT | gf_health_of_process(worker);
     for (uint16_t core = 0; core < worker->core->count; core++)
         report->flags |= ownership->cores[core].flags;
-    if (report->flags & GF_NODE_BROKEN)
+    if (report->flags & (GF_NODE_BROKEN | GF_NODE_LOADING))
         report->has_caught_up = false;
+    if (report->flags & GF_NODE_BROKEN)
+        report->flags &= ~(uint32_t)GF_NODE_LOADING;
     else if (worker->nodes->copies && !report->has_caught_up)
         report->flags |= GF_NODE_LOADING;
     ownership->order.flags = report->flags;

@@ -331,6 +331,15 @@ class SpreadCopies(OneLeader):
         self.cluster.partitions = self.partitions()
         self.cluster.wait_settled()
 
+    def test_a_node_is_not_ready_while_it_awaits_a_copy(self):
+        def is_noticed():   # each repair of the same partition begins later
+            ask(self.cluster[0], "SET", "{a}draft", os.urandom(8))
+            ask(self.cluster[0], "FAULT.RENAME", "{a}draft", "{a}key")
+            return not all(map(Node.is_ready, self.cluster))
+
+        self.form("--cluster-compare-interval", 1)
+        self.until(is_noticed)
+
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
