@@ -347,6 +347,7 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         .one_core = gf_conn_sees_one_core(conn),
         .may_postpone = gf_command_may_postpone(ahead->command),
         /* All others, too: with one missing, gcc clears the whole of it first. */
+        .now_ms = 0,
         .in_script = false,
         .admitted = false,
         .part = false,
