@@ -66,7 +66,8 @@ static void partition_count(struct planner *planner, uint32_t id)
     }
 }
 
-/* A lacking copy is the last choice, but it is one: the log may be ahead of the map. */
+/* A lacking copy is a choice, because the log may be ahead of the map. A broken node is the last
+ * one: a single entry can break all copies' nodes, and their other partitions are still sound. */
 static void orphan_place(struct planner *planner, uint32_t id)
 {
     struct gf_map_partition *it = &planner->map->partitions[id];
@@ -75,12 +76,12 @@ static void orphan_place(struct planner *planner, uint32_t id)
     for (uint32_t i = 0; i < it->copies.count; i++) {
         const struct gf_map_node *node = &planner->map->nodes[it->copies.nodes[i]];
         const struct gf_load *load = &planner->loads.nodes[it->copies.nodes[i]];
-        uint64_t flaws = 8u * gf_map_copies_lack(&it->copies, i) + 4u * node->is_leaving +
-                         2u * node->is_loading + node->is_drained;
+        uint64_t flaws = 16u * node->is_broken + 8u * gf_map_copies_lack(&it->copies, i) +
+                         4u * node->is_leaving + 2u * node->is_loading + node->is_drained;
         uint64_t cost =
-            flaws << 60 | (uint64_t)load->count << 44 | gf_load_cost(load, NULL, id) >> 4;
+            flaws << 59 | (uint64_t)load->count << 44 | gf_load_cost(load, NULL, id) >> 4;
 
-        if (node->life != 0 && !node->is_broken && cost < best_cost) {
+        if (node->life != 0 && cost < best_cost) {
             it->owner = it->copies.nodes[i];
             best_cost = cost;
         }

@@ -348,6 +348,21 @@ Test(planner_copies, orphan_gets_the_best_running_copy)
     cr_expect_eq(map.partitions[0].owner, GF_NO_NODE);
 }
 
+Test(planner_copies, orphan_gets_a_broken_node_only_if_no_other_runs)
+{
+    found_down(3, 3, 4);
+    for (uint16_t node = 0; node < 3; node++) {
+        (void)start(map.nodes[node]);
+        map.nodes[node].is_loading = true;
+        map.nodes[node].is_broken = node != 0;
+    }
+    (void)plan();
+    cr_expect_eq(gf_cluster_map_owned(&map, 0), 4);
+    stop(0);
+    (void)plan();
+    cr_expect_eq(gf_cluster_map_owned(&map, 1) + gf_cluster_map_owned(&map, 2), 4);
+}
+
 Test(planner_copies, leaving_node_hands_over_to_a_drained_one_if_it_must)
 {
     found(3, 3, 64);
