@@ -173,8 +173,19 @@ static void rewind_mend(struct gf_rev_call *call)
     gf_rev_changed_as(call, "rev.bump", words, GF_COUNT(words));
 }
 
-/* The log gets an expiry as REV.INFO, whose only effect is to end the leases that are due. A replay
- * has no `did`, and mends a tree only where its log says so. */
+/* A replay has no `did`, and mends a tree only where its log says so. */
+static bool must_mend(const struct gf_rev_call *call)
+{
+    return gf_rewind_is_marked(&call->tree->rewind) && call->x->events->did;
+}
+
+void gf_rev_mend(struct gf_rev_call *call)
+{
+    if (must_mend(call))
+        rewind_mend(call);
+}
+
+/* The log gets an expiry as REV.INFO, whose only effect is to end the leases that are due. */
 bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
 {
     const struct gf_bytes expiry[] = {GF_BYTES("REV.INFO"), call->place.key};
@@ -184,7 +195,7 @@ bool gf_rev_begin(struct gf_rev_call *call, uint64_t steps)
         return true;
     is_due = gf_rev_tree_deadline_ms(call->tree) <= call->x->now_ms;
     if (is_due || !gf_command_is_strict_read(call->x->command)) {
-        mends = gf_rewind_is_marked(&call->tree->rewind) && call->x->events->did;
+        mends = must_mend(call);
         steps += expiry_steps(call->x, call->tree) +
                  (mends ? gf_rev_type.length(call->tree) : trim_steps(call->x, call->tree));
     }

@@ -74,6 +74,9 @@ bool gf_rev_matches(const struct gf_rev_entry *entry, uint64_t revision);
  * leaves a gap, the history goes. The tree is no longer rewound. */
 void gf_rev_skip(struct gf_rev_call *call, uint64_t revision);
 
+/* gf_rev_mend - a rewound tree skips ahead, as in gf_rev_begin, but no lease ends. */
+void gf_rev_mend(struct gf_rev_call *call);
+
 /* When one of the following returns false or NULL, the command returns: it has been answered, or
  * will run again in slices. */
 

@@ -124,10 +124,12 @@ static void bump(struct gf_exec *x)
     if (gf_exec_is_long(x, gf_rev_type.length(call.tree)))
         return;
 
-    if (has_goal)
+    if (has_goal) {
+        gf_rev_mend(&call);
         gf_rev_skip(&call, (uint64_t)goal);
-    else if (!bump_all(&call))
+    } else if (!bump_all(&call)) {
         return;
+    }
     gf_rev_changed(&call, "rev.bump");
     gf_reply_int(x->reply, (int64_t)call.tree->head.revision);
 }

@@ -67,6 +67,16 @@ class Rewinds(backup_cuts.Case):
         for numbers in self.ask(node, "MULTI", *[restore, TAKE] * 3, "EXEC")[1::2]:
             self.check_new(numbers)
 
+    def test_a_bump_to_a_number_that_was_given_out(self):
+        node = self.single()
+        self.use(node)
+        dump, goal = self.ask(node, "DUMP tree"), self.highest[1] + 1
+        self.use(node)
+        revision = self.ask(node, ("RESTORE", "tree", 0, dump, "REPLACE"), f"REV.BUMP tree TO {goal}")
+        self.restart(node)
+        self.assertEqual(self.ask(node, "REV.GET tree /none")[0], revision)
+        self.use(node)
+
     def test_a_read_that_hands_a_lock_over(self):
         node = self.single()
         waiter = self.ask(node, TAKE)[0]
