@@ -8,11 +8,18 @@
 #define ACKS_FOR_YES 4u
 #define FAULTS_MAX (UINT64_C(1) << 52) /* Lua counts exactly up to there */
 #define KEY GF_BYTES("gofish:audit:5c1d8e07b3a94f62")
-#define SCRIPT                                                                                     \
-    "local ok, n = pcall(function() local s = redis.call('INFO', 'stats') "                        \
-    "return s:match('unexpected_error_replies:(%d+)') + s:match('evicted_keys:(%d+)') end) "       \
-    "if not ok or n < 0 + ARGV[1] or n > 0 + ARGV[2] then "                                        \
-    "redis.call('SET', KEYS[1], '') redis.call('DEL', KEYS[1]) end"
+#define SCRIPT(count)                                                                              \
+    GF_BYTES("local ok, n = pcall(function() " count " end) "                                      \
+             "if not ok or n < 0 + ARGV[1] or n > 0 + ARGV[2] then "                               \
+             "redis.call('SET', KEYS[1], '') redis.call('DEL', KEYS[1]) end")
+#define FAULTS                                                                                     \
+    SCRIPT("local s = redis.call('INFO', 'stats') "                                                \
+           "return s:match('unexpected_error_replies:(%d+)') + s:match('evicted_keys:(%d+)')")
+/* Of the snapshot's keys. A replica evicts them before it can tell its first count of faults. */
+#define MISSING_KEYS                                                                               \
+    SCRIPT("local n = redis.call('INFO', 'persistence'):match('load_keys_loaded:(%d+)') or 0 "     \
+           "for keys in redis.call('INFO', 'keyspace'):gmatch(':keys=(%d+)') do n = n - keys end " \
+           "return math.max(n, 0)")
 
 static void ack_ask(struct gf_feed *feed)
 {
@@ -20,11 +27,12 @@ static void ack_ask(struct gf_feed *feed)
                         GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
 }
 
-static void question_write(struct gf_feed *feed, uint64_t least, uint64_t most)
+static void question_write(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+                           uint64_t most)
 {
     char texts[2][GF_I64_TEXT_MAX];
     struct gf_bytes eval[] = {GF_BYTES("EVAL"),
-                              GF_BYTES(SCRIPT),
+                              script,
                               GF_BYTES("1"),
                               KEY,
                               gf_bytes_of_u64(texts[0], least),
@@ -42,9 +50,10 @@ static void question_write(struct gf_feed *feed, uint64_t least, uint64_t most)
     ack_ask(feed);
 }
 
-static bool has_faults_between(struct gf_feed *feed, uint64_t least, uint64_t most)
+static bool counts_between(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+                           uint64_t most)
 {
-    question_write(feed, least, most);
+    question_write(feed, script, least, most);
     gf_feed_flush(feed);
     while (feed->acked_offset < feed->audit.end_offset && gf_feed_await_replica(feed))
         continue;
@@ -56,14 +65,14 @@ static uint64_t faults_count_find(struct gf_feed *feed)
 {
     uint64_t least = 0, most = 0;
 
-    while (most < FAULTS_MAX && !has_faults_between(feed, least, most)) {
+    while (most < FAULTS_MAX && !counts_between(feed, FAULTS, least, most)) {
         least = most + 1;
         most = 2 * least;
     }
     while (least < most) {
         uint64_t middle = least + (most - least) / 2;
 
-        if (has_faults_between(feed, least, middle))
+        if (counts_between(feed, FAULTS, least, middle))
             most = middle;
         else
             least = middle + 1;
@@ -76,9 +85,13 @@ void gf_audit_begin(struct gf_feed *feed)
     GF_ASSERT(feed->audit.state == GF_AUDIT_NEEDLESS);
     if (!gf_feed_is_for_server(feed))
         return;
-    if (has_faults_between(feed, 0, FAULTS_MAX) && !has_faults_between(feed, 1, 0)) {
+    if (counts_between(feed, FAULTS, 0, FAULTS_MAX) && !counts_between(feed, FAULTS, 1, 0)) {
         feed->audit.state = GF_AUDIT_ON;
         feed->audit.faults_count = faults_count_find(feed);
+        if (!counts_between(feed, MISSING_KEYS, 0, 0) && gf_feed_is_on(feed)) {
+            gf_feed_bar(feed);
+            gf_feed_fail(feed, "it has evicted keys of the snapshot: see its maxmemory");
+        }
         gf_audit_ask(feed);
     } else if (gf_feed_is_on(feed)) {
         feed->audit.state = GF_AUDIT_IMPOSSIBLE;
@@ -91,7 +104,7 @@ void gf_audit_begin(struct gf_feed *feed)
 void gf_audit_ask(struct gf_feed *feed)
 {
     if (feed->audit.state == GF_AUDIT_ON)
-        question_write(feed, feed->audit.faults_count, feed->audit.faults_count);
+        question_write(feed, FAULTS, feed->audit.faults_count, feed->audit.faults_count);
     else if (feed->terms.is_psync)
         ack_ask(feed);
 }

@@ -350,6 +350,15 @@ class Refusals(Case):
                 self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
                 master.wait_log("has refused a write")
 
+    def test_a_replica_that_evicts_from_the_snapshot_does_not_count(self):
+        for program in ("redis-server", *NEWEST):
+            master = self.start()
+            write(master, *(("SET", i, "v" * 1000000) for i in range(12)))
+            self.follow(master, "--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru",
+                        "--maxmemory-eviction-tenacity", 100, "--replica-ignore-maxmemory", "no", program=program)
+            master.wait_log("evicted")
+            self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
+
     def test_a_replica_outlives_a_value_that_it_lacks_the_module_for(self):
         master, other = self.start(), self.start()
         write(master, ("SELECT", 2), *(("BF.ADD", i, "a") for i in range(5)))
