@@ -23,6 +23,7 @@ struct gf_feed_terms {
     char ip[GF_ADDRESS_TEXT_MAX]; /* or empty */
     uint16_t port;
     uint32_t rdb_version; /* the best that it loads; 0: not known */
+    bool has_told_port;   /* a server without a plain TCP port tells 0 */
     bool is_valkey;
     bool takes_eof;
     bool takes_psync2;
@@ -82,7 +83,7 @@ static inline bool gf_feed_is_for_server(const struct gf_feed *feed)
 {
     const struct gf_feed_terms *terms = &feed->terms;
 
-    return terms->is_psync && terms->takes_psync2 && terms->port != 0 && !terms->is_file;
+    return terms->is_psync && terms->takes_psync2 && terms->has_told_port && !terms->is_file;
 }
 
 /* gf_feed_bar - this replica would only fail again. For 30 s, gf_feed_is_barred says so. */

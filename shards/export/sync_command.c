@@ -103,6 +103,7 @@ static bool port_take(struct gf_feed_terms *terms, struct gf_bytes value)
     if (!gf_bytes_parse_u64(value, &port) || port > UINT16_MAX)
         return false;
     terms->port = (uint16_t)port;
+    terms->has_told_port = true;
     return true;
 }
 

@@ -359,6 +359,14 @@ class Refusals(Case):
             master.wait_log("evicted")
             self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
 
+    def test_a_replica_without_a_port_is_checked_too(self):
+        master, replica = self.start(), self.start(program="redis-server")
+        write(replica, ("CONFIG", "SET", "port", 0), ("REPLICAOF", "127.0.0.1", master.port))
+        self.catch_up(master)
+        write(master, ("JSON.SET", "doc", "$", 1))
+        self.assertEqual(master.call("REPLCONF", "CATCH-UP", 200), number(0))
+        master.wait_log("has refused a write")
+
     def test_a_replica_outlives_a_value_that_it_lacks_the_module_for(self):
         master, other = self.start(), self.start()
         write(master, ("SELECT", 2), *(("BF.ADD", i, "a") for i in range(5)))
