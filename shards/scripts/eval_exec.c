@@ -248,7 +248,8 @@ void gf_scripts_exec(struct gf_request *request)
 
     job->transaction = transaction;
     job->run = gf_job_run_exec;
-    job->conn->worker->scripts->writers++;
+    job->script.read_only = !(transaction->flags & (GF_WRITE | GF_MAY_REPLICATE));
+    job->conn->worker->scripts->writers += !job->script.read_only;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         job_add_command(job, &transaction->commands[i]);
     for (struct gf_link *link = gf_list_peek_front(watches); link;

@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
-#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/log/fanout.h"
 #include "shards/relay/served.h"
+#include "shards/requests/transaction_run.h"
 #include "shards/requests/waiter.h"
 #include "shards/scripts/scripts.h"
 #include "shards/spread/blocked.h"
@@ -17,7 +17,14 @@
 
 static bool may_write(const struct gf_command *command)
 {
-    return command && ((command->flags & GF_WRITE) || (command->traits & GF_RUNS_TRANSACTION));
+    return command && (command->flags & GF_WRITE);
+}
+
+/* Transactions that only read go on during a pause. One that is a job counts in `writers`. */
+static bool is_writing_exec(const struct gf_request *request)
+{
+    return request->errand && request->errand->done == gf_transaction_errand().done &&
+           (gf_transaction_of(request->errand)->flags & (GF_WRITE | GF_MAY_REPLICATE));
 }
 
 /* A retired request is blocked, is a job, or was passed on to a node that holds or counts it. */
@@ -27,15 +34,18 @@ static bool has_write_request(const struct gf_conn *conn)
          link = gf_list_next(&conn->requests, link)) {
         const struct gf_request *request = gf_container(link, struct gf_request, link);
 
-        if (!request->answered && request->generation != 0 && may_write(request->command))
+        if (!request->answered && request->generation != 0 &&
+            (may_write(request->command) || is_writing_exec(request)))
             return true;
     }
     return false;
 }
 
-/* Jobs and session commands pin their connection. */
+/* Jobs and session commands pin their connection. A closed one has let go of its EXEC. */
 static bool is_writing(const struct gf_conn *conn)
 {
+    const struct gf_command *last = conn->session.last_command;
+
     if (conn->remote && conn->remote->blocked)
         return gf_blocked_may_write(conn->remote->blocked);
     if (has_write_request(conn))
@@ -43,7 +53,9 @@ static bool is_writing(const struct gf_conn *conn)
     if (conn->waiter)
         return may_write(conn->waiter->command) &&
                (atomic_load(&conn->waiter->ticket) & (GF_TICKET_SPENT | GF_TICKET_ALL_KEYS));
-    return conn->pins > 0 && conn->held && !conn->paused && may_write(conn->session.last_command);
+    return conn->pins > 0 && conn->held && !conn->paused &&
+           (may_write(last) ||
+            (last && gf_transaction_is_exec(last) && conn->state > GF_CONN_DRAINING));
 }
 
 void gf_quiescence_look(struct gf_quiescence *wave, const struct gf_worker *worker)

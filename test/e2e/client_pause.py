@@ -2,6 +2,7 @@
 """When CLIENT PAUSE has answered, each write is done or held: on all nodes, and through a failover."""
 
 import contextlib
+import threading
 import unittest
 
 from cluster_nodes import Cluster
@@ -52,6 +53,27 @@ class Pause(unittest.TestCase):
             worker.close()
         self.assertTrue(eventually(lambda: blocked_count(cluster) == 0, WAIT_S))
 
+    def check_reads_are_not_awaited(self, cluster):
+        """Writes are paused already."""
+        done, begun = threading.Event(), set()
+
+        def read(i):
+            while not done.is_set():
+                with contextlib.suppress(resp.Closed), cluster[i % 3].client(WAIT_S) as client:
+                    client.pipeline([("MULTI",), ("GET", i), ("GET", i + 1), ("EXEC",)] * 100)
+                    begun.add(i)
+
+        readers = [threading.Thread(target=read, args=(i,)) for i in range(12)]
+        for reader in readers:
+            reader.start()
+        try:
+            self.assertTrue(eventually(lambda: len(begun) == len(readers), WAIT_S))
+            insist(cluster[1], "CLIENT", "PAUSE", 3_600_000, "WRITE")
+        finally:
+            done.set()
+            for reader in readers:
+                reader.join()
+
     def check_writes_are_held(self, cluster):
         nodes = [node for node in cluster if node.runs()]
         writers = [self.enterContext(node.client(WAIT_S)) for node in nodes]
@@ -68,6 +90,7 @@ class Pause(unittest.TestCase):
         with Cluster(cores=2, election_ms=3000) as cluster:
             cluster.wait_ready()
             self.check_moves_end_first(cluster)
+            self.check_reads_are_not_awaited(cluster)
             leader = cluster.wait_leader()
             leader.kill()
             cluster.wait_leader(other_than=leader, timeout=WAIT_S)
@@ -77,6 +100,7 @@ class Pause(unittest.TestCase):
         with Spread(cores=(2, 1, 1), partitions=8, copies_count=3, election_ms=2000) as cluster:
             cluster.wait_settled()
             self.check_moves_end_first(cluster)
+            self.check_reads_are_not_awaited(cluster)
             insist(cluster[0], "CLIENT", "UNPAUSE")
             asked, absent = cluster.others(cluster.map_leader())
             absent.pause()
