@@ -88,8 +88,9 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
         why = gf_translate(&stream->translator, stream->words.items, parsed.words_count);
     if (why)
         return stream_refuse(stream, stream->words.items[0], why);
-    gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
-                             stream->link->id);
+    if (gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
+                                 stream->link->id))
+        stream->sentinels->heard_ns = gf_attempt_now_ns(stream->link->attempt);
     *rest = gf_text_skip(*rest, parsed.size);
     stream->offset += parsed.size;
     if (!stream->translator.is_in_transaction)

@@ -6,6 +6,7 @@
 #include "shards/source/writer.h"
 
 #define WATCH_NS (2 * GF_SECOND_NS)     /* between two looks at a cluster's slots */
+#define HELLO_NS (3 * GF_SECOND_NS)     /* a Sentinel says hello every two seconds */
 #define CUT_OVER_NS (10 * GF_SECOND_NS) /* of patience with a link that brings nothing */
 
 static bool primaries_find(struct gf_source_copy *copy, struct gf_primaries *ret_found,
@@ -106,6 +107,20 @@ static const char *stream_await(struct gf_attempt *attempt, const struct gf_sour
     return NULL;
 }
 
+/* A paused source holds the hellos of its Sentinels, which then take it for dead. All that it shows
+ * of their failover is that a replica has left. */
+static bool may_be_replaced(struct gf_source_copy *copy)
+{
+    uint64_t heard_ns = copy->appliers[0].sentinels.heard_ns;
+    struct gf_primaries found;
+    char why[GF_SOURCE_WHY_MAX];
+
+    if (heard_ns == 0 || gf_attempt_now_ns(&copy->attempt) - heard_ns < HELLO_NS)
+        return false;
+    return !primaries_find(copy, &found, why) ||
+           found.replicas_count < copy->primaries.replicas_count;
+}
+
 static const char *streams_await(struct gf_source_copy *copy)
 {
     for (uint32_t i = 0; i < copy->appliers_count; i++) {
@@ -118,6 +133,9 @@ static const char *streams_await(struct gf_source_copy *copy)
         if (gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]))
             return "The source is moving slots, or does not answer CLUSTER NODES.";
     }
+    if (copy->primaries.replicas_count > 0 && may_be_replaced(copy))
+        return "The source's Sentinels are silent, and may have promoted a replica that has left "
+               "it.";
     return primaries_watch(copy) ? NULL : "The source may have primaries that are not followed.";
 }
 

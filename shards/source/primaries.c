@@ -73,12 +73,22 @@ static bool keeps_empty_documents(struct gf_bytes info)
     return gf_bytes_parse_u64(gf_text_cut(&server, '.'), &version) && version < 8;
 }
 
+static uint32_t replicas_count_of(struct gf_bytes info)
+{
+    uint32_t count = 0;
+
+    while (info.size > 0)
+        count += gf_bytes_match(GF_BYTES("slave*,port=[1-9]*"), gf_text_cut(&info, '\n'), false);
+    return count;
+}
+
 /* A go-fish may be this very one, which would flush the data that it is about to send. */
 static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_address *asked,
                            struct gf_primaries *ret_primaries, bool *ret_has_bloom)
 {
     struct gf_bytes reply;
     bool is_alone, keeps_empty;
+    uint32_t replicas_count;
 
     gf_dialog_send(dialog, "INFO");
     reply = gf_dialog_reply(dialog);
@@ -87,6 +97,7 @@ static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_addr
                               "it is a go-fish; those replicate with the option peers");
     *ret_has_bloom = field_of(reply, "module:name=bf,").size > 0;
     keeps_empty = keeps_empty_documents(reply);
+    replicas_count = replicas_count_of(reply);
     is_alone = gf_bytes_is(field_of(reply, "cluster_enabled:"), "0");
     if (!is_alone) {
         bool is_cluster = field_of(reply, "cluster_enabled:").size > 0;
@@ -104,8 +115,9 @@ static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_addr
             return gf_dialog_reject(dialog, "CLUSTER SLOTS", reply);
         is_alone = gf_bytes_match(GF_BYTES("*cluster support disabled*"), reply, false);
     }
-    *ret_primaries =
-        (struct gf_primaries){.is_guess = !is_alone, .keeps_empty_documents = keeps_empty};
+    *ret_primaries = (struct gf_primaries){.replicas_count = replicas_count,
+                                           .is_guess = !is_alone,
+                                           .keeps_empty_documents = keeps_empty};
     return primary_add(ret_primaries, asked);
 }
 

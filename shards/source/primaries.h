@@ -8,6 +8,7 @@
 
 struct gf_primaries {
     uint32_t count;
+    uint32_t replicas_count; /* of a source that is no cluster; only those with a port */
     bool is_cluster;
     bool is_guess;              /* the source does not tell whether it is a cluster */
     bool keeps_empty_documents; /* its JSON.DEL of the last member leaves the key */

@@ -13,7 +13,7 @@ static uint64_t hash_of(struct gf_bytes text, uint64_t seed)
     return gf_hash64(text.data, text.size, seed);
 }
 
-void gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struct gf_bytes *words,
+bool gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struct gf_bytes *words,
                               uint32_t count, const char *id)
 {
     struct gf_bytes rest;
@@ -21,14 +21,14 @@ void gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struc
 
     if (count != 3 || !gf_bytes_equal(words[1], GF_BYTES("__sentinel__:hello")) ||
         !gf_bytes_is(words[0], "PUBLISH"))
-        return;
+        return false;
     rest = words[2];
     for (int i = 0; i < FIELDS_SKIPPED; i++)
         (void)gf_text_cut(&rest, ',');
     primary = hash_of(gf_text_cut(&rest, ','), 0);
     primary = hash_of(gf_text_cut(&rest, ','), primary);
     if (!gf_bytes_parse_u64(rest, &epoch))
-        return;
+        return false;
     if (sentinels->primary == 0 || (epoch > sentinels->epoch && primary != sentinels->primary))
         *sentinels = (struct gf_source_sentinels){
             .epoch = epoch,
@@ -36,6 +36,7 @@ void gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struc
             .deposed_id = sentinels->id != 0 ? sentinels->id : sentinels->deposed_id};
     if (sentinels->id == 0 && !gf_source_sentinels_have_deposed(sentinels, id))
         sentinels->id = hash_of(gf_bytes_of(id), 0);
+    return true;
 }
 
 bool gf_source_sentinels_have_deposed(const struct gf_source_sentinels *sentinels, const char *id)

@@ -10,16 +10,18 @@
 
 #include "core/bytes.h"
 
-/* Zeroed at first. All but the epoch are hashes. */
+/* Zeroed at first. Addresses and ids are hashes. */
 struct gf_source_sentinels {
     uint64_t epoch;      /* of the latest configuration */
     uint64_t primary;    /* the address in that configuration */
     uint64_t id;         /* the first replication id in it that was not deposed; or 0 */
     uint64_t deposed_id; /* that of the configuration before */
+    uint64_t heard_ns;   /* of the last hello, as the caller has noted it; or 0 */
 };
 
-/* gf_source_sentinels_hear - any command of the stream, which now has this replication id. */
-void gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struct gf_bytes *words,
+/* gf_source_sentinels_hear - any command of the stream, which now has this replication id.
+ * Returns whether it is a hello. */
+bool gf_source_sentinels_hear(struct gf_source_sentinels *sentinels, const struct gf_bytes *words,
                               uint32_t count, const char *id);
 
 bool gf_source_sentinels_have_deposed(const struct gf_source_sentinels *sentinels, const char *id);

@@ -539,6 +539,18 @@ class Mocked(Case):
             wait_for(self.server, state="following")
             self.assertIn(expected, mock.try_cut_over(self.server).value)
 
+    def test_silent_sentinels_may_have_promoted_a_replica_that_has_left(self):
+        mock = self.mock()
+        mock.about = replica = b"slave0:ip=127.0.0.1,port=2,state=online\r\n"
+        mock.begin(self.server)
+        mock.apply("PUBLISH __sentinel__:hello 127.0.0.1,26379,id,9,shop,127.0.0.1,1,5")
+        wait_for(self.server, state="following")
+        time.sleep(3.1)   # a paused source holds their hellos
+        mock.about = b"slave0:ip=127.0.0.1,port=0,state=online\r\n"
+        self.assertIn(b"may have promoted", mock.try_cut_over(self.server).value)
+        mock.about = replica
+        self.assertEqual(mock.try_cut_over(self.server), resp.OK)
+
     def test_suggestions_are_keys_and_no_index(self):
         mock = self.mock()
         mock.begin(self.server, snapshot())
