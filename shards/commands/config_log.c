@@ -73,6 +73,7 @@ static bool is_list(const struct gf_option *row)
     return gf_settings_is_users(row) || gf_settings_is_indexes(row);
 }
 
+/* An empty value may have no record that a splice could change: see is_needless. */
 static void change_write(struct gf_worker *keeper, const struct gf_option *row)
 {
     const struct gf_settings *logged = gf_config_log_find(keeper, row);
@@ -81,6 +82,7 @@ static void change_write(struct gf_worker *keeper, const struct gf_option *row)
     struct gf_buf splice = {0};
 
     if (!logged || !is_list(row) || value.size < GF_SPLICE_TEXT_MIN ||
+        gf_settings_value(logged, row, number).size == 0 ||
         !gf_view_has_version(&keeper->view, 3)) {
         record_write(keeper, row, value, false);
         return;

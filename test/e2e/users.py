@@ -441,6 +441,17 @@ class Stored(Case):
                 self.assertFalse(admits(node, "app", "c"))
                 self.assertTrue(eventually(lambda: working() == {"d"}, 30))
 
+    def test_a_long_index_is_stored_after_a_rewrite_without_any(self):
+        self.start("--durability", "sync")
+        for line in "FT.CREATE short SCHEMA n TEXT", "FT.DROPINDEX short", "BGREWRITEAOF":
+            self.assertFalse(self.admin.call(*line.split()).is_error())
+        self.assertTrue(eventually(lambda: info(self.admin, "persistence")["aof_rewrites"] == "1", 30))
+        self.assertEqual(self.admin.call("FT.CREATE", "long", "SCHEMA",
+                                         *(word for i in range(400) for word in (f"field{i}", "NUMERIC"))), OK)
+        self.restart()
+        self.assertTrue(eventually(lambda: info(self.admin, "persistence")["loading"] == "0", 30))
+        self.assertEqual(plain(self.admin.call("FT._LIST")), [b"long"])
+
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
         self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
