@@ -79,6 +79,24 @@ static void edit_add(struct gf_baseline_edits *edits, const struct gf_settings *
         entry_add(&edits->users, entry);
 }
 
+static bool default_takes_any_password(const struct gf_settings *settings)
+{
+    struct gf_user *user =
+        gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    bool takes_any = user->takes_any_password;
+
+    gf_user_release(user);
+    return takes_any;
+}
+
+/* The line of `default` relies on requirepass, which ACL SETUSER may have replaced. */
+static bool needs_option_back(const struct gf_settings *own, const struct gf_settings *logged)
+{
+    return own->requirepass[0] &&
+           (!logged->requirepass[0] || passwords_digest(own) == passwords_digest(logged)) &&
+           default_takes_any_password(own) && !default_takes_any_password(logged);
+}
+
 void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own,
                          const struct gf_settings *logged, struct gf_baseline_edits *ret_edits)
 {
@@ -92,8 +110,11 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
 
         gf_baseline_add_users(&line, entry);
-        if (is_new(baseline, &line))
-            edit_add(ret_edits, logged, entry);
+        if (!is_new(baseline, &line))
+            continue;
+        edit_add(ret_edits, logged, entry);
+        if (gf_bytes_equal(name_of(entry), GF_BYTES("default")) && needs_option_back(own, logged))
+            ret_edits->has_passwords = true;
     }
     (void)gf_users_update(&users, own); /* they always include `default` */
     while (baseline.size > 0) {

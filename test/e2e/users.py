@@ -452,6 +452,20 @@ class Stored(Case):
         self.assertTrue(eventually(lambda: info(self.admin, "persistence")["loading"] == "0", 30))
         self.assertEqual(plain(self.admin.call("FT._LIST")), [b"long"])
 
+    def test_an_edited_default_without_a_password_has_that_of_the_option(self):
+        self.file.write_text("requirepass old")
+        self.start("--config", self.file, "--durability", "sync")
+        self.assertEqual(self.admin.call("AUTH", "old"), OK)
+        self.change("resetpass", ">new", name="default")
+        self.file.write_text("requirepass old\nuser default on nopass ~* &* +@all -keys")
+        for _ in range(2):
+            self.restart()
+            self.assertFalse(admits(self.server, "default", "any"))
+            self.assertEqual(self.admin.call("AUTH", "old"), OK)
+            self.wait_stored()
+            self.assertFalse(admits(self.server, "default", "any"))
+            self.assertError(self.admin.call("KEYS", "*"), "^NOPERM")
+
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
         self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
