@@ -15,11 +15,14 @@
 #define LOOK_NS 2000000u
 #define RETRY_NS 250000000u
 #define FAILURES_PER_WARNING 40u
+#define HASH_OF_NO_PASSWORD "#0000000000000000000000000000000000000000000000000000000000000000"
 
 struct gf_acl_edits {
     struct gf_worker *worker;
     bool has_passwords;    /* they are still to be logged ... */
     struct gf_bytes users; /* ... and so is this rest of gf_server.edits */
+    bool is_clearing;      /* the command under way empties the options: must_clear_options */
+    bool has_cleared;
     uint32_t failures_count;
     struct gf_bridge bridge;
     struct gf_op wake;
@@ -43,7 +46,8 @@ static void passwords_put(struct gf_chain *out, const struct gf_settings *own)
 
 /* The rules are those of the core's user. So `default` has the passwords of the options, which
  * other ones would replace. */
-static void user_put(struct gf_chain *out, const struct gf_users *users, struct gf_bytes entry)
+static void user_put(struct gf_chain *out, const struct gf_users *users, struct gf_bytes entry,
+                     bool clears_options)
 {
     struct gf_bytes name = gf_text_cut(&entry, ' ');
     const struct gf_user *user = gf_users_find(users, name);
@@ -53,6 +57,8 @@ static void user_put(struct gf_chain *out, const struct gf_users *users, struct 
 
     if (user)
         gf_user_format(user, &text);
+    if (clears_options)
+        gf_buf_add_text(&text, " " HASH_OF_NO_PASSWORD);
     for (size_t i = 0; i < text.size; i++)
         count += text.data[i] == ' ';
     rules = gf_buf_bytes(&text);
@@ -68,6 +74,19 @@ static void user_put(struct gf_chain *out, const struct gf_users *users, struct 
     gf_buf_deinit(&text);
 }
 
+/* The leader may still have the passwords of this node's `default` as options. It would not store
+ * them then, and this node would have none. So the user is first sent with one hash more, which
+ * makes the leader empty the options. */
+static bool must_clear_options(const struct gf_acl_edits *it)
+{
+    const struct gf_worker *worker = it->worker;
+    struct gf_bytes entry = it->users;
+
+    return !it->has_cleared && gf_view_is_cluster(&worker->view) &&
+           gf_text_take(&entry, "default ") && !worker->server->edits.has_passwords &&
+           !worker->settings.requirepass[0] && !worker->users.default_user->takes_any_password;
+}
+
 static void command_submit(struct gf_acl_edits *it)
 {
     struct gf_bytes rest = it->users;
@@ -75,10 +94,11 @@ static void command_submit(struct gf_acl_edits *it)
     struct gf_buf command = {0};
 
     GF_ASSERT(!is_done(it));
+    it->is_clearing = must_clear_options(it);
     if (it->has_passwords)
         passwords_put(&out, &it->worker->server->settings);
     else
-        user_put(&out, &it->worker->users, gf_text_cut(&rest, '\t'));
+        user_put(&out, &it->worker->users, gf_text_cut(&rest, '\t'), it->is_clearing);
     gf_buf_take_chain(&command, &out);
     gf_bridge_submit(&it->bridge, &command, 1);
 }
@@ -115,6 +135,8 @@ static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
     }
     if (it->has_passwords)
         it->has_passwords = false;
+    else if (it->is_clearing)
+        it->has_cleared = true;
     else
         (void)gf_text_cut(&it->users, '\t');
     if (!is_done(it))

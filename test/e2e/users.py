@@ -466,6 +466,22 @@ class Stored(Case):
             self.assertFalse(admits(self.server, "default", "any"))
             self.assertError(self.admin.call("KEYS", "*"), "^NOPERM")
 
+    def test_a_password_moves_from_the_option_to_a_line(self):
+        self.file.write_text("requirepass sesame")
+        cluster = self.enterContext(Cluster("--config", self.file, secret=True, election_ms=ELECTION_MS))
+        for node in cluster:
+            node.password = "sesame"
+        cluster.wait_ready()
+        node = cluster.others(cluster.wait_leader())[0]
+        self.assertEqual(node.call("ACL", "SETUSER", "app"), OK)
+        self.assertTrue(eventually(lambda: any(Path(node.directory).rglob("access")), 30))
+        self.file.write_text("user default on >sesame ~* &* +@all -keys")
+        node.kill()
+        node.password = None
+        node.start()
+        node.wait_log("of the configuration are stored")
+        self.assertEqual([admits(node, "default", word) for word in ("sesame", "any")], [True, False])
+
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
         self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
