@@ -134,12 +134,20 @@ static void metric_write(struct writer *writer, const struct gf_metric *metric)
     }
 }
 
+/* Those that protocol/messages.def lacks. */
+static const char *const further_codes[] = {"COMPACTED", "FENCED",   "LOCKED",  "NOLEASE",
+                                            "NOLOG",     "TREEFULL", "TRYAGAIN"};
+
 /* A script can begin its error with any word, such as a value. Metrics need no login, so they
  * show only the server's own codes. */
 static bool is_error_of_script(struct gf_bytes name)
 {
     if (!gf_text_take(&name, "errorstat_"))
         return false;
+    for (size_t i = 0; i < GF_COUNT(further_codes); i++) {
+        if (gf_bytes_equal(gf_bytes_of(further_codes[i]), name))
+            return false;
+    }
     for (enum gf_message_id id = GF_MSG_NONE + 1; id < GF_MESSAGES_COUNT; id++) {
         struct gf_bytes text = gf_bytes_of(gf_message_text(id));
 

@@ -501,7 +501,7 @@ class Stored(Case):
 
         port = free_port()
         self.start("--http-port", port, "--http-commands", "yes")
-        for word in "sesame", "SESAME", "WRONGTYPE":
+        for word in "sesame", "SESAME", "FENCED", "COMPACTED", "WRONGTYPE":
             self.admin.call("EVAL", "return redis.error_reply(ARGV[1] .. ' is wrong')", 0, word)
         self.assertTrue(eventually(lambda: 'redis_errors_total{err="WRONGTYPE"} 1' in get("/metrics"), 30))
         self.assertIn('redis_errors_total{err="OTHER"} 2', get("/metrics"))
