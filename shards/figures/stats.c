@@ -46,7 +46,8 @@ void gf_stats_count_error(struct gf_worker *worker, enum gf_message_id failure)
     GF_ASSERT(failure < GF_MESSAGES_COUNT);
     worker->counters.error_replies++;
     worker->errors[failure]++;
-    gf_obstacle_note_error(worker, gf_bytes_of(gf_message_text(failure)));
+    if (failure != GF_MSG_NONE)
+        gf_obstacle_note_error(worker, gf_bytes_of(gf_message_text(failure)));
 }
 
 void gf_stats_count_script_error(struct gf_worker *worker, struct gf_bytes text)
