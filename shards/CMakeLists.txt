@@ -184,6 +184,7 @@ gf_library(shards
   nodes/lines.c
   nodes/map_group.c
   nodes/map_recovery.c
+  nodes/map_state.c
   nodes/move_in.c
   nodes/move_keys.c
   nodes/move_notes.c

@@ -5,19 +5,20 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "raft/journal.h"
 #include "raft/recovery.h"
 #include "raft/replicas.h"
 #include "shards/cluster/health.h"
 #include "shards/cluster/policy.h"
 #include "shards/nodes/legacy.h"
+#include "shards/nodes/map_state.h"
 #include "shards/nodes/registrar.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
 #include "shards/placement/shared.h"
-#include "shards/placement/wire_format.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -35,9 +36,9 @@ struct gf_map_group {
     bool is_told; /* `opened` has come */
     bool is_open;
     bool has_left;
-    bool resigns;        /* its last batch has not been abandoned yet */
-    uint64_t tenure;     /* in which it serves */
-    struct gf_buf state; /* the last entry that it has played or appended */
+    bool resigns;              /* its last batch has not been abandoned yet */
+    uint64_t tenure;           /* in which it serves */
+    struct gf_map_state state; /* after the last entry that it has played or appended */
     struct gf_legacy legacy;
     struct gf_view view;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
@@ -52,31 +53,24 @@ static struct gf_map_group *group_of(struct gf_journal_owner *owner)
     return gf_container(owner, struct gf_map_group, owner);
 }
 
-static void state_take(struct gf_map_group *group, struct gf_bytes entry)
-{
-    group->state.size = 0;
-    gf_buf_add(&group->state, entry);
-}
-
 /* ---- leading --------------------------------------------------------------------------------- */
 
 /* The first map would lack the settings and libraries of the former cluster. */
 static bool cannot_found(const struct gf_map_group *group)
 {
-    return group->legacy.is_lacking && group->state.size == 0;
+    return group->legacy.is_lacking && gf_map_state_is_empty(&group->state);
 }
 
 static void serve(struct gf_map_group *group, const struct gf_standing *standing)
 {
-    struct gf_loader loader = gf_loader_of(gf_buf_bytes(&group->state));
-    struct gf_bytes map = gf_load_bytes(&loader);
-    struct gf_bytes shared = gf_load_bytes(&loader);
+    struct gf_bytes map = gf_buf_bytes(&group->state.map);
+    struct gf_bytes shared = gf_buf_bytes(&group->state.shared);
 
-    if (group->state.size == 0)
+    if (gf_map_state_is_empty(&group->state))
         shared = gf_buf_bytes(&group->legacy.shared);
     group->tenure = standing->tenure;
     gf_journal_serve(group->journal);
-    if ((group->state.size > 0 && !gf_loader_is_done(&loader)) ||
+    if (group->state.is_damaged ||
         !gf_registrar_start(group->worker, map, shared, standing->first_term))
         gf_durable_give_up(group->worker, "cluster: the map in the log cannot be read");
     gf_log_line(GF_LOG_NOTICE, "cluster: this node keeps the map, in term %" PRIu64,
@@ -107,13 +101,16 @@ static void resign(struct gf_map_group *group)
 uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared)
 {
     struct gf_map_group *group = worker->nodes->group;
-    struct gf_chain chain = {0};
+    struct gf_buf entry = {0};
+    bool is_whole = gf_map_state_advance(&group->state, map, shared,
+                                         gf_view_has_version(&worker->view, 3), &entry);
 
-    gf_save_bytes(&(struct gf_saver){.chain = &chain}, map);
-    gf_save_bytes(&(struct gf_saver){.chain = &chain}, shared);
-    (void)gf_journal_begin_anew(group->journal, groups[0]);
-    gf_buf_take_chain(gf_journal_begin(group->journal, groups[0]), &chain);
-    gf_journal_end_anew(group->journal, groups[0]);
+    if (is_whole)
+        (void)gf_journal_begin_anew(group->journal, groups[0]);
+    gf_buf_add(gf_journal_begin(group->journal, groups[0]), gf_buf_bytes(&entry));
+    if (is_whole)
+        gf_journal_end_anew(group->journal, groups[0]);
+    gf_buf_deinit(&entry);
     gf_journal_flush(group->journal);
     return gf_journal_position(group->journal);
 }
@@ -140,7 +137,7 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
         status.flags |= GF_NODE_LOADING;
     if (standing->is_voter)
         status.flags |= GF_NODE_VOTES;
-    if (standing->first_leader != GF_NO_SEAT) /* one entry brings a log up to date */
+    if (standing->first_leader != GF_NO_SEAT) /* a log is short, and soon up to date */
         status.flags |= GF_NODE_CURRENT;
     status.flags |= gf_health_of_process(worker);
     gf_peers_tell(worker, &status);
@@ -157,8 +154,12 @@ static void play(struct gf_map_group *group)
 {
     struct gf_play next;
 
-    while (gf_replicas_next(group->replicas, &next))
-        state_take(group, next.kind == GF_PLAY_ENTRY ? next.entry : GF_BYTES(""));
+    while (gf_replicas_next(group->replicas, &next)) {
+        if (next.kind == GF_PLAY_ENTRY)
+            gf_map_state_play(&group->state, next.entry);
+        else
+            gf_map_state_clear(&group->state);
+    }
 }
 
 static void look(struct gf_map_group *group)
@@ -330,7 +331,8 @@ const struct gf_view *gf_map_group_view(const struct gf_worker *worker)
 struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker)
 {
     const struct gf_map_group *group = worker->nodes->group;
-    bool has_map = group && group->is_open && (group->state.size > 0 || worker->nodes->registrar);
+    bool has_map = group && group->is_open &&
+                   (!gf_map_state_is_empty(&group->state) || worker->nodes->registrar);
 
     return has_map ? group->replicas : NULL;
 }
@@ -387,7 +389,7 @@ void gf_map_group_stop(struct gf_worker *worker)
     if (group->journal)
         gf_journal_close(group->journal);
     gf_core_defer_cancel(worker->core, &group->look);
-    gf_buf_deinit(&group->state);
+    gf_map_state_clear(&group->state);
     gf_buf_deinit(&group->legacy.shared);
     gf_free(GF_MEMORY_OTHER, group);
 }

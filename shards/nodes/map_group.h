@@ -1,6 +1,6 @@
 /* The Raft group that keeps the map and the shared commands. Its members are the founders.
  *
- * Each entry holds all of both, so the last committed entry is the state, and is its own snapshot.
+ * An entry holds all of both, and is then its own snapshot, or only a change (map_state.h).
  * The group lives on core 0, in the folder map-ID of the data directory. While it leads, it has a
  * registrar (registrar.h).
  */

@@ -11,7 +11,7 @@
 
 #include "core/buf.h"
 
-#define GF_SHARED_SIZE_MAX (16u << 20) /* bytes; each version of the map is logged with them */
+#define GF_SHARED_SIZE_MAX (16u << 20) /* bytes; one entry of the map's group holds them all */
 
 /* How subjects begin. */
 #define GF_SHARED_SETTINGS "c"

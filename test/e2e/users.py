@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Users, on one node and in both kinds of cluster. differential/rules.py compares the rules with Valkey's."""
 
+import contextlib
 import hashlib
 import os
 import random
@@ -667,6 +668,73 @@ class Stored(Case):
         cluster = self.enterContext(Cluster())
         cluster.wait_ready()
         self.assertTrue(eventually(lambda: b"cluster-secret-file" in cluster[0].call("ACL", "SETUSER", "a").value, 30))
+
+
+class StoredInACache(Case):
+    COPIES = 1
+
+    def written(self, node):
+        """Bytes of the map's log that were not there at the last call."""
+        size = 0
+        for path in Path(node.directory).glob("map-*/*"):
+            with contextlib.suppress(FileNotFoundError):
+                used = len(path.read_bytes().rstrip(b"\0"))
+                size += max(0, used - self.sizes.get(path, 0))
+                self.sizes[path] = used
+        return size
+
+    def order(self, *words):
+        self.assertTrue(eventually(lambda: self.cluster.live()[0].call(*words) == OK, 60))
+
+    def edit(self, name):
+        """Returns how much the founder that wrote most has written."""
+        nodes = self.cluster.live()
+        sizes = []
+        for turn in range(12):
+            self.order("ACL", "SETUSER", f"{name}{turn % 7}", "on", f">{name}{turn}")
+            self.order("CONFIG", "SET", "acllog-max-len", turn)
+            sizes.append([self.written(node) for node in nodes])
+        self.assertTrue(eventually(lambda: sha256(f"{name}{turn}") in repr(plain(nodes[0].call("ACL", "LIST"))), 60))
+        self.users = nodes[0].call("ACL", "LIST")
+        return max(map(sum, zip(*sizes[1:])))
+
+    def check(self):
+        for node in self.cluster.live():
+            self.assertTrue(eventually(lambda: info(node) and node.call("ACL", "LIST") == self.users, 60))
+
+    def restart_from_the_log(self, nodes):
+        for node in self.cluster.live():
+            node.kill()
+        for node in nodes:
+            for name in "access", "access-changes":
+                Path(node.directory, name).unlink(missing_ok=True)
+            node.start()
+        self.check()
+
+    def test_a_change_does_not_store_all_users_again(self):
+        self.sizes = {}
+        self.cluster = cluster = self.enterContext(Spread(secret=True, partitions=4, copies_count=self.COPIES))
+        cluster.wait_settled()
+        self.order("ACL", "SETUSER", "large", "~" + random.Random(1).randbytes(125000).hex())
+        self.assertIn(self.edit("a"), range(1, 1000000))
+        self.restart_from_the_log(cluster)
+        cluster.wait_settled()
+        leader = cluster.map_leader()
+        leader.kill()
+        self.assertIn(self.edit("m"), range(1, 1000000))
+        leader.wipe()
+        leader.start()
+        cluster.wait_settled()
+        self.check()
+        behind = cluster.others(leader)[0]
+        behind.kill()
+        self.assertIn(self.edit("z"), range(1, 1000000))
+        self.restart_from_the_log([leader, behind])   # only the founder that was wiped can win
+        self.assertEqual(len(self.users.value), 2 + 3 * 7)
+
+
+class StoredWithCopies(StoredInACache):
+    COPIES = 3
 
 
 class Certificates(Case):
