@@ -254,6 +254,12 @@ void gf_memory_keep(enum gf_memory_kind kind, size_t size)
     slack_set_releasing(false);
 }
 
+static void *refusal(void)
+{
+    gf_reserve_note_refusal();
+    return NULL;
+}
+
 /* Book a block just taken from the allocator, if there was memory for it. */
 static inline void *block_booked(enum gf_memory_kind kind, void *block)
 {
@@ -261,7 +267,7 @@ static inline void *block_booked(enum gf_memory_kind kind, void *block)
     int64_t slack;
 
     if (GF_UNLIKELY(block == NULL))
-        return NULL;
+        return refusal();
     size = (int64_t)block_size(block);
     slack = slack_here.size[kind] - size;
     slack_here.size[kind] = slack > 0 ? slack : 0;
@@ -432,10 +438,10 @@ static void *extent_resize(enum gf_memory_kind kind, void *extent, size_t size)
     bool was_outsize = gf_extent_is_marked(extent);
     void *resized = gf_extent_resize(extent, size);
 
-    if (resized) {
-        extent_unbook(kind, size_before, was_outsize);
-        extent_book(kind, resized);
-    }
+    if (!resized)
+        return refusal();
+    extent_unbook(kind, size_before, was_outsize);
+    extent_book(kind, resized);
     return resized;
 }
 
@@ -476,7 +482,7 @@ void *gf_realloc_try(enum gf_memory_kind kind, void *block, size_t size)
     size_before = (int64_t)block_size(block);
     resized = block_resize(block, size_round(size));
     if (GF_UNLIKELY(resized == NULL))
-        return NULL;
+        return refusal();
     gf_memory_add(kind, -size_before);
     slack_here.size[kind] += size_before;
     return block_booked(kind, resized);

@@ -8,6 +8,7 @@
 
 #include "core/assert.h"
 #include "core/pages.h"
+#include "core/reserve.h"
 
 #define CHUNK_SIZE ((size_t)GF_PAGES_CHUNK_SIZE)
 #define CHUNKS_MIN 32u
@@ -133,6 +134,7 @@ static bool chunks_reserve(struct gf_chunks *chunks)
             return true;
         }
     }
+    gf_reserve_note_refusal();
     return false;
 }
 

@@ -27,6 +27,9 @@ static struct reserve reserve = {.lock = PTHREAD_MUTEX_INITIALIZER};
 /* tidy: allow mutable - each thread's own part of reserve.promised_size */
 static _Thread_local size_t promised_here;
 
+/* tidy: allow mutable - each thread's own count */
+static _Thread_local size_t refusals_here;
+
 static size_t size_round(size_t size)
 {
     return size < NO_CAP_SIZE ? (size + STEP_SIZE - 1) / STEP_SIZE * STEP_SIZE : NO_CAP_SIZE;
@@ -122,6 +125,8 @@ bool gf_reserve_promise(size_t size, size_t spare_size)
     is_granted = mapping_resize(wanted_size() - promised_here + size + size_round(spare_size));
     if (is_granted)
         promise_set(size);
+    else
+        gf_reserve_note_refusal();
     pthread_mutex_unlock(&reserve.lock);
     return is_granted;
 }
@@ -148,6 +153,16 @@ void gf_reserve_close(void)
     while (!mapping_resize(size))
         size = (size - size / 16 - 1) / STEP_SIZE * STEP_SIZE;
     pthread_mutex_unlock(&reserve.lock);
+}
+
+size_t gf_reserve_refusals(void)
+{
+    return refusals_here;
+}
+
+void gf_reserve_note_refusal(void)
+{
+    refusals_here++;
 }
 
 _Noreturn void gf_reserve_give_up(size_t size)

@@ -42,5 +42,10 @@ void gf_reserve_release(void);
 void gf_reserve_open(void);
 void gf_reserve_close(void);
 
+/* gf_reserve_refusals - how often the system has refused memory to this thread. It tells why
+ * something has failed that gives no reason. gf_reserve_note_refusal - counts one. */
+size_t gf_reserve_refusals(void);
+__attribute__((cold)) void gf_reserve_note_refusal(void);
+
 /* gf_reserve_give_up - not even the reserve had `size` bytes: one line, and exit status 1. */
 _Noreturn void gf_reserve_give_up(size_t size);

@@ -44,7 +44,7 @@ static uint16_t former_cores(const struct gf_worker *worker)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-/* A value that finds no memory fails to load just as a damaged one does. */
+/* A module's own allocator may have failed unnoticed. */
 static void give_up_replay(const struct gf_worker *worker)
 {
     const char *why = worker->replay.refused;

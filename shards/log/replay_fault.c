@@ -3,9 +3,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "core/crash.h"
 #include "core/log.h"
+#include "core/reserve.h"
 #include "core/text.h"
 #include "shards/log/salvage.h"
 #include "shards/worker.h"
@@ -31,6 +33,12 @@ const char *gf_replay_quote(struct gf_bytes key, char *text)
     return text;
 }
 
+bool gf_replay_lacks_memory(const struct gf_worker *worker)
+{
+    return gf_reserve_refusals() != worker->replay.step->refusals ||
+           strstr(worker->replay.refused, gf_message_text(GF_MSG_OOM));
+}
+
 /* Only a command's first argument is shown. The others may be values or passwords. */
 void gf_replay_blame(struct gf_worker *worker)
 {
@@ -43,6 +51,8 @@ void gf_replay_blame(struct gf_worker *worker)
 
     if (replay->culprit[0])
         return;
+    if (gf_replay_lacks_memory(worker))
+        snprintf(replay->refused, sizeof(replay->refused), "%s", gf_message_text(GF_MSG_OOM));
     if (replay->step->what == GF_ENTRY_RAN) {
         name = gf_text_head(reader->words[0], NAME_SIZE_MAX);
         key = reader->words_count > 1 ? reader->words[1] : GF_BYTES("");

@@ -17,12 +17,18 @@ struct gf_replay_step {
     enum gf_entry_result what; /* GF_ENTRY_END: it is between two steps */
     uint32_t number;           /* of the step in `entry`, from 0 */
     uint64_t hash;             /* of `entry`; 0 until a salvage needs it */
+    size_t refusals;           /* gf_reserve_refusals when `entry` began */
 };
 
 /* gf_replay_quote - a key as redis-cli reads it, into GF_QUOTED_SIZE bytes. Returns `text`. */
 const char *gf_replay_quote(struct gf_bytes key, char *text);
 
-/* gf_replay_blame - describes the current step in gf_replay.culprit, unless that has one. */
+/* gf_replay_lacks_memory - the current step has failed, and may run with more memory. A type's
+ * loader does not say why it fails. */
+bool gf_replay_lacks_memory(const struct gf_worker *worker);
+
+/* gf_replay_blame - describes the current step in gf_replay.culprit, unless that has one. A lack of
+ * memory replaces any other reason in gf_replay.refused. */
 void gf_replay_blame(struct gf_worker *worker);
 
 /* gf_replay_crashed - for gf_crash_watch. Says nothing unless this thread was replaying. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "core/reserve.h"
 #include "modules/registry.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
@@ -121,8 +122,10 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
     struct gf_replay *replay = &worker->replay;
     struct gf_limits limits = replay->logs[aside->partition].limits;
     struct gf_partition_space space;
-    struct gf_replay_step step = {
-        .entry = aside->entry, .reader = &replay->inner, .what = GF_ENTRY_END};
+    struct gf_replay_step step = {.entry = aside->entry,
+                                  .reader = &replay->inner,
+                                  .what = GF_ENTRY_END,
+                                  .refusals = gf_reserve_refusals()};
     struct gf_replay_step *outer = replay->step;
     bool ran = true;
 

@@ -2,6 +2,7 @@
 #include "shards/log/replay_steps.h"
 
 #include "core/extent.h"
+#include "core/reserve.h"
 #include "shards/log/compact_room.h"
 #include "shards/log/replay_command.h"
 #include "shards/log/replay_fault.h"
@@ -182,7 +183,10 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
-    struct gf_replay_step step = {.entry = entry, .reader = &replay->reader, .what = GF_ENTRY_END};
+    struct gf_replay_step step = {.entry = entry,
+                                  .reader = &replay->reader,
+                                  .what = GF_ENTRY_END,
+                                  .refusals = gf_reserve_refusals()};
     struct gf_partition_space space;
     enum gf_replay_result result;
 

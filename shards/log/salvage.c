@@ -320,7 +320,7 @@ bool gf_salvage_step(struct gf_worker *worker, struct gf_partition_space *space,
         step_give_up(worker, &call, "it uses a key that is set aside");
     else if (run(worker, space, what))
         step_succeed(worker, &call);
-    else if (strstr(refused, gf_message_text(GF_MSG_OOM)))
+    else if (gf_replay_lacks_memory(worker))
         has_memory = false;
     else
         step_give_up(worker, &call, refused[0] ? refused : "it is damaged");

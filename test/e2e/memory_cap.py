@@ -155,6 +155,27 @@ class Start(unittest.TestCase):
             with server.client(60) as client:
                 self.assertEqual(client.call("STRLEN", "big"), resp.number(150 * MEGABYTE))
 
+    def test_a_salvage_gives_no_value_up_for_lack_of_memory(self):
+        """A rewrite stores a value whole or in pieces."""
+        for size, count in (0, 300), (65536, 1):
+            with self.subTest(size), Limited() as server:
+                server.start("--as=unlimited", "--log-piece-size", size)
+                with server.client(60) as client:
+                    client.pipeline([("SETRANGE", key, 300 * MEGABYTE // count, "x") for key in range(count)])
+                    client.call("BGREWRITEAOF")
+                    self.assertTrue(eventually(lambda: b"aof_rewrite_in_progress:0" in client.call("INFO").value, 60))
+                server.end()
+                for options in ("--salvage", "salvaged"), ():
+                    start = len(server.stderr())
+                    server.start(f"--as={290 * MEGABYTE}", *options, ready=False)
+                    eventually(lambda: server.process.poll() is not None or "passes over" in server.stderr(), 60)
+                    self.assertNotRegex(server.stderr()[start:], "passes over|--salvage FOLDER|not known here")
+                    self.assertRegex(server.stderr()[start:], "no memory|out of memory")
+                    self.assertEqual(server.process.wait(60), 1)
+                server.start("--as=unlimited")
+                with server.client(60) as client:
+                    self.assertEqual(client.call("DBSIZE"), resp.number(count))
+
 
 class Files(unittest.TestCase):
     def test_the_log_waits_for_a_file(self):
