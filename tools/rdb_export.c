@@ -380,13 +380,16 @@ static void content_write(struct export *export)
     int64_t changes = count_ask(export, "CHANGES");
 
     facts_check(export);
+    if ((moves < 0 || changes < 0) && !export->losses.is_accepted[RDB_LOSS_MOVES])
+        client_fail(CLIENT_FAILED,
+                    "data that moves during the export would be missed unnoticed: the check needs "
+                    "go-fish 0.3.0 and a user with +replconf. Or stop all writes, and give "
+                    "--accept moves");
     libraries_write(export);
     databases_write(export);
     facts_check(export);
     if (count_ask(export, "CHANGES") != changes && count_ask(export, "MOVES") != moves)
         rdb_losses_add(&export->losses, RDB_LOSS_MOVES, NULL);
-    else if (moves < 0 && !export->losses.is_accepted[RDB_LOSS_MOVES])
-        fputs("without REPLCONF COUNT, it is not known whether data has moved meanwhile\n", stderr);
 }
 
 /* ---- the program --------------------------------------------------------------------------- */

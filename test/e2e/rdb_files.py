@@ -245,6 +245,14 @@ class Files(unittest.TestCase):
 
                 self.assertIn("--accept moves", self.tool("rdb-export", Between(cluster[0], move), status=1))
 
+    def test_who_cannot_notice_a_move_must_accept_it(self):
+        with start_server() as server, server.client() as client:
+            client.pipeline([("SET", "k", 1), "ACL SETUSER reader on >sesame ~* +@all -replconf".split()])
+            login = ("--user", "reader", "--password", "sesame")
+            self.assertRegex(self.tool("rdb-export", server, *login, status=1), r"\+replconf.* --accept moves")
+            self.assertEqual(os.listdir(self.folder), [])
+            self.assertIn(": 1 keys", self.tool("rdb-export", server, *login, "--accept", "moves"))
+
     def test_consumers_keep_their_times(self):
         self.write(old_records()[-1], version=9)
         with start_server() as server, server.client() as client:
