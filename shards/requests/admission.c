@@ -384,6 +384,8 @@ static enum gf_message_id why_held_back(const struct gf_admission *a)
     const struct gf_transaction *transaction = a->conn ? a->conn->transaction : NULL;
     enum gf_message_id why = GF_MSG_NONE;
 
+    if (transaction && was_queued_elsewhere(a))
+        return GF_MSG_NONE;
     if (!transaction || !gf_transaction_is_exec(a->command))
         return gf_release_holds_back(a->worker, a->command, a->words, a->words_count);
     for (uint32_t i = 0; i < transaction->commands_count && why == GF_MSG_NONE; i++) {

@@ -93,6 +93,10 @@ class Modules(Case):
         for words in (("TALLY.ADD", "a", "x", 1), ("RESTORE", "a", 0, payload),
                       ("EVAL", "return redis.call('tally.add', KEYS[1], 'x', 1)", 1, "a")):
             self.assertIn(b"lack the module", leader.call(*words).value)
+        with others[0].client() as client:
+            replies = client.pipeline([("MULTI",), ("SET", "k", 1), ("RESTORE", "a", 0, payload), ("EXEC",)])
+            self.assertRegex(replies[-1].value, b"^EXECABORT .*lack the module")
+            self.assertEqual(client.call("EXISTS", "k", "a").value, 0)
         others[0].end()
         others[0].start("--load-module", module)
         self.until(lambda: leader.call("TALLY.ADD", "a", "x", 1).value == 1)
