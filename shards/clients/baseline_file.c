@@ -2,6 +2,7 @@
 #include "shards/clients/baseline_file.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/alloc.h"
 #include "core/hash.h"
@@ -118,54 +119,137 @@ static void users_replace(const struct gf_worker *worker, struct gf_bytes entrie
     baseline_write(worker->server, worker->core->driver, &baseline);
 }
 
-/* Frees the text. */
-static uint64_t digest_take(struct gf_buf *text)
-{
-    uint64_t digest = gf_hash64(gf_buf_bytes(text).data, text->size, 0);
+/* ---- edits that another node has stored ------------------------------------------------------ */
 
-    gf_buf_deinit(text);
+enum origin { BASELINE, ACLFILE, LOG, ORIGINS_COUNT };
+
+struct line {
+    struct gf_bytes name;
+    struct gf_bytes digest;
+    enum origin origin;
+};
+
+static int line_compare(const void *a, const void *b)
+{
+    return gf_bytes_compare(((const struct line *)a)->name, ((const struct line *)b)->name);
+}
+
+/* The lines of all texts, by name. The caller frees them. */
+static struct line *lines_sort(const struct gf_buf texts[ORIGINS_COUNT], size_t *ret_count)
+{
+    size_t count = ORIGINS_COUNT;
+    struct line *lines;
+
+    for (enum origin origin = 0; origin < ORIGINS_COUNT; origin++) {
+        for (size_t i = 0; i < texts[origin].size; i++)
+            count += texts[origin].data[i] == '\n';
+    }
+    lines = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*lines));
+    *ret_count = 0;
+    for (enum origin origin = 0; origin < ORIGINS_COUNT; origin++) {
+        for (struct gf_bytes rest = gf_buf_bytes(&texts[origin]); rest.size > 0;) {
+            struct gf_bytes digest = gf_text_cut(&rest, '\n');
+            struct gf_bytes name = gf_text_cut(&digest, ' ');
+
+            if (digest.size > 0)
+                lines[(*ret_count)++] = (struct line){name, digest, origin};
+        }
+    }
+    qsort(lines, *ret_count, sizeof(*lines), line_compare);
+    return lines;
+}
+
+/* Where the aclfile and the log agree on a user, or both lack it, the baseline says the same. */
+static struct gf_buf baseline_merge(const struct gf_buf texts[ORIGINS_COUNT])
+{
+    struct gf_buf merged = {0};
+    size_t count;
+    struct line *lines = lines_sort(texts, &count);
+
+    gf_buf_add_text(&merged, "\n");
+    for (size_t at = 0, end = 0; at < count;) {
+        struct gf_bytes digests[] = {GF_BYTES(""), GF_BYTES(""), GF_BYTES("")};
+        struct gf_bytes name = lines[at].name;
+        bool agree;
+
+        for (; end < count && gf_bytes_equal(lines[end].name, name); end++)
+            digests[lines[end].origin] = lines[end].digest;
+        agree = name.size > 0 && gf_bytes_equal(digests[ACLFILE], digests[LOG]);
+        for (; at < end; at++) {
+            if (lines[at].origin == (agree ? ACLFILE : BASELINE))
+                gf_text_format(&merged, "%.*s %.*s\n", (int)name.size, name.data,
+                               (int)lines[at].digest.size, lines[at].digest.data);
+        }
+    }
+    gf_free(GF_MEMORY_OTHER, lines);
+    return merged;
+}
+
+/* Of the users' lines, in any order. */
+static uint64_t users_digest(const struct gf_buf *lines)
+{
+    uint64_t digest = 0;
+
+    for (struct gf_bytes rest = gf_buf_bytes(lines); rest.size > 0;) {
+        struct gf_bytes line = gf_text_cut(&rest, '\n');
+
+        if (line.size > 0 && line.data[0] != ' ')
+            digest += gf_hash64(line.data, line.size, 0);
+    }
     return digest;
 }
 
-static uint64_t users_digest(struct gf_bytes entries)
-{
-    struct gf_buf lines = {0};
-
-    gf_baseline_add_users(&lines, entries);
-    return digest_take(&lines);
-}
-
-/* So a node learns of an ACL LOAD that another one has run. It parses each version once. */
-static bool is_aclfile_in_force(struct gf_worker *worker)
+/* Fills texts[ACLFILE] if so. A version that the baseline has is not parsed again. */
+static bool is_aclfile_edited(struct gf_worker *worker, struct gf_buf texts[ORIGINS_COUNT])
 {
     struct gf_users_edit edit = {.settings = &worker->settings,
                                  .users = &worker->users,
                                  .registry = worker->plugins->registry};
     struct gf_access *access = &worker->access;
-    uint64_t known = access->aclfile_digest;
+    uint64_t known_text = access->aclfile_digest, known_users = users_digest(&texts[BASELINE]);
     struct gf_buf text = {0};
 
     if (file_read(worker->core->driver, worker->settings.aclfile, &text) != GF_OK)
         return false;
-    access->aclfile_digest = digest_take(&text);
-    if (access->aclfile_digest != known) {
-        gf_users_edit_load(&edit, worker->core->driver);
-        access->aclfile_users = edit.why.size > 0 ? 0 : users_digest(gf_buf_bytes(&edit.setting));
-        gf_users_edit_deinit(&edit);
+    access->aclfile_digest = gf_hash64(gf_buf_bytes(&text).data, text.size, 0);
+    gf_buf_deinit(&text);
+    if (access->aclfile_digest == known_text && access->aclfile_users == known_users)
+        return false;
+    gf_users_edit_load(&edit, worker->core->driver);
+    gf_baseline_add_users(&texts[ACLFILE], gf_buf_bytes(&edit.setting));
+    access->aclfile_users = edit.why.size > 0 ? known_users : users_digest(&texts[ACLFILE]);
+    gf_users_edit_deinit(&edit);
+    return access->aclfile_users != known_users;
+}
+
+/* So a node learns of another one's start or ACL LOAD, and does not make those edits again. */
+static void aclfile_follow(struct gf_worker *worker)
+{
+    struct gf_buf texts[ORIGINS_COUNT] = {[BASELINE] = baseline_read(worker)};
+
+    if (is_aclfile_edited(worker, texts)) {
+        struct gf_buf merged;
+
+        gf_baseline_add_users(&texts[LOG], gf_bytes_of(worker->settings.user));
+        merged = baseline_merge(texts);
+        baseline_write(worker->server, worker->core->driver, &merged);
     }
-    return access->aclfile_users == users_digest(gf_bytes_of(worker->settings.user));
+    for (enum origin origin = 0; origin < ORIGINS_COUNT; origin++)
+        gf_buf_deinit(&texts[origin]);
 }
 
 void gf_baseline_file_follow(struct gf_worker *worker)
 {
-    if (worker->settings.aclfile[0] && is_aclfile_in_force(worker)) {
-        users_replace(worker, gf_bytes_of(worker->settings.user));
-    } else if (worker->access.stored == 0) {
+    if (worker->settings.aclfile[0])
+        aclfile_follow(worker);
+    if (worker->access.stored == 0) {
         struct gf_buf baseline = baseline_read(worker);
 
         baseline_write(worker->server, worker->core->driver, &baseline);
     }
 }
+
+/* ---- what the server writes itself ----------------------------------------------------------- */
 
 void gf_baseline_file_saved(const struct gf_worker *worker)
 {

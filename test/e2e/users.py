@@ -442,6 +442,37 @@ class Stored(Case):
                 self.assertFalse(admits(node, "app", "c"))
                 self.assertTrue(eventually(lambda: working() == {"d"}, 30))
 
+    def test_an_edit_is_made_by_one_node_only(self):
+        def working():
+            return [{word for node in cluster for word in "abc" if admits(node, name, word)}
+                    for name in ("app", "gone", "late")]
+
+        def order(name):
+            self.assertTrue(eventually(
+                lambda: cluster[0].call("ACL", "SETUSER", name, "reset", "on", ">c") == OK, 30))
+
+        def restart(node, text):
+            self.file.write_text(text)
+            node.kill()
+            node.start()
+            node.wait_log("of the configuration are stored")
+            cluster.wait_ready()
+
+        for kind in Cluster, Spread:
+            self.file.write_text("user app on >a\nuser gone on >a\nuser late on >a")
+            with self.subTest(kind), kind("--aclfile", self.file, secret=True) as cluster:
+                cluster.wait_ready()
+                order("made")
+                self.assertTrue(eventually(lambda: all(any(Path(it.directory).rglob("access")) for it in cluster), 30))
+                restart(cluster[1], "user app on >b\nuser late on >a")
+                self.assertTrue(eventually(lambda: working() == [{"b"}, set(), {"a"}], 30))
+                order("app")
+                order("gone")
+                self.assertTrue(eventually(lambda: working() == [{"c"}, {"c"}, {"a"}], 30))
+                restart(cluster[2], "user app on >b\nuser late on >b")
+                self.assertTrue(eventually(lambda: working()[2] == {"b"}, 30))
+                self.assertEqual(working()[:2], [{"c"}, {"c"}])
+
     def test_a_long_index_is_stored_after_a_rewrite_without_any(self):
         self.start("--durability", "sync")
         for line in "FT.CREATE short SCHEMA n TEXT", "FT.DROPINDEX short", "BGREWRITEAOF":
