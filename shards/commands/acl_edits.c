@@ -8,6 +8,7 @@
 #include "shards/clients/baseline_file.h"
 #include "shards/commands/acl_command.h"
 #include "shards/log/upkeep.h"
+#include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -27,6 +28,9 @@ struct gf_acl_edits {
     struct gf_bridge bridge;
     struct gf_op wake;
     struct gf_timer rest; /* before the bridge is opened */
+    struct gf_timer look; /* after the last OK, until this node has caught up */
+    uint64_t answered_ns; /* when that came */
+    uint64_t compared;    /* gf_access_digest at the last look */
     struct gf_change end;
 };
 
@@ -123,6 +127,51 @@ static void end_done(struct gf_worker *home, struct gf_change *change)
     gf_log_line(GF_LOG_NOTICE, "the edited users and passwords of the configuration are stored");
 }
 
+static bool are_edits_logged(const struct gf_worker *worker)
+{
+    struct gf_buf logged = {0}, edited = {0};
+    struct gf_users users = {0};
+    bool is_same;
+
+    (void)gf_users_update(&users, &worker->settings);
+    gf_users_format(&users, "", "\n", &logged);
+    gf_users_format(&worker->users, "", "\n", &edited);
+    is_same = gf_bytes_equal(gf_buf_bytes(&logged), gf_buf_bytes(&edited));
+    gf_users_deinit(&users);
+    gf_buf_deinit(&logged);
+    gf_buf_deinit(&edited);
+    return is_same;
+}
+
+/* A later command may have replaced the edits. But what a follower has heard of its leader's values
+ * can be an election timeout old. In a spread cluster, the OK covers all nodes with a lease. */
+static bool is_current(const struct gf_acl_edits *it)
+{
+    const struct gf_worker *worker = it->worker;
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (worker->directory)
+        return now_ns < worker->directory->lease_end_ns;
+    return !gf_view_is_cluster(&worker->view) ||
+           (!worker->access.is_unconfirmed &&
+            now_ns > it->answered_ns + worker->settings.cluster_election_timeout * 1000000u);
+}
+
+static void look_fired(struct gf_timer *timer)
+{
+    struct gf_acl_edits *it = gf_container(timer, struct gf_acl_edits, look);
+    struct gf_worker *worker = it->worker;
+
+    if (is_current(it) || (it->compared != gf_access_digest(worker) && are_edits_logged(worker))) {
+        gf_baseline_file_renew(worker->server, worker->core->driver);
+        if (atomic_load(&worker->server->stopping) == 0)
+            gf_change_start(worker, &it->end);
+    } else if (atomic_load(&worker->server->stopping) == 0) {
+        it->compared = gf_access_digest(worker);
+        gf_timer_start(worker->core, timer, LOOK_NS);
+    }
+}
+
 /* Returns whether the next command can follow. */
 static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
 {
@@ -141,8 +190,8 @@ static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
         (void)gf_text_cut(&it->users, '\t');
     if (!is_done(it))
         return true;
-    gf_baseline_file_renew(it->worker->server, it->worker->core->driver);
-    gf_change_start(it->worker, &it->end);
+    it->answered_ns = it->worker->core->now_ns;
+    look_fired(&it->look);
     return false;
 }
 
@@ -195,6 +244,7 @@ void gf_acl_edits_init(struct gf_worker *worker)
         .users = gf_buf_bytes(&worker->server->edits.users),
         .wake.done = bridge_woken,
         .rest.fired = rest_fired,
+        .look.fired = look_fired,
         .end = {.decide = end_decide, .apply = end_apply, .done = end_done},
     };
     gf_timer_start(worker->core, &it->rest, LOOK_NS);
@@ -202,7 +252,9 @@ void gf_acl_edits_init(struct gf_worker *worker)
 
 void gf_acl_edits_deinit(struct gf_worker *worker)
 {
-    if (worker->access.edits)
-        gf_timer_stop(worker->core, &worker->access.edits->rest);
+    if (!worker->access.edits)
+        return;
+    gf_timer_stop(worker->core, &worker->access.edits->rest);
+    gf_timer_stop(worker->core, &worker->access.edits->look);
     gf_free(GF_MEMORY_OTHER, worker->access.edits);
 }

@@ -1,7 +1,8 @@
 /* Brings the edits of a node's configuration (users/baseline.h) into the log, and so to all nodes.
  *
  * Happy path: the edits hold on this node from its start. Core 0 sends them as ordinary commands,
- * one at a time. After the last one it renews the baseline, and all cores go by the log again.
+ * one at a time. Once this node has applied them, it renews the baseline, and all cores go by the
+ * log again.
  *
  * Failure: a command is repeated until it succeeds, as after LOADING or without a leader.
  *

@@ -498,6 +498,30 @@ class Stored(Case):
             self.assertFalse(admits(self.server, "default", "any"))
             self.assertError(self.admin.call("KEYS", "*"), "^NOPERM")
 
+    def test_an_edit_holds_on_a_follower_that_is_behind(self):
+        module = os.path.join(os.path.dirname(binary()), "test/module/tally.so")
+        self.file.write_text("user app on >a")
+        cluster = self.enterContext(
+            Cluster("--aclfile", self.file, "--partitions", 1, "--load-module", module, secret=True,
+                    election_ms=ELECTION_MS))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        node = cluster.others(leader)[0]
+        large = "~" + "x" * 600000     # the leader refuses the edit while another user has this too
+        self.assertTrue(eventually(lambda: leader.call("ACL", "SETUSER", "made", large) == OK, 30))
+        self.assertTrue(eventually(lambda: any(Path(node.directory).rglob("access")), 30))
+        node.kill()
+        self.file.write_text(f"user app on >b {large}")
+        del node.options[-2:]
+        node.start()
+        cluster.wait_ready()
+        self.assertEqual(leader.call("TALLY.ADD", "a", "x", 1), number(1))
+        node.wait_log("THIS NODE IS BROKEN")
+        self.assertEqual(leader.call("ACL", "DELUSER", "made"), number(1))
+        self.assertTrue(eventually(lambda: admits(leader, "app", "b"), 30))
+        self.assertFalse(eventually(lambda: admits(node, "app", "a"), 2))
+        self.assertTrue(admits(node, "app", "b"))
+
     def test_a_password_moves_from_the_option_to_a_line(self):
         self.file.write_text("requirepass sesame")
         cluster = self.enterContext(Cluster("--config", self.file, secret=True, election_ms=ELECTION_MS))
