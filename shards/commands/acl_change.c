@@ -73,6 +73,7 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     edit->users = &keeper->users;
     edit->registry = keeper->plugins->registry;
     edit->is_spread = keeper->directory != NULL;
+    edit->is_own = it->is_own;
     if (!it->is_own)
         driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
     if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))

@@ -48,19 +48,32 @@ static void passwords_put(struct gf_chain *out, const struct gf_settings *own)
     gf_resp_put_request(out, words, GF_COUNT(words));
 }
 
-/* The rules are those of the core's user. So `default` has the passwords of the options, which
- * other ones would replace. */
+/* While requirepass is set, `default` ends with the passwords of the options, which other ones
+ * would replace. Those of its line come before them, to be stored (gf_users_edit.is_own). */
+static void rules_format(const struct gf_user *user, struct gf_bytes entry, struct gf_buf *text)
+{
+    struct gf_user *line = gf_users_entry_parse(entry);
+
+    gf_user_format(line, text);
+    gf_user_release(line);
+    if (user->id != GF_USER_DEFAULT || user->takes_any_password)
+        return;
+    gf_buf_add_text(text, " resetpass");
+    for (size_t at = 0; at < user->passwords.size; at += GF_PASSWORD_HASH_SIZE)
+        gf_text_format(text, " #%.*s", (int)GF_PASSWORD_HASH_SIZE, user->passwords.data + at);
+}
+
 static void user_put(struct gf_chain *out, const struct gf_users *users, struct gf_bytes entry,
                      bool clears_options)
 {
-    struct gf_bytes name = gf_text_cut(&entry, ' ');
+    struct gf_bytes rules = entry;
+    struct gf_bytes name = gf_text_cut(&rules, ' ');
     const struct gf_user *user = gf_users_find(users, name);
     struct gf_buf text = {0};
-    struct gf_bytes rules;
     uint32_t count = user ? 4 : 3;
 
     if (user)
-        gf_user_format(user, &text);
+        rules_format(user, entry, &text);
     if (clears_options)
         gf_buf_add_text(&text, " " HASH_OF_NO_PASSWORD);
     for (size_t i = 0; i < text.size; i++)

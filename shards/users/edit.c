@@ -104,10 +104,32 @@ static bool replaces_options(const struct gf_users_edit *edit, const struct gf_u
     return edit->is_spread && has_own;
 }
 
-/* The options' passwords stay out of the entry, or they would outlast the options. */
-static void passwords_restore(struct gf_user *user, struct gf_bytes entry)
+/* A node sends its line of `default` as: reset RULES resetpass PASSWORDS-IN-FORCE. Returns the user
+ * of those RULES. NULL: it is another command, or they would open a node without requirepass. */
+static struct gf_user *line_parse(const struct gf_users_edit *edit, const struct gf_bytes *words,
+                                  uint32_t count)
 {
-    struct gf_user *stored = gf_users_entry_parse(entry);
+    struct gf_buf why = {0};
+    struct gf_user *user;
+    uint32_t end = count - 1;
+
+    while (end > 0 && !gf_bytes_is(words[end], "resetpass"))
+        end--;
+    if (!edit->is_own || end == 0 || !gf_bytes_is(words[1], "reset"))
+        return NULL;
+    user = user_create(edit, words[0]);
+    if (gf_user_apply(user, words + 1, end - 1, context_of(edit), &why) &&
+        !user->takes_any_password)
+        return user;
+    gf_buf_deinit(&why);
+    gf_user_release(user);
+    return NULL;
+}
+
+/* The options' passwords stay out of the entry, or they would outlast the options. Frees `line`. */
+static void passwords_restore(struct gf_user *user, struct gf_user *line, struct gf_bytes entry)
+{
+    struct gf_user *stored = line ? line : gf_users_entry_parse(entry);
 
     user->takes_any_password = stored->takes_any_password;
     user->passwords.size = 0;
@@ -144,7 +166,7 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
     if (gf_user_apply(user, words + 1, count - 1, context_of(edit), &edit->why)) {
         edit->clears_options = is_default && replaces_options(edit, user, words, count);
         if (is_default && edit->settings->requirepass[0] && !edit->clears_options)
-            passwords_restore(user, entry);
+            passwords_restore(user, line_parse(edit, words, count), entry);
         if (is_default)
             user->replaced_options = options_replaced(edit, user);
         user_put(edit, user);

@@ -13,6 +13,7 @@ struct gf_users_edit {
     const struct gf_registry *registry;
     uint64_t salt;  /* for the ids of new users; 0 at the start, so that all nodes agree */
     bool is_spread; /* other nodes take the result, and their requirepass may differ */
+    bool is_own;    /* a node sends a line of its configuration (commands/acl_edits.h) */
 
     /* The result. */
     struct gf_buf setting;

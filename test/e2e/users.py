@@ -538,6 +538,18 @@ class Stored(Case):
         node.wait_log("of the configuration are stored")
         self.assertEqual([admits(node, "default", word) for word in ("sesame", "any")], [True, False])
 
+    def test_a_password_is_edited_while_the_option_hides_it(self):
+        self.file.write_text("requirepass c\nuser default on >a +@all")
+        self.start("--config", self.file, "--durability", "sync")
+        self.assertEqual(self.admin.call("AUTH", "c"), OK)
+        self.change("on")
+        for option, working in ("requirepass c", "c"), ("", "b"):
+            self.file.write_text(f"{option}\nuser default on >b +@all (~k +get)")
+            self.restart()
+            self.assertEqual(self.admin.call("AUTH", working), OK)
+            self.wait_stored()
+            self.assertEqual([word for word in "abc" if admits(self.server, word)], [working])
+
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
         self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
