@@ -107,6 +107,12 @@ static bool bump_all(struct gf_rev_call *call)
     return true;
 }
 
+/* The partition's later trees start above the goal, whoever owns them. A replay has no `did`. */
+static bool is_too_far(const struct gf_exec *x, uint64_t goal)
+{
+    return x->events->did && goal > (x->now_ms + 1) * 1000 && goal > x->strict->highest + 1;
+}
+
 /* TO ends no lease, not even one that is due: its end must get a revision behind the gap. */
 static void bump(struct gf_exec *x)
 {
@@ -119,6 +125,11 @@ static void bump(struct gf_exec *x)
         return;
     if (!call.tree) {
         gf_reply_int(x->reply, 0);
+        return;
+    }
+    if (is_too_far(x, (uint64_t)goal)) {
+        gf_reply_error_text(x->reply, "ERR a tree cannot skip beyond the server's time in "
+                                      "microseconds. See TIME");
         return;
     }
     if (gf_exec_is_long(x, gf_rev_type.length(call.tree)))

@@ -77,6 +77,13 @@ class Rewinds(backup_cuts.Case):
         self.assertEqual(self.ask(node, "REV.GET tree /none")[0], revision)
         self.use(node)
 
+    def test_a_bump_does_not_use_up_the_numbers_of_other_trees(self):
+        node = self.single()
+        self.ask(node, "REV.SET {tree}other /a v")
+        reply = node.call("REV.BUMP", "{tree}other", "TO", 6007199254740991)
+        self.use(node)
+        self.assertIn(b"cannot skip", reply.value)
+
     def test_a_read_that_hands_a_lock_over(self):
         node = self.single()
         waiter = self.ask(node, TAKE)[0]
