@@ -63,10 +63,10 @@ static void broken_set(struct gf_worker *worker, uint16_t partition)
 {
     if (!worker->apply.is_broken)
         gf_log_line(GF_LOG_WARNING,
-                    "cluster: THIS NODE IS BROKEN: it still stores the log and votes, but it will "
-                    "not lead or answer reads until it has a good copy of partition %u. Remove the "
-                    "cause, and restart it. If no node has a good copy, " GF_SALVAGE_ADVICE,
-                    partition);
+                    "cluster: THIS NODE IS BROKEN: it still stores the log and votes, but until it "
+                    "has a good copy of partition %u, it will not %s. Remove the cause, and "
+                    "restart it. If no node has a good copy, " GF_SALVAGE_ADVICE,
+                    partition, worker->directory ? "serve that partition" : "lead or answer reads");
     worker->apply.repairs[partition].is_broken = true;
     worker->apply.is_broken = true;
 }
@@ -122,11 +122,17 @@ bool gf_repair_awaits_copy(const struct gf_worker *worker)
 
 static void repair_end(struct gf_worker *worker, uint16_t partition)
 {
+    if (worker->apply.repairs[partition].state == LOADING)
+        gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
+    else
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u keeps this node's data, which may have differed from "
+                    "the other copies: this node leads it",
+                    partition);
     worker->apply.repairs[partition].state = SOUND;
     worker->apply.repairs[partition].is_broken = false;
     worker->counters.copy_repairs++;
     gf_refresh_set_unsound(worker->durable.replicas, partition, false);
-    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
 }
 
 static void copy_await(struct gf_worker *worker, uint16_t partition,

@@ -215,6 +215,7 @@ class Released(Case):
             shutil.copytree(self.folder / str(seat), node.directory, dirs_exist_ok=True)
             node.start()
         self.until(lambda: any("--salvage FOLDER" in node.log() for node in nodes))
+        self.until(lambda: any("will not serve that partition" in node.log() for node in nodes))
         for node in nodes:
             node.kill()
             node.start(*SALVAGE)
@@ -313,6 +314,7 @@ class OneLeader(Case):
         for node in self.cluster:
             node.wait_log("salvage: done")
         self.assertEqual(set_aside(*self.cluster), {f'0 "{OTHERS[0]}"'})
+        self.assertTrue(any("keeps this node's data" in node.log() for node in self.cluster))
         self.until(lambda: ask(self.cluster[0], "SADD", OTHERS[0], "new") in (0, 1))
         self.restart()
         self.settle()
