@@ -5,7 +5,7 @@ import hashlib
 import pathlib
 import unittest
 
-from cluster_nodes import Cluster
+from cluster_nodes import VERSION, Cluster
 from support import resp
 from support.fixture import eventually, run
 
@@ -231,7 +231,7 @@ class Followers(unittest.TestCase):
         self.write(*transaction(("EVAL", "return 3", 0), ("EVALSHA", kept[0].upper(), 0),
                                 ("SCRIPT", "LOAD", "return 4"), ("EVALSHA", kept[1], 0)))
         late.start()
-        self.until(lambda: all("version is now 2" in node.log() for node in self.cluster))
+        self.until(lambda: all(f"version is now {VERSION}" in node.log() for node in self.cluster))
         self.hand_over()
         self.assertEqual(ask(self.leader, "SCRIPT", "EXISTS", *kept), [1, 1])
 

@@ -87,7 +87,7 @@ class Orderly(Conversion):
 
     def test_five_full_nodes_keep_their_password_and_their_options(self):
         cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 8, size=5, secret=True,
-                                                start=False))
+                                                password="old", start=False))
         cluster[0].options += ["--sentinel-port", free_port()]
         cluster.start()
         cluster.wait_ready()
@@ -96,8 +96,6 @@ class Orderly(Conversion):
         self.assertEqual(leader.call("SETRANGE", "large", 12 << 20, "x").value, (12 << 20) + 1)
         self.assertEqual(leader.call("CONFIG", "SET", "requirepass", "new", "second-password", "old",
                                      "maxmemory", "10mb"), OK)
-        for node in cluster:
-            node.password = "old"
         self.check_tool(0, "(?s)5 copies.*It is decided", leader,
                         "--password", "new", "spread", "--yes")
         for _ in range(2):
