@@ -256,6 +256,21 @@ static void journal_replicate(struct gf_journal *journal, struct gf_group *group
     group->open.size = 0;
 }
 
+static bool group_awaits_disk(const struct gf_group *group)
+{
+    return group->flying_index > group->persisted_index;
+}
+
+/* The wal does not write an empty batch, and so never reports one. */
+static bool journal_awaits_disk(const struct gf_journal *journal)
+{
+    for (uint32_t i = 0; i < journal->flying.count; i++) {
+        if (group_awaits_disk(journal->flying.groups[i]))
+            return true;
+    }
+    return false;
+}
+
 /* The open entries become a batch. */
 static void journal_write(struct gf_journal *journal)
 {
@@ -290,7 +305,7 @@ static void journal_write(struct gf_journal *journal)
         gf_entry_memory_keep(&journal->memory, &batch.groups[i]->open, size);
     }
     journal->submitted++;
-    if (journal->is_abandoned)
+    if (journal->is_abandoned || (!journal->replicas && !journal_awaits_disk(journal)))
         journal_settle(journal);
     else if (journal->replicas)
         gf_serve_send(journal->replicas, journal->submitted, is_asked);
@@ -318,7 +333,8 @@ static void journal_write_done(struct gf_journal *journal)
     for (uint32_t i = 0; i < journal->flying.count; i++) {
         struct gf_group *group = journal->flying.groups[i];
 
-        gf_group_persisted(group, group->flying_index, now_ms);
+        if (group_awaits_disk(group))
+            gf_group_persisted(group, group->flying_index, now_ms);
     }
     journal_settle(journal);
 }

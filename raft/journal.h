@@ -74,9 +74,9 @@ void gf_journal_cancel(struct gf_journal *journal);
  * now, and how many there are; 0: not known yet. */
 void gf_journal_progress(const struct gf_journal *journal, uint64_t *ret_read, uint64_t *ret_total);
 
-/* gf_journal_begin - the open entry of a group: the caller appends at least a byte to it, or makes
- * what he appended last smaller, before he calls anything else here. What several callers appended
- * until it is written, or ended, is one entry, and is applied as one. */
+/* gf_journal_begin - the open entry of a group: the caller appends to it, or makes what it appended
+ * last smaller, before it calls anything else here. In a cluster the entry must not stay empty.
+ * What several callers appended until it is written, or ended, is applied as one entry. */
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t group_id);
 
 /* gf_journal_takes_inset - whether the entry of the last gf_journal_begin, with `rest_size` bytes

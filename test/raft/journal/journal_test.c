@@ -160,6 +160,24 @@ Test(journal, applies_again_in_order_what_was_settled)
     journal_finish();
 }
 
+/* Its owner may find that it has nothing to log. All later writes would wait behind that batch. */
+Test(journal, entry_that_stays_empty_settles_alone_and_beside_others)
+{
+    journal_open(0);
+    (void)gf_journal_begin(journal, 1);
+    turn();
+    cr_assert_eq(gf_journal_settled(journal), gf_journal_position(journal));
+    (void)gf_journal_begin(journal, 1);
+    add(4, "a");
+    turn();
+    cr_assert_lt(gf_journal_settled(journal), gf_journal_position(journal));
+    journal_finish();
+
+    journal_open(0);
+    cr_assert_str_eq(told.applied, "4:a ");
+    journal_finish();
+}
+
 /* A group that begins anew does without what came before; its owner is told that it is gone. */
 Test(journal, a_group_begins_where_its_owner_says)
 {
