@@ -55,7 +55,8 @@ class Fields(InfoCase):
 
     def test_no_field_comes_twice(self):
         lines = plain(self.client.call("INFO", "everything")).splitlines()
-        names = [line.split(b":")[0] for line in lines if line]
+        # As in Redis, each module has a line "module:name=NAME,...".
+        names = [line.split(b"," if line.startswith(b"module:") else b":")[0] for line in lines if line]
         self.assertCountEqual(names, set(names))
 
     def test_memory_stats(self):
