@@ -50,7 +50,7 @@ function(gf_unit_builds variable source)
   file(READ ${source} text)
   set(builds quick asan)
   if(source MATCHES "planner_copies") # minutes under asan, where the simulator runs it, too
-    set(builds quick)
+    set(builds debug)
   endif()
   # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
   # takes that over.

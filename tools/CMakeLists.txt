@@ -43,7 +43,7 @@ function(tool_test name build script)
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/${script} ${ARGN})
 endfunction()
 
-tool_test(tidy quick tools/tidy)
+tool_test(tidy debug tools/tidy LABELS lint)
 tool_test(tidy_finds_mistakes debug test/tools/tidy_test.py)
 tool_test(lint_finds_mistakes debug test/tools/lint_test.py)
 tool_test(format_takes_changes debug test/tools/format_test.py)

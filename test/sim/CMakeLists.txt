@@ -75,7 +75,9 @@ add_subdirectory(spread)
 set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
 sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
-sim_test(sim_spread_anew  1..25    1..1     --episode lose-founders)
+sim_test(sim_spread_anew  1..3     1..1     --episode lose-founders)
+gf_add_test(sim_spread_anew_more BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 4..25 --episode lose-founders)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
