@@ -171,10 +171,8 @@ Test(journal, entry_that_stays_empty_settles_alone_and_beside_others)
     add(4, "a");
     turn();
     cr_assert_lt(gf_journal_settled(journal), gf_journal_position(journal));
-    journal_finish();
-
-    journal_open(0);
-    cr_assert_str_eq(told.applied, "4:a ");
+    wal_memory_sync();
+    cr_assert_eq(gf_journal_settled(journal), gf_journal_position(journal));
     journal_finish();
 }
 
