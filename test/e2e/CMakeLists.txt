@@ -140,7 +140,7 @@ e2e_part(index_upkeep    300 asan Definitions Keys Memory Clusters.test_moves_in
 e2e_once(users           300 release --cores 2)
 e2e_part(users           300 asan OneNode Certificates)
 e2e_part(users           300 tsan OneNode)
-e2e_once(users_stored    400 release --cores 2)
+e2e_once(users_stored    400 release --cores 2 NEEDS tally)
 e2e_part(users_stored    300 asan Stored.test_aclfile)
 e2e_once(server_log      180 asan --cores 2)
 e2e_once(http_port       300 "release;asan" --cores 2)
