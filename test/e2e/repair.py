@@ -255,6 +255,10 @@ class OneLeader(Case):
     def total(self, name):
         return sum(int(info(node, "stats")[name]) for node in self.cluster)
 
+    def logged(self, text):
+        """By how many nodes."""
+        return sum(text in node.log() for node in self.cluster)
+
     def compare(self):
         """How many copies differ."""
         done, differences = self.total("copy_comparisons"), self.total("copy_differences")
@@ -275,10 +279,12 @@ class OneLeader(Case):
         self.form("--cluster-compare-interval", 1)
         self.fill(self.cluster[0])
         self.send(self.cluster[0], "RPUSH {a}draft x", "FAULT.RENAME {a}draft {a}list", "LSET {a}list 0 y")
-        self.until(lambda: self.total("copy_repairs") >= 2)
+        # The slower follower may find the other one's copy in its log, and need no repair of its own.
+        self.until(lambda: self.logged("cannot be applied") == 2 and self.total("copy_repairs") > 0)
         self.settle()
+        self.until(lambda: self.compare() == 0)
         self.send(self.cluster[0], "SET {b}draft x", "FAULT.RENAME {b}draft {b}quiet")
-        self.until(lambda: self.total("copy_repairs") >= 4)
+        self.until(lambda: self.logged("partition 0 is repaired") == 2)
         self.restart()
         self.settle()
         self.until(lambda: ask(self.cluster[0], "EXISTS", "{a}list", "{b}quiet", *OTHERS) == len(OTHERS) + 2)
