@@ -114,6 +114,7 @@ gf_library(shards
   source/bloom_defaults.c
   source/copy.c
   source/dialog.c
+  source/failover.c
   source/link.c
   source/primaries.c
   source/routine.c
@@ -123,6 +124,7 @@ gf_library(shards
   source/source.c
   source/spool.c
   source/translate.c
+  source/triples.c
   source/writer.c
 
   indexes/allowance.c

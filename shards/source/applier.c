@@ -88,9 +88,8 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
         why = gf_translate(&stream->translator, stream->words.items, parsed.words_count);
     if (why)
         return stream_refuse(stream, stream->words.items[0], why);
-    if (gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
-                                 stream->link->id))
-        stream->sentinels->heard_ns = gf_attempt_now_ns(stream->link->attempt);
+    gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
+                             stream->link->id);
     *rest = gf_text_skip(*rest, parsed.size);
     stream->offset += parsed.size;
     if (!stream->translator.is_in_transaction)
@@ -144,6 +143,7 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
         .link = link,
         .sentinels = &applier->sentinels,
         .translator = {.sink = &writer->sink,
+                       .pace = &link->attempt->routines->pace,
                        .is_one_of_several = applier->primaries->count > 1,
                        .bloom_defaults = applier->primaries->bloom_defaults,
                        .keeps_empty_documents = applier->primaries->keeps_empty_documents},
@@ -153,6 +153,7 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
 
     gf_parser_init(&stream.parser, &link->attempt->worker->parser_limits);
     stream.parser.authenticated = true;
+    applier->loaded_ns = gf_attempt_now_ns(link->attempt);
     gf_sink_select(&writer->sink, applier->snapshot.stream_database);
     while (gf_source_writer_flush(writer)) {
         applier->is_loaded = true;

@@ -13,6 +13,7 @@ struct gf_source_applier {
     struct gf_source_sentinels sentinels;
     const struct gf_primaries *primaries; /* borrowed */
     bool is_loaded;
+    uint64_t loaded_ns;
     uint64_t handled_offset; /* all whole commands and transactions before it have run */
 };
 

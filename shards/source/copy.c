@@ -3,10 +3,10 @@
 
 #include "core/alloc.h"
 #include "core/log.h"
+#include "shards/source/failover.h"
 #include "shards/source/writer.h"
 
 #define WATCH_NS (2 * GF_SECOND_NS)     /* between two looks at a cluster's slots */
-#define HELLO_NS (3 * GF_SECOND_NS)     /* a Sentinel says hello every two seconds */
 #define CUT_OVER_NS (10 * GF_SECOND_NS) /* of patience with a link that brings nothing */
 
 static bool primaries_find(struct gf_source_copy *copy, struct gf_primaries *ret_found,
@@ -45,6 +45,8 @@ static bool links_start(struct gf_source_copy *copy)
         gf_log_line(GF_LOG_WARNING, "replicaof: the source refuses INFO and CLUSTER SLOTS. If it "
                                     "is a cluster, only this one primary is followed");
     copy->primaries = found;
+    if (!found.is_cluster)
+        copy->census = gf_primaries_ask_census(&copy->attempt, &found.addresses[0]);
     copy->appliers = gf_alloc_zero(GF_MEMORY_OTHER, found.count * sizeof(*copy->appliers));
     copy->appliers_count = found.count;
     for (uint32_t i = 0; i < found.count; i++)
@@ -102,23 +104,7 @@ static const char *stream_await(struct gf_attempt *attempt, const struct gf_sour
         if (gf_attempt_now_ns(attempt) - busy_ns > CUT_OVER_NS || !gf_attempt_wait(attempt))
             return "The source's last writes have not arrived.";
     }
-    if (gf_source_sentinels_have_deposed(&applier->sentinels, link->id))
-        return "The source's Sentinels have chosen another primary.";
     return NULL;
-}
-
-/* A paused source holds the hellos of its Sentinels, which then take it for dead. All that it shows
- * of their failover is that a replica has left. */
-static bool may_be_replaced(struct gf_source_copy *copy)
-{
-    uint64_t heard_ns = copy->appliers[0].sentinels.heard_ns;
-    struct gf_primaries found;
-    char why[GF_SOURCE_WHY_MAX];
-
-    if (heard_ns == 0 || gf_attempt_now_ns(&copy->attempt) - heard_ns < HELLO_NS)
-        return false;
-    return !primaries_find(copy, &found, why) ||
-           found.replicas_count < copy->primaries.replicas_count;
 }
 
 static const char *streams_await(struct gf_source_copy *copy)
@@ -133,10 +119,10 @@ static const char *streams_await(struct gf_source_copy *copy)
         if (gf_primaries_is_resharding(&copy->attempt, &copy->primaries.addresses[i]))
             return "The source is moving slots, or does not answer CLUSTER NODES.";
     }
-    if (copy->primaries.replicas_count > 0 && may_be_replaced(copy))
-        return "The source's Sentinels are silent, and may have promoted a replica that has left "
-               "it.";
-    return primaries_watch(copy) ? NULL : "The source may have primaries that are not followed.";
+    if (!primaries_watch(copy))
+        return "The source may have primaries that are not followed.";
+    return copy->primaries.is_cluster ? NULL
+                                      : gf_failover_rule_out(&copy->appliers[0], &copy->census);
 }
 
 /* Clearing `cuts_over` answers the order. After any wait, it may stand for the next order. */

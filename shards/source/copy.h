@@ -14,6 +14,7 @@ struct gf_source_copy {
     struct gf_routine routine;
     struct gf_source_address address;
     struct gf_primaries primaries;      /* at first, those of the copy before: whom else to ask */
+    struct gf_census census;            /* from before the link to a source that is no cluster */
     struct gf_source_applier *appliers; /* owned */
     uint32_t appliers_count;
     bool is_checked;

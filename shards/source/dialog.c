@@ -128,17 +128,25 @@ static bool dialog_log_in(struct gf_dialog *dialog, const struct gf_settings *se
                             gf_text_cut(&reply, ' '));
 }
 
-bool gf_dialog_open(struct gf_dialog *dialog, struct gf_attempt *attempt,
-                    const struct gf_source_address *address, uint64_t patience_ns)
+void gf_dialog_connect(struct gf_dialog *dialog, struct gf_attempt *attempt,
+                       const struct gf_source_address *address, uint64_t patience_ns)
 {
     const struct gf_settings *settings = &attempt->worker->settings;
-    struct gf_bytes reply;
 
     *dialog = (struct gf_dialog){
         .attempt = attempt, .patience_ns = patience_ns, .heard_ns = gf_attempt_now_ns(attempt)};
     gf_outbound_init(&dialog->outbound, attempt->worker, &attempt->routines->wake);
     dialog->outbound.needs_tls = gf_source_status_parse(settings->replicaof_status).needs_tls;
     gf_outbound_open(&dialog->outbound, gf_bytes_of(address->host), address->port);
+}
+
+bool gf_dialog_open(struct gf_dialog *dialog, struct gf_attempt *attempt,
+                    const struct gf_source_address *address, uint64_t patience_ns)
+{
+    const struct gf_settings *settings = &attempt->worker->settings;
+    struct gf_bytes reply;
+
+    gf_dialog_connect(dialog, attempt, address, patience_ns);
     if (settings->masterauth[0])
         return dialog_log_in(dialog, settings);
     gf_dialog_send(dialog, "PING");

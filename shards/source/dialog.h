@@ -18,6 +18,10 @@ bool gf_dialog_open(struct gf_dialog *dialog, struct gf_attempt *attempt,
                     const struct gf_source_address *address, uint64_t patience_ns);
 void gf_dialog_close(struct gf_dialog *dialog);
 
+/* gf_dialog_connect - in place of gf_dialog_open, for a server that must not get the password. */
+void gf_dialog_connect(struct gf_dialog *dialog, struct gf_attempt *attempt,
+                       const struct gf_source_address *address, uint64_t patience_ns);
+
 /* gf_dialog_send - a command whose words are separated by spaces. */
 void gf_dialog_send(struct gf_dialog *dialog, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

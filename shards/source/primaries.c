@@ -10,6 +10,7 @@
 #define PATIENCE_NS (10 * GF_SECOND_NS)
 #define CHAIN_MAX 8u /* replicas of replicas */
 #define REJSON_8 80000u
+#define LAG_MAX_S 3u /* a replica acknowledges each second */
 
 static bool primary_add(struct gf_primaries *primaries, const struct gf_source_address *address)
 {
@@ -73,22 +74,12 @@ static bool keeps_empty_documents(struct gf_bytes info)
     return gf_bytes_parse_u64(gf_text_cut(&server, '.'), &version) && version < 8;
 }
 
-static uint32_t replicas_count_of(struct gf_bytes info)
-{
-    uint32_t count = 0;
-
-    while (info.size > 0)
-        count += gf_bytes_match(GF_BYTES("slave*,port=[1-9]*"), gf_text_cut(&info, '\n'), false);
-    return count;
-}
-
 /* A go-fish may be this very one, which would flush the data that it is about to send. */
 static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_address *asked,
                            struct gf_primaries *ret_primaries, bool *ret_has_bloom)
 {
     struct gf_bytes reply;
     bool is_alone, keeps_empty;
-    uint32_t replicas_count;
 
     gf_dialog_send(dialog, "INFO");
     reply = gf_dialog_reply(dialog);
@@ -97,7 +88,6 @@ static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_addr
                               "it is a go-fish; those replicate with the option peers");
     *ret_has_bloom = field_of(reply, "module:name=bf,").size > 0;
     keeps_empty = keeps_empty_documents(reply);
-    replicas_count = replicas_count_of(reply);
     is_alone = gf_bytes_is(field_of(reply, "cluster_enabled:"), "0");
     if (!is_alone) {
         bool is_cluster = field_of(reply, "cluster_enabled:").size > 0;
@@ -115,9 +105,8 @@ static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_addr
             return gf_dialog_reject(dialog, "CLUSTER SLOTS", reply);
         is_alone = gf_bytes_match(GF_BYTES("*cluster support disabled*"), reply, false);
     }
-    *ret_primaries = (struct gf_primaries){.replicas_count = replicas_count,
-                                           .is_guess = !is_alone,
-                                           .keeps_empty_documents = keeps_empty};
+    *ret_primaries =
+        (struct gf_primaries){.is_guess = !is_alone, .keeps_empty_documents = keeps_empty};
     return primary_add(ret_primaries, asked);
 }
 
@@ -176,6 +165,77 @@ const char *gf_primaries_ask_offset(struct gf_attempt *attempt,
             return why;
     }
     return "The source is a replica that is too far from its primary.";
+}
+
+static uint64_t number_of(struct gf_bytes info, const char *name)
+{
+    uint64_t number;
+
+    return gf_bytes_parse_u64(field_of(info, name), &number) ? number : 0;
+}
+
+static void replica_count(struct gf_census *census, struct gf_bytes line)
+{
+    bool is_online = gf_bytes_match(GF_BYTES("*,state=online*"), line, false);
+
+    census->replicas_count++;
+    while (is_online && line.size > 0)
+        census->has_silent_replica |= number_of(gf_text_cut(&line, ','), "lag=") > LAG_MAX_S;
+}
+
+static int64_t sentinels_count_ask(struct gf_dialog *dialog)
+{
+    struct gf_bytes reply;
+
+    gf_dialog_send(dialog, "PUBSUB NUMSUB __sentinel__:hello");
+    reply = gf_dialog_reply(dialog);
+    if (!gf_resp_is(reply, '*'))
+        return -1;
+    reply = gf_resp_body(reply);
+    (void)gf_resp_next(&reply); /* the channel */
+    return gf_resp_is(reply, ':') ? gf_resp_number(reply) : -1;
+}
+
+/* ret_primary gets no host if the server is a primary, or does not answer. */
+static struct gf_census census_read(struct gf_dialog *dialog, struct gf_source_address *ret_primary)
+{
+    struct gf_bytes info = gf_dialog_reply(dialog);
+    struct gf_bytes run_id = field_of(info, "run_id:");
+    struct gf_census census = {
+        .is_known = gf_resp_is(info, '$') && field_of(info, "master_port:").size == 0,
+        .run_id = gf_hash64(run_id.data, run_id.size, 0),
+        .syncs_count = number_of(info, "sync_full:") + number_of(info, "sync_partial_ok:"),
+    };
+
+    *ret_primary = gf_source_address_of(field_of(info, "master_host:"),
+                                        (int64_t)number_of(info, "master_port:"));
+    for (struct gf_bytes rest = info; rest.size > 0;) {
+        struct gf_bytes line = gf_text_cut(&rest, '\n');
+
+        if (gf_bytes_match(GF_BYTES("slave*,port=[1-9]*"), line, false))
+            replica_count(&census, line);
+    }
+    if (census.is_known && number_of(info, "pubsub_channels:") > 0)
+        census.sentinels_count = sentinels_count_ask(dialog);
+    return census;
+}
+
+struct gf_census gf_primaries_ask_census(struct gf_attempt *attempt,
+                                         const struct gf_source_address *asked)
+{
+    struct gf_source_address address = *asked;
+    struct gf_census census = {0};
+
+    for (uint32_t i = 0; i < CHAIN_MAX && address.host[0]; i++) {
+        struct gf_dialog dialog;
+
+        if (gf_dialog_open(&dialog, attempt, &address, PATIENCE_NS))
+            gf_dialog_send(&dialog, "INFO");
+        census = census_read(&dialog, &address);
+        census.is_indirect = i > 0;
+        gf_dialog_close(&dialog);
+    }
+    return census;
 }
 
 bool gf_primaries_is_resharding(struct gf_attempt *attempt, const struct gf_source_address *asked)

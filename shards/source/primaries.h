@@ -8,13 +8,23 @@
 
 struct gf_primaries {
     uint32_t count;
-    uint32_t replicas_count; /* of a source that is no cluster; only those with a port */
     bool is_cluster;
     bool is_guess;              /* the source does not tell whether it is a cluster */
     bool keeps_empty_documents; /* its JSON.DEL of the last member leaves the key */
     uint64_t digest;            /* of who has which slots, and at which address */
     struct gf_bloom_defaults bloom_defaults;
     struct gf_source_address addresses[GF_PRIMARIES_MAX];
+};
+
+/* Who is connected to the primary of a source that is no cluster. */
+struct gf_census {
+    bool is_known;
+    bool is_indirect; /* the source is a replica of that primary */
+    bool has_silent_replica;
+    uint64_t run_id;         /* a hash */
+    uint64_t replicas_count; /* only those with a port */
+    uint64_t syncs_count;    /* how often any replica has connected */
+    int64_t sentinels_count; /* by their subscriptions; -1: it does not tell */
 };
 
 /* gf_primaries_parse - the reply of `asked` to CLUSTER SLOTS. false: it is malformed, leaves out
@@ -34,6 +44,9 @@ bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address
 const char *gf_primaries_ask_offset(struct gf_attempt *attempt,
                                     const struct gf_source_address *asked, const char *id,
                                     uint64_t *ret_offset);
+
+struct gf_census gf_primaries_ask_census(struct gf_attempt *attempt,
+                                         const struct gf_source_address *asked);
 
 /* gf_primaries_is_resharding - some keys of that primary's slots may be on another node. That is
  * also assumed of one that does not tell. */

@@ -7,6 +7,7 @@
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/trait.h"
+#include "shards/source/triples.h"
 
 #define OPTIONS_MAX 16u /* of an XADD that are looked at */
 
@@ -254,6 +255,10 @@ static const char *why_refused(const struct request *r)
         r->translator->wants_new_copy = true;
         return "is only for the slots of that primary";
     }
+    if (gf_bytes_is(name, "JSON.MSET") &&
+        gf_triples_may_overlap(r->words, r->count, r->translator->pace))
+        return "has paths that may overlap, and could give another document here; use JSON.SET in "
+               "MULTI there";
     if ((command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !(command->flags & GF_BLOCKING) &&
         !gf_bytes_is(name, "MIGRATE"))
         return NULL;

@@ -8,11 +8,13 @@
 #include "shards/source/bloom_defaults.h"
 #include "shards/source/sink.h"
 
+struct gf_pace;
 struct gf_registry;
 
 struct gf_translator {
     const struct gf_registry *registry;
     struct gf_sink *sink;
+    struct gf_pace *pace; /* or NULL */
     uint64_t now_ms;
     bool is_one_of_several;     /* primaries */
     bool keeps_empty_documents; /* as in gf_primaries */

@@ -26,7 +26,7 @@ from support import certificates, rdb_keys, rdb_modules, resp                   
 from support.fixture import eventually, run, shell, start_server             # noqa: E402
 from support.following import (WAIT_S, call, catch_up, differences, follow, info, order,   # noqa: E402
                                start_source, wait_for)
-from support.server import PATIENCE, free_port                               # noqa: E402
+from support.server import PATIENCE, Server, free_port                       # noqa: E402
 
 SOURCE = os.environ.get("GF_SOURCE", "redis-server")
 KEYS = int(os.environ.get("GF_KEYS", "3000"))
@@ -159,6 +159,18 @@ class Mock:
         self.send(b"".join(resp.encode(line.split()) for line in (*lines, "REPLCONF GETACK *")))
         while int(resp.plain(self.link.read())[2]) < self.offset:
             pass
+
+
+class Sentinel(Server):
+    def __init__(self, source):
+        self.text = f"sentinel monitor shop 127.0.0.1 {source.port} 1\nsentinel down-after-milliseconds shop 600000\n"
+        super().__init__(SOURCE)
+
+    def _arguments(self, cores):
+        path = os.path.join(self.directory, "sentinel.conf")
+        with open(path, "w") as file:
+            file.write(f"port {self.port}\nbind 127.0.0.1\n{self.text}")
+        return [self.binary, path, "--sentinel"]
 
 
 class Case(unittest.TestCase):
@@ -429,6 +441,49 @@ class OneNode(Case):
         self.cut_over(self.server, first)
 
 
+class Watched(Case):
+    """The source gets a replica and a Sentinel after the copy has begun."""
+
+    def setUp(self):
+        self.server, self.source = self.enterContext(start_server()), self.enterContext(start_source(SOURCE))
+        follow(self.server, self.source)
+        self.replica = start_source(SOURCE, "--replicaof", "127.0.0.1", self.source.port)
+        self.addCleanup(self.replica.discard)
+        self.assertTrue(eventually(lambda: info(self.replica)["master_link_status"] == "up", WAIT_S))
+        with self.source.client(WAIT_S) as listener:
+            listener.call("PSUBSCRIBE", "__sentinel__:*")
+            self.sentinel = Sentinel(self.source)
+            self.addCleanup(self.sentinel.discard)
+            listener.read()
+
+    def check_refused(self, why):
+        def is_told():
+            reply = call(self.server, "REPLICAOF", "NO", "ONE")
+            self.assertTrue(reply.is_error(), reply)
+            return why in reply.value
+
+        self.assertTrue(eventually(is_told, WAIT_S))
+
+    def test_a_failover_that_the_source_does_not_know_of(self):
+        call(self.source, "ACL", "SETUSER", "default", "-slaveof", "-replicaof")
+        call(self.source, "CLIENT", "PAUSE", 3_600_000, "WRITE")
+        self.assertTrue(eventually(lambda: call(self.sentinel, "SENTINEL", "FAILOVER", "shop") == resp.OK, WAIT_S))
+        self.check_refused(b"another primary")
+        self.assertTrue(eventually(lambda: info(self.source)["connected_slaves"] == "1", WAIT_S))
+        self.sentinel.end()
+        self.check_refused(b"may have promoted")
+
+    def test_a_sentinel_vouches_for_a_source_that_has_lost_a_replica(self):
+        self.replica.end()
+        self.cut_over(self.server, self.source)
+
+    def test_a_sentinel_with_a_password_must_stop(self):
+        call(self.sentinel, "ACL", "SETUSER", "default", ">sesame")
+        self.check_refused(b"needs a password")
+        self.sentinel.end()
+        self.cut_over(self.server, self.source)
+
+
 class Mocked(Case):
     def setUp(self):
         self.server = self.enterContext(start_server("--replicaof-spool-size", "6mb", *PATIENT,
@@ -523,6 +578,18 @@ class Mocked(Case):
         self.server.restart()
         self.assertEqual(call(self.server, "JSON.GET", "cart").value, b"{}")
 
+    def test_triples_that_may_depend_on_each_other_stop_it(self):
+        for first, second in (("$", "$.a"), ("$.new", "$.new.b"), (".new", "$['new']"), ("$.l[-1]", "$.l[1].b"),
+                              ("$.a", "$..b"), ("$.l[0]", "$.l[*].b"), ("$.a", "$.l[?(@==$.a)]")):
+            mock = self.mock()
+            mock.begin(self.server)
+            mock.apply('JSON.MSET k $ 1 k $ {"a":1,"l":[1,2]}', "JSON.MSET k $.l[*] 3 j $ 1 k $.a 4 k .ab 5",
+                       "JSON.MSET k $.l[1] 6 k $.l[0] 7")
+            mock.send(resp.encode(f"JSON.MSET k {first} {{}} j $ 2 k {second} 8".split()))
+            wait_for(self.server, state="stopped", error="may overlap")
+            self.assertEqual(call(self.server, "JSON.GET", "k").value, b'{"a":4,"l":[7,6],"ab":5}')
+            self.assertIn(b"has stopped", call(self.server, "REPLICAOF", "NO", "ONE").value)
+
     def test_a_renamed_command_comes_by_either_name(self):
         with start_server("--renamed-commands", "SETEX put MULTI begin", *PATIENT) as server:
             mock = self.mock()
@@ -531,7 +598,7 @@ class Mocked(Case):
             self.assertEqual(call(server, "EXISTS", "a", "b").value, 2)
 
     def test_a_source_that_its_sentinels_have_replaced_is_not_cut_over(self):
-        hello = "PUBLISH __sentinel__:hello 127.0.0.1,26379,id,9,shop,127.0.0.1,"
+        hello = f"PUBLISH __sentinel__:hello 127.0.0.1,{free_port()},id,9,shop,127.0.0.1,"
         for later, expected in ("1,5", b"OK"), ("2,4", b"OK"), ("2,6", b"another primary"):
             mock = self.mock()
             mock.begin(self.server)
@@ -543,12 +610,13 @@ class Mocked(Case):
         mock = self.mock()
         mock.about = replica = b"slave0:ip=127.0.0.1,port=2,state=online\r\n"
         mock.begin(self.server)
-        mock.apply("PUBLISH __sentinel__:hello 127.0.0.1,26379,id,9,shop,127.0.0.1,1,5")
+        mock.apply(f"PUBLISH __sentinel__:hello 127.0.0.1,{free_port()},id,9,shop,127.0.0.1,1,5")
         wait_for(self.server, state="following")
-        time.sleep(3.1)   # a paused source holds their hellos
-        mock.about = b"slave0:ip=127.0.0.1,port=0,state=online\r\n"
-        self.assertIn(b"may have promoted", mock.try_cut_over(self.server).value)
-        mock.about = replica
+        for about in (replica.replace(b"port=2", b"port=0"), replica.replace(b"online", b"online,lag=9"),
+                      replica + b"sync_full:2\r\n"):
+            mock.about = about
+            self.assertIn(b"may have promoted", mock.try_cut_over(self.server).value)
+        mock.about = replica + b"sync_full:1\r\n"
         self.assertEqual(mock.try_cut_over(self.server), resp.OK)
 
     def test_suggestions_are_keys_and_no_index(self):
