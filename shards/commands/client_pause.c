@@ -8,6 +8,7 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/spread/blocked.h"
+#include "shards/spread/pause_call.h"
 #include "shards/spread/quiescence.h"
 #include "shards/worker.h"
 
@@ -51,7 +52,6 @@ static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
     gf_quiescence_look(&pause->wave, worker);
 }
 
-/* In a transaction there is no waiting: the writes may need its keys. */
 static bool pause_again(struct gf_fanout_command *fanout)
 {
     struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
@@ -61,7 +61,11 @@ static bool pause_again(struct gf_fanout_command *fanout)
     pause->begun = true;
     pause->last_result = result;
     fanout->rest_ns = result == GF_QUIESCENCE_BUSY ? GF_QUIESCENCE_REST_NS : 0;
-    return !is_quiet && !pause->ends && !fanout->queued && fanout->worker->pause.until_ms != 0;
+    if (is_quiet || pause->ends || fanout->worker->pause.until_ms == 0)
+        return false;
+    if (fanout->queued)
+        gf_pause_call_delay_exec(fanout->conn);
+    return !fanout->queued;
 }
 
 static const struct gf_fanout_command_kind pause_kind = {

@@ -8,11 +8,12 @@ import unittest
 from cluster_nodes import Cluster
 from spread_nodes import Spread, info
 from support import resp
-from support.fixture import eventually, run
-from support.resp import OK, number
+from support.fixture import eventually, run, start_server
+from support.resp import OK
 
 WORKERS = 60
 WAIT_S = 90
+LONG_SCRIPT = "redis.call('SET', KEYS[1], 0) for i = 1, 3e7 do end return redis.call('INCR', KEYS[1])"
 
 
 def insist(node, *words):
@@ -41,14 +42,22 @@ def blocked_count(cluster):
 class Pause(unittest.TestCase):
     def check_moves_end_first(self, cluster):
         wait_version(cluster)
+        push, pause = ("RPUSH", "queue", *range(WORKERS - 3)), ("CLIENT", "PAUSE", 3_600_000, "WRITE")
+        pushed = WORKERS - 3
+        self.check_moves(cluster, [("MULTI",), push, pause, ("EXEC",)], [[pushed, b"OK"]])
+        self.check_moves(cluster, [("MULTI",), pause, pause, ("EVAL", "return 1", 0), push, ("EXEC",)],
+                         [[b"OK", b"OK", 1, pushed]])
+        self.check_moves(cluster, [push, pause], [pushed, b"OK"])
+
+    def check_moves(self, cluster, requests, last_replies):
+        insist(cluster[0], "CLIENT", "UNPAUSE")
         workers = [self.enterContext(cluster[i % 3].client(WAIT_S)) for i in range(WORKERS)]
         for i, worker in enumerate(workers):
             worker.send("BLMOVE", "queue", f"job:{i}", "LEFT", "LEFT", 0)
         self.assertTrue(eventually(lambda: blocked_count(cluster) == WORKERS, WAIT_S))
         with cluster[1].client(WAIT_S) as client:
-            self.assertEqual(client.pipeline([("RPUSH", "queue", *range(WORKERS - 3)),
-                                              ("CLIENT", "PAUSE", 3_600_000, "WRITE"), ("LLEN", "queue")]),
-                             [number(WORKERS - 3), OK, number(0)])
+            replies = [resp.plain(reply) for reply in client.pipeline([*requests, ("LLEN", "queue")])]
+            self.assertEqual(replies[-len(last_replies) - 1:], [*last_replies, 0])
         for worker in workers:
             worker.close()
         self.assertTrue(eventually(lambda: blocked_count(cluster) == 0, WAIT_S))
@@ -86,6 +95,21 @@ class Pause(unittest.TestCase):
         insist(nodes[1], "CLIENT", "UNPAUSE")
         self.assertEqual(sorted(writer.read().value for writer in writers), list(range(1, len(writers) + 1)))
 
+    def test_exec_answers_when_a_script_has_ended(self):
+        pause = [("MULTI",), ("CLIENT", "PAUSE", 3_600_000, "WRITE"), ("EXEC",)]
+        with start_server(cores=2) as server, server.client(WAIT_S) as writer, server.client(WAIT_S) as client:
+            def has_run(name):
+                return b"cmdstat_" + name in insist(server, "INFO", "commandstats").value
+
+            writer.send("EVAL", LONG_SCRIPT, 1, "key")
+            self.assertTrue(eventually(lambda: has_run(b"set"), WAIT_S))
+            with server.client(WAIT_S) as leaver:
+                leaver.send_raw(b"".join(map(resp.encode, pause)))
+                self.assertTrue(eventually(lambda: has_run(b"exec"), WAIT_S))
+                client.call("CLIENT", "KILL", "ADDR", f"127.0.0.1:{leaver.sock.getsockname()[1]}")
+            self.assertEqual(list(client.pipeline(pause)[-1].value), [OK])
+            self.assertTrue(has_run(b"incr"))
+
     def test_one_leader(self):
         with Cluster(cores=2, election_ms=3000) as cluster:
             cluster.wait_ready()
@@ -110,15 +134,13 @@ class Pause(unittest.TestCase):
             self.check_writes_are_held(cluster)
 
     def test_a_script_on_another_node_ends_first(self):
-        script = ("redis.call('SET', KEYS[1], 0) for i = 1, 3e7 do end "
-                  "return redis.call('INCR', KEYS[1])")
         with Spread("--busy-reply-threshold", 1, partitions=8, election_ms=3000) as cluster:
             cluster.wait_settled()
             wait_version(cluster)
             key = cluster.key_on(cluster[1])
             with cluster[1].client(WAIT_S) as client:
                 cluster[1].call("CONFIG", "RESETSTAT")
-                client.send("EVAL", script, 1, key)
+                client.send("EVAL", LONG_SCRIPT, 1, key)
                 self.assertTrue(eventually(lambda: "cmdstat_set" in info(cluster[1], "commandstats"), WAIT_S))
                 insist(cluster[0], "CLIENT", "PAUSE", 3_600_000, "WRITE")
                 self.assertIn("cmdstat_incr", info(cluster[1], "commandstats"))
