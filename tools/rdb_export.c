@@ -112,15 +112,6 @@ static _Noreturn void key_fail(struct gf_bytes key, struct gf_bytes why)
                 why.data);
 }
 
-static bool has_stream_marks(const struct gf_rdb_reader *reader)
-{
-    struct gf_bytes mark = GF_BYTES(GF_STREAM_ANNEX_END);
-
-    return gf_rdb_value_kind(reader) == GF_RDB_KIND_STREAM &&
-           (size_t)(reader->cursor.end - reader->cursor.at) > mark.size &&
-           memcmp(reader->cursor.end - mark.size, mark.data, mark.size) == 0;
-}
-
 static void key_write(struct export *export, struct gf_bytes key, int64_t expire_ms)
 {
     struct gf_bytes payload = {.data = export->payload.data, .size = export->payload.size};
@@ -130,7 +121,7 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
         key_fail(key, GF_BYTES("the RDB format cannot hold its value, or it is damaged"));
     if (gf_rdb_has_field_expiry(&reader) && export->version < GF_RDB_VERSION_FIELD_EXPIRY)
         rdb_losses_add(&export->losses, RDB_LOSS_FIELD_EXPIRY, &key);
-    if (has_stream_marks(&reader))
+    if (gf_stream_rdb_has_marks(&reader))
         rdb_losses_add(&export->losses, RDB_LOSS_STREAM_MARKS, &key);
     if (!gf_rdb_is_portable(&reader))
         rdb_losses_add(&export->losses, RDB_LOSS_OLD_STREAMS, &key);

@@ -20,8 +20,21 @@
 
 #include "modules/streams/stream.h"
 #include "protocol/rdb/reader.h"
+#include "protocol/rdb/values.h"
 
 #define GF_STREAM_ANNEX_END "gofish:2"
+
+/* gf_stream_rdb_has_marks - the opened payload is a stream's with marks of IDMP or XNACK, which
+ * other servers do not read. */
+static inline bool gf_stream_rdb_has_marks(const struct gf_rdb_reader *reader)
+{
+    struct gf_bytes end = GF_BYTES(GF_STREAM_ANNEX_END);
+
+    return gf_rdb_value_kind(reader) == GF_RDB_KIND_STREAM &&
+           (size_t)(reader->cursor.end - reader->cursor.at) > end.size &&
+           gf_bytes_equal((struct gf_bytes){(const char *)reader->cursor.end - end.size, end.size},
+                          end);
+}
 
 /* gf_stream_rdb_write - append the RDB type and the value. pace may be NULL.
  *

@@ -222,6 +222,7 @@ static void feed_destroy(struct gf_feed *feed)
     gf_timer_stop(feed->worker->core, &feed->timer);
     gf_core_defer_cancel(feed->worker->core, &feed->wake);
     (void)gf_key_queue_drop(&feed->trees, UINT64_MAX);
+    (void)gf_key_queue_drop(&feed->marked_streams, UINT64_MAX);
     gf_fibers_deinit(&feed->fibers);
     gf_chain_clear(&feed->out);
     gf_free(GF_MEMORY_OTHER, feed);
@@ -292,6 +293,7 @@ struct gf_feed *gf_feed_create(struct gf_conn *conn, const struct gf_feed_terms 
         .timer.fired = timer_fired,
     };
     gf_key_queue_init(&feed->trees, feed->worker->server->hash_seed);
+    gf_key_queue_init(&feed->marked_streams, feed->worker->server->hash_seed);
     gf_fibers_init(&feed->fibers);
     gf_bridge_open(&feed->bridge, feed->worker, &feed->wake);
     gf_feed_wake(feed);

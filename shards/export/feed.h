@@ -40,6 +40,8 @@ struct gf_feed {
     struct gf_bridge bridge;
     bool has_met_tree;         /* from then on, fetch.c asks for the type of each key first */
     struct gf_key_queue trees; /* that were left out, and still exist */
+    bool has_met_marks;
+    struct gf_key_queue marked_streams; /* that were last sent without marks of IDMP or XNACK */
 
     struct gf_chain out;
     struct gf_pace pace;

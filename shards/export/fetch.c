@@ -5,6 +5,7 @@
 
 #include "core/text.h"
 #include "modules/keyspace/payload.h"
+#include "modules/streams/stream_rdb.h"
 #include "protocol/rdb/payload.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
@@ -28,6 +29,39 @@ static void key_refuse(struct gf_feed *feed, const struct gf_fetched *fetched, c
     gf_feed_fail(feed, "key '%.*s' of database %u %s", (int)name.size, name.data, fetched->db, why);
 }
 
+static void loss_note(struct gf_feed *feed, struct gf_key_queue *losses, uint32_t db,
+                      struct gf_bytes name)
+{
+    if (!gf_key_queue_push(losses, db, name, 0))
+        gf_feed_fail(feed, "there is no memory for the name of a key");
+}
+
+static void loss_forget(struct gf_key_queue *losses, uint32_t db, struct gf_bytes name)
+{
+    struct gf_queued_key *key = losses->size > 0 ? gf_key_queue_find(losses, db, name) : NULL;
+
+    if (key)
+        gf_key_queue_remove(losses, key);
+}
+
+static void marks_leave_out(struct gf_feed *feed, const struct gf_fetched *fetched)
+{
+    struct gf_bytes quoted = gf_text_head(fetched->key.name, QUOTED_MAX);
+    bool is_allowed = feed->worker->settings.export_skip_stream_marks;
+
+    if (feed->terms.is_file && !is_allowed)
+        key_refuse(feed, fetched, "has marks of IDMP or XNACK: see export-skip-stream-marks");
+    else if (!feed->has_met_marks)
+        gf_incident_log(
+            feed->worker, GF_INCIDENT_REPLICA_LOST,
+            "SYNC: marks of IDMP and XNACK are left out; "
+            "the first are in key '%.*s' of database %u%s",
+            (int)quoted.size, quoted.data, fetched->db,
+            is_allowed ? "" : ". CATCH-UP needs export-skip-stream-marks to count the replica");
+    loss_note(feed, &feed->marked_streams, fetched->db, fetched->key.name);
+    feed->has_met_marks = true;
+}
+
 static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
 {
     struct gf_feed *feed = fetch->feed;
@@ -38,6 +72,8 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
         key_refuse(feed, fetched, "has a value that Redis cannot hold, such as a module's");
         return;
     }
+    if (gf_stream_rdb_has_marks(reader))
+        marks_leave_out(feed, fetched);
     if (!gf_fetch_has_database(feed, fetched->db))
         key_refuse(feed, fetched, "is beyond export-databases");
     else if (reader->version > feed->terms.rdb_version)
@@ -78,18 +114,10 @@ static void tree_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes 
                         (int)quoted.size, quoted.data, db,
                         is_allowed ? ""
                                    : ". CATCH-UP needs export-skip-trees to count the replica");
-    if (!gf_key_queue_push(&feed->trees, db, name, 0))
-        gf_feed_fail(feed, "there is no memory for the name of a key");
+    loss_forget(&feed->marked_streams, db, name);
+    loss_note(feed, &feed->trees, db, name);
     feed->has_met_tree = true;
     absence_hand_over(fetch, db, name);
-}
-
-static void tree_forget(struct gf_feed *feed, uint32_t db, struct gf_bytes name)
-{
-    struct gf_queued_key *tree = gf_key_queue_find(&feed->trees, db, name);
-
-    if (tree)
-        gf_key_queue_remove(&feed->trees, tree);
 }
 
 /* A transaction would do, too, but a server that is full takes none. */
@@ -127,8 +155,8 @@ static void key_take(struct gf_fetch *fetch, struct gf_query *batch, struct gf_f
         gf_query_run(&retry);
         is_steady = key_read(&retry, fetched);
     }
-    if (feed->has_met_tree)
-        tree_forget(feed, fetched->db, fetched->key.name);
+    loss_forget(&feed->trees, fetched->db, fetched->key.name);
+    loss_forget(&feed->marked_streams, fetched->db, fetched->key.name);
     if (fetched->payload.size == 0)
         absence_hand_over(fetch, fetched->db, fetched->key.name);
     else if (gf_payload_is_own(fetched->payload) && fetched->payload.data[0] == GF_TYPE_REVISIONS)

@@ -1,5 +1,5 @@
 /* Reads keys and libraries for a feed, on its fiber. What the replica cannot take fails the feed.
- * Only trees of the REV commands are left out instead, and noted in gf_feed.trees.
+ * Only trees of the REV commands and marks of streams are left out instead, and noted in gf_feed.
  *
  * It holds about a megabyte of values at a time, or one larger value.
  */

@@ -145,24 +145,27 @@ void gf_resend_module_values(struct gf_resend *resend)
     resend->fetch.type = NULL;
 }
 
-static void trees_forget(struct gf_feed *feed, uint32_t db)
+static void losses_forget(struct gf_feed *feed, struct gf_key_queue *losses, uint32_t db)
 {
     struct gf_queued_key *next;
 
-    for (struct gf_queued_key *key = gf_key_queue_next(&feed->trees, NULL); key; key = next) {
-        next = gf_key_queue_next(&feed->trees, key);
+    for (struct gf_queued_key *key = gf_key_queue_next(losses, NULL); key; key = next) {
+        next = gf_key_queue_next(losses, key);
         if (key->node.db == db)
-            gf_key_queue_remove(&feed->trees, key);
+            gf_key_queue_remove(losses, key);
         gf_pace_step(&feed->pace, 1);
     }
 }
 
 void gf_resend_database(struct gf_resend *resend, uint32_t db)
 {
-    trees_forget(resend->fetch.feed, db);
-    if (gf_fetch_has_database(resend->fetch.feed, db)) {
+    struct gf_feed *feed = resend->fetch.feed;
+
+    losses_forget(feed, &feed->trees, db);
+    losses_forget(feed, &feed->marked_streams, db);
+    if (gf_fetch_has_database(feed, db)) {
         select_write(resend, db);
-        command_write(resend->fetch.feed, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
+        command_write(feed, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
     }
     gf_fetch_database(&resend->fetch, db);
 }

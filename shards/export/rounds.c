@@ -15,7 +15,7 @@
 struct checkpoint {
     uint64_t offset;
     uint64_t time_ns;
-    bool lacks_trees; /* ... but for these */
+    bool lacks_trees, lacks_marks; /* ... but for these */
 };
 
 struct rounds {
@@ -50,7 +50,8 @@ static void progress_show(struct rounds *rounds, bool has_unsent)
     feed->status.synced_ns = rounds->reached.time_ns;
     feed->status.is_complete =
         rounds->reached.time_ns > rounds->begun_ns && feed->audit.state != GF_AUDIT_IMPOSSIBLE &&
-        (!rounds->reached.lacks_trees || feed->worker->settings.export_skip_trees);
+        (!rounds->reached.lacks_trees || feed->worker->settings.export_skip_trees) &&
+        (!rounds->reached.lacks_marks || feed->worker->settings.export_skip_stream_marks);
     has_unsent |= !feed->status.is_complete;
     feed->status.offset = feed->offset + has_unsent;
     feed->status.lacking = rounds->sent.offset - rounds->reached.offset + has_unsent;
@@ -139,6 +140,7 @@ static bool round_run(struct rounds *rounds)
         rounds->reported_ns = start_ns - (age_ns > 0 ? (uint64_t)age_ns : 0);
     rounds->sent.time_ns = earlier_of(rounds->reported_ns, postponed_ns);
     rounds->sent.lacks_trees = feed->trees.size > 0;
+    rounds->sent.lacks_marks = feed->marked_streams.size > 0;
     checkpoint_advance(rounds);
     gf_feed_ping(feed);
     gf_feed_flush(feed);

@@ -14,6 +14,7 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, export_rdb_version),
     offsetof(struct gf_settings, export_databases),
     offsetof(struct gf_settings, export_skip_trees),
+    offsetof(struct gf_settings, export_skip_stream_marks),
     offsetof(struct gf_settings, cluster_announce_ip),
     offsetof(struct gf_settings, cluster_announce_port),
     offsetof(struct gf_settings, cluster_announce_tls_port),

@@ -378,6 +378,23 @@ class Refusals(Case):
         write(other, ("JSON.SET", "doc", "$", 1))
         other.wait_log("has refused a write")
 
+    def test_a_replica_counts_only_while_it_lacks_no_marks_of_streams(self):
+        master = self.start()
+        idempotent = ["XADD x IDMP p i * f v"]
+        released = ["XADD x 1 f v", "XGROUP CREATE x g 0", "XREADGROUP GROUP g c STREAMS x >", "XNACK x g FAIL IDS 1 1"]
+        write(master, idempotent[0].split())
+        self.assertRaises(AssertionError, self.fetch, master)
+        master.wait_log("key 'x' of database 0 has marks")
+        replica = self.follow(master)
+        self.assertTrue(eventually(lambda: replica.call("EXISTS", "x") == number(1), 60))
+        for lines, remedy in (([], "DEL x"), (released, "XACK x g 1"), (idempotent, "FLUSHALL"),
+                              (idempotent, "CONFIG SET export-skip-stream-marks yes")):
+            write(master, ("PING",), *map(str.split, lines))
+            self.assertEqual(master.call("REPLCONF", "CATCH-UP", 300), number(0))
+            write(master, remedy.split())
+            self.catch_up(master)
+        self.fetch(master)
+
     def test_a_replica_that_cannot_be_checked_follows_and_does_not_count(self):
         master = self.start()
         replica = self.follow(master, "--rename-command", "EVAL", "other")
