@@ -6,6 +6,8 @@
  * Failure: whatever ends a process, a new full backup begins after a pause. The program ends, so
  * that its supervisor tells somebody, if nothing is being stored and it is refused again and again,
  * or fails for long. It ends at once before the first full backup: that is likely a wrong option.
+ * If the retention fails after several full backups in a row, it stops as on SIGTERM, and fails.
+ * An earlier end would fill the store faster, because each start takes a full backup.
  *
  * On SIGTERM or SIGINT: `current` stores one more mark. A second signal ends all at once.
  */
@@ -21,6 +23,7 @@
 
 #define PAUSE_MAX_S 64u
 #define REFUSALS_MAX 4u
+#define FAILED_PRUNES_MAX 3u
 #define FAILURES_MAX 15u /* with their pauses, about ten minutes */
 
 struct archive {
@@ -29,6 +32,7 @@ struct archive {
     uint64_t due_ms;             /* of the next full backup, by progress_now_ms */
     unsigned pause_s;            /* after the next failure; 0 before the first full backup */
     unsigned failures_count, refusals_count; /* since anything was stored */
+    unsigned failed_prunes_count;            /* in a row */
     bool wants_prune;
     bool is_stopping;
     int status;
@@ -103,6 +107,29 @@ static void archive_retry(struct archive *archive, bool is_refused)
         archive->pause_s *= 2;
 }
 
+static void archive_stop(struct archive *archive)
+{
+    if (archive->is_stopping)
+        client_fail(CLIENT_FAILED, "stopped without storing the last changes");
+    archive->is_stopping = true;
+    child_stop(archive->next);
+    child_stop(archive->current);
+    child_stop(archive->pruner);
+}
+
+static void archive_prune_done(struct archive *archive, int status)
+{
+    archive->pruner = 0;
+    if (archive->is_stopping)
+        return;
+    archive->failed_prunes_count = status == EXIT_SUCCESS ? 0 : archive->failed_prunes_count + 1;
+    if (archive->failed_prunes_count < FAILED_PRUNES_MAX)
+        return;
+    fprintf(stderr, "the archive gives up: its retention has failed %u times in a row\n",
+            FAILED_PRUNES_MAX);
+    archive_stop(archive);
+}
+
 static void archive_child_done(struct archive *archive, pid_t child, int status)
 {
     bool is_refused = status == BACKUP_REFUSED;
@@ -112,7 +139,7 @@ static void archive_child_done(struct archive *archive, pid_t child, int status)
     if (archive->pause_s == 0)
         exit(status);
     if (child == archive->pruner) {
-        archive->pruner = 0;
+        archive_prune_done(archive, status);
     } else if (child == archive->next) {
         archive->next = 0;
         archive_retry(archive, is_refused);
@@ -134,16 +161,6 @@ static bool archive_reap(struct archive *archive)
     while ((child = waitpid(-1, &status, WNOHANG)) > 0)
         archive_child_done(archive, child, WIFEXITED(status) ? WEXITSTATUS(status) : CLIENT_FAILED);
     return child == 0;
-}
-
-static void archive_stop(struct archive *archive)
-{
-    if (archive->is_stopping)
-        client_fail(CLIENT_FAILED, "stopped without storing the last changes");
-    archive->is_stopping = true;
-    child_stop(archive->next);
-    child_stop(archive->current);
-    child_stop(archive->pruner);
 }
 
 int backup_archive(const struct backup_request *request)
@@ -171,6 +188,7 @@ int backup_archive(const struct backup_request *request)
         else if (number == SIGUSR1 && sent.si_pid == archive.next)
             archive_promote(&archive);
         else if (!archive_reap(&archive) && archive.is_stopping)
-            return archive.status;
+            return archive.failed_prunes_count == FAILED_PRUNES_MAX ? CLIENT_FAILED
+                                                                    : archive.status;
     }
 }

@@ -346,6 +346,13 @@ class Mock(AnyStore, Bucket):
         self.mock.token = "another"
         self.assertEqual(archive.wait(LIMIT_S * PATIENCE), 1)
 
+    def test_an_archive_whose_retention_keeps_failing_ends(self):
+        self.take("saved")
+        self.mock.denies_deletes = True
+        self.assertIn("retention has failed 3 times",
+                      self.tool("archive", self.place, "--full-every", "1s", "--keep", 1, status=1))
+        self.assertEqual(self.restored(), b"saved")
+
     def test_a_web_identity(self):
         path = self.folder / "token"
         self.environment |= {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_SESSION_TOKEN": "",

@@ -97,6 +97,8 @@ class _Handler(BaseHTTPRequestHandler):
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(body)
             return 200, b""
+        if self.server.denies_deletes:
+            return error(403, "AccessDenied")
         if file.exists():
             file.unlink()
             if not any(file.parent.iterdir()):
@@ -128,6 +130,7 @@ class Mock(ThreadingHTTPServer):
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.folder, self.planned, self.lock = folder, [], threading.Lock()
         self.token, self.identity, self.lifetime, self.logins_count = TOKEN, None, timedelta(hours=1), 0
+        self.denies_deletes = False
         self.url = f"https://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
