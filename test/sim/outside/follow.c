@@ -8,8 +8,7 @@
 #define KEYS 10 /* of each type, in each database */
 #define DATABASES 2
 #define EXPIRED_NS (2 * SIM_S) /* then all short lives are over, by any clock */
-/* REPLICAOF refuses a source that says that it is a go-fish. */
-#define DISGUISE "user default on nopass ~* &* +@all -cluster -info +info|replication\n"
+#define SENT_NS (2 * SIM_S)    /* then a source without faults has sent all */
 
 /* A key is the letter of its type, and a digit. Each # is a random digit, and ? is one type. */
 static const char types[] = "slhezx";
@@ -133,6 +132,44 @@ static void follow_begin(struct sim_load *load, struct sim_side replica)
         sim_cluster_run(cluster, SIM_ASYNC_NS);
 }
 
+static void burst_write(struct sim_load *load)
+{
+    struct sim_cluster *cluster = load->written.first->cluster;
+
+    load->pause_max_ns = 4 * SIM_MS;
+    sim_cluster_run(cluster, sim_below(cluster->world, 150 * SIM_MS));
+    sim_load_stop(load);
+}
+
+static void end_without_source(struct sim_load *load, struct sim_side replica)
+{
+    burst_write(load);
+    catch_up(load->written);
+    sim_outside_stop(load->written.first);
+    sim_side_insist_either(replica, "REPLICAOF NO ONE", "ERR", "cannot be reached");
+    sim_side_insist(replica, "REPLICAOF NO WAIT", "OK");
+    sim_member_rest(load->written.first, 0);
+}
+
+static void end_caught_up(struct sim_load *load, struct sim_side replica)
+{
+    burst_write(load);
+    catch_up(load->written);
+    sim_side_insist(replica, "REPLICAOF NO ONE", "OK");
+}
+
+/* The cut-over has to wait for the last writes, which a pause holds up. */
+static void end_behind(struct sim_load *load, struct sim_side replica)
+{
+    sim_side_insist(replica, "CLIENT PAUSE 4000 WRITE", "OK");
+    burst_write(load);
+    sim_cluster_run(replica.first->cluster, SENT_NS);
+    sim_side_insist(replica, "REPLICAOF NO ONE", "OK");
+}
+
+static void (*const endings[])(struct sim_load *load, struct sim_side replica) = {
+    end_without_source, end_behind, end_caught_up};
+
 uint64_t sim_outside_follow(struct sim_side nodes, struct sim_member *outsider)
 {
     struct sim_cluster *cluster = outsider->cluster;
@@ -145,22 +182,13 @@ uint64_t sim_outside_follow(struct sim_side nodes, struct sim_member *outsider)
                             .victims = {.first = nodes.first, .count = cluster->size},
                             .pause_max_ns = 80 * SIM_MS};
 
-    for (uint32_t i = 0; i < source.count; i++)
-        source.first[i].options = DISGUISE;
     follow_begin(&load, replica);
     load.faults_left = sim_below(world, 4);
     sim_load_start(&load);
     while (load.faults_left > 0 || world->now_ns < cluster->troubled_ns)
         sim_cluster_step(cluster);
     catch_up(source);
-    load.pause_max_ns = 4 * SIM_MS;
-    sim_cluster_run(cluster, sim_below(world, 150 * SIM_MS));
-    sim_load_stop(&load);
-    catch_up(source);
-    sim_outside_stop(source.first); /* its INFO does not name the stream, as a cut-over needs */
-    sim_side_insist_either(replica, "REPLICAOF NO ONE", "ERR", "cannot be reached");
-    sim_side_insist(replica, "REPLICAOF NO WAIT", "OK");
-    sim_member_rest(source.first, 0);
+    endings[(world->seed + world->seed / 3) % GF_COUNT(endings)](&load, replica);
     sim_cluster_run(cluster, EXPIRED_NS);
     for (uint32_t seat = 0; seat < cluster->size; seat++)
         sim_side_insist((struct sim_side){&cluster->members[seat], 1}, "SET writable 1", "OK");
