@@ -442,6 +442,7 @@ gf_library(shards
   users/baseline.c
   users/denials.c
   users/edit.c
+  users/history.c
   users/rights.c
   users/selector.c
   users/table.c

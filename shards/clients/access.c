@@ -13,6 +13,7 @@
 #include "shards/clients/conn_log.h"
 #include "shards/map/lifecycle.h"
 #include "shards/server.h"
+#include "shards/users/history.h"
 #include "shards/worker.h"
 
 static const char *const names[] = {"requirepass", "protected-mode", "second-password", "user"};
@@ -26,7 +27,7 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 {
     bool restricts = settings->requirepass[0] || settings->renamed_commands[0] ||
                      settings->disabled_commands[0] || settings->tls_port != 0 ||
-                     settings->user[0] || settings->aclfile[0];
+                     gf_history_skip(settings->user).size > 0 || settings->aclfile[0];
 
     if (!restricts || settings->cluster_secret_file[0])
         return GF_OK;

@@ -1,6 +1,7 @@
 /* Reads the baseline at the start, and keeps it up to date. See baseline_file.h. */
 #include "shards/clients/baseline_file.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +10,7 @@
 #include "core/text.h"
 #include "shards/server.h"
 #include "shards/users/edit.h"
+#include "shards/users/history.h"
 #include "shards/worker.h"
 
 static const char *path_of(const struct gf_server *server, char path[GF_DATADIR_PATH_MAX])
@@ -41,40 +43,89 @@ static void start_add(struct gf_buf *baseline, const struct gf_server *server)
     gf_baseline_add_users(baseline, gf_bytes_of(server->settings.user));
 }
 
-static struct gf_buf baseline_read(const struct gf_worker *worker)
+/* Reads the lines of the file, and apart from them its count of marks. */
+static int lines_read(const struct gf_server *server, struct gf_driver *driver,
+                      struct gf_buf *ret_lines, uint64_t *ret_seen_count)
 {
     char path[GF_DATADIR_PATH_MAX];
-    struct gf_buf baseline = {0};
+    int error = file_read(driver, path_of(server, path), ret_lines);
+    struct gf_bytes rest = gf_buf_bytes(ret_lines);
 
-    if (file_read(worker->core->driver, path_of(worker->server, path), &baseline) != GF_OK)
+    *ret_seen_count = gf_history_seen_by(rest);
+    if (gf_text_take(&rest, GF_HISTORY_SEEN))
+        gf_buf_consume(ret_lines, strlen(GF_HISTORY_SEEN) + gf_text_cut(&rest, '\n').size);
+    return error;
+}
+
+static struct gf_buf baseline_read(const struct gf_worker *worker)
+{
+    struct gf_buf baseline = {0};
+    uint64_t seen_count;
+
+    if (lines_read(worker->server, worker->core->driver, &baseline, &seen_count) != GF_OK)
         start_add(&baseline, worker->server);
     return baseline;
 }
 
-/* Frees the baseline. */
+uint64_t gf_baseline_file_seen(const struct gf_worker *worker)
+{
+    struct gf_buf lines = {0};
+    uint64_t seen_count;
+
+    (void)lines_read(worker->server, worker->core->driver, &lines, &seen_count); /* then 0 */
+    gf_buf_deinit(&lines);
+    return seen_count;
+}
+
+/* Frees the baseline. While its lines stay the same, so does its count of marks. */
 static void baseline_write(const struct gf_server *server, struct gf_driver *driver,
-                           struct gf_buf *baseline)
+                           const struct gf_settings *logged, struct gf_buf *baseline)
 {
     char path[GF_DATADIR_PATH_MAX];
-    struct gf_buf old = {0};
+    struct gf_buf old = {0}, text = {0};
+    uint64_t seen_count;
     int error = GF_OK;
 
-    if (has_directory(server) && (file_read(driver, path_of(server, path), &old) != GF_OK ||
+    gf_text_format(&text, GF_HISTORY_SEEN "%" PRIu64, gf_history_count(logged->user));
+    gf_buf_add(&text, gf_buf_bytes(baseline));
+    if (has_directory(server) && (lines_read(server, driver, &old, &seen_count) != GF_OK ||
                                   !gf_bytes_equal(gf_buf_bytes(&old), gf_buf_bytes(baseline))))
-        error = driver->ops->file_replace(driver, path, gf_buf_bytes(baseline));
+        error = driver->ops->file_replace(driver, path_of(server, path), gf_buf_bytes(&text));
     if (error != GF_OK)
         gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; check the users after the next start",
                     path, gf_error_text(error));
     gf_buf_deinit(&old);
+    gf_buf_deinit(&text);
     gf_buf_deinit(baseline);
 }
 
-void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver)
+void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver,
+                            const struct gf_settings *logged)
 {
     struct gf_buf baseline = {0};
 
     start_add(&baseline, server);
-    baseline_write(server, driver, &baseline);
+    baseline_write(server, driver, logged, &baseline);
+}
+
+/* Only a cluster needs the edits that change nothing, for its history. */
+static void idle_edits_drop(struct gf_buf *edits, const struct gf_settings *logged)
+{
+    struct gf_buf kept = {0};
+
+    for (struct gf_bytes rest = gf_buf_bytes(edits); rest.size > 0;) {
+        struct gf_bytes entry = gf_text_cut(&rest, '\t'), rules = entry;
+        struct gf_bytes name = gf_text_cut(&rules, ' ');
+        struct gf_bytes old = gf_users_entry_find(logged->user, name);
+
+        if (strcmp(gf_history_mark_of(entry).text,
+                   gf_history_mark_of(old.size > 0 ? old : name).text) == 0)
+            continue;
+        gf_buf_add(&kept, entry);
+        gf_buf_add_text(&kept, "\t");
+    }
+    gf_buf_deinit(edits);
+    *edits = kept;
 }
 
 int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
@@ -82,6 +133,8 @@ int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
 {
     char path[GF_DATADIR_PATH_MAX];
     struct gf_buf baseline = {0};
+    bool is_needed =
+        server->access.size > 0 || (server->identity && server->settings.cluster_secret_file[0]);
     int error =
         has_directory(server) ? file_read(driver, path_of(server, path), &baseline) : GF_ENOENT;
 
@@ -89,8 +142,10 @@ int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
         return error;
     if (error == GF_OK)
         gf_baseline_compare(gf_buf_bytes(&baseline), &server->settings, logged, &server->edits);
-    if (!gf_baseline_has_edits(&server->edits) && (error == GF_OK || server->access.size > 0))
-        gf_baseline_file_renew(server, driver);
+    if (!server->identity)
+        idle_edits_drop(&server->edits.users, logged);
+    if (!gf_baseline_has_edits(&server->edits) && (error == GF_OK || is_needed))
+        gf_baseline_file_renew(server, driver, logged);
     gf_buf_deinit(&baseline);
     return GF_OK;
 }
@@ -116,10 +171,10 @@ static void users_replace(const struct gf_worker *worker, struct gf_bytes entrie
 
     lines_keep(&baseline, worker, true);
     gf_baseline_add_users(&baseline, entries);
-    baseline_write(worker->server, worker->core->driver, &baseline);
+    baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
 }
 
-/* ---- edits that another node has stored ------------------------------------------------------ */
+/* ---- edits that a command has stored --------------------------------------------------------- */
 
 enum origin { BASELINE, ACLFILE, LOG, ORIGINS_COUNT };
 
@@ -222,7 +277,7 @@ static bool is_aclfile_edited(struct gf_worker *worker, struct gf_buf texts[ORIG
     return access->aclfile_users != known_users;
 }
 
-/* So a node learns of another one's start or ACL LOAD, and does not make those edits again. */
+/* So the next start does not make those edits again, also where there is no history. */
 static void aclfile_follow(struct gf_worker *worker)
 {
     struct gf_buf texts[ORIGINS_COUNT] = {[BASELINE] = baseline_read(worker)};
@@ -230,9 +285,9 @@ static void aclfile_follow(struct gf_worker *worker)
     if (is_aclfile_edited(worker, texts)) {
         struct gf_buf merged;
 
-        gf_baseline_add_users(&texts[LOG], gf_bytes_of(worker->settings.user));
+        gf_baseline_add_users(&texts[LOG], gf_history_skip(worker->settings.user));
         merged = baseline_merge(texts);
-        baseline_write(worker->server, worker->core->driver, &merged);
+        baseline_write(worker->server, worker->core->driver, &worker->settings, &merged);
     }
     for (enum origin origin = 0; origin < ORIGINS_COUNT; origin++)
         gf_buf_deinit(&texts[origin]);
@@ -245,7 +300,7 @@ void gf_baseline_file_follow(struct gf_worker *worker)
     if (worker->access.stored == 0) {
         struct gf_buf baseline = baseline_read(worker);
 
-        baseline_write(worker->server, worker->core->driver, &baseline);
+        baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
     }
 }
 
@@ -273,5 +328,5 @@ void gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_
     gf_baseline_add_users(&baseline, gf_bytes_of(settings->user));
     gf_baseline_add_passwords(&baseline, start);
     gf_baseline_add_passwords(&baseline, settings);
-    baseline_write(worker->server, worker->core->driver, &baseline);
+    baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
 }

@@ -1,11 +1,11 @@
 /* The file `access-baseline`: a node's configuration as it last saw it (users/baseline.h).
  *
- * It matters only beside the file `access`. Without a baseline, nothing counts as edited.
- * All calls block, and a failed write is logged.
+ * A node has one beside the file `access`, or in a cluster that may have users. Without it, nothing
+ * counts as edited. All calls block, and a failed write is logged.
  */
 #pragma once
 
-#include <stdbool.h>
+#include <stdint.h>
 
 struct gf_driver;
 struct gf_server;
@@ -18,7 +18,11 @@ int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
                           const struct gf_settings *logged);
 
 /* gf_baseline_file_renew - the log has all edits of this start. */
-void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver);
+void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver,
+                            const struct gf_settings *logged);
+
+/* gf_baseline_file_seen - how many marks the history had when the baseline last changed. */
+uint64_t gf_baseline_file_seen(const struct gf_worker *worker);
 
 /* gf_baseline_file_follow - logged values have changed, on the core that stores them. */
 void gf_baseline_file_follow(struct gf_worker *worker);

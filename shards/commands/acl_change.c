@@ -19,10 +19,11 @@
 #include "shards/requests/words.h"
 #include "shards/server.h"
 #include "shards/users/edit.h"
+#include "shards/users/history.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
 
-enum action { SET, REMOVE, LOAD };
+enum action { SET, REMOVE, LOAD, HISTORY };
 
 struct users_change {
     struct gf_fanout_command fanout; /* first */
@@ -32,6 +33,7 @@ struct users_change {
     uint32_t words_count;
     bool is_own; /* of a node (acl_edits.h), whose clients may have the new user already */
     struct gf_users_edit edit;
+    bool is_marked;   /* the answer to HISTORY */
     uint64_t version; /* of the settings; 0: nothing changes */
     uint64_t patient_until_ns;
 };
@@ -41,7 +43,8 @@ static const char *const option_names[] = {"user", "second-password", "requirepa
 /* How many of them change. */
 static uint32_t options_count(const struct users_change *it)
 {
-    if (it->edit.why.size > 0 || (it->action == REMOVE && it->edit.removed_count == 0))
+    if (it->edit.why.size > 0 || (it->action == REMOVE && it->edit.removed_count == 0) ||
+        (it->action == HISTORY && it->edit.setting.size == 0))
         return 0;
     return it->edit.clears_options ? GF_COUNT(option_names) : 1;
 }
@@ -63,6 +66,21 @@ static void change_apply(struct gf_worker *worker, const struct gf_change *base)
     gf_worker_apply_settings(worker);
 }
 
+static void history_run(struct users_change *it)
+{
+    struct gf_bytes rest = it->words[2];
+    struct gf_bytes verb = gf_text_cut(&rest, ' ');
+    struct gf_bytes mark = gf_text_cut(&rest, ' ');
+    uint64_t seen_count;
+
+    if (!it->edit.has_history || mark.size != GF_HISTORY_MARK_SIZE || !gf_user_name_is_valid(mark))
+        return;
+    if (gf_bytes_is(verb, "add"))
+        gf_users_edit_mark(&it->edit, mark);
+    else if (gf_bytes_parse_u64(rest, &seen_count))
+        it->is_marked = gf_history_has(it->edit.settings->user, mark.data, seen_count);
+}
+
 static void edit_run(struct gf_worker *keeper, struct users_change *it)
 {
     struct gf_driver *driver = keeper->core->driver;
@@ -74,12 +92,16 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     edit->registry = keeper->plugins->registry;
     edit->is_spread = keeper->directory != NULL;
     edit->is_own = it->is_own;
+    edit->has_history =
+        keeper->server->identity && gf_view_has_version(&keeper->view, GF_HISTORY_VERSION);
     if (!it->is_own)
         driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
     if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
         gf_buf_add_text(&edit->why, "only the leader can change the cluster's users");
     else if (it->action == REMOVE)
         gf_users_edit_remove(edit, it->words + 2, it->words_count - 2);
+    else if (it->action == HISTORY)
+        history_run(it);
     else if (keeper->server->identity && !keeper->settings.cluster_secret_file[0])
         gf_buf_add_text(&edit->why, "with users, all nodes need the same --cluster-secret-file");
     else if (it->action == SET)
@@ -142,6 +164,8 @@ static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
         gf_reply_error_format(reply, GF_MSG_PROTOCOL, gf_buf_bytes(&it->edit.why), GF_BYTES(""));
     else if (it->action == REMOVE)
         gf_reply_int(reply, it->edit.removed_count);
+    else if (it->action == HISTORY)
+        gf_reply_int(reply, it->is_marked);
     else
         gf_reply_ok(reply);
 }
@@ -179,6 +203,8 @@ static void change_start(struct gf_exec *x, enum action action)
     }
     gf_conn_log(conn, GF_INCIDENT_CONFIG_SET, "ran ACL %s", x->command->name);
     it = gf_container(gf_fanout_command_create(x, &change_kind), struct users_change, fanout);
+    if (is_own && action == REMOVE && !gf_user_name_is_valid(x->args->words[2]))
+        action = HISTORY;
     it->action = action;
     it->is_own = is_own;
     it->words = gf_words_copy(x->args->words, x->args->count);

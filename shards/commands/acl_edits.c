@@ -1,6 +1,8 @@
 /* A client inside the server, which sends CONFIG SET, ACL SETUSER and DELUSER. See acl_edits.h. */
 #include "shards/commands/acl_edits.h"
 
+#include <inttypes.h>
+
 #include "core/alloc.h"
 #include "core/text.h"
 #include "shards/caller/bridge.h"
@@ -11,6 +13,7 @@
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
 #include "shards/server.h"
+#include "shards/users/history.h"
 #include "shards/worker.h"
 
 #define LOOK_NS 2000000u
@@ -18,12 +21,17 @@
 #define FAILURES_PER_WARNING 40u
 #define HASH_OF_NO_PASSWORD "#0000000000000000000000000000000000000000000000000000000000000000"
 
+/* Of one edit. A single node has only MAKE. */
+enum step { ASK, MAKE, MARK };
+
 struct gf_acl_edits {
     struct gf_worker *worker;
     bool has_passwords;    /* they are still to be logged ... */
     struct gf_bytes users; /* ... and so is this rest of gf_server.edits */
     bool is_clearing;      /* the command under way empties the options: must_clear_options */
     bool has_cleared;
+    enum step step;
+    uint64_t seen_count; /* of the baseline at the start */
     uint32_t failures_count;
     struct gf_bridge bridge;
     struct gf_op wake;
@@ -104,6 +112,24 @@ static bool must_clear_options(const struct gf_acl_edits *it)
            !worker->settings.requirepass[0] && !worker->users.default_user->takes_any_password;
 }
 
+static void history_put(struct gf_chain *out, const struct gf_acl_edits *it)
+{
+    struct gf_bytes rest = it->users;
+    struct gf_history_mark mark = it->has_passwords
+                                      ? gf_history_mark_of_passwords(&it->worker->server->settings)
+                                      : gf_history_mark_of(gf_text_cut(&rest, '\t'));
+    struct gf_bytes words[3] = {GF_BYTES("ACL"), GF_BYTES("DELUSER")};
+    struct gf_buf text = {0};
+
+    if (it->step == ASK)
+        gf_text_format(&text, "has %s %" PRIu64, mark.text, it->seen_count);
+    else
+        gf_text_format(&text, "add %s", mark.text);
+    words[2] = gf_buf_bytes(&text);
+    gf_resp_put_request(out, words, GF_COUNT(words));
+    gf_buf_deinit(&text);
+}
+
 static void command_submit(struct gf_acl_edits *it)
 {
     struct gf_bytes rest = it->users;
@@ -112,7 +138,9 @@ static void command_submit(struct gf_acl_edits *it)
 
     GF_ASSERT(!is_done(it));
     it->is_clearing = must_clear_options(it);
-    if (it->has_passwords)
+    if (it->step != MAKE)
+        history_put(&out, it);
+    else if (it->has_passwords)
         passwords_put(&out, &it->worker->server->settings);
     else
         user_put(&out, &it->worker->users, gf_text_cut(&rest, '\t'), it->is_clearing);
@@ -176,13 +204,21 @@ static void look_fired(struct gf_timer *timer)
     struct gf_worker *worker = it->worker;
 
     if (is_current(it) || (it->compared != gf_access_digest(worker) && are_edits_logged(worker))) {
-        gf_baseline_file_renew(worker->server, worker->core->driver);
+        gf_baseline_file_renew(worker->server, worker->core->driver, &worker->settings);
         if (atomic_load(&worker->server->stopping) == 0)
             gf_change_start(worker, &it->end);
     } else if (atomic_load(&worker->server->stopping) == 0) {
         it->compared = gf_access_digest(worker);
         gf_timer_start(worker->core, timer, LOOK_NS);
     }
+}
+
+static void edit_pop(struct gf_acl_edits *it)
+{
+    if (!it->has_passwords)
+        (void)gf_text_cut(&it->users, '\t');
+    it->has_passwords = false;
+    it->step = it->worker->server->identity ? ASK : MAKE;
 }
 
 /* Returns whether the next command can follow. */
@@ -195,12 +231,14 @@ static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
                         (int)reply.size - 2, reply.data);
         return false;
     }
-    if (it->has_passwords)
-        it->has_passwords = false;
-    else if (it->is_clearing)
+    if (it->step == ASK && !gf_text_take(&reply, ":1"))
+        it->step = MAKE;
+    else if (it->step == MAKE && it->is_clearing)
         it->has_cleared = true;
+    else if (it->step == MAKE && it->worker->server->identity)
+        it->step = MARK;
     else
-        (void)gf_text_cut(&it->users, '\t');
+        edit_pop(it);
     if (!is_done(it))
         return true;
     it->answered_ns = it->worker->core->now_ns;
@@ -255,6 +293,8 @@ void gf_acl_edits_init(struct gf_worker *worker)
         .worker = worker,
         .has_passwords = worker->server->edits.has_passwords,
         .users = gf_buf_bytes(&worker->server->edits.users),
+        .step = worker->server->identity ? ASK : MAKE,
+        .seen_count = gf_baseline_file_seen(worker),
         .wake.done = bridge_woken,
         .rest.fired = rest_fired,
         .look.fired = look_fired,

@@ -4,6 +4,12 @@
  * one at a time. Once this node has applied them, it renews the baseline, and all cores go by the
  * log again.
  *
+ * In a cluster, it first asks whether another node has made the edit, and afterwards marks it
+ * (users/history.h). Both are an ACL DELUSER with a name that no user can have, so an older leader
+ * answers 0:
+ *
+ *     "has MARK SEEN-COUNT"    "add MARK"
+ *
  * Failure: a command is repeated until it succeeds, as after LOADING or without a leader.
  *
  * On close: the baseline stays, so the next start finds the edits that the log still lacks.

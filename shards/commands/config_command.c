@@ -35,6 +35,7 @@
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/settings/scope.h"
+#include "shards/users/history.h"
 #include "shards/worker.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
@@ -542,7 +543,7 @@ static void config_rewrite(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_CONFIG_NO_FILE);
         return;
     }
-    if (settings.user[0] && !settings.aclfile[0])
+    if (gf_history_skip(settings.user).size > 0 && !settings.aclfile[0])
         gf_users_format(&worker->users, "", "\t", &users);
     gf_buf_add(&users, GF_BYTES("\0"));
     settings.user = users.data;

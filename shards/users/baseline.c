@@ -6,6 +6,7 @@
 #include "core/hash.h"
 #include "core/text.h"
 #include "shards/settings/settings.h"
+#include "shards/users/history.h"
 #include "shards/users/table.h"
 
 static struct gf_bytes name_of(struct gf_bytes entry)
@@ -71,12 +72,10 @@ static void entry_add(struct gf_buf *entries, struct gf_bytes entry)
     gf_buf_add_text(entries, "\t");
 }
 
-static void edit_add(struct gf_baseline_edits *edits, const struct gf_settings *logged,
-                     struct gf_bytes entry)
+static bool is_taken(struct gf_bytes baseline, const struct gf_settings *logged,
+                     struct gf_history_mark mark)
 {
-    if (!gf_bytes_equal(rules_of(entry),
-                        rules_of(gf_users_entry_find(logged->user, name_of(entry)))))
-        entry_add(&edits->users, entry);
+    return gf_history_has(logged->user, mark.text, gf_history_seen_by(baseline));
 }
 
 static bool default_takes_any_password(const struct gf_settings *settings)
@@ -104,24 +103,26 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
     struct gf_buf line = {0};
 
     gf_baseline_add_passwords(&line, own);
-    ret_edits->has_passwords =
-        is_new(baseline, &line) && passwords_digest(own) != passwords_digest(logged);
+    ret_edits->has_passwords = is_new(baseline, &line) &&
+                               passwords_digest(own) != passwords_digest(logged) &&
+                               !is_taken(baseline, logged, gf_history_mark_of_passwords(own));
     for (struct gf_bytes rest = gf_bytes_of(own->user); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
 
         gf_baseline_add_users(&line, entry);
-        if (!is_new(baseline, &line))
+        if (!is_new(baseline, &line) || is_taken(baseline, logged, gf_history_mark_of(entry)))
             continue;
-        edit_add(ret_edits, logged, entry);
+        entry_add(&ret_edits->users, entry);
         if (gf_bytes_equal(name_of(entry), GF_BYTES("default")) && needs_option_back(own, logged))
             ret_edits->has_passwords = true;
     }
     (void)gf_users_update(&users, own); /* they always include `default` */
-    while (baseline.size > 0) {
-        struct gf_bytes name = name_of(gf_text_cut(&baseline, '\n'));
+    for (struct gf_bytes rest = baseline; rest.size > 0;) {
+        struct gf_bytes name = name_of(gf_text_cut(&rest, '\n'));
 
-        if (name.size > 0 && !gf_users_find(&users, name))
-            edit_add(ret_edits, logged, name);
+        if (name.size > 0 && !gf_users_find(&users, name) &&
+            !is_taken(baseline, logged, gf_history_mark_of(name)))
+            entry_add(&ret_edits->users, name);
     }
     gf_users_deinit(&users);
 }

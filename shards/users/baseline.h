@@ -27,8 +27,8 @@ static inline bool gf_baseline_has_edits(const struct gf_baseline_edits *edits)
 void gf_baseline_add_users(struct gf_buf *baseline, struct gf_bytes entries);
 void gf_baseline_add_passwords(struct gf_buf *baseline, const struct gf_settings *settings);
 
-/* gf_baseline_compare - finds the edits of `own` that `logged` lacks. The loss of a line or of an
- * option is no edit if it would open the user `default`. */
+/* gf_baseline_compare - finds the edits of `own` that the history of `logged` lacks. The loss of a
+ * line or of an option is no edit if it would open the user `default`. */
 void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own,
                          const struct gf_settings *logged, struct gf_baseline_edits *ret_edits);
 

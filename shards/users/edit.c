@@ -7,6 +7,7 @@
 #include "core/text.h"
 #include "shards/settings/settings.h"
 #include "shards/settings/word_list.h"
+#include "shards/users/history.h"
 
 #define TOO_LARGE "the rules of all users together would exceed 1 MB"
 
@@ -48,7 +49,7 @@ static void user_add(struct gf_users_edit *edit, const struct gf_user *user)
 /* An entry keeps its place, so that little of the setting changes (settings/splice.h). */
 static void user_put(struct gf_users_edit *edit, const struct gf_user *user)
 {
-    struct gf_bytes rest = gf_bytes_of(edit->settings->user);
+    struct gf_bytes rest = gf_history_skip(edit->settings->user);
     struct gf_bytes front = gf_text_head(rest, 0);
 
     while (rest.size > 0) {
@@ -62,11 +63,12 @@ static void user_put(struct gf_users_edit *edit, const struct gf_user *user)
     gf_users_entry_format(user, &edit->setting);
     gf_buf_add(&edit->setting, rest);
     size_check(edit);
+    gf_history_prepend(edit->settings->user, GF_BYTES(""), &edit->setting);
 }
 
 void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
 {
-    for (struct gf_bytes rest = gf_bytes_of(edit->settings->user); rest.size > 0;) {
+    for (struct gf_bytes rest = gf_history_skip(edit->settings->user); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
         struct gf_bytes rules = entry;
         struct gf_bytes name = gf_text_cut(&rules, ' ');
@@ -80,6 +82,14 @@ void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *nam
         gf_buf_add(&edit->setting, entry);
         gf_buf_add_text(&edit->setting, "\t");
     }
+    gf_history_prepend(edit->settings->user, GF_BYTES(""), &edit->setting);
+}
+
+void gf_users_edit_mark(struct gf_users_edit *edit, struct gf_bytes mark)
+{
+    GF_ASSERT(edit->has_history);
+    gf_buf_add(&edit->setting, gf_history_skip(edit->settings->user));
+    gf_history_prepend(edit->settings->user, mark, &edit->setting);
 }
 
 static bool differs_from_options(const struct gf_users_edit *edit, const struct gf_user *user)
@@ -253,6 +263,20 @@ static void lines_add(struct gf_users_edit *edit, const char *source, struct gf_
     gf_buf_deinit(&ids);
 }
 
+/* All former users are marked as gone, and then those of the file with their lines. */
+static void load_mark(struct gf_users_edit *edit)
+{
+    struct gf_buf marks = {0};
+
+    for (uint32_t i = 0; i < edit->users->count; i++)
+        gf_buf_add_text(&marks,
+                        gf_history_mark_of(gf_bytes_of(edit->users->by_name[i]->name)).text);
+    for (struct gf_bytes rest = gf_buf_bytes(&edit->setting); rest.size > 0;)
+        gf_buf_add_text(&marks, gf_history_mark_of(gf_text_cut(&rest, '\t')).text);
+    gf_history_prepend(edit->settings->user, gf_buf_bytes(&marks), &edit->setting);
+    gf_buf_deinit(&marks);
+}
+
 void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver)
 {
     const char *path = edit->settings->aclfile;
@@ -268,6 +292,8 @@ void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver)
         data[i] = data[i] == '\t' ? ' ' : data[i];
     lines_add(edit, path, gf_settings_skip_bom((struct gf_bytes){.data = data, .size = size}));
     gf_free(GF_MEMORY_OTHER, data);
+    if (edit->has_history)
+        load_mark(edit);
 }
 
 static void option_add(struct gf_users_edit *edit)

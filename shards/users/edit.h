@@ -11,9 +11,10 @@ struct gf_users_edit {
     const struct gf_settings *start_settings; /* for gf_users_edit_set */
     const struct gf_users *users;             /* those of the settings; none at the start */
     const struct gf_registry *registry;
-    uint64_t salt;  /* for the ids of new users; 0 at the start, so that all nodes agree */
-    bool is_spread; /* other nodes take the result, and their requirepass may differ */
-    bool is_own;    /* a node sends a line of its configuration (commands/acl_edits.h) */
+    uint64_t salt;    /* for the ids of new users; 0 at the start, so that all nodes agree */
+    bool is_spread;   /* other nodes take the result, and their requirepass may differ */
+    bool is_own;      /* a node sends a line of its configuration (commands/acl_edits.h) */
+    bool has_history; /* a cluster that keeps one (history.h) */
 
     /* The result. */
     struct gf_buf setting;
@@ -25,6 +26,9 @@ struct gf_users_edit {
 /* gf_users_edit_set - a name and its rules. gf_users_edit_remove - names. */
 void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words, uint32_t count);
 void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count);
+
+/* gf_users_edit_mark - only the history grows. */
+void gf_users_edit_mark(struct gf_users_edit *edit, struct gf_bytes mark);
 
 /* gf_users_edit_load - all users are replaced by those of `aclfile`. It blocks. */
 void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver);

@@ -8,6 +8,7 @@
 #include "core/hash.h"
 #include "core/text.h"
 #include "shards/settings/settings.h"
+#include "shards/users/history.h"
 
 #define AS_STORED ((struct gf_rule_context){0})
 
@@ -185,7 +186,7 @@ bool gf_users_update(struct gf_users *users, const struct gf_settings *settings)
         size += sizeof(*next.by_name);
     next.by_name = gf_alloc_zero(GF_MEMORY_OTHER, size);
     next.by_name[next.count++] = next.default_user = gf_users_make_default(settings);
-    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
+    for (struct gf_bytes rest = gf_history_skip(settings->user); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
 
         if (!gf_bytes_equal(entry_name(entry), GF_BYTES("default")))

@@ -159,6 +159,67 @@ class Stored(Case):
                 self.assertTrue(eventually(lambda: working()[2] == {"b"}, 30))
                 self.assertEqual(working()[:2], [{"c"}, {"c"}])
 
+    def start_edited(self, node):
+        """One more line makes sure that the node tells when its edits are done."""
+        self.file.write_text(f"{self.file.read_text()}\nuser {os.urandom(8).hex()}\n")
+        node.start()
+        node.wait_log("of the configuration are stored")
+
+    def test_no_node_repeats_an_edit_of_the_config_file(self):
+        def expect(*words):
+            self.assertTrue(eventually(lambda: words == tuple(
+                "".join(word for word in "abc" if any(admits(node, name, word) for node in cluster if node.runs()))
+                for name in ("app", "gone", "new")), 30), words)
+
+        def order(node, line):
+            self.assertTrue(eventually(lambda: not node.call(*line.split()).is_error(), 30))
+
+        for kind in Cluster, Spread:
+            self.file.write_text("user app on >a\nuser gone on >a")
+            with self.subTest(kind), kind("--config", self.file, "--partitions", 4, secret=True) as cluster:
+                first, running, absent = cluster
+                cluster.wait_ready()
+                self.file.write_text("user app on >b\nuser new on >b")
+                absent.kill()
+                first.kill()
+                self.start_edited(first)
+                expect("b", "", "b")
+                for line in "SETUSER app resetpass >c", "SETUSER gone on >c", "DELUSER new":
+                    order(first, "ACL " + line)
+                self.start_edited(absent)
+                running.kill()
+                self.start_edited(running)
+                expect("c", "c", "")
+                order(first, "CONFIG REWRITE")   # so the same line is a new edit
+                first.kill()
+                self.start_edited(first)
+                self.file.write_text("user app on >b")
+                first.kill()
+                self.start_edited(first)
+                expect("b", "", "")
+
+    def test_no_node_repeats_an_edit_of_requirepass(self):
+        def use(word):
+            self.assertTrue(eventually(lambda: all(admits(node, word) for node in cluster), 30), word)
+            for node in cluster:
+                node.password = word
+
+        def restart(node, word):
+            node.kill()
+            node.password = None
+            self.start_edited(node)
+            use(word)
+
+        self.file.touch()
+        cluster = self.enterContext(Cluster("--config", self.file, "--partitions", 1, secret=True))
+        cluster.wait_ready()
+        self.file.write_text("requirepass b")
+        for node, ordered, word in (cluster[1], "a", "b"), (cluster[2], "c", "c"):
+            self.assertTrue(eventually(lambda: cluster[0].call("CONFIG", "SET", "requirepass", ordered) == OK, 30))
+            self.assertTrue(eventually(lambda: all(any(Path(it.directory).rglob("access")) for it in cluster), 30))
+            use(ordered)
+            restart(node, word)
+
     def test_a_long_index_is_stored_after_a_rewrite_without_any(self):
         self.start("--durability", "sync")
         for line in "FT.CREATE short SCHEMA n TEXT", "FT.DROPINDEX short", "BGREWRITEAOF":
