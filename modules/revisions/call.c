@@ -2,6 +2,7 @@
 #include "modules/revisions/call.h"
 
 #include "modules/revisions/type.h"
+#include "modules/store.h"
 
 #define SIZE_DEFAULT (32u << 20)
 #define HISTORY_DEFAULT (4u << 20)
@@ -98,15 +99,42 @@ static uint64_t trim_steps(const struct gf_exec *x, const struct gf_rev_tree *tr
 
 /* ---- the beginning --------------------------------------------------------------------------- */
 
-/* A later tree in this partition starts above the revisions and lease ids of this one. */
+/* Of its revisions and lease ids, as a revision. */
+static uint64_t highest_of(const struct gf_rev_tree *tree)
+{
+    const struct gf_rev_head *head = &tree->head;
+
+    return head->revision + GF_REV_LEASE_OFFSET > head->last_lease
+               ? head->revision
+               : head->last_lease - GF_REV_LEASE_OFFSET;
+}
+
+/* The revision above which 1/divisor of those from now on is left. It rises with the clock, so
+ * trees that start just below it stay below it. */
+static uint64_t horizon_of(const struct gf_exec *x, uint64_t divisor)
+{
+    return GF_REV_SKIP_MAX - GF_REV_SKIP_MAX / divisor + x->now_ms * 1000 / divisor;
+}
+
+/* A replay asks nobody before it stores, and must take what its log has. */
+bool gf_rev_admit(struct gf_exec *x, const struct gf_value *value)
+{
+    if (value->type != GF_TYPE_REVISIONS || !(x->events->wanted & GF_EVENTS_STORE) ||
+        highest_of(value->pointer) < horizon_of(x, 2))
+        return true;
+    gf_reply_error_text(x->reply,
+                        "ERR the tree's revisions are decades ahead of the server's time. "
+                        "Copy its paths into a new tree");
+    return false;
+}
+
+/* A later tree in this partition starts above the revisions and lease ids of this one. But a log
+ * may hold a tree that would leave too few for the others. */
 static void highest_note(const struct gf_rev_call *call)
 {
-    const struct gf_rev_head *head = &call->tree->head;
-    uint64_t highest = head->revision + GF_REV_LEASE_OFFSET > head->last_lease
-                           ? head->revision
-                           : head->last_lease - GF_REV_LEASE_OFFSET;
+    uint64_t highest = highest_of(call->tree);
 
-    if (highest > call->x->strict->highest && highest < GF_REV_SKIP_MAX)
+    if (highest > call->x->strict->highest && highest < horizon_of(call->x, 4))
         call->x->strict->highest = highest;
 }
 

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """However an older tree comes under a key, it gives no token and no lease id out twice."""
 
+import ctypes
+
 import backup_cuts
 from cluster_nodes import Cluster
 from spread_nodes import Spread
@@ -15,6 +17,20 @@ WAYS = [(["RENAME tree a"], ["RENAME a tree"]), (["RENAME tree b"], ["RENAME b t
         (["RENAME tree {tree}"], ["RENAME {tree} tree"]), (["COPY tree c REPLACE"], ["COPY c tree REPLACE"]),
         (["MOVE tree 1"], ["DEL tree", "SELECT 1", "MOVE tree 0"]),
         (["SWAPDB 0 2", "DEL tree"], ["SWAPDB 0 2"])]
+
+
+def empty_tree(dump, revision, last_lease):
+    """A payload with the type and the version of another."""
+    body = bytearray([dump[0], 0])
+    for number in 1, revision, revision, last_lease, 1 << 20, 1 << 20, 0:
+        while number >= 0x80:
+            body.append(number & 0x7f | 0x80)
+            number >>= 7
+        body.append(number)
+    body = bytes(body) + dump[-10:-8]
+    checksum = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+    checksum.restype = ctypes.c_uint64
+    return body + checksum(body, ctypes.c_size_t(len(body))).to_bytes(8, "little")
 
 
 class Rewinds(backup_cuts.Case):
@@ -83,6 +99,18 @@ class Rewinds(backup_cuts.Case):
         reply = node.call("REV.BUMP", "{tree}other", "TO", 6007199254740991)
         self.use(node)
         self.assertIn(b"cannot skip", reply.value)
+
+    def test_a_restore_does_not_use_up_the_numbers_of_other_trees(self):
+        node = self.single()
+        now, dump = self.ask(node, "REV.SET first /a v"), self.ask(node, "DUMP first")
+        for numbers in (6007199254740991, 1), (1, 2**53 - 1):
+            reply = node.call("RESTORE", "{tree}other", 0, empty_tree(dump, *numbers), "REPLACE")
+            self.ask(node, "REV.GET {tree}other /a", "DEL tree")
+            self.use(node)
+            self.assertIn(b"decades ahead", reply.value)
+        ahead = now + 10 * 365 * 86400 * 10**6      # as after a wrong clock
+        self.ask(node, ("RESTORE", "tree", 0, empty_tree(dump, ahead, 1), "REPLACE"))
+        self.check_ways(node)
 
     def test_a_read_that_hands_a_lock_over(self):
         node = self.single()
