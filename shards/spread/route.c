@@ -371,6 +371,14 @@ static enum gf_admission_verdict script_forward(const struct request *r,
     return GF_ADMIT_PASSED;
 }
 
+/* A caching client's reads and writes must share a relay with its listeners (listeners.h). Those of
+ * a forwarded script on a third node would not. */
+static bool must_stay(const struct gf_conn *conn, const struct gf_eval *script)
+{
+    return conn->tracking &&
+           !gf_program_is_proven(script->program, conn->worker->plugins->registry);
+}
+
 enum gf_script_place gf_spread_place_script(struct gf_conn *conn, const struct gf_eval *script)
 {
     struct request r = {conn, script->command, script->words, script->words_count};
@@ -383,8 +391,11 @@ enum gf_script_place gf_spread_place_script(struct gf_conn *conn, const struct g
         verdict = not_here(&r, &where);
     else if (conn->tracking)
         gf_listeners_renew(conn);
-    if (verdict == GF_ADMIT_GO && gf_where_is_away(&where, conn->worker))
+    if (verdict == GF_ADMIT_GO && gf_where_is_away(&where, conn->worker)) {
+        if (must_stay(conn, script))
+            return GF_SCRIPT_OVER_NODES;
         verdict = script_forward(&r, script, where.node);
+    }
     if (verdict != GF_ADMIT_GO)
         return verdict == GF_ADMIT_LATER ? GF_SCRIPT_LATER : GF_SCRIPT_PASSED;
     return where.is_several || may_roam(conn->worker, script) ? GF_SCRIPT_OVER_NODES

@@ -15,13 +15,15 @@ from support.server import PATIENCE                   # noqa: E402
 
 ELECTION_MS = 3000
 SET_BOTH = "redis.call('SET',KEYS[1],1) return redis.call('SET',KEYS[2],1)"
+SET_UNDECLARED = SET_BOTH.replace("KEYS", "ARGV")
 
 # Requests, the reply that tells of the write, and the keys that it has changed.
 WRITES = [("SET <a> 1", "+OK", "a"),
           ("MSET <a> 1 <b> 1", "+OK", "ab"),
           ("SET <a> 1\nSTRLEN <b>\nSTRLEN <c>", "+OK", "a"),
           ("MULTI\nINCR <a>\nINCR <b>\nEXEC", ":1\r\n:1", "ab"),
-          (f'EVAL "{SET_BOTH}" 2 <a> <b>', "+OK", "ab")]
+          (f'EVAL "{SET_BOTH}" 2 <a> <b>', "+OK", "ab"),
+          (f'EVAL "{SET_UNDECLARED}" 1 <c> <a> <b>', "+OK", "ab")]
 
 
 def exchange(sock, requests, mark):
@@ -67,6 +69,18 @@ class OwnWrites(unittest.TestCase):
         cluster = self.enterContext(Spread(copies_count=copies_count, partitions=8, cores=(2, 1, 2), election_ms=ELECTION_MS))
         cluster.wait_settled()
         self.check(cluster[0])
+        self.check_third_node(cluster)
+
+    def check_third_node(self, cluster):
+        """A script declares a key of the second node, and uses one of the third."""
+        declared, key = (cluster.key_on(node) for node in cluster[1:])
+        script = f'EVAL "return redis.call(unpack(ARGV))" 1 {declared}'
+        for _ in range(8):      # connections, so that each core gets some
+            sock = self.enterContext(socket.create_connection(("127.0.0.1", cluster[0].port), 30 * PATIENCE))
+            exchange(sock, "HELLO 3\nCLIENT TRACKING ON", "+OK")
+            for reader in "", script:
+                exchange(sock, f"{reader} GET {key}\nECHO read", "read")
+                self.assertIn("invalidate", exchange(sock, f"{script} SET {key} 1", "+OK"), reader)
 
     def test_spread_cache(self):
         self.check_spread(1)
