@@ -124,6 +124,21 @@ static bool must_serve_waiters(const struct gf_worker *worker, const struct gf_j
     return readied != worker->waiting.readied && !(job->is_hot && waits_for_disk);
 }
 
+static void time_begin(struct gf_batch *batch)
+{
+    batch->now_us = batch->hold.worker->core->wall_us;
+    batch->hold.slice.now_ms = gf_batch_clock_ms(batch);
+}
+
+enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch)
+{
+    enum gf_txn_verdict verdict = gf_hold_want_token(&batch->hold);
+
+    gf_core_read_clocks(batch->hold.worker->core); /* the last holder may be on another core */
+    time_begin(batch);
+    return verdict;
+}
+
 static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 {
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
@@ -164,8 +179,10 @@ static void jobs_run(struct gf_batch *batch)
         bool goes_on;
 
         hold->may_restart = true;
-        batch->now_us = worker->core->wall_us;
-        hold->slice.now_ms = gf_batch_clock_ms(batch);
+        time_begin(batch);
+        job->wants_token |= gf_job_is_timed(worker, job);
+        if (verdict == GF_TXN_GO && job->wants_token && !worker->directory)
+            verdict = gf_batch_want_token(batch);
         if (verdict == GF_TXN_GO)
             verdict = job_run(batch, job);
         if (verdict == GF_TXN_RESTART)

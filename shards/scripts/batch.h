@@ -30,5 +30,8 @@ struct gf_batch {
 /* gf_batch_submit - on the core's stack. The job may be finished within this call. */
 void gf_batch_submit(struct gf_worker *worker, struct gf_job *job);
 
+/* gf_batch_want_token - gf_hold_want_token, before the job has used a key. Its time begins then. */
+enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch);
+
 /* gf_batch_clock_ms - the present time for its job (map/source_clock.h). */
 uint64_t gf_batch_clock_ms(const struct gf_batch *batch);

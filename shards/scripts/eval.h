@@ -18,6 +18,7 @@ enum gf_habit {
     GF_HABIT_WRITES = 1u << 0, /* a run that wrote has come to its end                */
     GF_HABIT_ROAMS = 1u << 1,  /* a run used an undeclared key, outside its tag       */
     GF_HABIT_QUICK = 1u << 2,  /* the last run was over in a few slices               */
+    GF_HABIT_TIMED = 1u << 3,  /* a run has called TIME                               */
 };
 
 struct gf_eval {

@@ -117,7 +117,7 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
     struct gf_transaction *transaction = job->transaction;
     struct gf_hold *hold = &batch->hold;
     enum gf_txn_verdict verdict =
-        job->roams && !job->is_over_nodes ? gf_hold_want_token(hold) : GF_TXN_GO;
+        job->roams && !job->is_over_nodes ? gf_batch_want_token(batch) : GF_TXN_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
     bool admitted = exec_has_room(hold->worker, transaction);
     bool is_fenced = false;

@@ -180,6 +180,18 @@ enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf
     return GF_TXN_GO;
 }
 
+/* A script that turns out to be timed begins again, if it still can. */
+static enum gf_txn_verdict time_note(const struct gf_eval_run *run)
+{
+    const struct gf_batch *batch = run->batch;
+
+    gf_eval_learn(run->script, GF_HABIT_TIMED);
+    return batch->hold.may_restart && !batch->job->wants_token &&
+                   gf_job_is_timed(batch->hold.worker, batch->job)
+               ? GF_TXN_RESTART
+               : GF_TXN_GO;
+}
+
 static enum gf_txn_verdict call_run(struct gf_eval_run *run, struct gf_call *call)
 {
     struct gf_batch *batch = run->batch;
@@ -190,6 +202,8 @@ static enum gf_txn_verdict call_run(struct gf_eval_run *run, struct gf_call *cal
     if (call->command->traits & GF_COMPOUND) /* it gets its keys before it has an effect */
         return gf_call_on_conn(batch, call, gf_call_conn(batch, call));
     verdict = at_home ? gf_eval_before_call(run, call) : gf_call_on_keys(batch, call);
+    if (verdict == GF_TXN_GO && at_home && strcmp(call->command->name, "TIME") == 0)
+        verdict = time_note(run);
     if (verdict != GF_TXN_GO)
         return verdict;
     if (at_home) {

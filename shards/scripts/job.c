@@ -50,6 +50,13 @@ void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
         gf_request_ran(worker, job->request);
 }
 
+/* In a spread cluster, only a job over nodes can have the cluster's token. */
+bool gf_job_is_timed(const struct gf_worker *worker, const struct gf_job *job)
+{
+    return job->script.program && (gf_eval_habits(&job->script) & GF_HABIT_TIMED) &&
+           (job->is_over_nodes || !worker->directory) && gf_eval_needs_token(worker, &job->script);
+}
+
 struct gf_call gf_job_call(const struct gf_job *job)
 {
     struct gf_request *request = job->request;

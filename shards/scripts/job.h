@@ -27,11 +27,11 @@ struct gf_job {
     bool shares;                        /* it needs other cores, and is known to be quick  */
     bool roams;                         /* it is known to use undeclared keys anywhere     */
     bool is_hot;                        /* it has no script (hot_job.c) */
+    bool wants_token;                   /* before it begins; over nodes, the cluster's */
     struct gf_hot_note hot;
 
     /* In a spread cluster (over_nodes.h). */
     bool is_over_nodes;
-    bool wants_token; /* an earlier run or attempt has needed the cluster's token */
     bool is_in_doubt; /* its write may have happened, so its reply is cut */
     uint32_t losses_count;
     void (*ended)(void *owner); /* at home, in the end; or NULL */
@@ -55,6 +55,10 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
 /* gf_job_add_tag - one more key, which stands for the script's hash tag, if it has one and may
  * write. So two scripts of one tag never come to want each other's keys. */
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);
+
+/* gf_job_is_timed - its script reads the time, and may use undeclared keys. It gets the token
+ * before its time, or another script could stamp such a key with a later one. */
+bool gf_job_is_timed(const struct gf_worker *worker, const struct gf_job *job);
 
 /* gf_job_call - the job's own command, as a call. */
 struct gf_call gf_job_call(const struct gf_job *job);

@@ -437,6 +437,20 @@ class Time(Case):
         go_on()
         self.assertEqual(plain(script.read()), [0, 1, [b"k"], 1, 1])
 
+    def test_a_rate_limiter_finds_no_later_time_in_an_undeclared_key(self):
+        text = """local time = redis.call('time')
+            local now = time[1] * 1e6 + time[2]
+            if ARGV[1] then gate(ARGV[1]) end
+            return now - (redis.call('getset', 'stamp', string.format('%d', now)) or 0)"""
+        for _ in "new", "known":
+            first, go_on = self.gated(text)
+            second, third = self.sent("EVAL", GATE + text, 0), self.connect(timeout=60)
+            third.pipeline([("MULTI",), ("EVAL", GATE + text, 0)])
+            third.send("EXEC")
+            self.let_time_pass()
+            go_on()
+            self.assertGreaterEqual(min(first.read().value, second.read().value, *plain(third.read())), 0)
+
     def test_the_expiry_cycle_spares_a_key_that_was_got_late(self):
         script, go_on = self.gated("""gate(ARGV[1]) redis.call('set', 'late', 'v', 'px', 1)
             gate('written') return redis.call('exists', 'late', 'later')""")
