@@ -451,6 +451,7 @@ gf_library(shards
   placement/cluster_map.c
   placement/cuts.c
   placement/directory.c
+  placement/losses.c
   placement/majority.c
   placement/planner.c
   placement/planner_copies.c

@@ -6,7 +6,9 @@
 #include "modules/trait.h"
 #include "shards/messages/publish.h"
 #include "shards/messages/pubsub.h"
+#include "shards/nodes/lines.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/losses.h"
 #include "shards/relay/circuit.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
@@ -270,15 +272,29 @@ static void outlet_tick(struct gf_outlet *outlet, uint16_t node)
         outlet_open(outlet, node);
 }
 
-/* Nobody sends to a node that the map lacks, and the node may never see that map. */
-static bool may_be_given_up(const struct gf_worker *worker)
+/* Nobody sends to a node that the map lacks, and the node may never see that map. The others wait
+ * for a busy node, unless it is cut off too. The map of its next lease tells which it was. */
+static bool may_be_given_up(struct gf_worker *worker)
 {
     const struct gf_directory *directory = worker->directory;
+    struct gf_spread *spread = worker->spread;
     uint64_t margin_ns = gf_directory_timeouts_ns(worker, GF_SILENCE_TIMEOUTS / 2);
+    uint64_t now_ns = worker->core->now_ns, version = spread->lapsed_version;
 
-    return directory->lease_end_ns != 0 &&
-           (directory->self == GF_NO_NODE ||
-            worker->core->now_ns > directory->lease_end_ns + margin_ns);
+    if (directory->lease_end_ns == 0 || directory->self == GF_NO_NODE)
+        return directory->lease_end_ns != 0;
+    if (now_ns < directory->lease_end_ns) {
+        spread->lapsed_version = 0;
+        return version != 0 && !gf_losses_have_spared(&directory->map, directory->self, version);
+    }
+    if (gf_lines_excuse(worker, &directory->map.nodes[directory->self], directory->lease_end_ns))
+        spread->busy_ns = now_ns;
+    if (now_ns <= directory->lease_end_ns + margin_ns)
+        return false;
+    if (now_ns > spread->busy_ns + margin_ns)
+        return true;
+    spread->lapsed_version = version != 0 ? version : directory->map.version;
+    return false;
 }
 
 void gf_events_tick(struct gf_worker *worker)

@@ -4,28 +4,17 @@
 #include "shards/clients/conn_log.h"
 #include "shards/messages/pubsub.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/losses.h"
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
-/* With copies a partition has failed over; in a cache one has begun empty. */
-static bool has_loss_after(const struct gf_cluster_map *map, uint64_t version)
-{
-    for (uint32_t id = 0; id < map->partitions_count && map->copies_count == 0; id++) {
-        if (map->partitions[id].came_by == 0 && map->partitions[id].since > version)
-            return true;
-    }
-    return map->loss_version > version;
-}
-
-/* The bare pattern "*" asks for no events in particular. */
 static bool is_for_events(const struct gf_channel *channel)
 {
     struct gf_bytes prefix = GF_BYTES("__key"), name = channel->name;
 
     for (size_t i = 0; i < prefix.size && i < name.size; i++) {
         if (name.data[i] != prefix.data[i])
-            return channel->kind == GF_SUBSCRIPTION_PATTERN && name.size > 1 &&
-                   strchr("*?[\\", name.data[i]);
+            return channel->kind == GF_SUBSCRIPTION_PATTERN && strchr("*?[\\", name.data[i]);
     }
     return name.size > prefix.size;
 }
@@ -63,6 +52,6 @@ void gf_missed_events_look(struct gf_worker *worker)
     uint64_t seen = worker->spread->map_version;
 
     worker->spread->map_version = map->version;
-    if (seen != 0 && worker->settings.notify_keyspace_events[0] && has_loss_after(map, seen))
+    if (seen != 0 && worker->settings.notify_keyspace_events[0] && gf_losses_any_after(map, seen))
         subscribers_close(worker);
 }

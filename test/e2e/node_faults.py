@@ -66,6 +66,8 @@ class Busy:
             node.wait_log("the beacon is connected", len(self.cluster.nodes) - 1)
         busy = self.busy_node()
         other = self.cluster.others(busy)[-1]
+        subscriber = self.enterContext(busy.client(120))
+        subscriber.call("SUBSCRIBE", "news")
         with busy.client(120) as spinner, other.client(120) as writer:
             writes = [("SET", key, key) for key in KEYS]
             writer.pipeline(writes)
@@ -74,6 +76,8 @@ class Busy:
             self.assertEqual(spinner.read(), resp.OK)
         self.settle()
         self.check_keys()
+        other.call("PUBLISH", "news", "back")
+        self.assertEqual(resp.plain(subscriber.read())[-1], b"back")
         for node in self.cluster:
             self.assertNotIn(f"{busy.name} is lost", node.log())
 

@@ -15,9 +15,9 @@ UNTIL_LOST = "redis.call('append', KEYS[1], 'x') redis.log(3, 'has written') whi
 
 
 class Losses(unittest.TestCase):
-    def start(self, copies_count):
+    def start(self, copies_count, **options):
         cluster = self.enterContext(Spread("--notify-keyspace-events", "Exe", cores=(2, 1, 1), partitions=8,
-                                           copies_count=copies_count))
+                                           copies_count=copies_count, **options))
         cluster.wait_settled()
         return cluster
 
@@ -28,7 +28,8 @@ class Losses(unittest.TestCase):
 
     def check_subscribers(self, cluster):
         told = [self.subscriber(node, *words) for node in cluster[:2] for words in (
-            ("SUBSCRIBE", "__keyevent@0__:expired"), ("PSUBSCRIBE", "__key*"), ("PSUBSCRIBE", "*:expired"))]
+            ("SUBSCRIBE", "__keyevent@0__:expired"), ("PSUBSCRIBE", "__key*"), ("PSUBSCRIBE", "*:expired"),
+            ("PSUBSCRIBE", "*"))]
         other = self.subscriber(cluster[0], "SUBSCRIBE", "news")
         cluster[2].kill()
         self.assertTrue(all(client.is_closed(60) for client in told))
@@ -41,7 +42,7 @@ class Losses(unittest.TestCase):
         self.check_subscribers(self.start(3))
 
     def test_a_key_that_a_cache_cannot_restore_counts_as_evicted(self):
-        home, owner, lost = cluster = self.start(1)
+        home, owner, lost = cluster = self.start(1, election_ms=5000)  # the event comes before the new map
         large, far = cluster.key_on(owner), cluster.key_on(lost)
         owner.call("SET", large, os.urandom(100000))
         subscriber = self.subscriber(owner, "PSUBSCRIBE", "*")

@@ -21,6 +21,17 @@ COPY_UNTIL_LOST = """for place = 3, #KEYS do redis.call('copy', KEYS[1], KEYS[pl
                      while true do redis.call('get', KEYS[2]) end"""
 
 
+def lose_unnoticed(cluster, lost, key):
+    """With events off during the failover of `key`, their subscribers stay connected."""
+    nodes, option = cluster.others(lost), "notify-keyspace-events"
+    flags = resp.plain(nodes[0].call("CONFIG", "GET", option))[1]
+    assert nodes[0].call("CONFIG", "SET", option, "") == resp.OK
+    lost.kill()
+    assert eventually(lambda: not any(node.call(*words).is_error() for node in nodes
+                                      for words in (("GET", key), ("DBSIZE",))), 60)
+    assert eventually(lambda: nodes[0].call("CONFIG", "SET", option, flags) == resp.OK, 60)
+
+
 class Messages(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Spread(*COPIES, "--notify-keyspace-events", "E$",
@@ -47,7 +58,7 @@ class Messages(unittest.TestCase):
         with first.client(60) as writer:
             writer.send("EVAL", UNTIL_LOST, 2, *keys)
             self.assertTrue(eventually(lambda: "cmdstat_get" in info(lost, "commandstats")))
-            lost.kill()
+            lose_unnoticed(self.cluster, lost, keys[1])
             self.assertIn(b"was lost", writer.read().value)
             self.assertIsNone(writer.call("GET", keys[0]).value)
             writer.call("PUBLISH", "news", "next")
@@ -159,7 +170,7 @@ class LargeValues(unittest.TestCase):
         for request in words, words, (*words, far):
             self.client.send(*request)
         self.node.wait_log("has written")
-        self.lost.kill()
+        lose_unnoticed(self.cluster, self.lost, far)
         self.assertEqual([self.client.read() for _ in range(2)], [resp.number(0)] * 2)
         self.assertIn(b"was lost", self.client.read().value)
 
