@@ -28,5 +28,9 @@ struct gf_refresh_status gf_refresh_status(const struct gf_replicas *replicas, u
  * entry at `index`, unless it has completed one. The request can get lost. */
 void gf_refresh_ask(struct gf_replicas *replicas, uint16_t group, uint64_t index);
 
-/* gf_refresh_set_unsound - while that holds, the group does not count as current. */
+/* gf_refresh_set_unsound - while that holds, the group counts as loading, and not as current. Each
+ * call with true tells the present leader. That can get lost. */
 void gf_refresh_set_unsound(struct gf_replicas *replicas, uint16_t group, bool is_unsound);
+
+/* gf_refresh_sound_seats - on a leader: the connected voters (bits) that have not told it so. */
+uint32_t gf_refresh_sound_seats(const struct gf_replicas *replicas, uint16_t group);

@@ -281,7 +281,10 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
         gf_serve_confirmed(replica, follower->id, message->index);
         break;
     case GF_RPC_REWRITE:
-        gf_replica_want_rewrite(replica, message->index);
+        if (message->index == 0)
+            follower->unsound_term = message->term;
+        else
+            gf_replica_want_rewrite(replica, message->index);
         break;
     case GF_RPC_VOTE:
         gf_consensus_voted(replica, follower->id, message);

@@ -25,11 +25,12 @@ struct gf_follower {
     uint64_t id;          /* of the node that was connected last */
     uint64_t heard_tick;  /* of its last message; or 0 */
     /* While the group leads: */
-    uint64_t next;       /* index to send; 0: the node has yet to say where its log stands */
-    uint64_t match;      /* index that its disk has */
-    uint64_t told;       /* commit index that it was sent */
-    uint64_t ready_tick; /* of its last READY; or 0 */
-    struct gf_rpc held;  /* waits until this node's term and vote are durable; or GF_RPC_NONE */
+    uint64_t next;         /* index to send; 0: the node has yet to say where its log stands */
+    uint64_t match;        /* index that its disk has */
+    uint64_t told;         /* commit index that it was sent */
+    uint64_t ready_tick;   /* of its last READY; or 0 */
+    uint64_t unsound_term; /* in which it has said that its data is wrong; or 0 */
+    struct gf_rpc held;    /* waits until this node's term and vote are durable; or GF_RPC_NONE */
 };
 
 /* One group. */

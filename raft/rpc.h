@@ -30,7 +30,7 @@ enum gf_rpc_type {
     GF_RPC_ACK,     /* the disk has the leader's log up to `index`                  */
     GF_RPC_REJECT,  /* the logs do not match; `index` is the follower's last commit */
     GF_RPC_CONFIRM, /* there is no later term than the question's                   */
-    GF_RPC_REWRITE, /* the follower needs a later base than `index`                 */
+    GF_RPC_REWRITE, /* the follower needs a later base than `index`; 0: its data is wrong */
     /* Elections. */
     GF_RPC_CANVASS, /* `index` and `index_term`: the candidate's last entry */
     GF_RPC_VOTE,

@@ -48,12 +48,6 @@ static uint32_t heirs_of(const struct gf_replica *replica)
     return seats;
 }
 
-/* Without a leader, what it has may be the best data there is. */
-static bool awaits_copy(const struct gf_replica *replica)
-{
-    return replica->is_unsound && !replica->leads && replica->leader != GF_NO_SEAT;
-}
-
 static void standing_add(struct gf_standing *standing, const struct gf_replica *replica)
 {
     const struct gf_group_history *history = &replica->history;
@@ -64,7 +58,7 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     standing->lacks_quorum |= replica->lacks_quorum;
     standing->has_played &= !replica->is_wiped && replica->played >= end;
     standing->has_quorum &= has_quorum(replica);
-    standing->is_loading |= replica->is_loading || awaits_copy(replica);
+    standing->is_loading |= replica->is_loading || replica->is_unsound;
     standing->is_incomplete |= history->last_index == 0 || history->lacks_end;
     standing->is_current &=
         replica->leader != GF_NO_SEAT && (history->last_index >= replica->leader_commit ||

@@ -8,6 +8,7 @@
 #include "shards/forward/gate.h"
 #include "shards/log/ahead.h"
 #include "shards/log/promise.h"
+#include "shards/log/repair.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/log/salvage.h"
 #include "shards/log/verdicts.h"
@@ -157,7 +158,7 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->clock_ms = gf_promise_logged_ms(worker);
     report->is_applied = report->standing.has_played && gf_apply_is_idle(worker) &&
                          gf_apply_is_whole(worker) && !worker->apply.is_broken &&
-                         !worker->settings.cluster_witness;
+                         !gf_repair_bars_any(worker) && !worker->settings.cluster_witness;
     report->is_decided = report->is_applied && !gf_verdicts_are_needed(worker);
     if (report->standing.is_loading || !gf_apply_is_whole(worker))
         report->flags |= GF_NODE_LOADING;

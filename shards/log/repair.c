@@ -13,12 +13,14 @@
 
 /* In election timeouts: */
 #define PATIENCE_TIMEOUTS 10u /* for the leader to begin a copy */
+#define HEARING_TIMEOUTS 2u   /* for the other copies to tell a suspect leader how they are */
 #define DELAY_TIMEOUTS 4u     /* before the second request; four times as many before each next */
 #define DELAY_TIMEOUTS_MAX 1024u
 
 enum state {
     SOUND,
     SUSPECT, /* it asks for a copy, and applies its entries meanwhile */
+    KEPT,    /* it leads, and no copy is better: it is served, and rewritten for the others */
     FAILED,  /* it asks for a copy, and discards its entries */
     REWOUND, /* the copy is in the log, and is about to be played */
     LOADING, /* the copy is being played */
@@ -32,6 +34,8 @@ struct gf_repair {
     uint64_t index;          /* of the last bad entry */
     uint64_t ask_ns;         /* when it asks next */
     uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
+    bool has_better;         /* it leads, and another copy may be good */
+    uint64_t steady_ns;      /* since when it leads, and that has not changed */
 };
 
 static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
@@ -39,12 +43,23 @@ static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
     return count * worker->settings.cluster_election_timeout * 1000000u;
 }
 
+static void state_set(struct gf_worker *worker, uint16_t partition, enum state state)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool is_usable = state == SOUND || state == KEPT;
+
+    it->state = state;
+    it->is_broken &= !is_usable;
+    if (worker->durable.replicas)
+        gf_refresh_set_unsound(worker->durable.replicas, partition, !is_usable);
+}
+
 static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t index)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    if (it->state == SUSPECT) {
+    if (it->state == SUSPECT || it->state == KEPT) {
         it->index = index > it->index ? index : it->index;
         return;
     }
@@ -52,11 +67,10 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
     if (it->state == SOUND && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
         it->delay_timeouts = 0;
     it->index = index;
+    it->steady_ns = now_ns;
     it->ask_ns = now_ns + timeouts_ns(worker, it->delay_timeouts);
     if (it->delay_timeouts < DELAY_TIMEOUTS_MAX)
         it->delay_timeouts = it->delay_timeouts > 0 ? 4 * it->delay_timeouts : DELAY_TIMEOUTS;
-    if (worker->durable.replicas)
-        gf_refresh_set_unsound(worker->durable.replicas, partition, true);
 }
 
 static void broken_set(struct gf_worker *worker, uint16_t partition)
@@ -73,8 +87,11 @@ static void broken_set(struct gf_worker *worker, uint16_t partition)
 
 void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index)
 {
+    bool is_kept = worker->apply.repairs[partition].state == KEPT ||
+                   gf_refresh_status(worker->durable.replicas, partition).serves;
+
     copy_want(worker, partition, index);
-    worker->apply.repairs[partition].state = SUSPECT;
+    state_set(worker, partition, is_kept ? KEPT : SUSPECT);
 }
 
 void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index)
@@ -85,7 +102,7 @@ void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index
         (it->state == LOADING && worker->replay.logs[partition].state != GF_REPLAY_WHOLE))
         broken_set(worker, partition);
     copy_want(worker, partition, index);
-    it->state = FAILED;
+    state_set(worker, partition, FAILED);
     it->hope_ns = worker->core->now_ns;
     gf_replay_forget(worker, partition, true);
 }
@@ -102,6 +119,20 @@ bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play)
 bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
 {
     return worker->apply.repairs[partition].state == SOUND;
+}
+
+bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].state == SUSPECT;
+}
+
+bool gf_repair_bars_any(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_repair_bars_serving(worker, worker->owned[i]))
+            return true;
+    }
+    return false;
 }
 
 bool gf_repair_awaits_copy(const struct gf_worker *worker)
@@ -122,17 +153,52 @@ bool gf_repair_awaits_copy(const struct gf_worker *worker)
 
 static void repair_end(struct gf_worker *worker, uint16_t partition)
 {
-    if (worker->apply.repairs[partition].state == LOADING)
-        gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
-    else
-        gf_log_line(GF_LOG_WARNING,
-                    "cluster: partition %u keeps this node's data, which may have differed from "
-                    "the other copies: this node leads it",
-                    partition);
-    worker->apply.repairs[partition].state = SOUND;
-    worker->apply.repairs[partition].is_broken = false;
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
     worker->counters.copy_repairs++;
-    gf_refresh_set_unsound(worker->durable.replicas, partition, false);
+    state_set(worker, partition, SOUND);
+}
+
+/* A replay mends what has gone wrong only in memory. A salvage has just made one. */
+static void copy_keep(struct gf_worker *worker, uint16_t partition)
+{
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: partition %u keeps this node's data, as its log has it: no running node "
+                "has a good copy",
+                partition);
+    state_set(worker, partition, KEPT);
+    worker->apply.repairs[partition].ask_ns = worker->core->now_ns;
+    if (!worker->replay.salvage)
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+}
+
+static bool has_better_copy(const struct gf_worker *worker, uint16_t partition)
+{
+    uint32_t witnesses = worker->durable.serving ? 0 : gf_view_witnesses(&worker->view);
+
+    return (gf_refresh_sound_seats(worker->durable.replicas, partition) & ~witnesses) != 0;
+}
+
+/* In either kind of cluster, a broken node hands over what it leads. */
+static void suspect_look(struct gf_worker *worker, uint16_t partition, bool leads)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool has_better = leads && has_better_copy(worker, partition);
+
+    if (!leads || has_better != it->has_better)
+        it->steady_ns = worker->core->now_ns;
+    it->has_better = has_better;
+    it->is_broken &= has_better;
+    if (it->is_broken ||
+        worker->core->now_ns < it->steady_ns + timeouts_ns(worker, HEARING_TIMEOUTS))
+        return;
+    it->is_broken = has_better;
+    if (has_better)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u waits for a node with a better copy. If none takes "
+                    "over, restart this node",
+                    partition);
+    else
+        copy_keep(worker, partition);
 }
 
 static void copy_await(struct gf_worker *worker, uint16_t partition,
@@ -141,6 +207,9 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
+    gf_refresh_set_unsound(worker->durable.replicas, partition, it->state != KEPT);
+    if (it->state == SUSPECT)
+        suspect_look(worker, partition, status->leads);
     if (now_ns >= it->ask_ns) {
         it->ask_ns = now_ns + timeouts_ns(worker, 1);
         gf_refresh_ask(worker->durable.replicas, partition, it->index);
@@ -152,22 +221,23 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
         broken_set(worker, partition);
 }
 
-/* A suspect partition that leads is not rewound: the node may have decided to serve it. */
 static void repair_look(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
     struct gf_repair *it = &worker->apply.repairs[partition];
     bool is_dropped = !status.serves && status.last_index < it->index;
 
+    if (it->state == KEPT && !status.leads && !status.serves)
+        state_set(worker, partition, SUSPECT);
     if (it->state == LOADING) {
         if (!status.is_loading && worker->replay.logs[partition].state == GF_REPLAY_WHOLE)
             repair_end(worker, partition);
     } else if (status.copy_index < it->index && !is_dropped) {
         copy_await(worker, partition, &status);
-    } else if (status.serves) {
-        GF_ASSERT(it->state == SUSPECT);
-        repair_end(worker, partition);
-    } else if (it->state == FAILED || !status.leads) {
+    } else if (it->state == KEPT) {
+        state_set(worker, partition, SOUND);
+    } else {
+        GF_ASSERT(!status.serves);
         it->state = REWOUND;
         gf_replicas_rewind_group(worker->durable.replicas, partition);
     }

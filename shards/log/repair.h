@@ -4,8 +4,12 @@
  *       '-----> FAILED ---'
  *                  the leader has rewritten the partition behind the bad entry (raft/refresh.h)
  *
- * The node counts as broken (gf_apply.is_broken) only when no copy is in sight, or the copy fails
- * too. A broken node loses its partitions, and it may have the last good copy of one of them.
+ * A SUSPECT partition can be elected, because its log may be the longest. But it is not served. If
+ * all connected copies are wrong too, it becomes KEPT, and SOUND once it has rewritten itself.
+ *
+ * The node counts as broken (gf_apply.is_broken) only when no copy is in sight, the copy fails
+ * too, or it has to hand over to a better copy. A broken node loses its partitions, and it may
+ * have the last good copy of one of them.
  *
  * A partition that goes wrong again waits longer each time before it asks.
  */
@@ -21,8 +25,8 @@ void gf_repair_start(struct gf_worker *worker);
 void gf_repair_stop(struct gf_worker *worker);
 void gf_repair_tick(struct gf_worker *worker);
 
-/* gf_repair_suspect - the partition may differ from its leader's since the entry at `index`. It
- * stays in use until the copy is here. If this node comes to serve it, it makes the copy itself. */
+/* gf_repair_suspect - the partition may differ from its leader's since the entry at `index`. If
+ * this node serves it, it makes the copy itself. */
 void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
 /* gf_repair_fail - that entry cannot be applied. Empties the partition, which nobody reads. */
@@ -32,6 +36,10 @@ void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index
 bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play);
 
 bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition);
+
+/* gf_repair_bars_serving - another copy may be better. gf_repair_bars_any - of this core's. */
+bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition);
+bool gf_repair_bars_any(const struct gf_worker *worker);
 
 /* gf_repair_awaits_copy - of a partition that this core holds, and does not serve. */
 bool gf_repair_awaits_copy(const struct gf_worker *worker);

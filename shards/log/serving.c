@@ -5,6 +5,7 @@
 #include "raft/spread.h"
 #include "shards/log/ahead.h"
 #include "shards/log/open_joints.h"
+#include "shards/log/repair.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/log/salvage.h"
@@ -46,7 +47,8 @@ bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition)
 bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
 {
     return gf_groups_are_steady(worker->durable.replicas) &&
-           gf_serving_is_applied(worker, partition) && gf_promise_is_reached(worker, partition);
+           gf_serving_is_applied(worker, partition) && !gf_repair_bars_serving(worker, partition) &&
+           gf_promise_is_reached(worker, partition);
 }
 
 /* A partition's last CLOCK divides the expiries between two leaders: the old one announces all up
