@@ -214,14 +214,14 @@ static enum step compact_step(struct gf_worker *worker)
     return round_is_over(worker) || file_can_go(worker) ? STEP_END : STEP_GO;
 }
 
-/* What was written anew has what commands over several logs did: it must count before the files go
- * that could tell it apart. */
+/* The rewrite contains this core's latest writes. They must count before the files go that could
+ * tell them apart. A later epoch may be waiting for the room of those very files. */
 static bool waits_for_epoch(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
 
     if (compact->epoch == 0)
-        compact->epoch = gf_epochs_last(worker);
+        compact->epoch = worker->epoch.tied;
     if (!gf_epochs_are_safe(worker, compact->epoch) || gf_epochs_need_old_files(worker)) {
         gf_epochs_close(worker);
         gf_timer_start(worker->core, &compact->tied, EPOCH_LOOK_NS);

@@ -126,6 +126,17 @@ static bool is_late(const struct gf_worker *worker)
     return late && (!durable->sync || durable->replicas || atomic_load(&worker->server->has_hasty));
 }
 
+/* While one log has no place for what it has taken, no epoch ends. So no further write would count
+ * after a crash, and no rewrite behind such a write could free a file. */
+static bool is_blocked(const struct gf_worker *worker)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+
+    return gf_journal_is_blocked(journal) ||
+           (gf_journal_room(journal) < gf_journal_waiting(journal) && gf_epochs_are_on(worker) &&
+            is_late(worker));
+}
+
 static void note_written(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
@@ -157,7 +168,7 @@ static void advise_deleting(const struct gf_worker *worker, char *text, size_t s
 
 static void say_full(struct gf_worker *worker, bool full)
 {
-    bool blocked = gf_journal_is_blocked(worker->durable.journal);
+    bool blocked = is_blocked(worker);
     char advice[128] = "";
 
     if (!full) {
@@ -190,6 +201,8 @@ static void disk_set(struct gf_worker *worker, enum gf_disk_state state, bool no
     worker->durable.disk[state] = now;
     if (turns && state == GF_DISK_FULL)
         say_full(worker, now);
+    if (turns && now && state == GF_DISK_BLOCKED && !gf_journal_is_blocked(worker->durable.journal))
+        say_full(worker, true); /* deleting helps no more */
     if (turns && now && state == GF_DISK_BEHIND)
         atomic_fetch_add(&worker->server->disk_delays, 1);
 }
@@ -278,7 +291,7 @@ static void disk_look(struct gf_worker *worker)
             outruns(worker),
         [GF_DISK_FULL] = room != SIZE_MAX || reserve == GF_RESERVE_REACHED,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
-        [GF_DISK_BLOCKED] = gf_journal_is_blocked(durable->journal),
+        [GF_DISK_BLOCKED] = is_blocked(worker),
     };
 
     flush_early(durable, waiting);
@@ -358,6 +371,8 @@ static enum gf_durable_verdict verdict_of(struct gf_worker *worker, uint32_t fla
         gf_compact_look(worker);
         disk_look(worker);
     }
+    if (disk_is(worker, GF_DISK_BLOCKED) && gf_epochs_are_on(worker))
+        return GF_DURABLE_FULL; /* the other cores would wait for ever */
     if (disk_is(worker, GF_DISK_BEHIND))
         return flags & GF_WRITE ? GF_DURABLE_LATER : GF_DURABLE_GO;
     if (!disk_is(worker, GF_DISK_FULL)) {

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """Deleting ends MISCONF, however much room the deletions take in the log. Each disk is a tmpfs."""
 
+import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -29,13 +31,21 @@ def mount(case, server, megabytes):
     return path
 
 
+def take_room(path):
+    """As another program would. Returns its file."""
+    junk = pathlib.Path(path, "junk")
+    with contextlib.suppress(OSError):
+        junk.write_bytes(bytes(shutil.disk_usage(path).total))
+    return junk
+
+
 @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
 class FullDisk(unittest.TestCase):
     disk = mount
 
-    def node(self, cores, megabytes):
+    def node(self, cores, megabytes, *options):
         server = start_server(cores=cores, start=False)
-        self.options = (*OPTIONS, "--dir", self.disk(server, megabytes))
+        self.options = (*OPTIONS, *options, "--dir", self.disk(server, megabytes))
         server.restart(*self.options)
         return self.enterContext(server)
 
@@ -90,6 +100,27 @@ class FullDisk(unittest.TestCase):
         keys = self.fill(server, 200, "{one}")
         self.delete(server, keys[:len(keys) // 2], 1, "PEXPIRE", 50)
         self.check_writes_go_on(server)
+
+    def test_a_write_without_a_place_holds_up_no_rewrite_and_no_client(self):
+        server = self.node(2, 4, "--durability", "async")
+        client = self.enterContext(server.client(60))
+        self.assertEqual(client.call("SET", "big", os.urandom(5000000)), resp.OK)
+        client.call("BGREWRITEAOF")
+        self.assertTrue(eventually(lambda: "rewrite is done" in server.stderr(), 30))   # on the other core
+        self.assertTrue(eventually(lambda: "full: writes are refused" in server.stderr(), 30))
+        self.assertTrue(eventually(lambda: client.call("FLUSHALL").value.startswith(b"MISCONF"), 30))
+        subprocess.run(["mount", "-o", "remount,size=40m", self.options[-1]], check=True)
+        self.check_writes_go_on(server)
+
+    def test_a_node_with_expiring_keys_stops_cleanly(self):
+        """The end of the test checks its exit status."""
+        server = self.node(2, 4, "--durability", "async")
+        with server.client(60) as client:
+            client.pipeline([("SET", key, "v", "EX", 1000) for key in range(20)])
+        server.end()
+        take_room(self.options[-1])
+        server.restart(*self.options, "--log-compression", "no")   # that needs a new segment
+        self.assertTrue(eventually(lambda: "the disk is full" in server.stderr(), 30))
 
     def test_a_cluster_deletes_tiny_keys_of_many_partitions(self):
         cluster = Cluster(*OPTIONS, start=False)

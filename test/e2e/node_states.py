@@ -11,15 +11,17 @@ import shutil
 import socket
 import sys
 import tempfile
+import types
 import unittest
 from typing import NamedTuple
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import PORTS_PER_NODE, Cluster, Node   # noqa: E402
+from full_disk import INSIDE, mount, run_with_own_mounts, take_room   # noqa: E402
 from spread_nodes import Spread, info                     # noqa: E402
 from support import command_docs, resp                    # noqa: E402
-from support.fixture import eventually, run               # noqa: E402
+from support.fixture import eventually                    # noqa: E402
 from support.server import free_port                      # noqa: E402
 
 BACKLOG = min(4096, int(pathlib.Path("/proc/sys/net/core/somaxconn").read_text()))
@@ -170,6 +172,32 @@ class OneNode(States, unittest.TestCase):
         self.enterContext(node).wait_ready()
         return node
 
+    @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
+    def test_full_disk(self):
+        """A log of another format takes nothing before it has a new segment, so no attempt makes room."""
+        disk = mount(self, types.SimpleNamespace(directory=tempfile.mkdtemp()), 16)
+        options = ("--dir", disk, "--durability-segment-size", "256kb")
+        self.node.end()
+        self.node.start(*options, "--log-compression", "no")
+        self.node.wait_ready()
+        with self.node.client() as client:
+            client.pipeline(DATA)
+        self.node.end()
+        junk = take_room(disk)
+        self.node.start(*options)
+        self.node.wait_ready()
+        others = [it for it in self.attempts if not it.uses_data()]
+        self.attempts = [it for it in self.attempts if it.uses_data()]
+        told = self.receive(self.send())
+        self.assert_refused(told, b"MISCONF", lambda it: b"write" in it.flags)
+        self.attempts = others
+        sent = self.send()
+        junk.unlink()   # a change of users waits for that
+        self.assert_answered(told + self.receive(sent))
+        self.node.end()
+        self.node.start()
+        self.node.wait_ready()
+
     def test_loading(self):
         """The requests arrive while the process stands still. Those that come too late meet the next start."""
         for first in range(0, 300000, 1000):
@@ -247,4 +275,4 @@ class SpreadCopies(SpreadCache):
 
 
 if __name__ == "__main__":
-    run()
+    run_with_own_mounts()
