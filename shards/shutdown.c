@@ -7,6 +7,7 @@
 #include "core/core.h"
 #include "core/daemon.h"
 #include "core/log.h"
+#include "core/text.h"
 #include "core/thread.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
@@ -127,6 +128,20 @@ static void give_up_waiting(struct gf_worker *worker)
                                          "some of which were acknowledged");
 }
 
+/* Release 0.2.0 knows no `access-changes`, and would load its log with outdated users. */
+static void access_fold(struct gf_worker *worker)
+{
+    struct gf_access_file *file = &worker->access.file;
+    struct gf_access_file whole = {0};
+
+    if (file->changes.size == 0 || file->content.size == 0)
+        return;
+    (void)gf_access_file_write(&whole, worker->core->driver, worker->settings.dir,
+                               gf_buf_bytes(&file->content), false); /* else both files stay */
+    gf_access_file_deinit(file);
+    *file = whole;
+}
+
 void gf_shutdown_poll(struct gf_worker *worker)
 {
     struct gf_shutdown *shutdown = &worker->shutdown;
@@ -155,6 +170,7 @@ void gf_shutdown_poll(struct gf_worker *worker)
     }
     if (atomic_load(&server->quiet_count) < server->cores_count)
         return;
+    access_fold(worker);
     gf_indexes_leave(worker);
     /* Nobody writes any more: what they wrote last has to count at the next start. */
     if (gf_indexes_are_quiet(worker) && gf_epochs_are_safe(worker, gf_epochs_last(worker)))

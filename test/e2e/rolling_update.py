@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Each kind of cluster of a released version is updated node by node under load.
+"""Each kind of cluster of a released version is updated node by node under load. A single node goes back to it.
 
     test/e2e/rolling_update.py --server build/release/gofish --old OLD/gofish
 
@@ -13,14 +13,16 @@ import os
 import sys
 import threading
 import time
+import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import VERSION                           # noqa: E402
+from cluster_nodes import PORTS_PER_NODE, VERSION, Node     # noqa: E402
 from spread_nodes import Convertible, Spread, info, share   # noqa: E402
 from spread_operating import Case                           # noqa: E402
 from support import resp, stored                            # noqa: E402
 from support.fixture import binary, eventually, run         # noqa: E402
+from support.server import free_port                        # noqa: E402
 
 OPTIONS = ("--durability-segment-size", "1mb", "--enable-debug-command", "yes")
 ELEMENT_SIZE = 1000
@@ -336,6 +338,44 @@ class SpreadOut(Update):
 
     def test_a_cache_loses_nothing(self):
         self.update(1)
+
+
+class OneNode(unittest.TestCase):
+    def start(self, program):
+        self.node.binary = program
+        self.node.start()
+        self.node.wait_ready()
+
+    def state(self):
+        return stored.contents(self.node), answer(self.node, "ACL", "LIST")
+
+    def switch_to(self, program):
+        before = self.state()
+        self.node.end()
+        self.assertNotIn("access-changes", os.listdir(self.node.directory))
+        self.start(program)
+        self.assertTrue(self.state() == before)
+        stored.check_shared(self.node)
+
+    def test_it_goes_back_as_the_manual_says(self):
+        node = self.node = Node(free_port(PORTS_PER_NODE), stored.OPTIONS, cores=2)
+        self.addCleanup(node.discard)
+        self.start(binary())
+        stored.share(node)
+        stored.write(node, 1)
+        stored.write_newer(node, 1)
+        for line in ("COPY tree rewound", f"REV.BUMP tree TO {time.time_ns() // 1000 - 10 ** 6}", 'JSON.SET empty $ {"a":1}',
+                     "JSON.DEL empty $.a KEEPEMPTY", "RPUSH ids " + "0123456789abcdef" * 2,
+                     "ACL SETUSER denied +@all -pfselftest -ts.add -bgsave -cluster|compare",
+                     *(f"ACL SETUSER user{number} on >secret" for number in range(60)), "ACL DELUSER user0"):
+            self.assertIsNotNone(answer(node, *line.split()), line)
+        stored.rewrite(node)
+        stored.rewrite(node)
+        self.switch_to(OLD)
+        stored.write(node, 2)
+        self.assertEqual(answer(node, "ACL", "DELUSER", "user1"), 1)
+        self.switch_to(binary())
+        node.end()
 
 
 def old_from(argv):
