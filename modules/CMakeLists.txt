@@ -120,6 +120,7 @@ gf_library(modules
   keys/database.c
   keys/debug_keys.c
   keys/digest.c
+  keys/digest_module.c
   keys/dump_command.c
   keys/expire.c
   keys/generic.c
@@ -311,6 +312,7 @@ gf_library(modules
   row.c
 
   keyspace/access.c
+  keyspace/disposal.c
   keyspace/dump.c
   keyspace/evict.c
   keyspace/heap.c

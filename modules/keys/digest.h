@@ -22,7 +22,11 @@ struct gf_digest {
 /* Any numbers are harmless, for any value. */
 struct gf_digest_part {
     uint64_t form;  /* 1 + the id of the value's type; 0: the whole value */
-    uint64_t at[2]; /* the type's */
+    uint64_t at[3]; /* the type's */
+    /* A part covers one window of each of its elements. While some element goes on behind the
+     * window, the next part has the same elements. */
+    uint64_t offset;
+    uint64_t width;
 };
 
 /* gf_digest_value - of a whole value, in one go. */
@@ -39,7 +43,7 @@ uint64_t gf_digest_cost(const struct gf_keyspace_context *context, const struct 
 
 struct gf_digest_part gf_digest_first_part(const struct gf_object *object);
 
-/* gf_digest_parts_max - it has no more parts, unless it grows. */
+/* gf_digest_parts_max - it has no more parts with offset 0, unless it grows. */
 uint64_t gf_digest_parts_max(const struct gf_keyspace_context *context,
                              const struct gf_object *object);
 

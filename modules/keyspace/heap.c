@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/keyspace/disposal.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -13,7 +14,7 @@
 
 struct retired {
     struct gf_link link; /* gf_heap.retired */
-    bool (*free_slice)(void *value, uint64_t budget);
+    const struct gf_type *type;
     void *value;
 };
 
@@ -60,7 +61,7 @@ void gf_heap_retire(struct gf_heap *heap, const struct gf_type *type, void *valu
     struct retired *retired = gf_alloc(GF_MEMORY_DATA, sizeof(*retired));
 
     GF_ASSERT(type->free_slice != NULL);
-    *retired = (struct retired){.free_slice = type->free_slice, .value = value};
+    *retired = (struct retired){.type = type, .value = value};
     gf_slab_enter(&heap->slab);
     gf_list_push_back(&heap->retired, &retired->link);
     atomic_fetch_add_explicit(heap->retired_count, 1, memory_order_relaxed);
@@ -79,7 +80,7 @@ static void retired_step(struct gf_heap *heap)
     if (!link)
         return;
     retired = gf_container(link, struct retired, link);
-    if (retired->free_slice(retired->value, FREE_STEP)) {
+    if (gf_disposal_free_slice(retired->type, retired->value, FREE_STEP)) {
         gf_free(GF_MEMORY_DATA, retired);
         heap->freed_count++;
         atomic_fetch_sub_explicit(heap->retired_count, 1, memory_order_relaxed);

@@ -8,6 +8,7 @@
 #include "core/extent.h"
 #include "core/hash.h"
 #include "core/reserve.h"
+#include "modules/keyspace/disposal.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/observer.h"
 #include "modules/keyspace/pieces.h"
@@ -141,7 +142,7 @@ void gf_keyspace_retire(struct gf_keyspace *keyspace, uint8_t type_id, void *val
     GF_ASSERT(type != NULL);
     GF_ASSERT(type->free != NULL);
     if (!type->free_slice || !type->length || type->length(value) <= FREE_AT_ONCE_MAX) {
-        type->free(value);
+        gf_disposal_free(type, value);
         return;
     }
     gf_heap_retire(keyspace->heap, type, value);
@@ -585,7 +586,7 @@ void gf_keyspace_take(struct gf_keyspace *keyspace, uint64_t hash, struct gf_obj
 void gf_value_deinit(struct gf_value *value, const struct gf_keyspace_context *context)
 {
     if (value->pointer)
-        context->types[value->type]->free(value->pointer);
+        gf_disposal_free(context->types[value->type], value->pointer);
     else
         gf_free(GF_MEMORY_DATA, (char *)value->bytes.data);
     *value = (struct gf_value){0};

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/pace.h"
+#include "modules/keyspace/disposal.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -314,6 +315,6 @@ void gf_draft_drop(struct gf_piece_draft *draft, struct gf_heap *heap,
     else if (types[value->type]->free_slice)
         gf_heap_retire(heap, types[value->type], value->pointer);
     else
-        types[value->type]->free(value->pointer);
+        gf_disposal_free(types[value->type], value->pointer);
     *value = (struct gf_value){0};
 }

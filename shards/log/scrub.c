@@ -30,10 +30,12 @@ union step {
         uint64_t to;   /* ... and behind the last */
         struct gf_digest_part part;
     };
-    uint64_t numbers[6];
+    uint64_t numbers[9];
 };
 
 #define WHOLE_SIZE offsetof(union step, part)
+
+_Static_assert(sizeof(union step) == sizeof((union step){0}.numbers), "all of a step is logged");
 
 /* Of one core. */
 struct gf_scrub {
@@ -233,7 +235,7 @@ static bool part_log(struct gf_scrub *scrub, const struct gf_partition *partitio
     }
     scrub->part =
         step_log(scrub, partition, (union step){.from = from, .to = from + 1, .part = scrub->part});
-    return scrub->part.form != 0 && --scrub->parts_left > 0;
+    return scrub->part.form != 0 && (scrub->part.offset > 0 || --scrub->parts_left > 0);
 }
 
 /* Returns its cost. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/random.h"
+#include "modules/keys/digest.h"
 #include "modules/registry.h"
 #include "modules/revisions/tree.h"
 #include "support/exec_fixture.h"
@@ -143,6 +144,21 @@ static void draft_give(void)
                                fixture.now_ms));
 }
 
+/* Over all parts in which nodes compare the value. */
+static uint64_t parts_digest(void)
+{
+    const struct gf_digest digest = {.context = &fixture.context, .now_ms = fixture.now_ms};
+    const struct gf_object *object = exec_find(&fixture, "k");
+    struct gf_digest_part part = object ? gf_digest_first_part(object) : (struct gf_digest_part){0};
+    uint64_t sum = 0;
+
+    for (uint64_t count = 0; part.form != 0; count += part.offset == 0) {
+        cr_assert_lt(count, gf_digest_parts_max(&fixture.context, object));
+        sum += gf_digest_key(&digest, object, &part);
+    }
+    return sum;
+}
+
 /* A hash's payload says which buckets once had an expiry, so its order is asked for instead. */
 static void describe(const struct script *script, struct gf_buf *ret_text)
 {
@@ -159,9 +175,11 @@ static void expect_same(const struct script *script)
 {
     struct gf_buf before = {0};
     struct gf_buf after = {0};
+    uint64_t digest = parts_digest();
 
     describe(script, &before);
     draft_give();
+    cr_assert_eq(parts_digest(), digest);
     describe(script, &after);
     cr_assert(before.size == after.size && memcmp(before.data, after.data, before.size) == 0);
     gf_buf_deinit(&before);
@@ -460,4 +478,24 @@ Test(pieces, elements_stay_whole_for_a_type_without_load_long)
     gf_tap_attach(keyspace(), exec_find(&fixture, "k"), &type, PATCHES_SIZE_MAX);
     cr_assert(piece_save(10));
     cr_assert(piece_load(&type, true));
+}
+
+/* The head of the tree stays the same. */
+Test(pieces, each_change_in_a_large_tree_counts_for_its_digest)
+{
+    const struct gf_rev_tree *tree;
+    const struct gf_rev_record *record;
+    uint64_t digest;
+
+    for (int i = 0; i < 300; i++)
+        run_one_of(COMMANDS("REV.SET k /# #"));
+    run_one_of(COMMANDS("REV.DEL k / PREFIX"));
+    tree = gf_object_pointer(exec_find(&fixture, "k"));
+    digest = parts_digest();
+    for (struct gf_id_cursor at = gf_id_tree_seek(&tree->history, GF_ID_MIN);
+         (record = gf_id_cursor_at(&tree->history, at)); gf_id_cursor_next(&at)) {
+        record->entry->created++;
+        cr_assert_neq(parts_digest(), digest);
+        record->entry->created--;
+    }
 }
