@@ -45,14 +45,15 @@ static enum gf_move plan_single(struct gf_server *server, bool grows)
 {
     const struct gf_datadir *datadir = &server->datadir;
     bool repartitions = datadir->partitions != server->settings.partitions;
+    bool is_flat = datadir->is_flat && !server->salvage; /* that needs the log's own partitions */
 
     if (!grows && !repartitions && datadir->cores == server->cores_count && !server->salvage)
         return GF_MOVE_NONE;
-    if (!grows && (!repartitions || datadir->is_flat))
+    if (!grows && (!repartitions || is_flat))
         return GF_MOVE_REWRITE;
     gf_log_line(GF_LOG_NOTICE, "dir: the data in %s is rewritten for %s first",
                 server->settings.dir, repartitions ? "other partitions" : "the cluster");
-    if (!datadir->is_flat)
+    if (!is_flat)
         keep_partitions(server);
     return GF_MOVE_FLATTEN;
 }
@@ -89,8 +90,9 @@ static void directory_switch(const struct gf_worker *worker)
     if (gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why)) !=
         GF_OK)
         gf_durable_give_up(worker, why);
-    if (server->salvage && server->move != GF_MOVE_COPY)
-        gf_salvage_folder_finish(server->salvage, worker->core->driver);
+    if (server->salvage && server->move != GF_MOVE_COPY &&
+        !gf_salvage_folder_finish(server->salvage, worker->core->driver) && datadir.is_flat)
+        gf_durable_give_up(worker, "salvage: start again without --salvage");
     if (change.from != change.to)
         gf_log_line(GF_LOG_NOTICE, "%s: the data has moved from %u to %u", change.option,
                     change.from, change.to);

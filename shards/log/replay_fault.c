@@ -9,7 +9,10 @@
 #include "core/log.h"
 #include "core/reserve.h"
 #include "core/text.h"
+#include "modules/keyspace/disposal.h"
 #include "shards/log/salvage.h"
+#include "shards/log/salvage_folder.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define NAME_SIZE_MAX 24u
@@ -65,12 +68,29 @@ void gf_replay_blame(struct gf_worker *worker)
              gf_replay_quote(gf_text_head(key, KEY_SIZE_MAX), quoted), reader->seen.db);
 }
 
+static void freeing_crashed(const struct gf_worker *worker, const struct gf_type *type,
+                            int signal_number)
+{
+    bool restarts = worker->replay.salvage &&
+                    gf_salvage_folder_add_leak(worker->server->salvage, worker->core->driver,
+                                               type->id) == GF_OK;
+
+    gf_log_line(GF_LOG_WARNING, "signal %d in the freeing of a deleted value of type %s; %s",
+                signal_number, type->name,
+                restarts ? "the salvage starts again, and frees no such values"
+                         : "if each start ends so, one with --salvage FOLDER opens all keys");
+    if (restarts)
+        gf_crash_restart();
+}
+
 void gf_replay_crashed(int signal_number)
 {
     struct gf_worker *worker = gf_core_here() ? gf_worker_of(gf_core_here()) : NULL;
     const char *advice = GF_SALVAGE_ADVICE;
     bool restarts = false;
 
+    if (worker && gf_disposal_type())
+        freeing_crashed(worker, gf_disposal_type(), signal_number);
     if (!worker || !worker->replay.step)
         return;
     worker->replay.culprit[0] = '\0';

@@ -31,5 +31,5 @@ bool gf_replay_lacks_memory(const struct gf_worker *worker);
  * memory replaces any other reason in gf_replay.refused. */
 void gf_replay_blame(struct gf_worker *worker);
 
-/* gf_replay_crashed - for gf_crash_watch. Says nothing unless this thread was replaying. */
+/* gf_replay_crashed - for gf_crash_watch. Silent unless this thread was replaying or freeing. */
 void gf_replay_crashed(int signal_number);

@@ -1,9 +1,11 @@
 /* Routes each step of a flat log by its key. See replay_flat.h. */
 #include "shards/log/replay_flat.h"
 
+#include "core/reserve.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/log/hooks.h"
 #include "shards/log/replay_command.h"
+#include "shards/log/replay_fault.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -40,20 +42,32 @@ static bool command_load(struct gf_worker *worker, const struct gf_entry_reader 
     return gf_replay_command(worker, reader, &space);
 }
 
+static bool step_load(struct gf_worker *worker, enum gf_entry_result what)
+{
+    if (what == GF_ENTRY_VALUE)
+        return value_load(worker, &worker->replay.reader);
+    if (what == GF_ENTRY_RAN)
+        return command_load(worker, &worker->replay.reader);
+    return what != GF_ENTRY_DAMAGED && what != GF_ENTRY_JOINT && what != GF_ENTRY_EPOCH &&
+           what != GF_ENTRY_DRAFT;
+}
+
 bool gf_replay_flat(struct gf_worker *worker, struct gf_bytes entry)
 {
-    struct gf_entry_reader *reader = &worker->replay.reader;
-    enum gf_entry_result what;
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay_step step = {.entry = entry,
+                                  .reader = &replay->reader,
+                                  .what = GF_ENTRY_END,
+                                  .refusals = gf_reserve_refusals()};
 
-    gf_entry_read(reader, entry, &worker->replay.logs[0].limits);
-    while ((what = gf_entry_next(reader)) != GF_ENTRY_END) {
-        if (what == GF_ENTRY_DAMAGED || what == GF_ENTRY_JOINT || what == GF_ENTRY_EPOCH ||
-            what == GF_ENTRY_DRAFT)
-            return false;
-        if (what == GF_ENTRY_VALUE && !value_load(worker, reader))
-            return false;
-        if (what == GF_ENTRY_RAN && !command_load(worker, reader))
-            return false;
-    }
-    return true;
+    GF_ASSERT(!replay->salvage);
+    replay->step = &step;
+    gf_entry_read(&replay->reader, entry, &replay->logs[0].limits);
+    while ((step.what = gf_entry_next(&replay->reader)) != GF_ENTRY_END &&
+           step_load(worker, step.what))
+        step.what = GF_ENTRY_END;
+    if (step.what != GF_ENTRY_END)
+        gf_replay_blame(worker);
+    replay->step = NULL;
+    return step.what == GF_ENTRY_END;
 }

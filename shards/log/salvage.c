@@ -7,6 +7,7 @@
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/text.h"
+#include "modules/keyspace/disposal.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "raft/refresh.h"
@@ -21,7 +22,6 @@
 #include "shards/worker.h"
 
 #define ALL_STEPS UINT32_MAX /* a crash that no single step of its entry is to blame for */
-#define CRASHES_MAX 2u       /* in one place: by its step, and by the removal of its keys */
 #define LOGGED_MAX 1000u     /* lines of one core, about steps and again about keys */
 
 /* A key that is set aside. */
@@ -36,6 +36,7 @@ struct salvage_partition {
     struct gf_name_table by_hash;
     struct gf_list keys; /* lost_key.link; owned */
     struct gf_buf lines; /* for the folder */
+    uint64_t leak_index; /* of the last entry that may need a leak; 0: not known yet */
 };
 
 /* Of one core. */
@@ -83,16 +84,15 @@ static struct gf_salvage_crash crash_of(struct gf_replay_step *step, uint32_t nu
     return (struct gf_salvage_crash){.hash = step->hash, .step = number};
 }
 
-static uint32_t crashes_count(const struct gf_worker *worker)
+static bool has_crashed(const struct gf_worker *worker)
 {
     const struct gf_salvage_folder *folder = worker->server->salvage;
     struct gf_replay_step *step = worker->replay.step;
 
-    return gf_salvage_folder_crashes(folder, crash_of(step, step->number)) +
-           gf_salvage_folder_crashes(folder, crash_of(step, ALL_STEPS));
+    return gf_salvage_folder_has_crash(folder, crash_of(step, step->number)) ||
+           gf_salvage_folder_has_crash(folder, crash_of(step, ALL_STEPS));
 }
 
-/* After a second crash the value is never freed, because that may be what crashes. */
 static void key_remove(struct gf_worker *worker, const struct lost_key *lost)
 {
     const struct gf_partition *partition = worker->replay.partitions[worker->replay.partition];
@@ -100,12 +100,8 @@ static void key_remove(struct gf_worker *worker, const struct lost_key *lost)
         lost->db < partition->databases_count ? partition->databases[lost->db] : NULL;
     struct gf_object *object =
         keyspace ? gf_keyspace_peek(keyspace, lost->named.hash, lost->key, 0) : NULL;
-    struct gf_value value;
-    uint64_t expire_ms;
 
-    if (object && crashes_count(worker) >= CRASHES_MAX)
-        gf_keyspace_take(keyspace, lost->named.hash, object, &value, &expire_ms);
-    else if (object)
+    if (object)
         gf_keyspace_remove(keyspace, lost->named.hash, object);
 }
 
@@ -314,7 +310,7 @@ bool gf_salvage_step(struct gf_worker *worker, struct gf_partition_space *space,
 
     if (what == GF_ENTRY_RAN)
         call_init(worker, &call);
-    if (can_pass_over(what) && crashes_count(worker) > 0)
+    if (can_pass_over(what) && has_crashed(worker))
         step_give_up(worker, &call, "it has crashed the server");
     else if (call_needs_lost_key(worker, &call))
         step_give_up(worker, &call, "it uses a key that is set aside");
@@ -341,7 +337,7 @@ bool gf_salvage_note_crash(struct gf_worker *worker)
     struct gf_salvage_crash crash =
         crash_of(step, can_pass_over(step->what) ? step->number : ALL_STEPS);
 
-    return gf_salvage_folder_crashes(folder, crash) < CRASHES_MAX &&
+    return !gf_salvage_folder_has_crash(folder, crash) &&
            gf_salvage_folder_add_crash(folder, worker->core->driver, crash,
                                        worker->replay.culprit) == GF_OK;
 }
@@ -412,12 +408,36 @@ static bool is_settled(const struct gf_worker *worker, uint16_t partition)
            !gf_replay_first_aside(&worker->replay, partition);
 }
 
+/* A leak makes no partition suspect, and nobody knows which log has the value. So all need a
+ * rewrite. Returns whether they have had it. */
+static bool rewrites_ask(struct gf_worker *worker)
+{
+    bool is_done = true;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+        struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, id);
+        uint64_t *index = &worker->replay.salvage->partitions[id].leak_index;
+
+        if (*index == 0 && status.has_caught_up)
+            *index = status.last_index;
+        if (status.last_index == 1 || (*index != 0 && status.copy_index >= *index))
+            continue;
+        is_done = false;
+        if (*index != 0)
+            gf_refresh_ask(worker->durable.replicas, id, *index);
+    }
+    return is_done;
+}
+
 void gf_salvage_tick(struct gf_worker *worker)
 {
     struct gf_salvage *salvage = worker->replay.salvage;
     struct gf_salvage_folder *folder = worker->server->salvage;
 
     if (!salvage || !worker->durable.replicas || !worker->durable.open)
+        return;
+    if (gf_disposal_leaks() && !rewrites_ask(worker))
         return;
     for (; salvage->settled_count < worker->owned_count; salvage->settled_count++) {
         if (!is_settled(worker, worker->owned[salvage->settled_count]))
@@ -430,7 +450,7 @@ void gf_salvage_tick(struct gf_worker *worker)
     }
     gf_salvage_stop(&worker->replay);
     if (atomic_fetch_add(&folder->done_count, 1) + 1 == worker->server->cores_count)
-        gf_salvage_folder_finish(folder, worker->core->driver);
+        (void)gf_salvage_folder_finish(folder, worker->core->driver);
 }
 
 void gf_salvage_start(struct gf_worker *worker)

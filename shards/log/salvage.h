@@ -5,7 +5,7 @@
  * replaces or deletes all of it.
  *
  * A step that crashes is written down (salvage_folder.h), and the process starts again. From then
- * on that step counts as failed.
+ * on that step counts as failed. After a crash in the freeing of a value, its type is leaked.
  *
  * The result becomes the data by a rewrite. A single node moves to new logs (move.h). In a cluster
  * the partition is suspect (repair.h): a follower takes its leader's copy, and only a node that

@@ -10,6 +10,7 @@
 #include "core/error.h"
 #include "core/log.h"
 #include "core/text.h"
+#include "modules/keyspace/disposal.h"
 #include "shards/server.h"
 
 /* ---- the old files --------------------------------------------------------------------------- */
@@ -55,8 +56,8 @@ static void name_copy(void *context, const char *name)
 /* The directory may hold other things, such as earlier salvages. */
 static void own_name_copy(void *context, const char *name)
 {
-    static const char *const files[] = {
-        "cluster", "access", "access-changes", "access-baseline", "drained", "shared", "scripts"};
+    static const char *const files[] = {"cluster", "access", "access-changes", "access-baseline",
+                                        "drained", "shared", "scripts"};
     struct gf_bytes rest = gf_bytes_of(name);
     uint64_t number;
     bool is_own = (gf_text_take(&rest, "logs-") || gf_text_take(&rest, "map-")) &&
@@ -91,6 +92,7 @@ static int data_keep(const struct gf_salvage_folder *folder, struct gf_driver *d
 
 struct listing {
     struct gf_buf *crashes;
+    uint32_t leaked_types;
     bool is_done;
 };
 
@@ -98,8 +100,12 @@ static void name_note(void *context, const char *name)
 {
     struct listing *listing = context;
     struct gf_salvage_crash crash;
+    struct gf_bytes rest = gf_bytes_of(name);
+    uint64_t type;
 
     listing->is_done |= strcmp(name, "done") == 0;
+    if (gf_text_take(&rest, "leak-") && gf_bytes_parse_u64(rest, &type) && type < GF_TYPE_IDS)
+        listing->leaked_types |= 1u << type;
     if (!strchr(name, '.') &&
         sscanf(name, "crash-%" SCNx64 "-%" SCNu64, &crash.hash, &crash.step) == 2)
         gf_buf_add(listing->crashes, (struct gf_bytes){(const char *)&crash, sizeof(crash)});
@@ -119,8 +125,10 @@ static int folder_open(struct gf_server *server, struct gf_driver *driver, uint6
     error = driver->ops->dir_list(driver, folder->path, name_note, &listing);
     if (error != GF_OK && error != GF_ENOENT)
         return error;
-    if (!listing.is_done)
+    if (!listing.is_done) {
+        gf_disposal_leak(listing.leaked_types);
         return data_keep(folder, driver, settings->dir, node);
+    }
     gf_log_line(GF_LOG_WARNING, "salvage: the one in %s is over; another needs a new folder",
                 folder->path);
     gf_salvage_folder_close(folder);
@@ -162,14 +170,23 @@ void gf_salvage_folder_close(struct gf_salvage_folder *folder)
 
 /* ---- while it runs --------------------------------------------------------------------------- */
 
-uint32_t gf_salvage_folder_crashes(const struct gf_salvage_folder *folder,
-                                   struct gf_salvage_crash crash)
+bool gf_salvage_folder_has_crash(const struct gf_salvage_folder *folder,
+                                 struct gf_salvage_crash crash)
 {
-    uint32_t count = 0;
+    for (size_t at = 0; at < folder->crashes.size; at += sizeof(crash)) {
+        if (memcmp(folder->crashes.data + at, &crash, sizeof(crash)) == 0)
+            return true;
+    }
+    return false;
+}
 
-    for (size_t at = 0; at < folder->crashes.size; at += sizeof(crash))
-        count += memcmp(folder->crashes.data + at, &crash, sizeof(crash)) == 0;
-    return count;
+int gf_salvage_folder_add_leak(const struct gf_salvage_folder *folder, struct gf_driver *driver,
+                               uint8_t type)
+{
+    char path[GF_DATADIR_PATH_MAX];
+
+    snprintf(path, sizeof(path), "%s/leak-%u", folder->path, type);
+    return driver->ops->file_replace(driver, path, GF_BYTES(""));
 }
 
 int gf_salvage_folder_add_crash(const struct gf_salvage_folder *folder, struct gf_driver *driver,
@@ -177,8 +194,8 @@ int gf_salvage_folder_add_crash(const struct gf_salvage_folder *folder, struct g
 {
     char path[GF_DATADIR_PATH_MAX];
 
-    snprintf(path, sizeof(path), "%s/crash-%016" PRIx64 "-%" PRIu64 "-%u", folder->path, crash.hash,
-             crash.step, gf_salvage_folder_crashes(folder, crash) + 1);
+    snprintf(path, sizeof(path), "%s/crash-%016" PRIx64 "-%" PRIu64, folder->path, crash.hash,
+             crash.step);
     return driver->ops->file_replace(driver, path, gf_bytes_of(description));
 }
 
@@ -203,7 +220,7 @@ int gf_salvage_folder_add_keys(const struct gf_salvage_folder *folder, struct gf
     return error;
 }
 
-void gf_salvage_folder_finish(const struct gf_salvage_folder *folder, struct gf_driver *driver)
+bool gf_salvage_folder_finish(const struct gf_salvage_folder *folder, struct gf_driver *driver)
 {
     char path[GF_DATADIR_PATH_MAX];
     int error;
@@ -216,4 +233,9 @@ void gf_salvage_folder_finish(const struct gf_salvage_folder *folder, struct gf_
                 "salvage: done. %s has the old files, and names what was set aside. The next start "
                 "needs no --salvage",
                 folder->path);
+    if (gf_disposal_leaks())
+        gf_log_line(GF_LOG_WARNING,
+                    "salvage: some deleted values take memory until the next start");
+    gf_disposal_leak(0);
+    return error == GF_OK;
 }

@@ -118,7 +118,7 @@ class OneNode(Case):
 
         folder = pathlib.Path(self.node.directory)
         self.send(self.node, *(f"ACL SETUSER user{number} on >secret" for number in range(60)))
-        self.node.end()
+        self.node.kill()
         before = files(folder)
         self.start(self.node, *SALVAGE)
         self.node.end()
@@ -154,6 +154,28 @@ class OneNode(Case):
             self.assertEqual(ask(node, "DBSIZE"), len(OTHERS) + 1)
             node.end()
         self.assertEqual(set_aside(node), {'0 "{a}1"', '0 "{a}2"'})
+
+    def test_salvage_goes_with_a_change_of_partitions(self):
+        """The second fault shows only in the rewritten log, half-way through the change."""
+        node = self.node
+        self.send(node, "FAULT.REPLAY bad ERROR", "FAULT.VALUE unloadable L")
+        node.end()
+        self.assertIn('the value of "unloadable"', self.refusal(node, "--partitions", 8, "--salvage", "first"))
+        self.start(node, "--partitions", 8, *SALVAGE)
+        self.assertEqual(ask(node, "CONFIG", "GET", "partitions")[1], b"8")
+        self.assertEqual(ask(node, "DBSIZE"), len(OTHERS))
+        self.assertEqual(set_aside(node), {'0 "unloadable"'})
+        node.end()
+
+    def test_a_crash_in_freeing_costs_no_key(self):
+        node = self.node
+        self.send(node, "MULTI", "FAULT.VALUE {a}1 F", "UNLINK {a}1", "SET {a}2 v", "EXEC")
+        node.end()
+        self.assertIn("deleted value of type faulty", self.refusal(node, status=-signal.SIGABRT))
+        for words in SALVAGE, ():
+            self.start(node, *words)
+            self.assertEqual(ask(node, "DBSIZE"), len(OTHERS) + 1)
+            node.kill()   # a sanitizer would report the leak
 
     def test_verify_replays(self):
         place, scratch = (self.enterContext(tempfile.TemporaryDirectory()) for _ in range(2))
@@ -229,7 +251,17 @@ def value_lines(key, odd):
     """Of each type a value that is compared in parts. `odd` is one element in its middle."""
     words = [odd if number == 1500 else f"w{number}" for number in range(2000)]
     pairs = [it for pair in enumerate(words) for it in pair]
+    long = "x" * 200000 + odd + "x" * 200000
+    entries = [("XADD", key, number + 1, "f", "v") for number in range(300)]
     return {
+        "long element": [("RPUSH", key, "first", long, "last")],
+        "long field": [("HSET", key, "short", "v", "long", long)],
+        "wide entry": [("XADD", key, 1, *pairs), *entries[1:]],
+        "pending": [*entries, ("XGROUP", "CREATE", key, "g", 0), ("XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"),
+                    ("XACK", key, "g", 280 + (odd == "one"))],
+        "tree": [*(("REV.SET", key, f"/{number}", word) for number, word in enumerate(words[1200:1600])),
+                 ("REV.DEL", key, "/1", "PREFIX")],
+        "module": [("FAULT.VALUE", key, odd)],
         "small": [("SET", key, odd)],
         "string": [("SETRANGE", key, 400000, "end"), ("SETRANGE", key, 200000, odd)],
         "list": [("RPUSH", key, *words)],
@@ -275,6 +307,19 @@ class OneLeader(Case):
         for node in self.cluster:
             node.start(*words)
 
+    def salvage_after_crashes(self):
+        self.until(lambda: sum(node.runs() for node in self.cluster) <= 1)
+        for node in self.cluster:
+            node.process.kill()
+            node.process.wait()
+        for node in self.cluster:
+            node.start(*SALVAGE)
+        for node in self.cluster:
+            node.wait_log("salvage: done")
+
+    def a_leader(self):
+        return self.cluster.wait_leader()
+
     def test_followers_heal_from_their_leader(self):
         self.form("--cluster-compare-interval", 1)
         self.fill(self.cluster[0])
@@ -306,19 +351,54 @@ class OneLeader(Case):
         self.settle()
         self.assertEqual(self.compare(), 0)
 
+    def test_a_wrong_copy_leaves_the_lead_to_a_good_one(self):
+        """A second repair is delayed. The good node restarts meanwhile, so it does not look any better."""
+        self.form("--partitions", 8)
+        self.fill(self.cluster[0])
+        lost = self.a_leader()
+        wrong, good = self.cluster.others(lost)
+        for _ in range(2):
+            self.until(lambda: self.total("copy_repairs") == self.total("copy_differences"))
+            self.settle()
+            self.send(lost, *(("FAULT.LOSE", key, wrong.process.pid) for key in OTHERS))
+            self.assertGreater(self.compare(), 0)
+        lost.kill()
+        good.kill()
+        good.start()
+        self.until(lambda: wrong.is_ready() and ask(good, "EXISTS", *OTHERS) == len(OTHERS))
+        self.assertNotIn("keeps this node's data", wrong.log())
+
+    def test_the_last_copies_serve_what_their_logs_have(self):
+        self.form()
+        self.fill(self.cluster[0])
+        lost = self.a_leader()
+        rest = self.cluster.others(lost)
+        for _ in range(2):
+            self.until(lambda: self.total("copy_repairs") == self.total("copy_differences"))
+            self.settle()
+            for tag in "abcd":
+                self.send(lost, ("SET", f"{{{tag}}}draft", os.urandom(8)), f"FAULT.RENAME {{{tag}}}draft {{{tag}}}key")
+            self.assertGreater(self.compare(), 0)
+        lost.kill()
+        self.until(lambda: all(map(Node.is_ready, rest)) and ask(rest[0], "EXISTS", *OTHERS) == len(OTHERS))
+        self.until(lambda: all(int(info(it, "stats")["copy_repairs"]) == it.log().count("is repaired") for it in rest))
+
+    def test_salvage_after_a_crash_in_freeing(self):
+        self.form()
+        self.fill(self.cluster[0])
+        self.send(self.cluster[0], "FAULT.VALUE doomed F")
+        ask(self.cluster[0], "UNLINK", "doomed")
+        self.salvage_after_crashes()
+        self.restart()
+        self.settle()
+        self.until(lambda: ask(self.cluster[0], "DBSIZE") == len(OTHERS))
+
     def test_salvage_when_no_copy_is_good(self):
         self.form()
         self.fill(self.cluster[0])
         with self.cluster[0].client() as client, contextlib.suppress(OSError, Closed):
             client.call("FAULT.REPLAY", OTHERS[0], "ABORT")
-        self.until(lambda: sum(node.runs() for node in self.cluster) <= 1)
-        for node in self.cluster:
-            node.process.kill()
-            node.process.wait()
-        for node in self.cluster:
-            node.start(*SALVAGE)
-        for node in self.cluster:
-            node.wait_log("salvage: done")
+        self.salvage_after_crashes()
         self.assertEqual(set_aside(*self.cluster), {f'0 "{OTHERS[0]}"'})
         self.assertTrue(any("keeps this node's data" in node.log() for node in self.cluster))
         self.until(lambda: ask(self.cluster[0], "SADD", OTHERS[0], "new") in (0, 1))
@@ -338,6 +418,9 @@ class SpreadCopies(OneLeader):
         self.cluster.wait_ready()
         self.cluster.partitions = self.partitions()
         self.cluster.wait_settled()
+
+    def a_leader(self):
+        return self.cluster[1]
 
     def test_a_node_is_not_ready_while_it_awaits_a_copy(self):
         def is_noticed():   # each repair of the same partition begins later
