@@ -339,6 +339,7 @@ void gf_access_look(struct gf_worker *worker)
         gf_container(link, struct gf_conn, link)->session.is_provisional = false;
 }
 
+/* A client must not go on as `default` without noticing. */
 void gf_access_review(struct gf_worker *worker)
 {
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
@@ -350,6 +351,9 @@ void gf_access_review(struct gf_worker *worker)
             continue;
         if (gf_auth_keeps_out(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "protected-mode admits only local clients");
+        else if (conn->session.user != GF_USER_DEFAULT &&
+                 gf_user_is_open(worker->users.default_user))
+            gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "its password is no longer valid");
         else
             gf_auth_reset(conn);
     }

@@ -50,6 +50,8 @@ sim_test(sim_tls           5..9     5..5     --kind tls --kind operates ${twice}
 sim_test(sim_users         22..31   27..27   --kind users)
 gf_add_test(sim_tls_users_crashes BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim --seeds 3..6 --kind tls --kind users --kind crashes)
+gf_add_test(sim_users_crashes BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim --seeds 23..23 --kind users --kind crashes)
 
 add_subdirectory(cluster)
 set(sim_program sim_cluster)
