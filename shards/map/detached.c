@@ -43,6 +43,7 @@ void gf_detached_return(struct gf_worker *worker, struct gf_message *message, ui
     reattach->message = message;
     reattach->kind = kind;
     worker->reattaches_live++;
+    (void)gf_shutdown_try_more(worker); /* the home core still waits for its message */
     gf_outbox_post(worker, &reattach->outgoing);
 }
 

@@ -37,14 +37,25 @@ void gf_shutdown_restart(struct gf_server *server)
     gf_signals_nudge();
 }
 
-void gf_shutdown_more(struct gf_worker *worker)
+bool gf_shutdown_try_more(struct gf_worker *worker)
 {
-    uint32_t before;
+    uint32_t count;
 
     if (GF_LIKELY(!worker->shutdown.quiet))
-        return;
+        return true;
+    count = atomic_load(&worker->server->quiet_count);
+    do {
+        GF_ASSERT(count > 0);
+        if (count == worker->server->cores_count)
+            return false;
+    } while (!atomic_compare_exchange_weak(&worker->server->quiet_count, &count, count - 1));
     worker->shutdown.quiet = false;
-    before = atomic_fetch_sub(&worker->server->quiet_count, 1);
-    GF_ASSERT(before > 0);
-    GF_ASSERT(before < worker->server->cores_count);
+    return true;
+}
+
+void gf_shutdown_more(struct gf_worker *worker)
+{
+    bool goes_on = gf_shutdown_try_more(worker);
+
+    GF_ASSERT(goes_on);
 }

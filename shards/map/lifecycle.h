@@ -30,5 +30,8 @@ void gf_shutdown_begin(struct gf_server *server);
 /* gf_shutdown_restart - the same; then the process starts a new server on the same directory. */
 void gf_shutdown_restart(struct gf_server *server);
 
-/* gf_shutdown_more - this core has something to do again. */
+/* gf_shutdown_more - this core has something to do again, for one that is not done. */
 void gf_shutdown_more(struct gf_worker *worker);
+
+/* gf_shutdown_try_more - the same for work of its own. false: all are done, and some may be gone. */
+bool gf_shutdown_try_more(struct gf_worker *worker);

@@ -123,6 +123,18 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
     return publication;
 }
 
+/* Keys go on expiring on a core that is done. That must not keep the node from stopping. */
+static bool is_too_late(struct gf_worker *worker)
+{
+    uint32_t clients_count = 0;
+
+    if (GF_LIKELY(!worker->shutdown.quiet))
+        return false;
+    for (uint16_t core = 0; core < worker->core->count; core++)
+        clients_count += atomic_load(&worker->server->workers[core].conns_count);
+    return clients_count == 0 || !gf_shutdown_try_more(worker);
+}
+
 void gf_publication_send(struct gf_worker *worker, struct gf_publication *publication)
 {
     uint32_t count = publication->legs_out;
@@ -130,6 +142,11 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
     GF_ASSERT(count > 0);
     worker->pubsub->deliveries.publications_live++;
     worker->pubsub->deliveries.waiting_size += publication->size;
+    if (is_too_late(worker)) {
+        publication->legs_out = 1;
+        gf_publication_reached(worker, publication, 0);
+        return;
+    }
     for (uint32_t i = 0; i < count; i++) {
         struct gf_publish_leg *leg = &publication->legs[i];
 

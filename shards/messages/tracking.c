@@ -110,13 +110,8 @@ void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uin
     gf_buf_deinit(changed);
 }
 
-/* While the node stops nobody is told anything any more, and other cores may be gone already. A
- * node of a spread cluster serves until it has given its partitions away. */
 static bool any_core_has(const struct gf_worker *worker, bool bcast)
 {
-    if (GF_UNLIKELY(atomic_load_explicit(&worker->server->stopping, memory_order_relaxed) != 0) &&
-        (!worker->directory || worker->shutdown.since_ms != 0))
-        return false;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         const struct gf_audience *audience = &worker->server->workers[core].audience;
 

@@ -522,3 +522,51 @@ Test(tracking, what_makes_no_sense_is_refused)
     }
     node_client_close(&client);
 }
+
+/* As when the node stops, and core 1 is the first to have nothing left. */
+static struct gf_worker *core_finish(void)
+{
+    struct gf_worker *worker = node_enter(&node, 1);
+
+    worker->shutdown.quiet = true;
+    atomic_store(&node.server.quiet_count, 1);
+    return worker;
+}
+
+static void far_key_track(struct node_client *client)
+{
+    tracker_open(client, 0, "");
+    node_client_format(client, "GET %s\r\n", far);
+    node_client_expect(client, "_\r\n");
+}
+
+static void far_key_expire(struct gf_worker *worker)
+{
+    struct gf_event_sink *sink = &worker->tracking->sink;
+
+    sink->take(sink, &(struct gf_event){.key = gf_bytes_of(far)});
+}
+
+Test(tracking, a_core_with_an_invalidation_under_way_is_not_done)
+{
+    struct node_client client;
+
+    far_key_track(&client);
+    far_key_expire(core_finish());
+    cr_assert_eq(atomic_load(&node.server.quiet_count), 0);
+    expect_invalidation(&client, far);
+    node_client_close(&client);
+}
+
+/* The other core may have ended, and would never send it back. */
+Test(tracking, nothing_is_sent_once_the_last_client_of_a_stopping_node_has_left)
+{
+    struct node_client client;
+
+    far_key_track(&client);
+    node_client_close(&client);
+    node_turn_all(&node, 10);
+    far_key_expire(core_finish());
+    cr_assert(gf_deliveries_quiet(node_worker(&node, 1)));
+    cr_assert_eq(atomic_load(&node.server.quiet_count), 1);
+}
