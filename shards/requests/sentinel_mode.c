@@ -4,6 +4,7 @@
 #include "modules/module.h"
 #include "modules/trait.h"
 #include "shards/clients/conn.h"
+#include "shards/users/history.h"
 #include "shards/worker.h"
 
 #define SUBSCRIPTIONS_MAX 128u /* Redis Sentinel has some fifty channels */
@@ -64,7 +65,8 @@ static bool bypasses_password(const struct gf_admission *a)
         a->worker->access.is_unconfirmed && a->worker->view.leader != GF_NO_SEAT;
 
     return (a->command->traits & GF_MOVES_LEADER) && !settings->sentinel_password[0] &&
-           (settings->requirepass[0] || settings->user[0] || leader_may_have_one);
+           (settings->requirepass[0] || gf_history_skip(settings->user).size > 0 ||
+            leader_may_have_one);
 }
 
 enum gf_admission_verdict gf_sentinel_mode_check_allowed(struct gf_admission *a)
