@@ -6,6 +6,7 @@
 
 #include "shards/clients/conn_log.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/losses.h"
 #include "shards/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/source/copy.h"
@@ -67,15 +68,7 @@ static bool has_lost_writes(const struct gf_source *source)
 
     if (!directory || !source->copy->may_flush || directory->map.version == source->map_version)
         return false;
-    if (directory->map.copies_count > 0)
-        return directory->map.loss_version > source->map_version;
-    for (uint32_t i = 0; i < directory->map.partitions_count; i++) {
-        const struct gf_map_partition *partition = &directory->map.partitions[i];
-
-        if (partition->came_by == 0 && partition->since > source->map_version)
-            return true;
-    }
-    return false;
+    return gf_losses_any_after(&directory->map, source->map_version);
 }
 
 static uint64_t now_ns(const struct gf_source *source)
