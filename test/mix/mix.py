@@ -51,8 +51,8 @@ def followed(layout, redis):
     run, node = layout.run, layout.run.nodes[0]
     replica = layout.add_server(redis, "--replicaof", "127.0.0.1", node.port)
     yield
-    run.wait_for("set to skip trees", lambda: ask(node, "CONFIG", "SET", "export-skip-trees", "yes") == "OK",
-                 lambda: node.log()[-900:])
+    skip = node, "CONFIG", "SET", "export-skip-trees", "yes", "export-skip-stream-marks", "yes"
+    run.wait_for("set to skip what Redis cannot take", lambda: ask(*skip) == "OK", lambda: node.log()[-900:])
     catch_up = node, "REPLCONF", "CATCH-UP", 2000
     run.wait_for("followed", lambda: ask(*catch_up) == 1,
                  lambda: [ask(*catch_up), replica.stderr()[-900:], node.log()[-900:]])
