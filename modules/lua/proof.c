@@ -426,7 +426,8 @@ static struct gf_bytes without_shebang(struct gf_bytes text)
     return text;
 }
 
-bool gf_lua_prove_keys(const struct gf_registry *registry, struct gf_bytes text, bool is_library)
+static bool prove(const struct gf_registry *registry, struct gf_bytes text, bool is_library,
+                  bool must_be_silent)
 {
     struct gf_proof *proof;
     bool is_proven;
@@ -436,10 +437,21 @@ bool gf_lua_prove_keys(const struct gf_registry *registry, struct gf_bytes text,
     proof = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*proof));
     proof->registry = registry;
     proof->is_library = is_library;
+    proof->must_be_silent = must_be_silent;
     proof->rest = without_shebang(text);
     advance(proof);
     statements(proof);
     is_proven = !proof->failed && proof->token.kind == GF_LUA_TOKEN_END;
     gf_free(GF_MEMORY_OTHER, proof);
     return is_proven;
+}
+
+bool gf_lua_prove_keys(const struct gf_registry *registry, struct gf_bytes text, bool is_library)
+{
+    return prove(registry, text, is_library, false);
+}
+
+bool gf_lua_prove_silent(const struct gf_registry *registry, struct gf_bytes text, bool is_library)
+{
+    return prove(registry, text, is_library, true);
 }

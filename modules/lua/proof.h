@@ -15,3 +15,6 @@ struct gf_registry;
  * text       with its `#!` line, if any; the answer has a meaning only if the text compiles
  */
 bool gf_lua_prove_keys(const struct gf_registry *registry, struct gf_bytes text, bool is_library);
+
+/* gf_lua_prove_silent - the same, and no run publishes a message. */
+bool gf_lua_prove_silent(const struct gf_registry *registry, struct gf_bytes text, bool is_library);

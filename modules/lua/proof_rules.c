@@ -5,6 +5,7 @@
 
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "modules/trait.h"
 
 static const struct gf_proof_value any = {.kind = GF_PROOF_ANY};
 
@@ -240,6 +241,8 @@ static void word_check(struct gf_proof *proof, struct gf_proof_call *call,
     if (!call->command)
         call->command = command_find(proof->registry, call->first, call->count == 1 ? word : any);
     if (!gf_proof_require(proof, call->command != NULL) ||
+        !gf_proof_require(proof,
+                          !proof->must_be_silent || !(call->command->traits & GF_PUBLISHES)) ||
         !may_be_key(call->command, (int)call->count, is_last && is_list(word)))
         return;
     key_require(proof, word);

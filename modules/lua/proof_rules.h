@@ -64,6 +64,7 @@ struct gf_proof_call {
 struct gf_proof {
     const struct gf_registry *registry;
     bool is_library;
+    bool must_be_silent; /* a command that publishes fails the proof */
     bool failed;
 
     struct gf_lua_token token;

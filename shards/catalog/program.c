@@ -68,16 +68,28 @@ struct gf_program *gf_program_find(struct gf_worker *worker, enum gf_program_sou
     return &gf_script_text_acquire(script)->program;
 }
 
-bool gf_program_is_proven(struct gf_program *program, const struct gf_registry *registry)
+static bool examine_once(struct gf_program *program, const struct gf_registry *registry,
+                         _Atomic enum gf_program_proof *result,
+                         bool (*prove)(const struct gf_registry *, struct gf_bytes, bool))
 {
-    if (GF_UNLIKELY(atomic_load(&program->proof) == GF_PROGRAM_UNEXAMINED)) {
+    if (GF_UNLIKELY(atomic_load(result) == GF_PROGRAM_UNEXAMINED)) {
         struct gf_bytes text = program->is_function ? gf_function_of(program)->library->text
                                                     : gf_script_text_of(program)->text;
-        bool is_proven = gf_lua_prove_keys(registry, text, program->is_function);
+        bool is_proven = prove(registry, text, program->is_function);
 
-        atomic_store(&program->proof, is_proven ? GF_PROGRAM_PROVEN : GF_PROGRAM_UNPROVEN);
+        atomic_store(result, is_proven ? GF_PROGRAM_PROVEN : GF_PROGRAM_UNPROVEN);
     }
-    return atomic_load(&program->proof) == GF_PROGRAM_PROVEN;
+    return atomic_load(result) == GF_PROGRAM_PROVEN;
+}
+
+bool gf_program_is_proven(struct gf_program *program, const struct gf_registry *registry)
+{
+    return examine_once(program, registry, &program->proof, gf_lua_prove_keys);
+}
+
+bool gf_program_is_silent(struct gf_program *program, const struct gf_registry *registry)
+{
+    return examine_once(program, registry, &program->silence, gf_lua_prove_silent);
 }
 
 void gf_program_release(struct gf_program *program)

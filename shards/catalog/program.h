@@ -23,6 +23,7 @@ struct gf_program {
     _Atomic bool everywhere; /* every core has heard of it, and so has a majority    */
     _Atomic uint32_t habits; /* what its runs have done so far (job.h); 0 at first   */
     _Atomic enum gf_program_proof proof;
+    _Atomic enum gf_program_proof silence;
 };
 
 /* gf_program_find - in this core's catalog. A new text is compiled, added, and sent to the other
@@ -35,6 +36,9 @@ struct gf_program *gf_program_find(struct gf_worker *worker, enum gf_program_sou
 
 /* gf_program_is_proven - it can use only its declared keys. The first call examines its text. */
 bool gf_program_is_proven(struct gf_program *program, const struct gf_registry *registry);
+
+/* gf_program_is_silent - it is proven, and neither it nor its library can publish. */
+bool gf_program_is_silent(struct gf_program *program, const struct gf_registry *registry);
 
 /* gf_program_release - on any core. */
 void gf_program_release(struct gf_program *program);

@@ -66,6 +66,8 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
         publication->queued->receivers = publication->receivers;
         gf_fanout_command_finish(&publication->queued->fanout);
     }
+    if (publication->awaiting)
+        gf_core_defer(worker->core, GF_PHASE_WORK, publication->awaiting);
     gf_free(GF_MEMORY_BUFFERS, publication);
 }
 
@@ -373,6 +375,19 @@ void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
 
     publication->only_counts = true;
     gf_publication_send(conn->worker, publication);
+}
+
+/* A count takes the same way as those messages, behind them. */
+void gf_publish_await(struct gf_worker *worker, uint64_t position, struct gf_op *op)
+{
+    struct gf_publication *publication =
+        publication_create(worker, GF_SUBSCRIPTION_CHANNEL, GF_ALL_CORES, 0);
+
+    GF_ASSERT(worker->pubsub->deliveries.to_nodes);
+    publication_fill(publication, GF_BYTES(""), GF_BYTES(""));
+    publication->only_counts = publication->leaves_node = true;
+    publication->awaiting = op;
+    gf_publication_hold_until(worker, publication, position);
 }
 
 static void receivers_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)

@@ -96,6 +96,7 @@ struct gf_publication {
     struct gf_tracking_flush tells;   /* FLUSH: of which command                           */
     struct gf_request *request;       /* PUBLISH's, which holds the words; NULL: nobody waits  */
     struct gf_publish_fanout *queued; /* instead of `request`, within a transaction          */
+    struct gf_op *awaiting;           /* of gf_publish_await; or NULL */
     struct gf_barrier *barrier;       /* BARRIER: who waits for it; or NULL */
     const struct gf_settle *embargo;  /* while it is held; or NULL */
     struct gf_link link;              /* of an invalidation: gf_trackings.undelivered ... */
@@ -172,6 +173,10 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
 /* gf_publish_count - answers as that command would, and delivers nothing. */
 void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
                       struct gf_bytes channel);
+
+/* gf_publish_await - in a spread cluster: defers `op` when the other nodes have the messages that
+ * this core has sent, or holds until `position` of its log. */
+void gf_publish_await(struct gf_worker *worker, uint64_t position, struct gf_op *op);
 
 /* gf_publish_run - the rows' run, within a transaction: answers when every core has delivered. */
 void gf_publish_run(struct gf_exec *x);

@@ -209,7 +209,7 @@ static void jobs_finish(struct gf_hold *hold)
         job->request->hasty &= !job->is_strict;
         if (job->is_strict || hold->worker->durable.sync)
             gf_request_wait_for(job->request, batch->position);
-        gf_job_finish(hold->worker, job);
+        gf_job_finish(hold->worker, job, batch->position);
     }
 }
 

@@ -244,6 +244,7 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     GF_ASSERT(conn->held);
     batch->call = call;
     batch->call_conn = conn;
+    batch->job->has_published |= (call->command->traits & GF_PUBLISHES) != 0;
     conn->reply.chain = call->reply;
     conn->reply.budgeted = (uint8_t)call->budget;
     batch->hold.in_session = true;

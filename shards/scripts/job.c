@@ -7,6 +7,7 @@
 #include "modules/trait.h"
 #include "shards/map/detached.h"
 #include "shards/messages/monitor.h"
+#include "shards/messages/publish.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/pipeline.h"
@@ -43,8 +44,24 @@ struct gf_job *gf_job_ran(struct gf_job *job)
     return job->behind;
 }
 
-void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
+static void delivery_done(struct gf_op *op, int result)
 {
+    struct gf_job *job = gf_container(op, struct gf_job, delivery);
+
+    (void)result; /* always GF_OK */
+    gf_request_ran(&job->conn->worker->server->workers[job->request->owner], job->request);
+}
+
+/* Held messages leave with the commit. The client's next one may leave from another node, so the
+ * answer waits until they have arrived. */
+void gf_job_finish(struct gf_worker *worker, struct gf_job *job, uint64_t position)
+{
+    if (job->has_published && worker->directory && gf_embargo_is_on(worker)) {
+        GF_ASSERT(job->request->owner == worker->core->id);
+        job->delivery.done = delivery_done;
+        gf_publish_await(worker, position, &job->delivery);
+        return;
+    }
     job->finished = true;
     if (!job->arriving)
         gf_request_ran(worker, job->request);

@@ -42,6 +42,8 @@ struct gf_job {
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;
+    bool has_published;
+    struct gf_op delivery;   /* waits until the other nodes have its messages */
     bool is_strict;          /* it has called a strict command (modules/strict.h) on this node */
     uint32_t denials_logged; /* by attempts of its script that began again */
 
@@ -69,5 +71,5 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job);
 /* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
 struct gf_job *gf_job_ran(struct gf_job *job);
 
-/* gf_job_finish - it is committed: its request goes home. */
-void gf_job_finish(struct gf_worker *worker, struct gf_job *job);
+/* gf_job_finish - it is committed, at that position of the log: its request goes home. */
+void gf_job_finish(struct gf_worker *worker, struct gf_job *job, uint64_t position);

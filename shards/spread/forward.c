@@ -25,6 +25,7 @@ struct leg {
     uint16_t node;            /* GF_NO_NODE: it sends bounced requests again */
     struct gf_request *first; /* linked by `together` */
     struct gf_request *last;
+    uint32_t requests_count;
     uint32_t replies_count; /* that the first has had */
 };
 
@@ -41,6 +42,14 @@ bool gf_forward_must_drain(const struct gf_conn *conn)
     return remote && (remote->bounced != 0 || !gf_list_empty(&remote->legs)) &&
            (remote->version != conn->worker->directory->map.version ||
             remote->unanswered_size > UNANSWERED_SIZE_MAX);
+}
+
+bool gf_forward_is_all_at(const struct gf_conn *conn, uint16_t node)
+{
+    struct gf_link *link = conn->remote ? gf_list_peek_front(&conn->remote->legs) : NULL;
+    const struct leg *leg = link ? gf_container(link, struct leg, link) : NULL;
+
+    return conn->requests_count == (leg && leg->node == node ? leg->requests_count : 0);
 }
 
 void gf_forward_bar(struct gf_remote *remote)
@@ -81,6 +90,7 @@ static void leg_send(struct leg *leg, struct gf_request *request)
     request->together = NULL;
     *(leg->first ? &leg->last->together : &leg->first) = request;
     leg->last = request;
+    leg->requests_count++;
     leg->remote->unanswered_size += gf_words_size(request->words, request->words_count);
 }
 
@@ -201,6 +211,7 @@ static struct gf_request *leg_pop(struct leg *leg)
     struct gf_request *request = leg->first;
 
     leg->first = request->together;
+    leg->requests_count--;
     leg->replies_count = 0;
     leg->remote->unanswered_size -= gf_words_size(request->words, request->words_count);
     return request;

@@ -27,6 +27,9 @@ struct gf_remote;
  * under way are answered. */
 bool gf_forward_must_drain(const struct gf_conn *conn);
 
+/* gf_forward_is_all_at - all outstanding requests of the connection have gone to that node. */
+bool gf_forward_is_all_at(const struct gf_conn *conn, uint16_t node);
+
 /* gf_forward_command, gf_forward_exec - while the connection is being dispatched. The second takes
  * the connection's transaction. */
 void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_command *command,

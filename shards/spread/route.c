@@ -352,7 +352,8 @@ static void script_forward_text(const struct request *r, const struct gf_eval *s
     gf_free(GF_MEMORY_BUFFERS, words);
 }
 
-/* Unless it is proven, it may use any key, so no other request of its client is under way. */
+/* Unless it is proven, it may use any key, so no other request of its client is under way.
+ * A message must not overtake earlier requests, and a node orders only those that it has. */
 static enum gf_admission_verdict script_forward(const struct request *r,
                                                 const struct gf_eval *script, uint16_t node)
 {
@@ -360,6 +361,9 @@ static enum gf_admission_verdict script_forward(const struct request *r,
     bool is_proven = gf_program_is_proven(script->program, conn->worker->plugins->registry);
 
     if (!is_proven && conn->requests_count > 0)
+        return gf_spread_drain(conn);
+    if (!gf_forward_is_all_at(conn, node) &&
+        !gf_program_is_silent(script->program, conn->worker->plugins->registry))
         return gf_spread_drain(conn);
     show(r);
     if (conn->session.is_circuit && gf_eval_source_of(r->command) == GF_PROGRAM_BY_SHA)

@@ -105,6 +105,25 @@ class Messages(Scattering, Listening, pubsub.Messages, pubsub.Notifications, pub
             self.assertEqual([int(subscriber.read().value[2].value) for _ in range(600)],
                              list(range(600)))
 
+    def test_scripts_of_all_nodes_publish_in_order(self):
+        body = "redis.call('set', KEYS[1], 1) return redis.call('publish', 'c', ARGV[1])"
+        self.client.call("FUNCTION", "LOAD", "REPLACE",
+                         f"#!lua name=news\nredis.register_function('tell', function(KEYS, ARGV) {body} end)")
+        subscribers = [self.client_of(node, ("SUBSCRIBE", "c")) for node in self.server]
+        for call in (("EVAL", body), ("FCALL", "tell")):
+            replies = self.client.pipeline([(*call, 1, f"k{at}", at) for at in range(60)])
+            self.assertEqual(set(replies), {number(3)})
+            for subscriber in subscribers:
+                self.assertEqual([int(subscriber.read().value[2].value) for _ in range(60)], list(range(60)))
+
+    def test_a_long_message_of_a_script_is_first_on_all_nodes(self):
+        script = "redis.call('set', KEYS[1], 1) return redis.call('publish', 'c', string.rep('x', ARGV[1]))"
+        subscribers = [self.client_of(node, ("SUBSCRIBE", "c")) for node in self.server]
+        for node in self.server:
+            self.client.pipeline([("EVAL", script, 1, self.server.key_on(node), 2_000_000), ("PUBLISH", "c", "x")])
+            for subscriber in subscribers:
+                self.assertEqual([len(subscriber.read().value[2].value) for _ in range(2)], [2_000_000, 1])
+
     def test_a_subscriber_sees_what_was_written_before(self):
         key = self.server.key_on(self.server[2])
         publisher = self.client_of(self.server[0])
