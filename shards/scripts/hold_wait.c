@@ -63,7 +63,7 @@ static enum gf_txn_verdict token_verdict(const struct gf_hold *hold)
     if (hold->killed)
         return GF_TXN_KILLED;
     if (has_keys && atomic_load(&shared->token_busy) == GF_TXN_GO &&
-        (should_restart(hold, atomic_load(&shared->stuck_written)) ||
+        (should_restart(hold, atomic_load(&shared->stuck_writers)) ||
          waited_ns(hold) >= patience_ns))
         return GF_TXN_RESTART;
     return atomic_load(&shared->token_busy);
@@ -157,9 +157,10 @@ static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
     struct gf_core *core = hold->worker->core;
     enum gf_txn_verdict verdict;
     struct gf_hold_waiter waiter;
+    bool is_writer = !hold->may_restart || hold->has_token;
 
     atomic_fetch_add(&shared->stuck, 1);
-    atomic_fetch_add(&shared->stuck_written, !hold->may_restart);
+    atomic_fetch_add(&shared->stuck_writers, is_writer);
     atomic_store(&hold->txn.terms.give_up, GF_TXN_GO);
     if (!hold->may_restart)
         gf_hold_waiter_add(&waiter, hold, p, step);
@@ -172,7 +173,7 @@ static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
     gf_timer_stop(core, &hold->timer);
     if (!hold->may_restart)
         gf_hold_waiter_remove(&waiter);
-    atomic_fetch_sub(&shared->stuck_written, !hold->may_restart);
+    atomic_fetch_sub(&shared->stuck_writers, is_writer);
     atomic_fetch_sub(&shared->stuck, 1);
     return verdict;
 }
