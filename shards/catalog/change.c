@@ -4,8 +4,10 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/catalog/catalog.h"
+#include "shards/clients/conn.h"
 #include "shards/log/hooks.h"
 #include "shards/map/message.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -20,6 +22,17 @@ void gf_change_start(struct gf_worker *home, struct gf_change *change)
         gf_change_arrive(home, change);
     else
         gf_outbox_post(home, &change->outgoing);
+}
+
+void gf_change_start_for(struct gf_fanout_command *command, struct gf_change *change)
+{
+    struct gf_worker *home = command->worker;
+
+    if (command->queued && !home->durable.sync && !home->durable.replicas &&
+        (home->core->count == 1 || gf_epochs_are_on(home)))
+        change->waiter = command->conn;
+    gf_fanout_command_hold(command);
+    gf_change_start(home, change);
 }
 
 void gf_change_arrive(struct gf_worker *keeper, struct gf_change *change)
@@ -48,8 +61,9 @@ static void spread_done(struct gf_worker *keeper, struct gf_fanout *round)
 
 void gf_change_spread(struct gf_worker *keeper, struct gf_change *change)
 {
-    change->round = (struct gf_fanout){
-        .on_core = spread_on_core, .done = spread_done, .settled = change->awaits_commit};
+    change->round = (struct gf_fanout){.on_core = spread_on_core,
+                                       .done = spread_done,
+                                       .settled = change->awaits_commit && !change->waiter};
     gf_fanout_start(keeper, &change->round);
 }
 
@@ -57,5 +71,8 @@ void gf_change_home(struct gf_worker *home, struct gf_change *change)
 {
     GF_ASSERT(home->catalog->changes_live > 0);
     home->catalog->changes_live--;
+    if (change->awaits_commit && change->waiter)
+        change->waiter->position =
+            gf_epochs_are_on(home) ? gf_epochs_tie_all(home) : gf_durable_changes(home);
     change->done(home, change);
 }

@@ -211,8 +211,7 @@ static void change_start(struct gf_exec *x, enum action action)
     it->words_count = x->args->count;
     it->change =
         (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
-    gf_fanout_command_hold(&it->fanout);
-    gf_change_start(conn->worker, &it->change);
+    gf_change_start_for(&it->fanout, &it->change);
 }
 
 void gf_acl_setuser(struct gf_exec *x)

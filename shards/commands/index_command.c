@@ -136,8 +136,7 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
     it->edit = edit_of(x, it->words);
     it->change =
         (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
-    gf_fanout_command_hold(&it->fanout);
-    gf_change_start(worker, &it->change);
+    gf_change_start_for(&it->fanout, &it->change);
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */

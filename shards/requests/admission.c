@@ -269,12 +269,37 @@ static enum gf_admission_verdict check_source(struct gf_admission *a)
     return a->conn && was_queued_elsewhere(a) ? GF_ADMIT_GO : gf_source_mode_check(a);
 }
 
+/* In a transaction, it is EXEC that runs a command. */
+static bool runs_trait(const struct gf_admission *a, uint32_t trait)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+
+    if (!transaction)
+        return a->command->traits & trait;
+    if (!gf_transaction_is_exec(a->command))
+        return false;
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        if (transaction->commands[i].command->traits & trait)
+            return true;
+    }
+    return false;
+}
+
+/* Users can change for as long as the log takes FLUSHALL. A spread cluster keeps them with its map,
+ * and a node's own edits wait for room. */
+static bool users_lack_disk(const struct gf_admission *a)
+{
+    return runs_trait(a, GF_CHANGES_USERS) && !a->worker->directory &&
+           a->conn->session.user != GF_USER_UNCHECKED &&
+           gf_durable_admits(a->worker, GF_WRITE | GF_ALL_KEYS) == GF_DURABLE_FULL;
+}
+
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
     if (!leads(a) || was_queued_elsewhere(a))
         return GF_ADMIT_GO;
-    switch (gf_durable_admits(a->worker, flags_of(a))) {
+    switch (users_lack_disk(a) ? GF_DURABLE_FULL : gf_durable_admits(a->worker, flags_of(a))) {
     case GF_DURABLE_GO:
         return GF_ADMIT_GO;
     case GF_DURABLE_LATER:
@@ -339,22 +364,6 @@ static enum gf_admission_verdict check_headroom(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* In a transaction, it is EXEC that runs it. */
-static bool runs_wait(const struct gf_admission *a)
-{
-    const struct gf_transaction *transaction = a->conn->transaction;
-
-    if (!transaction)
-        return a->command->traits & GF_CONFIRMS_WRITES;
-    if (!gf_transaction_is_exec(a->command))
-        return false;
-    for (uint32_t i = 0; i < transaction->commands_count; i++) {
-        if (transaction->commands[i].command->traits & GF_CONFIRMS_WRITES)
-            return true;
-    }
-    return false;
-}
-
 /* A connection outlives a leader, but with `async` its last writes may not. The next leader knows
  * nothing of them, so it must not confirm them. */
 static enum gf_admission_verdict check_wait(struct gf_admission *a)
@@ -364,7 +373,7 @@ static enum gf_admission_verdict check_wait(struct gf_admission *a)
 
     if (session->failover == since_ms || a->worker->directory || /* see wait_nodes.h */
         (a->worker->settings.durability == GF_DURABILITY_SYNC && !session->was_hasty) ||
-        !runs_wait(a))
+        !runs_trait(a, GF_CONFIRMS_WRITES))
         return GF_ADMIT_GO;
     session->failover = since_ms;
     session->was_hasty = session->hasty;

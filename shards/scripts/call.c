@@ -253,6 +253,10 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     conn->reply.chain = &conn->out;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->executing = NULL;
+    if (conn == batch->lua_conn && conn->position != 0 && !conn->worker->durable.sync) {
+        conn->position = 0; /* it has no output, so the job's answer waits (catalog/change.h) */
+        batch->job->is_strict = batch->hold.txn.terms.is_strict = true;
+    }
 }
 
 bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,

@@ -7,6 +7,7 @@ import os
 import pathlib
 import random
 import resource
+import select
 import shutil
 import socket
 import sys
@@ -186,14 +187,34 @@ class OneNode(States, unittest.TestCase):
         junk = take_room(disk)
         self.node.start(*options)
         self.node.wait_ready()
-        others = [it for it in self.attempts if not it.uses_data()]
-        self.attempts = [it for it in self.attempts if it.uses_data()]
         told = self.receive(self.send())
-        self.assert_refused(told, b"MISCONF", lambda it: b"write" in it.flags)
-        self.attempts = others
-        sent = self.send()
-        junk.unlink()   # a change of users waits for that
-        self.assert_answered(told + self.receive(sent))
+        self.assert_answered(told)
+        self.assert_refused(told, b"MISCONF", lambda it: b"write" in it.flags or it.name == "acl|setuser")
+        junk.unlink()
+        self.node.end()
+        self.node.start()
+        self.node.wait_ready()
+
+    @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
+    def test_a_transaction_waits_for_room_without_its_keys(self):
+        """It is admitted, and then its user is too large for the log."""
+        rules = [f"~{random.Random(number).randbytes(120).hex()}" for number in range(4000)]
+        for cores, last in ((1, ("PING",)), (2, ("PING",)), (1, ("FLUSHALL",)), (2, ("FLUSHALL",))):
+            disk = mount(self, types.SimpleNamespace(directory=tempfile.mkdtemp()), 16)
+            self.node.end()
+            self.node.start("--dir", disk, "--durability-segment-size", "256kb", "--cores", cores)
+            self.node.wait_ready()
+            client = self.enterContext(self.node.client(60))
+            client.pipeline([("FT.CREATE", "index", "SCHEMA", "text", "TAG"), ("SAVE",), ("MULTI",), ("MGET", *NAMES),
+                             ("ACL", "SETUSER", "large", *rules), last])
+            junk = take_room(disk)
+            client.send("EXEC")
+            self.assertTrue(eventually(lambda: b"large" in resp.plain(self.node.call("ACL", "USERS")), 60))
+            with self.node.client(60) as other:
+                self.assertFalse(other.pipeline(FORMS["watch"](("MGET", *NAMES)))[-1].is_error())
+            self.assertFalse(select.select([client.sock], [], [], 0)[0])
+            junk.unlink()
+            self.assertEqual(client.read().value[1], resp.OK)
         self.node.end()
         self.node.start()
         self.node.wait_ready()
