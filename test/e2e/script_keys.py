@@ -70,6 +70,23 @@ class Keys(Case):
         self.assertEqual([first.read(), second.read()], [number(1), number(2)])
         self.check(array(bulk("ab"), bulk("ab")), "MGET", "a", "b")
 
+    def test_a_line_of_writers_gives_way_to_a_reader_with_the_token(self):
+        """From its sixth run on, a writer could keep its key for four seconds. In all, that is minutes."""
+        def runs_count():
+            stats = self.client.call("INFO", "commandstats").value.partition(b"cmdstat_strlen:calls=")[2]
+            return int(stats.partition(b",")[0] or 0)
+
+        keys = [f"key:{i}" for i in range(100)]
+        self.check(OK, "CONFIG", "RESETSTAT")
+        reader, go_on = self.gated("redis.call('time') gate(ARGV[1]) "
+                                   "for i = #ARGV, 2, -1 do redis.call('get', ARGV[i]) end return 0", (), *keys)
+        text = "redis.call('strlen', KEYS[1]) return redis.call(ARGV[1], KEYS[1])"
+        writers = [self.sent("EVAL", text, 1, key, "incr") for key in keys]
+        self.assertTrue(eventually(lambda: runs_count() >= 6 * len(keys), 60))
+        go_on()
+        self.assertEqual(reader.read(), number(0))
+        self.assertEqual({writer.read() for writer in writers}, {number(1)})
+
     def well_behaved(self, *keys):
         """A new script that has so far kept to its keys. With arguments it writes, waits at its
         gate, and then runs the command that they spell."""
