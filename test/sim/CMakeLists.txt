@@ -201,7 +201,8 @@ sim_plant(plants/hasty_walk.c 100
           --kind rewrites)
 sim_plant(plants/deaf_tap.c 60 "twins of type|keys are not what they were|cannot be run" --kind pieces)
 sim_plant(plants/sulking_disk.c 60 "but the disk has room" --kind fills)
-sim_plant(plants/early_unlock.c 30 "torn|half a deal|exactly one token|linearizable|race|EXEC did not"
+sim_plant(plants/early_unlock.c 7..36
+          "torn|half a deal|exactly one token|linearizable|race|EXEC did not"
           --kind scripts)
 
 # sim_fault(<fault> <reason>) - one of the simulator's own.
