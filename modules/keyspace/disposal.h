@@ -13,6 +13,7 @@ bool gf_disposal_free_slice(const struct gf_type *type, void *value, uint64_t bu
 /* gf_disposal_type - whose value this thread is freeing; or NULL. For the handler of a signal. */
 const struct gf_type *gf_disposal_type(void);
 
-/* gf_disposal_leak - from now on, the process frees no values of these types (a bit for each id). */
+/* gf_disposal_leak - from now on, the process frees no values of these types (a bit for each
+ * id). */
 void gf_disposal_leak(uint32_t types);
 bool gf_disposal_leaks(void);

@@ -33,5 +33,5 @@ void gf_shutdown_restart(struct gf_server *server);
 /* gf_shutdown_more - this core has something to do again, for one that is not done. */
 void gf_shutdown_more(struct gf_worker *worker);
 
-/* gf_shutdown_try_more - the same for work of its own. false: all are done, and some may be gone. */
+/* gf_shutdown_try_more - the same for work of its own. false: all cores are done. */
 bool gf_shutdown_try_more(struct gf_worker *worker);
