@@ -14,6 +14,7 @@
 static struct gf_bytes disguised_reply(struct gf_dialog *dialog);
 
 #define gf_dialog_reply disguised_reply
+/* NOLINTNEXTLINE(bugprone-suspicious-include): this file takes its place */
 #include "shards/source/primaries.c"
 #undef gf_dialog_reply
 
