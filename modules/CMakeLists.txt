@@ -351,3 +351,6 @@ target_link_libraries(gf_modules PRIVATE ${MD_LIBRARY})
 find_library(STEMMER_LIBRARY libstemmer.a REQUIRED)
 find_library(UTF8PROC_LIBRARY libutf8proc.a REQUIRED)
 target_link_libraries(gf_modules PRIVATE ${STEMMER_LIBRARY} ${UTF8PROC_LIBRARY})
+
+# It has a thread-local variable, and its callers may change threads (core/visit.h).
+set_source_files_properties(keyspace/disposal.c PROPERTIES COMPILE_OPTIONS -fno-lto)

@@ -13,8 +13,8 @@
  * stopping, ends the process at once.
  *
  * A core that is done becomes busy again when another core hands it a connection. The sender is not
- * done until its message is home, so the node cannot stop in between. So it does when it has a
- * message for the clients of another core.
+ * done until its message is home, so the node cannot stop in between. A core also becomes busy
+ * again when it sends a message to the clients of another core.
  */
 #pragma once
 
