@@ -40,6 +40,7 @@ endif()
 
 # Whole servers. bench/compare needs gofish, redis-server and valkey-server; at toy size it is a test.
 add_subdirectory(load)
+add_subdirectory(flood)
 
 # gf_server_bench(<name> <limit> <script> <argument>...)
 function(gf_server_bench name limit script)
@@ -61,3 +62,8 @@ gf_server_bench(bench_scripts      120 scripts)
 gf_server_bench(bench_documents    120 documents)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
 gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)
+
+# Not in the release build, where `feed` would be one more link of the whole server.
+gf_add_test(bench_scale BUILDS debug LIMIT 240
+            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scale --short --gofish $<TARGET_FILE:gofish>
+                    --flood $<TARGET_FILE:flood> --feed $<TARGET_FILE:feed>)
