@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 
+#include "core/multicast.h"
 #include "core/visit.h"
 
 /* See core_coalesce: less is not worth the kernel's timer, more would be noticed by clients. */
@@ -27,6 +28,7 @@ int gf_core_init(struct gf_core *core, uint16_t id, uint16_t count, struct gf_co
     core->mesh = gf_mesh_create(count);
     core->timers = gf_timers_create();
     core->visits = gf_visits_create();
+    core->multicasts = gf_multicasts_create(count);
     return GF_OK;
 }
 
@@ -37,6 +39,8 @@ void gf_core_deinit(struct gf_core *core)
     gf_mesh_destroy(core->mesh);
     gf_timers_destroy(core->timers);
     gf_visits_destroy(core->visits);
+    gf_multicasts_destroy(core->multicasts);
+    core->multicasts = NULL;
     core->visits = NULL;
     core->driver = NULL;
     core->mesh = NULL;
@@ -79,6 +83,20 @@ void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
     core->wall_us = gf_clock_read_us(gf_core_node_clock(core), core->now_ns);
 }
 
+/* A multicast runs at the time of its post, so the core takes the new time only afterwards. */
+static void core_advance(struct gf_core *core)
+{
+    uint64_t before_us = core->wall_us;
+    uint64_t now_us;
+
+    gf_core_read_clocks(core);
+    now_us = core->wall_us;
+    core->wall_us = before_us < now_us ? before_us : now_us;
+    (void)gf_multicast_catch_up(core);
+    if (now_us > core->wall_us)
+        core->wall_us = now_us;
+}
+
 /* The driver's wait is over: from here on everything happens under this turn's clock. */
 static void core_awake(void *context)
 {
@@ -87,7 +105,7 @@ static void core_awake(void *context)
     core->driver->awake = NULL; /* once per run */
     gf_visits_close(core);
     gf_mesh_awake(core);
-    gf_core_read_clocks(core);
+    core_advance(core);
 }
 
 /* How long this turn may sleep. Deferred work, and messages that are not yet out or not yet in,
@@ -183,6 +201,14 @@ static uint32_t core_deferred_run(struct gf_core *core, enum gf_phase phase)
     return count;
 }
 
+/* The phases "work" and "rings out". Returns whether it has visited a peer. */
+static bool core_work(struct gf_core *core, uint32_t *happened)
+{
+    *happened += core_deferred_run(core, GF_PHASE_WORK);
+    *happened += core_deferred_run(core, GF_PHASE_POST);
+    return gf_mesh_flush(core);
+}
+
 static void core_count_turn(struct gf_core *core)
 {
     atomic_store_explicit(&core->turns, core_turns(core) + 1, memory_order_relaxed);
@@ -199,6 +225,10 @@ bool gf_core_take(struct gf_core *core, struct gf_core *peer)
 {
     if (!gf_visit_begin(core, peer))
         return false;
+    if (!gf_multicast_level(core, peer)) {
+        gf_visit_end(core, peer);
+        return false;
+    }
     if (peer->wall_us > core->wall_us)
         core->wall_us = peer->wall_us;
     peer->wall_us = core->wall_us;
@@ -226,10 +256,9 @@ bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count)
     if (!gf_visit_begin(core, peer))
         return false;
     gf_core_enter(peer);
-    gf_core_read_clocks(peer);
+    core_advance(peer);
     if (gf_mesh_poll_exactly(peer, core->id, count)) {
-        (void)core_deferred_run(peer, GF_PHASE_WORK);
-        (void)gf_mesh_flush(peer);
+        (void)core_work(peer, &(uint32_t){0});
         core_count_turn(peer);
     }
     sleeps_on = !core_needs_thread(peer) && gf_mesh_sleep(peer);
@@ -243,12 +272,12 @@ bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count)
 static void core_follow_visits(struct gf_core *core)
 {
     uint64_t end_ns = gf_core_clock_ns(core) + ROUNDS_NS;
-    uint32_t rounds = 0;
+    uint32_t rounds = 0, happened = 0;
 
     do {
         (void)gf_mesh_poll(core);
-        (void)core_deferred_run(core, GF_PHASE_WORK);
-    } while (gf_mesh_flush(core) && ++rounds < ROUNDS_MAX && gf_core_clock_ns(core) < end_ns);
+    } while (core_work(core, &happened) && ++rounds < ROUNDS_MAX &&
+             gf_core_clock_ns(core) < end_ns);
 }
 
 bool gf_core_turn(struct gf_core *core, bool may_wait)
@@ -258,11 +287,11 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     gf_core_assert_here(core->id);
     GF_ASSERT(core->driver != NULL);
 
-    happened = core_completions(core, may_wait);
+    happened = !gf_multicast_is_idle(core);
+    happened += core_completions(core, may_wait);
     happened += gf_mesh_poll(core);
     happened += gf_timers_fire(core);
-    happened += core_deferred_run(core, GF_PHASE_WORK);
-    if (gf_mesh_flush(core))
+    if (core_work(core, &happened))
         core_follow_visits(core);
     happened += core_deferred_run(core, GF_PHASE_SEND);
     if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))

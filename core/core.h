@@ -32,21 +32,24 @@
 
 enum gf_phase {
     GF_PHASE_WORK, /* partition work, bounded background slices */
+    GF_PHASE_POST, /* multicasts, just before "rings out" */
     GF_PHASE_SEND, /* what should leave once per turn */
     GF_PHASE_LAST, /* sends of what the phase before has produced */
     GF_PHASES_COUNT
 };
 
 struct gf_core {
-    uint16_t id;              /* 0 .. count - 1 */
-    uint16_t count;           /* cores of this node */
-    bool has_visited;         /* ever: its thread may have allocated for other cores */
-    bool stopping;            /* gf_core_stop was called */
-    struct gf_core **peers;   /* all cores of the node, by id; borrowed, never changes */
-    struct gf_driver *driver; /* owned */
-    struct gf_mesh *mesh;     /* owned */
-    struct gf_timers *timers; /* owned */
-    struct gf_visits *visits; /* owned */
+    uint16_t id;                      /* 0 .. count - 1 */
+    uint16_t count;                   /* cores of this node */
+    bool has_visited;                 /* ever: its thread may have allocated for other cores */
+    bool stopping;                    /* gf_core_stop was called */
+    struct gf_core **peers;           /* all cores of the node, by id; borrowed, never changes */
+    struct gf_driver *driver;         /* owned */
+    struct gf_mesh *mesh;             /* owned */
+    struct gf_timers *timers;         /* owned */
+    struct gf_visits *visits;         /* owned */
+    struct gf_multicasts *multicasts; /* owned */
+    const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
     uint32_t visit_kinds;     /* a bit for each kind of message that may lead to a visit */
     uint32_t visit_count_max; /* more messages than these are worth the peer's own thread */
     uint64_t visits_count;    /* that this core has had */
@@ -127,7 +130,8 @@ bool gf_core_turn(struct gf_core *core, bool may_wait);
 bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count);
 
 /* gf_core_take - begins a visit without messages, if `peer` sleeps. Until gf_core_give_back, this
- * thread may use the peer's state, and gf_core_enter it. Both cores have the same time of day. */
+ * thread may use the peer's state, and gf_core_enter it. Both cores have the same time of day,
+ * and have run the same multicasts. */
 bool gf_core_take(struct gf_core *core, struct gf_core *peer);
 void gf_core_give_back(struct gf_core *core, struct gf_core *peer);
 

@@ -150,6 +150,8 @@ struct gf_driver_ops {
     uint32_t (*run)(struct gf_driver *driver, uint64_t timeout_ns);
     /* Make another core's `run` return soon. Called on this core with that core's driver. */
     void (*wake)(struct gf_driver *driver, struct gf_driver *peer);
+    /* The same, without waiting for this core's next `run`; may be NULL. */
+    void (*wake_now)(struct gf_driver *peer);
 
     uint64_t (*now_ns)(struct gf_driver *driver);              /* monotonic; any origin */
     uint64_t (*wall_us)(struct gf_driver *driver);             /* Unix time, microseconds */

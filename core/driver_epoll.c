@@ -538,6 +538,7 @@ static const struct gf_driver_ops epoll_ops = {
     .task_start = gf_posix_task_start,
     .run = epoll_run,
     .wake = epoll_wake,
+    .wake_now = gf_posix_wake,
     .now_ns = gf_posix_now_ns,
     .wall_us = gf_posix_wall_us,
     .cpu_ns = gf_posix_cpu_ns,

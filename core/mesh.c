@@ -26,9 +26,11 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "core/ring.h"
 
 #define BATCH_MAX 64
+#define URGENT_WEIGHT 64                       /* less is not worth a system call of its own */
 #define CORE_CREDITS_MAX (4 * GF_MESH_CREDITS) /* for all peers: 256 KiB of rings */
 
 _Static_assert((GF_MESH_CREDITS & (GF_MESH_CREDITS - 1)) == 0, "half of a ring's capacity");
@@ -38,6 +40,7 @@ struct mesh_peer {
     struct gf_ring in; /* peer pushes, this core pops */
     uint32_t credits;  /* own messages that may still be posted to the peer; this core's */
     uint32_t pushed;   /* messages pushed to the peer's ring since the last flush */
+    uint32_t weight;   /* ... and of alerts, together */
     bool needs_thread; /* some of them are not for a visit */
 };
 
@@ -99,14 +102,34 @@ bool gf_mesh_can_post(const struct gf_core *core, uint16_t to)
     return gf_mesh_credits(core, to) > 0;
 }
 
+static void mesh_weigh(struct gf_mesh *mesh, uint16_t to, uint32_t weight)
+{
+    if (mesh->peers[to].weight == 0)
+        mesh->dirty[mesh->dirty_count++] = to;
+    mesh->peers[to].weight += weight;
+}
+
+void gf_mesh_alert(struct gf_core *core, uint16_t to, uint32_t weight, bool needs_thread)
+{
+    const struct gf_driver_ops *ops = core->driver->ops;
+
+    GF_ASSERT(weight > 0);
+    if (weight < URGENT_WEIGHT || weight <= core->visit_count_max || !ops->wake_now) {
+        mesh_weigh(core->mesh, to, weight);
+        core->mesh->peers[to].needs_thread |= needs_thread;
+    } else if (gf_mesh_claim(core->peers[to])) {
+        ops->wake_now(core->peers[to]->driver);
+    }
+}
+
 static void mesh_push(struct gf_core *core, uint16_t to, struct gf_message *message)
 {
     struct gf_mesh *mesh = core->mesh;
     bool pushed = gf_ring_push(&core->peers[to]->mesh->peers[core->id].in, message);
 
     GF_ASSERT(pushed); /* the ring holds the credits of both directions */
-    if (mesh->peers[to].pushed++ == 0)
-        mesh->dirty[mesh->dirty_count++] = to;
+    mesh->peers[to].pushed++;
+    mesh_weigh(mesh, to, 1);
 }
 
 bool gf_mesh_post(struct gf_core *core, uint16_t to, struct gf_message *message)
@@ -151,6 +174,7 @@ static uint32_t mesh_poll_peer(struct gf_core *core, struct mesh_peer *peer)
 
     if (waiting == 0)
         return 0;
+    (void)gf_multicast_catch_up(core); /* the peer may have run more of them */
     /* Bounded by what was there when the phase began: a busy peer cannot hold this core here. */
     while (done < waiting) {
         void *batch[BATCH_MAX];
@@ -174,14 +198,14 @@ uint32_t gf_mesh_poll(struct gf_core *core)
     for (uint16_t i = 0; i < mesh->count; i++)
         if (i != core->id)
             count += mesh_poll_peer(core, &mesh->peers[i]);
-    return count;
+    return count + gf_multicast_catch_up(core);
 }
 
 bool gf_mesh_poll_exactly(struct gf_core *core, uint16_t from, uint32_t count)
 {
     struct mesh_peer *peer = &core->mesh->peers[from];
 
-    return gf_ring_waiting(&peer->in) == count && mesh_poll_peer(core, peer) > 0;
+    return gf_ring_waiting(&peer->in) == count && mesh_poll_peer(core, peer) == count;
 }
 
 bool gf_mesh_claim(struct gf_core *peer)
@@ -198,9 +222,10 @@ bool gf_mesh_flush(struct gf_core *core)
         struct gf_core *peer = core->peers[mesh->dirty[i]];
         struct mesh_peer *known = &mesh->peers[peer->id];
         uint32_t count = known->pushed;
-        bool may_visit = !known->needs_thread && count <= core->visit_count_max;
+        bool may_visit = !known->needs_thread && known->weight <= core->visit_count_max;
 
         known->pushed = 0;
+        known->weight = 0;
         known->needs_thread = false;
         gf_ring_publish(&peer->mesh->peers[core->id].in); /* P1 */
         if (!gf_mesh_claim(peer))                         /* P2 */
@@ -222,9 +247,9 @@ bool gf_mesh_sleep(struct gf_core *core)
         return false;
     if (mesh->count == 1)
         return true;
-    atomic_store(&mesh->sleeping, true); /* S1 */
-    for (uint16_t i = 0; i < mesh->count; i++) {
-        if (i != core->id && gf_ring_waiting(&mesh->peers[i].in) > 0) { /* S2 */
+    atomic_store(&mesh->sleeping, true);         /* S1 */
+    for (uint16_t i = 0; i < mesh->count; i++) { /* S2 */
+        if (i == core->id ? !gf_multicast_is_idle(core) : gf_ring_waiting(&mesh->peers[i].in) > 0) {
             gf_mesh_awake(core);
             return false;
         }

@@ -65,6 +65,10 @@ bool gf_mesh_poll_exactly(struct gf_core *core, uint16_t from, uint32_t count);
 /* gf_mesh_claim - true: `peer` sleeps, and the caller must wake or visit it. Nobody else will. */
 bool gf_mesh_claim(struct gf_core *peer);
 
+/* gf_mesh_alert - core `to` has got work outside of these rings, as much as `weight` messages. It
+ * is woken at once if that is too much for a visit; otherwise as after a post. */
+void gf_mesh_alert(struct gf_core *core, uint16_t to, uint32_t weight, bool needs_thread);
+
 /* gf_mesh_flush - let peers see the posts of this turn, and wake or visit those that sleep. Returns
  * whether it has visited any. */
 bool gf_mesh_flush(struct gf_core *core);

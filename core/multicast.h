@@ -1,0 +1,76 @@
+/* Ordered multicast: one message for each of several cores, which all take effect at one moment.
+ *
+ * The sender pushes the parts into rings of their own, and then draws a number from the node's
+ * counter. Each core runs its parts in the order of their numbers. It also *catches up* before it
+ * acts on anything new: a reading of the clock, a message of the mesh, or a client's bytes. So
+ * whoever has seen the effect of one part finds that of all others, although no core waits.
+ *
+ *   PUSHING -> PUSHED     [gf_multicast_post]  every part is in its ring
+ *   PUSHED  -> a number   [number_of]          by the sender, or by a receiver that comes first
+ *
+ * A receiver reads the counter before its rings, so it has all parts with numbers up to that
+ * reading. It draws a missing number itself, because the sender's thread may have lost its CPU.
+ *
+ * Source: the timestamps of Wei et al., "Constant-Time Snapshots with Applications to Concurrent
+ * Data Structures", PPoPP 2021.
+ */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/list.h"
+
+struct gf_core;
+struct gf_multicasts;
+
+/* Its sender owns it, and keeps it until all parts have returned. */
+struct gf_multicast {
+    _Atomic uint64_t number;
+    uint64_t wall_us;     /* the moment; no part runs at an earlier time */
+    struct gf_list parts; /* gf_multicast_part.link, until it is posted */
+};
+
+struct gf_multicast_part {
+    struct gf_link link; /* the receiver's, from the post until the return */
+    struct gf_multicast *multicast;
+    uint16_t home;
+    uint16_t to;
+    uint32_t weight; /* it is as much work as so many messages (mesh.h) */
+};
+
+/* Neither may post or catch up. */
+struct gf_multicast_hooks {
+    void (*run)(struct gf_core *core, struct gf_multicast_part *part);
+    /* At home; it empties the list. */
+    void (*returned)(struct gf_core *core, struct gf_list *parts);
+};
+
+void gf_multicast_init(struct gf_multicast *multicast);
+
+/* gf_multicast_can_add - core `to` does not have too many parts of this core yet. */
+bool gf_multicast_can_add(const struct gf_core *core, uint16_t to);
+
+/* gf_multicast_add - the only part for core `to`, which may be this one. */
+void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
+                      struct gf_multicast_part *part, uint16_t to);
+
+/* gf_multicast_post - lends the parts, and catches up. */
+void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
+
+/* gf_multicast_catch_up - runs this core's parts of all that has been posted, and takes back those
+ * that have returned. Returns how many of both. */
+uint32_t gf_multicast_catch_up(struct gf_core *core);
+
+/* The rest is the reactor's. */
+
+struct gf_multicasts *gf_multicasts_create(uint16_t count);
+void gf_multicasts_destroy(struct gf_multicasts *multicasts);
+
+/* gf_multicast_is_idle - there is nothing to catch up with. */
+bool gf_multicast_is_idle(const struct gf_core *core);
+
+/* gf_multicast_level - `core` visits `peer`, which counts as having reached the same multicast from
+ * now on. false: one of them has run a multicast that the other may have yet to run. */
+bool gf_multicast_level(const struct gf_core *core, struct gf_core *peer);
