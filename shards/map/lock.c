@@ -43,14 +43,37 @@ struct turn {
     int64_t order;
 };
 
+/* Nobody holds all of it, or waits for that. */
+static bool has_only_key_claims(const struct gf_lock_partition *partition)
+{
+    return (partition->held_whole | partition->held_names | partition->held_reads) == 0 &&
+           gf_list_empty(&partition->whole);
+}
+
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t id, uint64_t hash)
 {
     const struct gf_lock_partition *partition = &locks->partitions[id];
 
     if (locks->busy == 0 || (partition->held | partition->wanted) == 0)
         return true;
-    return (partition->held_whole | partition->held_names | partition->held_reads) == 0 &&
-           gf_list_empty(&partition->whole) && !gf_lock_key_find(locks, hash);
+    return has_only_key_claims(partition) && !gf_lock_key_find(locks, hash);
+}
+
+bool gf_locks_only_read(const struct gf_locks *locks, uint32_t id, uint64_t hash)
+{
+    const struct gf_lock_key *key = gf_lock_key_find(locks, hash);
+
+    if (!has_only_key_claims(&locks->partitions[id]) ||
+        (key && key->held > 0 && !key->is_split_read))
+        return false;
+    for (struct gf_link *link = key ? gf_list_peek_front(&key->queue) : NULL; link;
+         link = gf_list_next(&key->queue, link)) {
+        const struct gf_claim *claim = gf_container(link, struct gf_lock_place, link)->wait->claim;
+
+        if (claim->holds ? !claim->is_split_read : !claim->reads)
+            return false;
+    }
+    return true;
 }
 
 bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash)
@@ -193,8 +216,9 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 /* ---- claims -------------------------------------------------------------------------------- */
 
 static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key,
-                     uint64_t since_ms)
+                     bool is_split_read, uint64_t since_ms)
 {
+    key->is_split_read = is_split_read && (key->held == 0 || key->is_split_read);
     if (key->held++ > 0)
         return;
     key->since_ms = since_ms;
@@ -209,7 +233,8 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
         GF_ASSERT(partition->held_whole == (claim->hashes ? partition->held_takes : 0));
         partition->held++;
         if (claim->hashes)
-            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), since_ms);
+            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), claim->is_split_read,
+                     since_ms);
         else if (claim->names)
             partition->held_names++;
         else if (claim->reads)

@@ -49,9 +49,6 @@
 #include "core/list.h"
 #include "protocol/messages.h"
 
-struct gf_lock_key;
-struct gf_lock_wait;
-
 #define GF_LOCK_PASSES 64 /* claims on keys that come before names which came before them */
 
 /* Why a waiting claim is turned away. */
@@ -75,6 +72,7 @@ struct gf_claim {
                                                 nobody may change any key there                */
     bool takes;                              /* without hashes: of who holds keys there, or
                                                 (!holds) waits until nobody has taken them     */
+    bool is_split_read;                      /* `reads`, in one step that changes no live key */
     bool is_first;                           /* of a blocked client: it passes all that wait   */
     bool due;                                /* waits for taken partitions only; the lock's    */
     bool holds_elsewhere;                    /* its owner holds other locks while it waits */
@@ -172,8 +170,10 @@ uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition_id
 void gf_locks_backdate(struct gf_locks *locks, uint32_t partition_id, uint64_t hash,
                        uint64_t since_ms);
 
-/* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
+/* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free.
+ * gf_locks_only_read - only split reads hold it, and only they and plain reads wait for it. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
+bool gf_locks_only_read(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 
 /* gf_locks_held - the entries of granted claims in this partition. */
 static inline uint32_t gf_locks_held(const struct gf_locks *locks, uint32_t partition)

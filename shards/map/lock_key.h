@@ -7,6 +7,7 @@ struct gf_lock_key {
     struct gf_lock_key *next; /* in its bucket */
     uint64_t hash;
     uint32_t held;            /* entries of granted claims that hold              */
+    bool is_split_read;       /* ... all of which are */
     struct gf_link held_link; /* ... while there are any: in its partition's `keys` */
     uint64_t since_ms;        /* ... and gf_locks.now_ms when its holder began    */
     struct gf_list queue;     /* gf_lock_place.link of who waits for it, oldest first */

@@ -18,6 +18,7 @@ static struct gf_claim keys_claim(const struct gf_participant *p, uint32_t from,
         .holds = true,
         .changes = p->terms->changes,
         .reads = p->terms->reads,
+        .is_split_read = p->terms->reads && !p->terms->lends && p->work,
     };
 }
 
