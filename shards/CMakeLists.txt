@@ -299,6 +299,10 @@ gf_library(shards
   requests/admission.c
   requests/answer.c
   requests/balance.c
+  requests/batch_answer.c
+  requests/batch_merge.c
+  requests/batch_run.c
+  requests/batching.c
   requests/borrow.c
   requests/dispatch.c
   requests/draft_send.c

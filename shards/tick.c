@@ -17,6 +17,7 @@
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/request.h"
 #include "shards/search/cursor.h"
 #include "shards/server.h"
@@ -76,6 +77,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_stats_sample,
     gf_usage_tick,
     gf_balance_tick,
+    gf_batching_tick,
     gf_slow_event_turns,
     tell_log_time,
     gf_incidents_tick,

@@ -33,6 +33,7 @@
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/pipeline.h"
@@ -344,6 +345,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_slicing_init(worker);
     gf_source_init(worker);
     gf_balance_init(worker);
+    gf_borrow_init(worker);
+    gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
     gf_indexes_init(worker);
@@ -401,6 +404,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_timer_stop(worker->core, &worker->client_memory.recount);
     if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))
         worker_free_data(worker);
+    gf_batching_deinit(worker);
     gf_requests_deinit(worker);
     gf_catalog_destroy(worker->catalog);
     gf_usage_deinit(worker);

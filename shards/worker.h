@@ -75,6 +75,7 @@ struct gf_server;
 struct gf_ahead {
     const struct gf_command *command; /* NULL: unknown */
     struct gf_parsed parsed;
+    const struct gf_keyspace *keyspace; /* of its key, to prefetch from; or NULL */
     uint64_t key_hash;
     uint32_t partition;
     bool located;  /* key_hash and partition are known */
@@ -165,7 +166,8 @@ struct gf_worker {
 
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
-    struct gf_stamps stamps; /* when keys have changed, for reads without locks */
+    struct gf_batching *batching; /* NULL: commands travel as requests; owned */
+    struct gf_stamps stamps;      /* when keys have changed, for reads without locks */
     struct gf_hot_keys hot_keys;
     struct gf_users users;
     struct gf_denials denials;

@@ -40,9 +40,7 @@
 
 struct gf_core;
 struct gf_multi;
-struct gf_remote;
 struct gf_request;
-struct gf_timer;
 struct gf_transaction;
 struct gf_subscriber;
 struct gf_tracking;
@@ -111,6 +109,8 @@ struct gf_conn {
     uint64_t out_since_ns;   /* since when the output is over its soft limit; 0 = not */
     struct gf_list requests; /* gf_request.link, in order                            */
     uint32_t requests_count;
+    uint32_t batched_count;             /* keys of its commands in batches (batching.h) */
+    uint64_t batches_from;              /* session.commands, before which none joins a batch */
     uint32_t requests_max;              /* then reading stops; client_memory.h may lower it */
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */

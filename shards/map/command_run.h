@@ -31,6 +31,8 @@ struct gf_run {
     bool one_core;             /* a walk over all keys goes through this core's only          */
     bool admitted;             /* of a transaction: memory was checked for               */
     bool part;                 /* of a split command: its coordinator checked memory and counts */
+    bool is_untimed;           /* a part that is not worth two readings of the clock */
+    struct gf_worker *visitor; /* that has taken this core, and counts the command; or NULL */
     struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not                 */
     struct gf_scan_trip *trip; /* of SCAN over several cores; NULL otherwise               */
     struct gf_staged_entry **staged; /* takes its changes instead of the logs; or NULL */

@@ -7,14 +7,16 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define BUSY_PERMILLE 800u  /* of a core: requests begin to queue */
-#define LIGHT_PERMILLE 500u /* of all cores: one would not be busy */
-#define IDLE_PERMILLE 700u  /* of the machine: worth another core */
-#define KEPT_PERCENT 95u    /* of the commands before a trial */
-#define TRIAL_TICKS 4u      /* connections move, and every core measures a whole tick */
+#define BUSY_PERMILLE 800u   /* of a core: requests begin to queue */
+#define LIGHT_PERMILLE 500u  /* of all cores: one would not be busy */
+#define IDLE_PERMILLE 700u   /* of the machine: worth another core */
+#define STALL_US 10u         /* of CPU time, on all cores together */
+#define KEPT_PERCENT 95u     /* of the commands before a trial */
+#define HOPELESS_PERCENT 50u /* ... and with fewer, it ends after half of its ticks */
+#define TRIAL_TICKS 4u       /* connections move, and every core measures a whole tick */
 #define LIGHT_TICKS 10u
-#define REST_TICKS 10u      /* after a failed trial, doubled ... */
-#define DOUBLINGS_MAX 5u    /* ... up to so many times */
+#define REST_TICKS 20u      /* after a failed trial, doubled ... */
+#define DOUBLINGS_MAX 4u    /* ... up to so many times */
 #define ROUND_TICKS 20u     /* then connections come back that had followed one key */
 #define SPREAD_VISIT_MAX 16 /* messages; more are worth running in parallel */
 
@@ -43,14 +45,16 @@ void gf_balance_decide(struct gf_balance_policy *policy, const struct gf_balance
         if (policy->rest_ticks > 0) {
             policy->rest_ticks--;
         } else if (load->busiest_permille >= BUSY_PERMILLE &&
-                   load->idle_permille >= IDLE_PERMILLE) {
+                   load->idle_permille >= IDLE_PERMILLE + load->stalls_per_s * STALL_US / 1000) {
             policy->state = GF_BALANCE_TRIAL;
             policy->ticks = 0;
             policy->commands_per_s = load->commands_per_s;
         }
         break;
     case GF_BALANCE_TRIAL:
-        if (++policy->ticks == TRIAL_TICKS)
+        if (++policy->ticks == TRIAL_TICKS ||
+            (policy->ticks >= TRIAL_TICKS / 2 &&
+             load->commands_per_s * 100 < policy->commands_per_s * HOPELESS_PERCENT))
             trial_end(policy, load);
         break;
     case GF_BALANCE_SPREAD:
@@ -105,8 +109,10 @@ static uint32_t idle_measure(struct gf_worker *worker, bool matters, uint64_t sp
 static struct gf_balance_load node_measure(struct gf_worker *worker, uint64_t span_ns)
 {
     const struct gf_balance_policy *policy = &worker->balance.policy;
-    struct gf_balance_load load = {0};
+    struct gf_balance_load load = {.stalls_per_s =
+                                       worker->balance.stalls * 1000000 / (span_ns / 1000)};
 
+    worker->balance.stalls = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         const struct gf_balance *other = &worker->server->workers[core].balance;
         uint32_t permille = atomic_load_explicit(&other->cpu_permille, memory_order_relaxed);

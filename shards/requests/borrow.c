@@ -1,4 +1,4 @@
-/* Takes sleeping cores for one command, and gives them back. See borrow.h. */
+/* Takes sleeping cores for a moment, and gives them back. See borrow.h. */
 #include "shards/requests/borrow.h"
 
 #include <string.h>
@@ -12,12 +12,45 @@
 #include "shards/worker.h"
 
 #define KEYS_MAX 256u      /* more would keep all those cores for too long */
-#define AWAKE_NS 1000000u  /* a core that stays awake for longer has work of its own ... */
+#define AWAKE_NS 2000000u  /* a core that stays awake for longer has work of its own ... */
 #define REST_NS 30000000u  /* ... and then no command waits for so long */
 #define DRAIN_NS 20000000u /* for commands with locks to end, which may take some long turns */
 
-/* Its answer and its changes wait for nothing, and it will not ask for slices. An earlier request
- * of the connection may not have reached its core yet. */
+void gf_borrow_init(struct gf_worker *worker)
+{
+    worker->borrowing.at_hand[worker->core->id] = worker;
+}
+
+struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_borrowing *borrowing = &worker->borrowing;
+
+    if (!borrowing->at_hand[id] && gf_core_take(worker->core, worker->core->peers[id])) {
+        borrowing->at_hand[id] = &worker->server->workers[id];
+        borrowing->taken[borrowing->taken_count++] = id;
+    }
+    return borrowing->at_hand[id];
+}
+
+void gf_borrow_give_back(struct gf_worker *worker)
+{
+    struct gf_borrowing *borrowing = &worker->borrowing;
+
+    while (borrowing->taken_count > 0) {
+        uint16_t id = borrowing->taken[--borrowing->taken_count];
+
+        borrowing->at_hand[id] = NULL;
+        gf_core_give_back(worker->core, worker->core->peers[id]);
+    }
+}
+
+bool gf_borrow_is_usual(const struct gf_worker *worker)
+{
+    return gf_balance_is_gathered(&worker->balance) && worker->core->id == 0 &&
+           worker->core->now_ns >= worker->borrowing.rest_until_ns && !gf_slices_anywhere(worker);
+}
+
+/* Its answer and its changes wait for nothing, and it will not ask for slices. */
 static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, uint32_t flags)
 {
     const struct gf_worker *worker = conn->worker;
@@ -25,7 +58,7 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, u
     if (worker->core->visit_kinds == 0 || plan->keys_count == 0 || plan->keys_count > KEYS_MAX ||
         plan->cores_count > GF_BORROW_CORES_MAX || (flags & (GF_POSTPONES | GF_BLOCKING)))
         return false;
-    if (conn->requests_count > 0 || conn->session.no_touch || worker->durable.sync)
+    if (conn->jobs_count > 0 || conn->session.no_touch || worker->durable.sync)
         return false;
     if (worker->audience.wants_events) /* it would overtake the owner's events on their way here */
         return false;
@@ -48,7 +81,7 @@ static bool cores_take(struct gf_borrow *borrow, bool writes)
 
         if (!borrow->plan->cores[id] || owner == worker)
             continue;
-        if (!gf_core_take(worker->core, worker->core->peers[id]))
+        if (!gf_borrow_take(worker, id))
             return false;
         borrow->owners[borrow->owners_count++] = owner;
         if (writes && !logs_alike(worker, owner))
@@ -58,16 +91,16 @@ static bool cores_take(struct gf_borrow *borrow, bool writes)
     return true;
 }
 
-static void cores_give_back(const struct gf_borrow *borrow)
+static bool keys_are_free(const struct gf_borrow *borrow)
 {
+    const struct gf_server *server = borrow->worker->server;
+    const struct gf_plan *plan = borrow->plan;
+    bool are_idle = gf_locks_idle(&borrow->worker->locks);
+
     for (uint32_t i = 0; i < borrow->owners_count; i++)
-        gf_core_give_back(borrow->worker->core, borrow->owners[i]->core);
-}
-
-static bool keys_are_free(const struct gf_worker *worker, const struct gf_plan *plan)
-{
-    const struct gf_server *server = worker->server;
-
+        are_idle &= gf_locks_idle(&borrow->owners[i]->locks);
+    if (are_idle)
+        return true;
     for (uint32_t i = 0; i < plan->keys_count; i++) {
         uint16_t partition = plan->partitions[i];
         const struct gf_locks *locks = &server->workers[server->router.owners[partition]].locks;
@@ -101,20 +134,20 @@ static bool loans_begin(struct gf_borrow *borrow)
 {
     struct gf_worker *worker = borrow->worker;
     uint64_t epoch = borrow->is_logged ? gf_epoch_try_enter(worker) : 0;
-    uint16_t partitions[KEYS_MAX];
+    const struct gf_plan *plan = borrow->plan;
 
     if (borrow->is_logged && epoch == 0)
         return false;
     gf_epoch_join(worker, epoch);
     borrow->data_size = data_size(worker);
+    for (uint32_t i = 0; i < plan->keys_count; i++)
+        worker->partitions[plan->partitions[i]]->owner = worker->core->id;
     for (uint32_t i = 0; i < borrow->owners_count; i++) {
         struct gf_worker *owner = borrow->owners[i];
 
         gf_epoch_join(owner, epoch);
-        gf_core_enter(owner->core);
-        gf_loan_begin(owner, partitions, partitions_of(owner, borrow->plan, partitions),
-                      worker->core->id);
-        gf_core_enter(worker->core);
+        owner->core->wall_us = worker->core->wall_us; /* a later take may have raised it */
+        gf_waiters_lend(owner);
         borrow->lends_events |= (owner->events.events.wanted & GF_EVENT_CHANGED) != 0;
     }
     if (borrow->lends_events)
@@ -133,7 +166,8 @@ static void loan_end(const struct gf_borrow *borrow, struct gf_worker *owner, in
     gf_memory_add(GF_MEMORY_DATA, -share);
     gf_core_enter(owner->core);
     gf_memory_add(GF_MEMORY_DATA, share);
-    gf_loan_end(owner, partitions, count);
+    if (borrow->lends_events || borrow->is_tracked)
+        gf_loan_end(owner, partitions, count);
     if (borrow->is_logged)
         gf_durable_watch(owner);
     gf_waiters_after(owner);
@@ -147,8 +181,7 @@ static bool may_wait(struct gf_conn *conn)
     struct gf_borrowing *borrowing = &worker->borrowing;
     uint64_t now_ns = gf_core_clock_ns(worker->core);
 
-    if (!gf_balance_is_gathered(&worker->balance) || worker->core->id != 0 ||
-        now_ns < borrowing->rest_until_ns || gf_slices_anywhere(worker))
+    if (!gf_borrow_is_usual(worker))
         return false;
     if (conn->borrow_since_ns == 0)
         conn->borrow_since_ns = now_ns;
@@ -156,7 +189,8 @@ static bool may_wait(struct gf_conn *conn)
         borrowing->awake_since_ns = now_ns;
     if (now_ns - borrowing->awake_since_ns < AWAKE_NS && now_ns - conn->borrow_since_ns < DRAIN_NS)
         return true;
-    *borrowing = (struct gf_borrowing){.rest_until_ns = now_ns + REST_NS};
+    borrowing->awake_since_ns = 0;
+    borrowing->rest_until_ns = now_ns + REST_NS;
     return false;
 }
 
@@ -170,13 +204,20 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
     borrow->plan = plan;
     borrow->is_logged = (flags & GF_WRITE) && worker->record.on;
     borrow->lends_events = false;
+    borrow->is_tracked = conn->tracking != NULL;
     borrow->owners_count = 0;
     if (may_borrow(conn, plan, flags)) {
-        if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(worker, plan) &&
-            loans_begin(borrow)) {
+        if (conn->requests_count > 0) { /* they may not have reached their cores yet */
+            if (gf_borrow_is_usual(worker)) {
+                gf_conn_drain(conn);
+                return GF_BORROW_LATER;
+            }
+        } else if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(borrow) &&
+                   loans_begin(borrow)) {
+            worker->balance.stalls += (flags & GF_WRITE) != 0;
             result = GF_BORROW_DONE;
         } else {
-            cores_give_back(borrow);
+            gf_borrow_give_back(worker);
             if (may_wait(conn))
                 return GF_BORROW_LATER;
         }
@@ -187,13 +228,18 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
 
 void gf_borrow_end(struct gf_borrow *borrow)
 {
-    int64_t grown = data_size(borrow->worker) - borrow->data_size;
+    struct gf_worker *worker = borrow->worker;
+    const struct gf_plan *plan = borrow->plan;
+    int64_t grown = data_size(worker) - borrow->data_size;
 
+    for (uint32_t i = 0; i < plan->keys_count; i++)
+        worker->partitions[plan->partitions[i]]->owner = worker->homes[plan->partitions[i]];
+    if (!borrow->is_logged && !borrow->lends_events && !borrow->is_tracked && grown == 0)
+        return;
     if (borrow->lends_events)
-        gf_events_return(&borrow->worker->events);
+        gf_events_return(&worker->events);
     for (uint32_t i = 0; i < borrow->owners_count; i++)
         loan_end(borrow, borrow->owners[i], grown);
     if (borrow->is_logged)
-        gf_epoch_leave(borrow->worker);
-    cores_give_back(borrow);
+        gf_epoch_leave(worker);
 }

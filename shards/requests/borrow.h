@@ -1,11 +1,13 @@
-/* A command or EXEC over several cores, run at once while all of its other cores sleep.
+/* Commands that run at once on the keys of sleeping cores.
  *
- * The home core takes those cores (core/visit.h), borrows the partitions, runs the command as if
- * all its keys were here, and writes to the owners' logs itself. Nothing else happens on any of
- * these cores meanwhile. So the command needs no lock and no message, and is atomic.
+ * The home core takes such a core (core/visit.h), and keeps it while it dispatches one connection.
+ * It runs a command on one key as that key's owner. For a command or EXEC over several cores, it
+ * borrows the partitions, runs the command as if all its keys were here, and writes to the owners'
+ * logs itself. Nothing else happens on any of these cores meanwhile. So the command needs no lock
+ * and no message, and is atomic.
  *
  * While the connections are gathered (balance.h), the other cores are awake only for moments, and
- * the command waits for that to pass. If it took locks instead, the next command would meet those
+ * a write over several cores waits for that to pass. If it took locks instead, the next command would meet those
  * and take locks too, and so on for as long as the load lasts.
  *
  * Where an answer or a lock must wait for a disk, the command takes the way of multi.h.
@@ -15,16 +17,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/core.h"
+
 struct gf_conn;
 struct gf_plan;
 struct gf_worker;
 
 #define GF_BORROW_CORES_MAX 16u /* with more, some core is awake as a rule */
 
-/* Of one core; zeroed at first. */
+/* Of one core. */
 struct gf_borrowing {
     uint64_t awake_since_ns; /* since when it has found other cores awake; or 0 */
     uint64_t rest_until_ns;  /* until then, no command waits for them to sleep */
+    uint32_t taken_count;
+    uint16_t taken[GF_CORES_MAX];
+    struct gf_worker *at_hand[GF_CORES_MAX]; /* by core: this one, and those taken; or NULL */
 };
 
 enum gf_borrow_result {
@@ -39,10 +46,23 @@ struct gf_borrow {
     const struct gf_plan *plan;
     bool is_logged;    /* it may write, within one epoch of all logs */
     bool lends_events; /* a key of another core is watched, cached, or waited for */
+    bool is_tracked;   /* its client caches what it reads */
     int64_t data_size; /* of this core, at the beginning */
     uint32_t owners_count;
     struct gf_worker *owners[GF_BORROW_CORES_MAX];
 };
+
+void gf_borrow_init(struct gf_worker *worker);
+
+/* gf_borrow_take - core `id`, if it is at hand or sleeps; otherwise NULL. Only during a dispatch.
+ *
+ * gf_borrow_give_back - all cores that are taken: when the dispatch ends, and before a command that
+ * may keep this core for long. */
+struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id);
+void gf_borrow_give_back(struct gf_worker *worker);
+
+/* gf_borrow_is_usual - the other cores sleep, or are expected to in a moment. */
+bool gf_borrow_is_usual(const struct gf_worker *worker);
 
 /* gf_borrow_begin - with DONE, the plan's partitions are here until gf_borrow_end. Otherwise
  * nothing has happened.

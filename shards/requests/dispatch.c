@@ -1,13 +1,15 @@
 /* The first half of the hot path: parse a batch of requests, prefetch, and start each one.
  *
  * A plain command with a free key on this core goes straight to gf_execute_here. A broken request,
- * a session command, and any command in an unusual state (gf_attention) go to gf_session_run. All
- * others go to gf_route.
+ * a session command, and any command in an unusual state (gf_attention) go to gf_session_run. A key
+ * of another core is used at once if that core sleeps (borrow.h); otherwise the commands join
+ * batches (batching.h). All others go to gf_route.
  */
 #include "shards/requests/dispatch.h"
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
@@ -18,6 +20,7 @@
 #include "shards/placement/directory.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/answer.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
@@ -27,6 +30,20 @@
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+
+/* How the commands that were parsed together get to their keys. */
+enum way {
+    WAY_EACH,    /* here if they can; otherwise by gf_route */
+    WAY_AT_HAND, /* as their owners, all of which are taken */
+    WAY_BATCH,
+};
+
+/* DEL, EXISTS or MGET of one key. */
+static bool names_one_key(const struct gf_command *command, uint32_t words_count)
+{
+    return words_count == 2 && gf_command_is_sum(command) && command->key_step == 1 &&
+           !command->find_keys && !(command->flags & (GF_BLOCKING | GF_SLICED));
+}
 
 /* Finds partition and hash of the only key, if the command has exactly one. */
 static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead *ahead,
@@ -38,8 +55,10 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
 
     ahead->here = false;
     ahead->located = false;
-    if (GF_UNLIKELY(!command || !gf_command_has_one_key(command) ||
-                    (uint32_t)command->key_first >= ahead->parsed.words_count))
+    if (GF_UNLIKELY(!command || (uint32_t)command->key_first >= ahead->parsed.words_count))
+        return;
+    if (GF_UNLIKELY(!gf_command_has_one_key(command)) &&
+        (worker->peers || !names_one_key(command, ahead->parsed.words_count)))
         return;
     key = words[command->key_first];
     ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
@@ -89,6 +108,7 @@ run_checked(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_
     struct gf_worker *worker = conn->worker;
     struct gf_ahead renamed;
 
+    gf_borrow_give_back(worker);
     if (GF_LIKELY(ahead->command && !(ahead->command->flags & GF_DISABLED)) ||
         conn->session.from_peer || conn->session.runs_own_commands)
         return gf_session_run(conn, ahead, words);
@@ -111,18 +131,91 @@ static __attribute__((noinline)) bool run_routed(struct gf_conn *conn, const str
     return verdict == GF_ADMIT_GO ? gf_route(conn, ahead, words) : verdict == GF_ADMIT_PASSED;
 }
 
-/* Runs one parsed request. false: not now; it must be tried again later. */
-static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
-                           const struct gf_bytes *words)
+/* Takes the owners of the parsed keys, while the connections are gathered. */
+static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
-    const struct gf_command *command = ahead->command;
 
-    if (GF_UNLIKELY(!gf_admit_may_skip(worker->attention | conn->attention, command,
-                                       ahead->parsed.words_count)) &&
-        !gf_admit_user(conn, ahead, words))
+    if (conn->batched_count > 0)
+        return WAY_BATCH;
+    if (!gf_batching_may_begin(conn))
+        return WAY_EACH;
+    for (struct gf_ahead *ahead = worker->ahead; ahead < worker->ahead + count; ahead++) {
+        const struct gf_worker *owner;
+
+        ahead->keyspace = NULL;
+        if (!ahead->located) {
+            worker->balance.stalls += ahead + 1 < worker->ahead + count && ahead[1].located;
+            continue;
+        }
+        owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
+        if (GF_UNLIKELY(!owner)) {
+            if (gf_balance_is_gathered(&worker->balance))
+                owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
+            if (!owner)
+                return WAY_BATCH;
+            conn->has_hopped = true;
+        }
+        ahead->keyspace = gf_prefetch_keyspace(owner, ahead->partition, conn->session.db);
+    }
+    return worker->borrowing.taken_count > 0 ? WAY_AT_HAND : WAY_EACH;
+}
+
+/* Chooses the way, and prefetches what will run at once. */
+static inline enum way ahead_prepare(struct gf_conn *conn, uint32_t count)
+{
+    struct gf_worker *worker = conn->worker;
+    enum way way = worker->batching ? way_choose(conn, count) : WAY_EACH;
+
+    if (way == WAY_BATCH || count < 2)
+        return way;
+    for (struct gf_ahead *ahead = worker->ahead; way == WAY_EACH && ahead < worker->ahead + count;
+         ahead++)
+        ahead->keyspace =
+            ahead->here ? gf_prefetch_keyspace(worker, ahead->partition, conn->session.db) : NULL;
+    gf_prefetch_commands(worker, worker->ahead, count, worker->words.items);
+    return way;
+}
+
+static inline bool is_plain(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                            const struct gf_bytes *words)
+{
+    return GF_LIKELY(gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
+                                       ahead->parsed.words_count)) ||
+           gf_admit_user(conn, ahead, words);
+}
+
+/* Returns false: nothing was done. */
+static inline bool run_without_request(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                       const struct gf_bytes *words, enum way way)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_worker *owner;
+
+    if (!ahead->located || conn->requests_count > 0 || conn->session.imports)
+        return false;
+    owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
+    if (GF_UNLIKELY(!owner) && way == WAY_AT_HAND) /* an earlier command has given it back */
+        owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
+    if (way == WAY_BATCH || !owner || owner->attention != 0 ||
+        !gf_locks_free_key(&owner->locks, ahead->partition, ahead->key_hash) ||
+        gf_command_is_strict(ahead->command))
+        return gf_batching_add(conn, ahead, 1) == 1;
+    gf_execute_as(conn, owner, ahead, words);
+    return true;
+}
+
+/* Runs one parsed request. false: not now; it must be tried again later. */
+static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
+                           const struct gf_bytes *words, enum way way)
+{
+    struct gf_worker *worker = conn->worker;
+
+    if (GF_UNLIKELY(!is_plain(conn, ahead, words)))
         return run_checked(conn, ahead, words);
-    conn->session.last_command = command;
+    conn->session.last_command = ahead->command;
+    if (way != WAY_EACH && run_without_request(conn, ahead, words, way))
+        return true;
     if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {
         gf_execute_here(conn, ahead, words);
         return true;
@@ -131,11 +224,21 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
                                                   : gf_route(conn, ahead, words);
 }
 
+/* No further command follows for now. */
+static inline void depart(struct gf_conn *conn)
+{
+    if (GF_UNLIKELY(conn->gathered != NULL))
+        gf_multi_depart(conn);
+    if (conn->worker->batching)
+        gf_batching_close(conn);
+}
+
 /* Runs the batch. Returns how many ran; fewer than `count` when the connection was held, closed, or
  * one could not start. */
 static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
+    enum way way = ahead_prepare(conn, count);
     uint32_t i;
 
     for (i = 0; i < count; i++) {
@@ -143,6 +246,8 @@ static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
+        if (conn->batched_count > 0)
+            return i + gf_batching_add(conn, ahead, count - i);
         if (GF_UNLIKELY(conn->gathered != NULL)) {
             if (gf_multi_gather(conn, ahead, &worker->words.items[ahead->parsed.words_first]))
                 continue;
@@ -154,7 +259,8 @@ static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
             gf_conn_hold(conn);
             break;
         }
-        if (GF_UNLIKELY(!run_one(conn, ahead, &worker->words.items[ahead->parsed.words_first])))
+        if (GF_UNLIKELY(
+                !run_one(conn, ahead, &worker->words.items[ahead->parsed.words_first], way)))
             break;
     }
     return i;
@@ -223,6 +329,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
 
     GF_ASSERT(!conn->held);
     gf_core_assert_here(worker->core->id);
+    (void)gf_multicast_catch_up(worker->core); /* the client may have seen more of them */
     gf_timing_turn(worker);
     gf_durable_hear(worker);
     if (GF_UNLIKELY(worker->directory != NULL))
@@ -233,7 +340,6 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         size_t parsed_size;
 
         result = parse_ahead(conn, data + used, size - used, &count, &parsed_size);
-        gf_prefetch_ahead(worker, conn->session.db, count);
         ran = run_ahead(conn, count);
         report_if_slow(conn, ran, gf_timing_batch(worker));
         if (GF_UNLIKELY(gf_slow_event_is_large(parsed_size,
@@ -249,8 +355,8 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
             break;
         }
         used += parsed_size;
-        if (GF_UNLIKELY(conn->gathered != NULL) && result != GF_PARSE_REQUEST)
-            gf_multi_depart(conn);
+        if (result != GF_PARSE_REQUEST)
+            depart(conn);
         if (GF_UNLIKELY(conn->held))
             gf_parser_reset(&conn->parser); /* other limits may follow: it is begun again */
         if (count == GF_CONN_AHEAD && gf_conn_limit_output(conn))
@@ -258,8 +364,10 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         if (result == GF_PARSE_ERROR && conn->state == GF_CONN_OPEN && !conn->held)
             protocol_error(conn);
     }
-    if (GF_UNLIKELY(conn->gathered != NULL))
-        gf_multi_depart(conn);
+    depart(conn);
+    gf_borrow_give_back(worker);
+    if (worker->batching)
+        gf_batching_post_if_full(worker);
     conn->session.active_ms = gf_conn_turn_ms(worker);
     if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn);

@@ -93,6 +93,11 @@ static void run_failed(struct gf_worker *worker, struct gf_run *run)
     gf_stats_count_error(worker, run->failure);
 }
 
+static inline struct gf_worker *timer_of(struct gf_worker *worker, const struct gf_run *run)
+{
+    return run->visitor ? run->visitor : worker;
+}
+
 /* Timed on its own. */
 static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
@@ -108,6 +113,11 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
         gf_timing_book(worker, run->command, run->duration_ns);
         return;
     }
+    if (run->is_untimed) {
+        run->command->run(x);
+        return;
+    }
+    worker = timer_of(worker, run);
     gf_timing_begin(worker, &span);
     run->command->run(x);
     run->duration_ns = run->part || run->wait || x->postponed
@@ -135,7 +145,7 @@ static inline void run_timed(struct gf_worker *worker, struct gf_run *run, struc
     }
     run->command->run(x);
     if (GF_LIKELY(!x->postponed))
-        gf_timing_ran(worker, run->command);
+        gf_timing_ran(timer_of(worker, run), run->command);
 }
 
 /* Accesses of the keyspaces that the command may use leave traces, or do not. What other cores have
@@ -327,10 +337,11 @@ void gf_run_command(struct gf_worker *worker, struct gf_run *run)
     worker->embargo.cause = NULL;
 }
 
-void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
-                     const struct gf_bytes *words)
+static inline __attribute__((always_inline)) void execute(struct gf_conn *conn,
+                                                          struct gf_worker *worker,
+                                                          const struct gf_ahead *ahead,
+                                                          const struct gf_bytes *words)
 {
-    struct gf_worker *worker = conn->worker;
     struct gf_run run = {
         .command = ahead->command,
         .words = words,
@@ -346,11 +357,13 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         .tracker = conn->tracks ? worker->core->id + 1u : 0,
         .one_core = gf_conn_sees_one_core(conn),
         .may_postpone = gf_command_may_postpone(ahead->command),
+        .visitor = conn->worker,
         /* All others, too: with one missing, gcc clears the whole of it first. */
         .now_ms = 0,
         .in_script = false,
         .admitted = false,
         .part = false,
+        .is_untimed = false,
         .wait = NULL,
         .trip = NULL,
         .staged = NULL,
@@ -385,10 +398,30 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         (!conn->session.hasty || gf_command_is_strict(run.command)))
         conn->position = run.position;
     if (GF_UNLIKELY(run.postponed))
-        gf_route_to_slices(conn, ahead, words);
+        gf_route_to_slices(conn, worker, ahead, words);
     else if (GF_UNLIKELY(run.duration_ns >= worker->notable_ns))
         gf_slow_event_add(conn, run.command, words, run.words_count, run.duration_ns);
     conn->away_count = 0;
-    worker->counters.commands_local++;
     gf_waiters_after(worker);
+}
+
+void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words)
+{
+    conn->worker->counters.commands_local++;
+    execute(conn, conn->worker, ahead, words);
+}
+
+/* It does the same for both kinds of owner: a branch would be mispredicted half of the time. */
+void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                   const struct gf_bytes *words)
+{
+    struct gf_worker *worker = conn->worker;
+
+    GF_VERIFY(conn->requests_count == 0);
+    worker->counters.commands_local += owner == worker;
+    worker->counters.commands_remote += owner != worker;
+    gf_core_enter(owner->core);
+    execute(conn, owner, ahead, words);
+    gf_core_enter(worker->core);
 }

@@ -25,6 +25,11 @@ void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bo
 void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);
 
+/* gf_execute_as - the same for a free key of `owner`: the connection's core, or one that is taken
+ * (borrow.h). The connection has no request under way, and the command is not strict. */
+void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                   const struct gf_bytes *words);
+
 /* gf_may_drop_indexes - it is a flush, and there are indexes. It must run as a job of scripts/,
  * which can wait until all cores and nodes have dropped them. */
 bool gf_may_drop_indexes(const struct gf_worker *worker, const struct gf_command *command);

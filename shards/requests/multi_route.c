@@ -7,6 +7,7 @@
 #include "shards/clients/conn.h"
 #include "shards/map/outbox.h"
 #include "shards/requests/answer.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/borrow.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
@@ -170,8 +171,14 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
     enum gf_borrow_result borrowed = run_borrowed(conn, ahead, words, plan);
     struct gf_request *request;
 
-    if (borrowed != GF_BORROW_NEVER)
-        return borrowed == GF_BORROW_DONE;
+    if (borrowed == GF_BORROW_DONE)
+        return true;
+    if (gf_batching_add(conn, ahead, 1) == 1) {
+        conn->borrow_since_ns = 0;
+        return true;
+    }
+    if (borrowed == GF_BORROW_LATER)
+        return false;
     if (gf_hot_keys_meet(conn, plan))
         return start_hot(conn, ahead, words, plan);
     request = request_make(conn, ahead, words);
@@ -209,8 +216,7 @@ bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
     plan.one_core = gf_conn_sees_one_core(conn);
     joins = gf_plan_keys(&plan, words, ahead->parsed.words_count);
     if (joins) {
-        multi->last->next = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi->last));
-        gf_multi_add(worker, multi, multi->last->next, request_make(conn, ahead, words), &plan);
+        gf_multi_join(worker, multi, request_make(conn, ahead, words), &plan);
         conn->session.last_command = command;
     }
     gf_plan_deinit(&plan);

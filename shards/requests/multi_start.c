@@ -21,8 +21,8 @@ static bool request_changes(const struct gf_request *request)
     return (!(command->flags & GF_SLICED) || moves) && gf_request_writes(request);
 }
 
-void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
-                  struct gf_request *request, struct gf_plan *plan)
+static void member_init(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
+                        struct gf_request *request, struct gf_plan *plan)
 {
     uint64_t number = ++worker->readers.numbers << 16 | worker->core->id;
 
@@ -48,6 +48,13 @@ void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_me
     multi->keys_count += plan->keys_count;
     multi->size += gf_words_size(request->words, request->words_count);
     worker->counters.commands_multi++;
+}
+
+void gf_multi_join(struct gf_worker *worker, struct gf_multi *multi, struct gf_request *request,
+                   struct gf_plan *plan)
+{
+    multi->last->next = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi->last));
+    member_init(worker, multi, multi->last->next, request, plan);
 }
 
 /* Tells each participant which parts it is to run. */
@@ -77,7 +84,7 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
 
     multi->txn.worker = worker;
     multi->txn.terms.lends = request->command->merge == GF_MERGE_NONE || request->waiter;
-    gf_multi_add(worker, multi, &multi->first, request, plan);
+    member_init(worker, multi, &multi->first, request, plan);
     gf_hot_keys_enter(worker, &multi->hot, plan);
     return multi;
 }

@@ -37,9 +37,9 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
 
 void gf_multi_free(struct gf_worker *worker, struct gf_multi *multi);
 
-/* gf_multi_add - fill in `member`, which the caller has zeroed and linked behind the last one. */
-void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
-                  struct gf_request *request, struct gf_plan *plan);
+/* gf_multi_join - `request` becomes its last member. */
+void gf_multi_join(struct gf_worker *worker, struct gf_multi *multi, struct gf_request *request,
+                   struct gf_plan *plan);
 
 /* gf_multi_enlist - the transaction gets terms and participants for all members. */
 void gf_multi_enlist(struct gf_multi *multi);

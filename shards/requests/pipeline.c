@@ -14,7 +14,7 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
     struct gf_link *link;
 
     GF_ASSERT(request->answered);
-    if (GF_UNLIKELY(conn->worker->maxmemory.clients_limit != 0))
+    if (GF_UNLIKELY(conn->worker->maxmemory.clients_limit != 0) && request->command)
         gf_client_memory_fit_window(conn, gf_chain_size(&request->reply));
     if (GF_UNLIKELY(request->reply.sealed_size > 0))
         gf_answer_limit_parked(conn, request);
@@ -67,6 +67,7 @@ void gf_pipeline_leave(struct gf_conn *conn)
         request->conn = NULL;
     }
     conn->requests_count = 0;
+    conn->batched_count = 0;
 }
 
 void gf_pipeline_check(const struct gf_conn *conn)

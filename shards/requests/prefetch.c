@@ -6,6 +6,7 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/request.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 /* An element of a big value that a command names. */
@@ -22,10 +23,11 @@ struct elements {
     uint32_t count;
 };
 
-static inline const struct gf_keyspace *keyspace_of(const struct gf_worker *worker,
-                                                    uint32_t partition, uint32_t db)
+const struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
+                                               uint32_t db)
 {
-    return gf_partition_keyspace(worker->partitions[partition], db);
+    return gf_locks_free(&owner->locks, partition) ? owner->partitions[partition]->databases[db]
+                                                   : NULL;
 }
 
 /* What the key with this hash most likely holds, when there is more to it than the object; else
@@ -73,62 +75,53 @@ static void elements_prefetch(struct elements *elements)
     }
 }
 
-/* The objects of the keys, and the first step for the elements. */
-static void ahead_objects(const struct gf_worker *worker, uint32_t db, uint32_t count,
-                          struct elements *elements)
+/* Where those that write will say so. */
+static void logs_prefetch(const struct gf_server *server, const struct gf_ahead *ahead,
+                          const struct gf_ahead *end)
 {
+    for (; ahead < end; ahead++) {
+        const struct gf_worker *owner;
+
+        if (!ahead->keyspace || !(ahead->command->flags & GF_WRITE))
+            continue;
+        owner = &server->workers[server->router.owners[ahead->partition]];
+        if (owner->record.on)
+            gf_record_prefetch(owner, (uint16_t)ahead->partition);
+    }
+}
+
+void gf_prefetch_commands(const struct gf_worker *worker, const struct gf_ahead *commands,
+                          uint32_t count, const struct gf_bytes *words)
+{
+    const struct gf_ahead *end = commands + count;
     const struct gf_ahead *last = NULL; /* whose object is known */
     const struct gf_object *object = NULL;
+    struct elements elements;
 
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_ahead *ahead = &worker->ahead[i];
-
-        if (ahead->here)
-            gf_keyspace_prefetch_object(keyspace_of(worker, ahead->partition, db), ahead->key_hash);
+    if (count < 2)
+        return;
+    for (const struct gf_ahead *ahead = commands; ahead < end; ahead++) {
+        if (ahead->keyspace)
+            gf_keyspace_prefetch_bucket(ahead->keyspace, ahead->key_hash);
     }
-    elements->count = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_ahead *ahead = &worker->ahead[i];
-
-        if (!ahead->here || !element_is_named(ahead->command, ahead->parsed.words_count))
+    if (worker->record.on)
+        logs_prefetch(worker->server, commands, end);
+    for (const struct gf_ahead *ahead = commands; ahead < end; ahead++) {
+        if (ahead->keyspace)
+            gf_keyspace_prefetch_object(ahead->keyspace, ahead->key_hash);
+    }
+    elements.count = 0;
+    for (const struct gf_ahead *ahead = commands; ahead < end; ahead++) {
+        if (!ahead->keyspace || !element_is_named(ahead->command, ahead->parsed.words_count))
             continue;
         if (last == NULL || last->key_hash != ahead->key_hash) {
-            object = big_object(keyspace_of(worker, ahead->partition, db), ahead->key_hash);
+            object = big_object(ahead->keyspace, ahead->key_hash);
             last = ahead;
         }
         if (object)
-            element_add(
-                worker, elements, object,
-                worker->words.items[ahead->parsed.words_first + (uint32_t)ahead->command->element]);
+            element_add(worker, &elements, object,
+                        words[ahead->parsed.words_first + (uint32_t)ahead->command->element]);
     }
-}
-
-/* Where those that write will say so. */
-static void ahead_logs(const struct gf_worker *worker, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_ahead *ahead = &worker->ahead[i];
-
-        if (ahead->here && (ahead->command->flags & GF_WRITE))
-            gf_record_prefetch(worker, (uint16_t)ahead->partition);
-    }
-}
-
-void gf_prefetch_ahead(struct gf_worker *worker, uint32_t db, uint32_t count)
-{
-    struct elements elements;
-
-    if (count < 2 || !gf_locks_idle(&worker->locks))
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_ahead *ahead = &worker->ahead[i];
-
-        if (ahead->here)
-            gf_keyspace_prefetch_bucket(keyspace_of(worker, ahead->partition, db), ahead->key_hash);
-    }
-    if (worker->record.on)
-        ahead_logs(worker, count);
-    ahead_objects(worker, db, count, &elements);
     elements_prefetch(&elements);
 }
 
@@ -145,9 +138,11 @@ static const struct gf_request *request_for_one_key(const struct gf_worker *work
 
 void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages, uint32_t count)
 {
-    struct elements elements;
+    struct gf_ahead commands[GF_CONN_AHEAD];
+    struct gf_bytes words[GF_CONN_AHEAD];
+    uint32_t found = 0;
 
-    if (count < 2 || !gf_locks_idle(&worker->locks))
+    if (count < 2)
         return;
     for (uint32_t i = 0; i < count; i++) {
         if (messages[i]->kind == GF_MESSAGE_REQUEST)
@@ -157,31 +152,24 @@ void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages
     for (uint32_t i = 0; i < count; i++) {
         const struct gf_request *request = request_for_one_key(worker, messages[i]);
 
-        if (request)
-            gf_keyspace_prefetch_bucket(keyspace_of(worker, request->partition, request->db),
-                                        request->key_hash);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_request *request = request_for_one_key(worker, messages[i]);
-
         if (!request)
             continue;
-        gf_keyspace_prefetch_object(keyspace_of(worker, request->partition, request->db),
-                                    request->key_hash);
-        if (worker->record.on && (request->command->flags & GF_WRITE))
-            gf_record_prefetch(worker, (uint16_t)request->partition);
+        commands[found] = (struct gf_ahead){
+            .command = request->command,
+            .keyspace = gf_prefetch_keyspace(worker, request->partition, request->db),
+            .key_hash = request->key_hash,
+            .partition = request->partition,
+        };
+        if (element_is_named(request->command, request->words_count)) {
+            words[found] = request->words[request->command->element];
+            /* It may wrap around; only the element is looked up. */
+            commands[found].parsed.words_first = found - (uint32_t)request->command->element;
+            commands[found].parsed.words_count = request->words_count;
+        }
+        if (++found == GF_CONN_AHEAD) {
+            gf_prefetch_commands(worker, commands, found, words);
+            found = 0;
+        }
     }
-    elements.count = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_request *request = request_for_one_key(worker, messages[i]);
-        const struct gf_object *object;
-
-        if (!request || !element_is_named(request->command, request->words_count))
-            continue;
-        object =
-            big_object(keyspace_of(worker, request->partition, request->db), request->key_hash);
-        if (object)
-            element_add(worker, &elements, object, request->words[request->command->element]);
-    }
-    elements_prefetch(&elements);
+    gf_prefetch_commands(worker, commands, found, words);
 }

@@ -165,8 +165,8 @@ static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
 }
 
 /* A whole pipeline can run here before its home core sees the first reply. */
-static __attribute__((noinline)) void burst_limit(struct gf_worker *worker,
-                                                  struct gf_request *request)
+__attribute__((noinline)) void gf_request_limit_burst(struct gf_worker *worker,
+                                                      struct gf_request *request)
 {
     struct gf_burst *burst = &worker->burst;
     uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
@@ -184,7 +184,7 @@ static __attribute__((noinline)) void burst_limit(struct gf_worker *worker,
 static void request_finish(struct gf_worker *worker, struct gf_request *request)
 {
     if (GF_UNLIKELY(request->reply.sealed_size > 0))
-        burst_limit(worker, request);
+        gf_request_limit_burst(worker, request);
     if (GF_LIKELY(request->position == 0)) {
         request_return(worker, request);
         return;
@@ -367,7 +367,7 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
     if (request->conn) {
         report_if_large(worker, request);
         gf_conn_complete(request->conn, request);
-    } else {
+    } else if (!request->is_in_batch) {
         if (request->waiter)
             gf_waiters_ran(worker, request);
         gf_request_release(worker, request);

@@ -34,7 +34,6 @@
 #include "shards/map/message.h"
 #include "shards/requests/request_pool.h"
 
-struct gf_caller;
 struct gf_conn;
 struct gf_multi;
 struct gf_reply;
@@ -106,6 +105,7 @@ struct gf_request {
     struct gf_link link;         /* conn->requests, in order; or the pool              */
     struct gf_conn *conn;        /* NULL once it hung up                               */
     bool answered;               /* back, its reply may be taken                       */
+    bool is_in_batch;            /* its owner has made it, and its batch is not answered yet */
     void *block;                 /* words too big for inside; owned                    */
     void *partitions_block;      /* owned                                              */
     struct gf_multi *multi;      /* the multi that locks for it; or NULL */
@@ -152,34 +152,6 @@ static inline void gf_request_prefetch(const struct gf_request *request, bool ho
         __builtin_prefetch(request->inside + GF_CACHE_LINE);
 }
 
-/* gf_request_acquire - an empty request of this core, its reply ready to be written. */
-struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn);
-
-/* gf_request_acquire_for - the same without a connection: it runs here, for any client. */
-struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller);
-
-/* gf_request_set_words - copy the words (views into a receive buffer) into the request. */
-void gf_request_set_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count);
-
-/* gf_request_keep_words - the same, while the connection is being dispatched. Long words that are
- * most of the receive buffer are not copied: the request takes the buffer over when the dispatch
- * ends, and the connection keeps a copy of the rest (gf_worker.keeper). */
-void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *words,
-                           uint32_t count);
-
-/* gf_request_set_partitions - of a command with several keys, all on its owner; copied.
- *
- * hashes     of the keys, one for each of `partitions`; NULL: it needs whole partitions
- */
-void gf_request_set_partitions(struct gf_request *request, const uint16_t *partitions,
-                               const uint64_t *hashes, uint32_t count);
-
-/* gf_request_move_reply - append the reply to `chain`; big chunks change hands. */
-void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain);
-
-/* gf_request_drop_reply - forget what was answered. */
-void gf_request_drop_reply(struct gf_request *request);
-
 /* gf_request_start - send a filled-in request of conn->requests to its owner, which may be this
  * core. Called on the home core, after gf_outbox_room_for_request. */
 void gf_request_start(struct gf_worker *worker, struct gf_request *request);
@@ -222,6 +194,9 @@ static inline void gf_request_wait_for(struct gf_request *request, uint64_t posi
         (!request->hasty || (request->command && gf_command_is_strict(request->command))))
         request->position = position;
 }
+
+/* gf_request_limit_burst - on the owner: cuts a long reply if its client has too many of them. */
+void gf_request_limit_burst(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_ran - a request for which gf_request_run returned false is done. On the same core. */
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request);

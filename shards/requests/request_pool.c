@@ -36,6 +36,7 @@ static void request_clear(struct gf_request *request)
     request->block = NULL;
     request->partitions_block = NULL;
     request->holds = false;
+    request->is_in_batch = false;
     request->settle = (struct gf_settle){0};
     reply_start(request);
 }
@@ -139,6 +140,15 @@ void gf_request_set_words(struct gf_request *request, const struct gf_bytes *wor
     request->words_count = count;
 }
 
+void gf_request_set_key(struct gf_request *request, uint16_t partition, uint64_t hash)
+{
+    request->key_hash = hash;
+    request->partition = partition;
+    request->partitions = &request->partition;
+    request->hashes = &request->key_hash;
+    request->partitions_count = 1;
+}
+
 void gf_request_set_partitions(struct gf_request *request, const uint16_t *partitions,
                                const uint64_t *hashes, uint32_t count)
 {
@@ -156,6 +166,22 @@ void gf_request_set_partitions(struct gf_request *request, const uint16_t *parti
     request->partitions_count = count;
 }
 
+/* gf_chain_splice, where the first chunk of `from` may be borrowed. */
+static void chain_move(struct gf_chain *chain, struct gf_chain *from)
+{
+    gf_chain_seal(from);
+    if (from->first && from->first->borrowed && from->first->used > 0) {
+        gf_chain_append(chain, gf_chunk_bytes(from->first));
+        gf_chain_consume(from, from->first->used);
+    }
+    gf_chain_splice(chain, from);
+}
+
+void gf_request_take_reply(struct gf_request *request, struct gf_chain *chain)
+{
+    chain_move(&request->reply, chain);
+}
+
 void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain)
 {
     struct gf_chunk *inside = gf_request_reply_chunk(request);
@@ -167,16 +193,8 @@ void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain)
         reply->cursor = inside->data;
         return;
     }
-    if (!request->discard) {
-        gf_chain_seal(reply);
-        if (reply->first == inside) {
-            gf_chain_append(chain, (struct gf_bytes){.data = inside->data, .size = inside->used});
-            if (inside->used > 0)
-                gf_chain_consume(reply, inside->used);
-        }
-        if (!gf_chain_empty(reply))
-            gf_chain_splice(chain, reply);
-    }
+    if (!request->discard)
+        chain_move(chain, reply);
     gf_request_drop_reply(request);
 }
 

@@ -25,23 +25,19 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahe
     request->command = ahead->command;
     request->db = conn->session.db;
     request->resp = conn->session.resp;
-    request->key_hash = ahead->key_hash;
-    request->partition = (uint16_t)ahead->partition;
     request->owner = owner;
-    request->partitions = &request->partition;
-    request->hashes = &request->key_hash;
-    request->partitions_count = 1;
+    gf_request_set_key(request, (uint16_t)ahead->partition, ahead->key_hash);
     gf_request_keep_words(request, words, ahead->parsed.words_count);
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
     return request;
 }
 
-void gf_route_to_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
+void gf_route_to_slices(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
                         const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_request *request = request_make(conn, ahead, words, worker->core->id);
+    struct gf_request *request = request_make(conn, ahead, words, owner->core->id);
     struct gf_plan plan;
 
     if (!gf_command_has_one_key(ahead->command)) {
@@ -51,7 +47,8 @@ void gf_route_to_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
                                   plan.partitions_count);
         gf_plan_deinit(&plan);
     }
-    gf_request_slice(worker, request);
+    request->message.kind = GF_MESSAGE_DETACHED; /* it has no place in a ring */
+    gf_request_slice(owner, request);
 }
 
 /* Another core owns the key, or a command over several cores is busy with it here. */

@@ -48,7 +48,7 @@ static bool is_writing(const struct gf_conn *conn)
 
     if (conn->remote && conn->remote->blocked)
         return gf_blocked_may_write(conn->remote->blocked);
-    if (has_write_request(conn))
+    if (conn->batched_count > 0 || has_write_request(conn))
         return true;
     if (conn->waiter)
         return may_write(conn->waiter->command) &&

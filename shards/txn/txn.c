@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "shards/map/message.h"
 #include "shards/txn/participant_parts.h"
 #include "shards/txn/txn_parts.h"
@@ -143,6 +144,9 @@ void gf_txn_read(struct gf_txn *txn, gf_txn_done *done)
         p->since_turn = atomic_load(&core->peers[p->outgoing.to]->turns);
         p->next = GF_STEP_READ;
     }
+    /* The others may have run a multicast that this core has not. No stamp is before turn 0. */
+    for (uint32_t i = gf_multicast_is_idle(core) ? txn->count : 0; i < txn->count; i++)
+        txn->participants[i].since_turn = 0;
     gf_txn_round(txn, done);
 }
 

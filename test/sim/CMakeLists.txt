@@ -162,6 +162,8 @@ sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
 sim_plant(plants/blind_read.c 200 "no snapshot|torn|exactly one token")
+sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
+sim_plant(plants/unsorted_parts.c 200 "no snapshot|linearizable")
 sim_plant(plants/stowaway.c 60 "here->id|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30
           "which cannot be|no reply|odd answer|an odd member|twice|exactly one token")

@@ -15,6 +15,7 @@
 #include "core/error.h"
 #include "shards/indexes/indexes.h"
 #include "shards/messages/pubsub.h"
+#include "shards/requests/batching.h"
 #include "shards/shutdown.h"
 
 #define TURNS_MAX 2000 /* rounds until a test gives up waiting, where no disk is waited for */
@@ -51,6 +52,12 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
         gf_core_read_clocks(core);
         cr_assert_eq(gf_worker_init(node_worker(node, id), core, &node->server), GF_OK);
     }
+}
+
+void node_stop_batching(struct node *node)
+{
+    for (uint16_t id = 0; id < node->server.cores_count; id++)
+        gf_batching_deinit(node_enter(node, id));
 }
 
 struct gf_worker *node_enter(struct node *node, uint16_t core)

@@ -58,6 +58,9 @@ struct gf_worker *node_enter(struct node *node, uint16_t core);
  * time goes on. */
 void node_stop_clock(struct node *node);
 
+/* node_stop_batching - commands travel as requests, as with `sync` and in a cluster. */
+void node_stop_batching(struct node *node);
+
 /* node_key - the index-th key of `core`: "k<number>". */
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16]);
 

@@ -44,6 +44,7 @@ Test(conn, holds_answers_back_while_others_of_the_pipeline_are_away)
 {
     struct node_client client;
 
+    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
     node_client_format(&client, "GET %s\r\nGET %s\r\n", near, far);
     while (client.conn->requests_count == 0)
@@ -63,7 +64,7 @@ Test(conn, sends_what_is_there_when_the_rest_takes_long)
 
     node_client_open(&client, &node, 0);
     node_client_format(&client, "GET %s\r\nGET %s\r\n", near, far);
-    for (uint32_t i = 0; i < 100000 && client.in_size == 0; i++) {
+    while (client.in_size == 0) {
         node_turn(&node, 0); /* core 1 stands still */
         node_client_read(&client);
     }
@@ -101,6 +102,7 @@ Test(conn, is_not_read_while_it_has_too_much_in_flight)
 {
     struct node_client client;
 
+    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
     for (uint32_t i = 0; i < 10; i++)
         node_client_send_gets(&client, far, 1000);
@@ -136,6 +138,7 @@ Test(conn, has_few_large_replies_in_flight_under_maxmemory_clients)
 {
     struct node_client client;
 
+    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
     node_client_format(&client, "CONFIG SET maxmemory-clients 64mb\r\n");
     node_client_expect(&client, "+OK\r\n");

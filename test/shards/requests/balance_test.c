@@ -39,6 +39,26 @@ Test(balance, stays_gathered_without_an_idle_cpu_or_a_busy_core)
     cr_expect_eq(ticks_until_change(load), 0);
 }
 
+Test(balance, needs_more_idle_cpus_for_a_load_that_would_stall)
+{
+    struct gf_balance_load load = busy;
+
+    load.stalls_per_s = 150000;
+    cr_expect_eq(ticks_until_change(load), 0);
+    load.idle_permille = 7000;
+    cr_expect_eq(ticks_until_change(load), 1);
+}
+
+Test(balance, cuts_a_hopeless_trial_short)
+{
+    struct gf_balance_load slower = busy;
+
+    slower.commands_per_s /= 4;
+    cr_assert_eq(ticks_until_change(busy), 1);
+    cr_assert_eq(ticks_until_change(slower), 2);
+    cr_assert_eq(policy.state, GF_BALANCE_GATHERED);
+}
+
 Test(balance, spreads_a_heavy_load_and_gathers_a_light_one)
 {
     cr_assert_eq(ticks_until_change(busy), 1);

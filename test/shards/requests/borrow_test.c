@@ -57,6 +57,14 @@ Test(borrow, needs_no_lock_and_no_message)
     cr_assert_eq(node_worker(&node, 0)->counters.commands_multi, 4);
 }
 
+Test(borrow, takes_the_owner_once_for_a_whole_pipeline)
+{
+    run_beside_sleeper("INCR %2$s\r\nINCR %1$s\r\nEXISTS %1$s %2$s\r\nDEL %2$s\r\n",
+                       ":1\r\n:1\r\n:2\r\n:1\r\n");
+    cr_assert_eq(node.server.cores[1].visits_count, 1);
+    cr_assert_eq(node_worker(&node, 0)->requests_free_count, 0, "it has needed a request");
+}
+
 Test(borrow, runs_exec)
 {
     run_beside_sleeper("MULTI\r\nINCR %s\r\nRPUSH %s x y\r\nEXEC\r\n",

@@ -17,6 +17,7 @@ static uint64_t locks_count(void)
 static void start(void)
 {
     pair_start();
+    node_stop_batching(&node);
     node_stop_clock(&node);
     node_client_open(&reader, &node, 0);
     node_client_open(&near_writer, &node, 0);

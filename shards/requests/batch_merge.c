@@ -1,0 +1,227 @@
+/* Makes one reply of the parts of a batched split read, or runs it again. See batching.h. */
+#include "protocol/reply_budget.h"
+#include "shards/clients/slow_event.h"
+#include "shards/requests/batch_set.h"
+#include "shards/requests/merge.h"
+#include "shards/requests/multi_state.h"
+#include "shards/requests/plan.h"
+#include "shards/worker.h"
+
+/* A split read whose parts are all back. */
+struct read {
+    const struct gf_batch_set *set;
+    const union gf_batch_slot *parts;
+    const uint8_t *key_parts;
+    uint32_t parts_count;
+    uint32_t keys_count;
+    size_t size;   /* of the results */
+    bool is_plain; /* each result is a reply, and none is an error */
+    bool is_disturbed;
+    struct gf_bytes results[GF_CORES_MAX];
+    enum gf_batch_outcome outcomes[GF_CORES_MAX];
+};
+
+static const struct gf_batched *part_of(const struct read *read, uint32_t index)
+{
+    const union gf_batch_slot *slot = &read->parts[index];
+
+    return (const void *)(read->set->batches[slot->core]->commands.data + slot->offset);
+}
+
+static void read_init(struct read *read, const struct gf_batch_set *set,
+                      const union gf_batch_slot *slot)
+{
+    GF_ASSERT(slot->core == GF_BATCH_SPLIT && slot->split.parts_count > 0);
+    read->set = set;
+    read->parts = slot + 1;
+    read->parts_count = slot->split.parts_count;
+    read->key_parts = (const uint8_t *)(read->parts + read->parts_count);
+    read->keys_count = slot->split.keys_count;
+    read->size = 0;
+    read->is_plain = true;
+    read->is_disturbed = false;
+    for (uint32_t i = 0; i < read->parts_count; i++) {
+        read->outcomes[i] = gf_batch_result_of(set, &read->parts[i], &read->results[i]);
+        read->size += read->results[i].size;
+        read->is_plain &= read->outcomes[i] == GF_BATCH_REPLY && read->results[i].data[0] != '-';
+        read->is_disturbed |= read->outcomes[i] == GF_BATCH_DISTURBED;
+    }
+}
+
+static void read_drop(struct gf_worker *worker, const struct read *read)
+{
+    for (uint32_t i = 0; i < read->parts_count; i++) {
+        if (read->outcomes[i] == GF_BATCH_REQUEST)
+            gf_request_release(worker, gf_batch_adopt(worker, read->results[i]));
+    }
+}
+
+/* ---- short replies, which protocol/reply.c has written --------------------------------------- */
+
+/* The size of the element at `data`; of an array only its header. */
+static inline size_t element_size(const char *data)
+{
+    const char *end = data + 1;
+    size_t number = 0;
+
+    for (; *end != '\r'; end++)
+        number = number * 10 + (size_t)(*end - '0');
+    return (size_t)(end + 2 - data) + (data[0] == '$' && data[1] != '-' ? number + 2 : 0);
+}
+
+static void merge_plain(struct read *read, struct gf_chain *out)
+{
+    struct gf_bytes *results = read->results;
+    struct gf_reply reply;
+    int64_t sum = 0;
+
+    gf_reply_init(&reply, out, part_of(read, 0)->resp);
+    if (part_of(read, 0)->command->merge == GF_MERGE_SUM) {
+        for (uint32_t i = 0; i < read->parts_count; i++) {
+            struct gf_bytes digits = {.data = results[i].data + 1, .size = results[i].size - 3};
+            int64_t number = 0;
+
+            (void)gf_bytes_parse_i64(digits, &number);
+            sum += number;
+        }
+        gf_reply_int(&reply, sum);
+        return;
+    }
+    gf_reply_array(&reply, read->keys_count);
+    for (uint32_t i = 0; i < read->parts_count; i++)
+        results[i].data += element_size(results[i].data);
+    for (uint32_t i = 0; i < read->keys_count; i++) {
+        struct gf_bytes *part = &results[read->key_parts[i]];
+        struct gf_bytes element = {.data = part->data, .size = element_size(part->data)};
+
+        part->data += element.size;
+        gf_batch_append_reply(out, element);
+    }
+}
+
+/* ---- as a request ---------------------------------------------------------------------------- */
+
+/* With the words that the client has sent; it is the next reply of the span. */
+static struct gf_request *request_make(const struct read *read, struct gf_request *place)
+{
+    struct gf_request *request = gf_request_acquire(place->conn->worker, place->conn);
+    struct gf_bytes words[GF_BATCH_WORDS_MAX];
+    const char *next[GF_CORES_MAX];
+
+    for (uint32_t i = 0; i < read->parts_count; i++) {
+        next[i] = part_of(read, i)->words;
+        words[0] = gf_batch_word_next(&next[i]);
+    }
+    for (uint32_t i = 0; i < read->keys_count; i++)
+        words[1 + i] = gf_batch_word_next(&next[read->key_parts[i]]);
+    request->command = part_of(read, 0)->command;
+    request->db = part_of(read, 0)->db;
+    request->resp = part_of(read, 0)->resp;
+    request->owner = request->message.home;
+    gf_request_set_words(request, words, 1 + read->keys_count);
+    gf_batch_insert(place, request);
+    return request;
+}
+
+static __attribute__((noinline)) void merge_long(struct gf_worker *worker, const struct read *read,
+                                                 struct gf_request *place)
+{
+    struct gf_request *request = request_make(read, place);
+    struct gf_chain *replies[GF_CORES_MAX];
+    uint32_t key_parts[GF_BATCH_WORDS_MAX];
+    struct gf_merge_input input = {
+        .kind = request->command->merge,
+        .replies = replies,
+        .replies_count = read->parts_count,
+        .key_parts = key_parts,
+        .keys_count = read->keys_count,
+    };
+    struct gf_reply reply;
+
+    for (uint32_t i = 0; i < read->keys_count; i++)
+        key_parts[i] = read->key_parts[i];
+    for (uint32_t i = 0; i < read->parts_count; i++) {
+        if (read->outcomes[i] == GF_BATCH_REQUEST) {
+            struct gf_request *part = gf_batch_adopt(worker, read->results[i]);
+
+            replies[i] = &part->reply;
+            if (part->duration_ns > request->duration_ns)
+                request->duration_ns = part->duration_ns;
+        } else {
+            replies[i] = &gf_request_acquire(worker, place->conn)->reply;
+            gf_chain_append(replies[i], read->results[i]);
+        }
+    }
+    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_merge(&reply, &input);
+    gf_reply_end(&reply);
+    for (uint32_t i = 0; i < read->parts_count; i++)
+        gf_request_release(worker, gf_container(replies[i], struct gf_request, reply));
+    if (reply.failed) {
+        gf_worker_stats_of(worker, request->command)->failed++;
+        gf_stats_count_error(worker, GF_MSG_NONE);
+    }
+    request->state = GF_REQUEST_DONE;
+    gf_request_home(worker, request);
+}
+
+/* Returns the transaction that the read has joined; a new one if `multi` is NULL. */
+static __attribute__((noinline)) struct gf_multi *
+retry(const struct read *read, struct gf_request *place, struct gf_multi *multi)
+{
+    struct gf_worker *worker = place->conn->worker;
+    struct gf_request *request = request_make(read, place);
+    bool has_run[GF_CORES_MAX] = {false};
+    struct gf_plan plan;
+
+    gf_plan_init(&plan, worker, request->command);
+    (void)gf_plan_keys(&plan, request->words, request->words_count);
+    if (multi)
+        gf_multi_join(worker, multi, request, &plan);
+    else
+        multi = gf_multi_create(worker, request, &plan);
+    gf_plan_deinit(&plan);
+    for (uint32_t i = 0; i < read->parts_count; i++)
+        has_run[read->parts[i].core] = read->outcomes[i] != GF_BATCH_DISTURBED;
+    for (uint32_t i = 0; i < multi->last->parts_count; i++)
+        multi->last->parts[i].has_run = has_run[multi->last->parts[i].core];
+    read_drop(worker, read);
+    return multi;
+}
+
+static void read_answer(struct gf_worker *worker, struct read *read, struct gf_request *place)
+{
+    if (read->is_plain &&
+        !gf_slow_event_is_large(read->size, worker->settings.commandlog_reply_larger_than))
+        merge_plain(read, gf_batch_out(place));
+    else
+        merge_long(worker, read, place);
+    gf_timing_ran(worker, part_of(read, 0)->command);
+    worker->counters.commands_multi++;
+}
+
+void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
+                    const struct gf_batch_span *span)
+{
+    const union gf_batch_slot *slots = (const void *)set->slots.data;
+    const union gf_batch_slot *slot = slots + span->first;
+    struct gf_conn *conn = span->place->conn;
+    struct gf_multi *multi = NULL;
+    struct read read;
+
+    gf_timing_turn(worker);
+    for (; slot < slots + span->end; slot += gf_batch_slots_count(slot)) {
+        read_init(&read, set, slot);
+        if (!conn)
+            read_drop(worker, &read);
+        else if (multi || read.is_disturbed)
+            multi = retry(&read, span->place, multi);
+        else
+            read_answer(worker, &read, span->place);
+    }
+    gf_timing_batch(worker);
+    if (multi)
+        gf_multi_go(worker, multi);
+    else if (conn)
+        gf_conn_release(conn);
+}

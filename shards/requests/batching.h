@@ -1,0 +1,54 @@
+/* Commands travel between cores in batches.
+ *
+ * The home core copies the plain commands of all its connections into one batch for each owner,
+ * itself included. These batches form a *set*, which leaves as one multicast (core/multicast.h)
+ * when it is full, or at the end of the turn. Each owner runs its batch, and appends the replies to
+ * one buffer. So both sides read and write memory in order.
+ *
+ * A set takes effect at one moment. So a split read, such as MGET, is just one command in each of
+ * several batches, and needs no lock.
+ *
+ * A command that meets a lock, asks for slices or has a long reply becomes a request at its owner
+ * (request.h), and its batch goes on. A split read that meets a lock runs again with locks, and so
+ * do those behind it. Therefore only split reads may follow one, and they hold their connection.
+ *
+ * Batches and requests may overtake each other. So a connection begins to batch only when it has no
+ * request under way, and a command that cannot join waits for all earlier replies. A connection that
+ * changes between the two all the time keeps to requests.
+ *
+ * On close: the commands of a closed connection still run, and their replies are dropped.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_ahead;
+struct gf_conn;
+struct gf_worker;
+
+/* gf_batching_init - sets gf_worker.batching, unless there is one core, or replies wait for a disk
+ * or for other nodes. */
+void gf_batching_init(struct gf_worker *worker);
+void gf_batching_deinit(struct gf_worker *worker);
+
+/* gf_batching_may_begin - the connection's next command needs no request to reach its key. */
+bool gf_batching_may_begin(const struct gf_conn *conn);
+
+/* gf_batching_add - commands of the connection join the open set, until one cannot. If some of its
+ * commands are in batches by then, it is held until they are answered.
+ *
+ * ahead      at least one of gf_worker.ahead; their words are in gf_worker.words
+ * Returns    how many have joined
+ */
+uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count);
+
+/* gf_batching_close - no more commands of the connection join for now. It is held if the last one
+ * was a split read. Call it before the connection's dispatch ends, or does anything else. */
+void gf_batching_close(struct gf_conn *conn);
+
+/* gf_batching_post_if_full - between two dispatches. */
+void gf_batching_post_if_full(struct gf_worker *worker);
+
+/* gf_batching_tick - a core that is busy for long must not keep back a pipeline's earlier replies. */
+void gf_batching_tick(struct gf_worker *worker);

@@ -1,0 +1,237 @@
+/* Commands that travel in batches, on three cores that the test turns by hand. */
+#include "shards/requests/batching.h"
+
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/visit.h"
+#include "support/node_fixture.h"
+
+static struct node three;
+static struct node_client clients[3]; /* by core */
+static char keys[3][16];
+
+static void setup(void)
+{
+    node_start(&three, 3, NULL);
+    for (uint16_t core = 0; core < 3; core++) {
+        node_key(&three, core, 0, keys[core]);
+        node_client_open(&clients[core], &three, core);
+    }
+    node_turn_all(&three, 2);
+    node_stop_clock(&three);
+}
+
+static void teardown(void)
+{
+    for (uint16_t core = 0; core < 3; core++)
+        node_client_close(&clients[core]);
+    node_end(&three);
+}
+
+TestSuite(batching, .init = setup, .fini = teardown, .timeout = 60);
+
+/* @0, @1 and @2 stand for the keys. Only the client's core turns. */
+static void send_by(struct node_client *client, const char *text)
+{
+    char line[20000], *end = line;
+
+    for (; *text; text++) {
+        if (*text == '@')
+            end = stpcpy(end, keys[*++text - '0']);
+        else
+            *end++ = *text;
+    }
+    *end = '\0';
+    node_client_send(client, line);
+    node_turn(&three, client->conn->worker->core->id);
+}
+
+static void ask(uint16_t core, const char *text, const char *answer)
+{
+    send_by(&clients[core], text);
+    node_client_expect(&clients[core], answer);
+}
+
+Test(batching, a_pipeline_takes_one_request_and_one_send)
+{
+    send_by(&clients[0], "INCR @0\nINCR @1\nINCR @2\nINCR @1\nLLEN @2\nDEL @0\n");
+    cr_assert_eq(node_worker(&three, 0)->requests_live, 1);
+    node_client_expect(&clients[0], ":1\r\n:1\r\n:1\r\n:2\r\n-WRONGTYPE Operation against a key "
+                                    "holding the wrong kind of value\r\n:1\r\n");
+    node_turn_all(&three, 1);
+    cr_assert_eq(node_worker(&three, 0)->counters.sends, 1);
+}
+
+Test(batching, a_split_read_sees_earlier_writes_and_takes_no_lock)
+{
+    ask(0, "SET @2 c\nSET @0 a\nMGET @2 @1 @0 @2\nEXISTS @0 @1 @2\nSET @1 b\n",
+        "+OK\r\n+OK\r\n*4\r\n$1\r\nc\r\n$-1\r\n$1\r\na\r\n$1\r\nc\r\n:2\r\n+OK\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+}
+
+/* Core 1 has not had a turn between the write and the arrival of its own client's read. */
+Test(batching, whoever_has_seen_a_later_write_sees_the_earlier_one)
+{
+    send_by(&clients[0], "SET @1 job\nSET @2 ready\n");
+    send_by(&clients[2], "GET @2\n");
+    send_by(&clients[1], "GET @1\n");
+    node_client_expect(&clients[2], "$5\r\nready\r\n");
+    node_client_expect(&clients[1], "$3\r\njob\r\n");
+}
+
+/* Core 1 finds the later set in the ring that it looks at first. */
+Test(batching, all_owners_run_two_sets_in_the_same_order)
+{
+    send_by(&clients[2], "SET @0 x\nSET @1 x\nSET @2 x\n");
+    send_by(&clients[0], "MGET @0 @1 @2\n");
+    node_client_expect(&clients[0], "*3\r\n$1\r\nx\r\n$1\r\nx\r\n$1\r\nx\r\n");
+}
+
+Test(batching, a_locked_key_holds_up_only_its_own_commands)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[1]);
+    send_by(&clients[0], "INCR @1\nINCR @2\nINCRBY @1 10\nINCRBY @0 5\n");
+    ask(2, "MGET @0 @2\n", "*2\r\n$1\r\n5\r\n$1\r\n1\r\n");
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], ":1\r\n:1\r\n:11\r\n:5\r\n");
+}
+
+Test(batching, a_request_may_be_home_before_its_set)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[1]);
+    send_by(&clients[0], "INCRBY @2 2\nINCR @1\n");
+    node_turn(&three, 1);
+    node_unlock(&three, &lock);
+    node_turn(&three, 1);
+    node_turn(&three, 0);
+    node_client_expect(&clients[0], ":2\r\n:1\r\n");
+}
+
+/* Otherwise the second read would answer an older value than the first. */
+Test(batching, the_reads_behind_a_disturbed_one_run_again_too)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[1]);
+    send_by(&clients[0], "MGET @1 @2\nMGET @0 @2\n");
+    node_turn(&three, 1);
+    send_by(&clients[2], "SET @2 new\n");
+    node_unlock(&three, &lock);
+    node_client_expect_times(&clients[0], "*2\r\n$-1\r\n$3\r\nnew\r\n", 2);
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+}
+
+/* The first read holds the key of core 0, and waits for that of core 2. */
+Test(batching, a_split_read_passes_the_locks_of_another)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[2]);
+    send_by(&clients[0], "EXISTS @0 @2\n");
+    node_turn_all(&three, 10);
+    cr_assert_not(gf_locks_idle(&node_worker(&three, 0)->locks));
+    ask(1, "EXISTS @0 @1\n", ":0\r\n");
+    send_by(&clients[1], "SET @0 x\nEXISTS @0 @1\n"); /* but not a write that waits */
+    node_turn_all(&three, 10);
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[1], "+OK\r\n:1\r\n");
+}
+
+/* What core 0 has written there would reach a core that has yet to run its part of the read. */
+Test(batching, a_sleeping_core_is_not_taken_from_both_sides_of_a_set)
+{
+    struct gf_core *cores = three.server.cores;
+
+    gf_visits_open(node_enter(&three, 2)->core);
+    send_by(&clients[0], "MGET @0 @1\n");
+    cr_assert(gf_core_take(node_enter(&three, 0)->core, &cores[2]));
+    gf_core_give_back(&cores[0], &cores[2]);
+    cr_assert_not(gf_core_take(node_enter(&three, 1)->core, &cores[2]));
+    gf_visits_close(node_enter(&three, 2)->core);
+}
+
+/* Its keys may have expired, while those of the other part have not. */
+Test(batching, a_core_that_has_used_a_later_time_disturbs_a_read)
+{
+    send_by(&clients[0], "MGET @0 @1\n");
+    gf_core_raise_clock(node_enter(&three, 1)->core, three.server.cores[0].wall_us + 5000);
+    node_client_expect(&clients[0], "*2\r\n$-1\r\n$-1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+}
+
+Test(batching, a_busy_core_holds_up_only_its_own_clients)
+{
+    struct node_client other;
+
+    node_client_open(&other, &three, 0);
+    node_turn_all(&three, 2);
+    for (uint32_t set = 0; set < 100; set++) { /* more than core 2 may have */
+        node_client_format(&other, "GET %s\r\n", keys[2]);
+        send_by(&clients[0], "GET @1\n");
+        node_turn(&three, 1);
+        node_turn(&three, 0);
+    }
+    node_turn(&three, 0);
+    node_client_read(&clients[0]);
+    cr_assert_eq(clients[0].in_size, 100 * strlen("$-1\r\n"));
+    node_client_expect_times(&other, "$-1\r\n", 100);
+    node_client_close(&other);
+}
+
+Test(batching, long_replies_keep_their_places)
+{
+    static char line[7000], answer[20000];
+
+    snprintf(line, sizeof(line), "SET @1 x%05999d\n", 0);
+    ask(1, line, "+OK\r\n");
+    snprintf(answer, sizeof(answer),
+             ":1\r\n$6000\r\nx%05999d\r\n:2\r\n*2\r\n$1\r\n2\r\n$6000\r\nx%05999d\r\n:2\r\n", 0, 0);
+    ask(0, "INCR @2\nGET @1\nINCR @2\nMGET @2 @1\nEXISTS @1 @2\n", answer);
+}
+
+Test(batching, a_command_that_cannot_join_waits_for_those_before_it)
+{
+    ask(0, "SET @1 a\nSELECT 1\nGET @1\nSELECT 0\nAPPEND @1 b\nRENAME @1 @2\nGET @2\n",
+        "+OK\r\n+OK\r\n$-1\r\n+OK\r\n:2\r\n+OK\r\n$2\r\nab\r\n");
+}
+
+Test(batching, a_connection_with_too_much_under_way_is_not_read)
+{
+    for (uint32_t i = 0; i < 10; i++)
+        node_client_send_gets(&clients[0], keys[1], 1000);
+    for (uint32_t i = 0; i < 20; i++)
+        node_turn(&three, 0);
+    cr_assert_leq(clients[0].conn->batched_count, GF_CONN_REQUESTS_MAX);
+    cr_assert_not(clients[0].conn->receiving);
+    node_client_expect_times(&clients[0], "$-1\r\n", 10000);
+}
+
+Test(batching, maxmemory_clients_lets_few_commands_go_at_first)
+{
+    ask(0, "CONFIG SET maxmemory-clients 64mb\n", "+OK\r\n");
+    node_client_send_gets(&clients[0], keys[1], 1000);
+    node_turn(&three, 0);
+    cr_assert_eq(clients[0].conn->batched_count, 16);
+    node_client_expect_times(&clients[0], "$-1\r\n", 1000);
+}
+
+/* The teardown finds whatever is left behind. */
+Test(batching, the_commands_of_a_closed_connection_still_run)
+{
+    struct node_lock lock;
+
+    ask(2, "SETRANGE @2 9000 x\n", ":9001\r\n");
+    node_lock(&three, &lock, keys[1]);
+    send_by(&clients[0], "INCR @1\nGET @2\nMGET @1 @2\n");
+    (void)node_enter(&three, 0);
+    gf_conn_close(clients[0].conn, false);
+    node_turn_all(&three, 5);
+    node_unlock(&three, &lock);
+    ask(1, "GET @1\n", "$1\r\n1\r\n");
+}
