@@ -31,6 +31,10 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define TURN_NS 5000000u /* then a costly pipeline goes on in the next turn */
+#define COSTLY_NS                                                                                  \
+    200000u /* of GF_CONN_AHEAD commands; quicker ones are not worth a copy of the rest */
+
 /* How the commands that were parsed together get to their keys. */
 enum way {
     WAY_EACH,    /* here if they can; otherwise by gf_route */
@@ -321,6 +325,31 @@ static __attribute__((noinline)) void report_large(struct gf_conn *conn, uint32_
     }
 }
 
+bool gf_dispatch_is_overdue(const struct gf_worker *worker)
+{
+    return worker->timing.since_ns > worker->core->now_ns + TURN_NS;
+}
+
+/* Whether the pipeline stops behind the commands that have run since `began_ns`. Quick commands take
+ * that long only if the thread has lost its CPU. */
+static bool must_yield(const struct gf_worker *worker, uint64_t began_ns)
+{
+    if (GF_LIKELY(worker->timing.since_ns - began_ns < COSTLY_NS) ||
+        !gf_dispatch_is_overdue(worker))
+        return false;
+    for (uint32_t i = 0; i < GF_CONN_AHEAD; i++) {
+        if (worker->ahead[i].command && !(worker->ahead[i].command->flags & GF_FAST))
+            return true;
+    }
+    return false;
+}
+
+static void resume_later(struct gf_conn *conn)
+{
+    if (!conn->held && conn->state == GF_CONN_OPEN && !gf_op_is_deferred(&conn->resume))
+        gf_core_defer(conn->worker->core, GF_PHASE_WORK, &conn->resume);
+}
+
 size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
 {
     struct gf_worker *worker = conn->worker;
@@ -335,6 +364,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     if (GF_UNLIKELY(worker->directory != NULL))
         (void)gf_directory_look(worker);
     while (result == GF_PARSE_REQUEST && !conn->held && conn->state == GF_CONN_OPEN) {
+        uint64_t began_ns = worker->timing.since_ns;
         uint32_t count;
         uint32_t ran;
         size_t parsed_size;
@@ -350,8 +380,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
             /* What was parsed and did not run is parsed again later. */
             gf_parser_reset(&conn->parser);
             used += worker->ahead[ran].offset;
-            if (!conn->held && conn->state == GF_CONN_OPEN && !gf_op_is_deferred(&conn->resume))
-                gf_core_defer(worker->core, GF_PHASE_WORK, &conn->resume);
+            resume_later(conn);
             break;
         }
         used += parsed_size;
@@ -361,6 +390,10 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
             gf_parser_reset(&conn->parser); /* other limits may follow: it is begun again */
         if (count == GF_CONN_AHEAD && gf_conn_limit_output(conn))
             break;
+        if (count == GF_CONN_AHEAD && must_yield(worker, began_ns)) {
+            resume_later(conn);
+            break;
+        }
         if (result == GF_PARSE_ERROR && conn->state == GF_CONN_OPEN && !conn->held)
             protocol_error(conn);
     }

@@ -6,9 +6,11 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct gf_conn;
+struct gf_worker;
 
 /* gf_dispatch - run the requests at the start of `data`.
  *
@@ -17,3 +19,7 @@ struct gf_conn;
  *            holds the connection; the caller keeps it.
  */
 size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size);
+
+/* gf_dispatch_is_overdue - this turn has run commands for so long that other clients should come
+ * first. */
+bool gf_dispatch_is_overdue(const struct gf_worker *worker);

@@ -101,7 +101,8 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
         conn->in_since_ns = conn->worker->core->now_ns;
         if (conn->in.size > GF_CONN_IN_LARGE)
             conn_expect(conn);
-        if (more_of_old)
+        if (more_of_old &&
+            !(gf_op_is_deferred(&conn->resume) && gf_dispatch_is_overdue(conn->worker)))
             conn_process_in(conn);
     }
 }

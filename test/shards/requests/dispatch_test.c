@@ -116,3 +116,37 @@ Test(dispatch, a_pipeline_may_stay_with_a_key_and_leave_it)
         node_client_close(&client);
     }
 }
+
+static uint64_t slow_ns;
+
+static uint64_t slow_now_ns(struct gf_driver *driver)
+{
+    (void)driver;
+    return slow_ns += 50000;
+}
+
+/* Each command reads the clock twice, and so takes 0.1 ms. */
+Test(dispatch, a_pipeline_of_costly_commands_lets_others_have_a_turn)
+{
+    static struct gf_driver_ops ops;
+    struct gf_driver *driver = node.server.cores[0].driver;
+    struct node_client client;
+    char key[16], text[16000], *end = text;
+
+    node_client_open(&client, &node, 0);
+    node_client_send(&client, "AUTH sesame\r\n");
+    node_client_expect(&client, "+OK\r\n");
+    ops = *driver->ops;
+    slow_ns = ops.now_ns(driver);
+    ops.now_ns = slow_now_ns;
+    driver->ops = &ops;
+    node_key(&node, 0, 0, key);
+    for (uint32_t i = 0; i < 500; i++)
+        end += snprintf(end, 32, "SMEMBERS %s\r\n", key);
+    node_client_send(&client, text);
+    node_turn(&node, 0);
+    cr_assert_gt(client.conn->session.commands, 1);
+    cr_assert_lt(client.conn->session.commands, 100);
+    node_client_expect_times(&client, "*0\r\n", 500);
+    node_client_close(&client);
+}
