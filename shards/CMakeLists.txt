@@ -156,6 +156,10 @@ gf_library(shards
   spread/participant.c
   spread/pause_call.c
   spread/quiescence.c
+  spread/read_batch.c
+  spread/read_locks.c
+  spread/read_round.c
+  spread/reads.c
   spread/round.c
   spread/route.c
   spread/script_search.c

@@ -216,9 +216,10 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 /* ---- claims -------------------------------------------------------------------------------- */
 
 static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key,
-                     bool is_split_read, uint64_t since_ms)
+                     const struct gf_claim *claim, uint64_t since_ms)
 {
-    key->is_split_read = is_split_read && (key->held == 0 || key->is_split_read);
+    key->is_split_read = claim->is_split_read && (key->held == 0 || key->is_split_read);
+    key->has_writer = !claim->reads || (key->held > 0 && key->has_writer);
     if (key->held++ > 0)
         return;
     key->since_ms = since_ms;
@@ -233,8 +234,7 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
         GF_ASSERT(partition->held_whole == (claim->hashes ? partition->held_takes : 0));
         partition->held++;
         if (claim->hashes)
-            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), claim->is_split_read,
-                     since_ms);
+            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), claim, since_ms);
         else if (claim->names)
             partition->held_names++;
         else if (claim->reads)

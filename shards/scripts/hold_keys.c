@@ -82,6 +82,7 @@ static void keys_forget(struct gf_hold *hold)
     hold->all_since_ms = 0;
     hold->round_trips = 0;
     hold->wide = false;
+    hold->txn.terms.reads = false;
     hold->stuck_ns_max = 0;
 }
 

@@ -21,6 +21,7 @@ struct gf_coordinator {
     bool has_time;             /* that of the batch is final (time.h) */
     bool has_all;
     bool has_token;
+    bool only_reads; /* that is known from the start */
     bool has_written;
     bool is_admitted; /* ... by more than a strict read: it is not refused for room any more */
     bool needs_room;  /* its next locks are refused above maxmemory */

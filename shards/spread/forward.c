@@ -115,8 +115,8 @@ static void request_send(struct gf_conn *conn, uint16_t node, struct gf_request 
     gf_request_retire(conn->worker, request);
 }
 
-void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_command *command,
-                        const struct gf_bytes *words, uint32_t count)
+struct gf_request *gf_forward_request(struct gf_conn *conn, const struct gf_command *command,
+                                      const struct gf_bytes *words, uint32_t count)
 {
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
@@ -124,7 +124,13 @@ void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_com
     request->replies_count = 1;
     request->repeats_left = (command->flags & (GF_READ | GF_WRITE)) == GF_READ ? REPEATS_MAX : 0;
     gf_request_keep_words(request, words, count);
-    request_send(conn, node, request);
+    return request;
+}
+
+void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_command *command,
+                        const struct gf_bytes *words, uint32_t count)
+{
+    request_send(conn, node, gf_forward_request(conn, command, words, count));
     if (GF_UNLIKELY(gf_command_sees_names(command)))
         gf_conn_hold(conn); /* until gf_request_home, as on one node */
 }
@@ -177,6 +183,12 @@ static void bounced_send(struct gf_remote *remote)
     }
 }
 
+void gf_forward_resend(struct gf_remote *remote)
+{
+    if (remote->bounced != 0 && gf_list_empty(&remote->legs))
+        bounced_send(remote);
+}
+
 /* ---- replies --------------------------------------------------------------------------------- */
 
 static void request_answer(struct gf_worker *worker, struct gf_request *request,
@@ -191,7 +203,7 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
 }
 
 /* A circuit's own requests bounce back to the connection that has sent them here. */
-static void request_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version)
+void gf_forward_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version)
 {
     char text[GF_BOUNCE_TEXT_MAX];
 
@@ -223,8 +235,7 @@ static void leg_destroy(struct leg *leg)
 
     gf_list_remove(&leg->link);
     gf_free(GF_MEMORY_OTHER, leg);
-    if (remote->bounced != 0 && gf_list_empty(&remote->legs))
-        bounced_send(remote);
+    gf_forward_resend(remote);
     gf_remote_tidy(remote);
 }
 
@@ -235,8 +246,8 @@ static void leg_replied(void *owner, struct gf_bytes reply)
     if (++leg->replies_count < leg->first->replies_count)
         return; /* OK and QUEUED */
     if (gf_resp_is(reply, GF_RESP_BOUNCE))
-        request_bounce(leg->remote, leg_pop(leg),
-                       gf_resp_number(reply) > 1 ? (uint64_t)gf_resp_number(reply) : 1);
+        gf_forward_bounce(leg->remote, leg_pop(leg),
+                          gf_resp_number(reply) > 1 ? (uint64_t)gf_resp_number(reply) : 1);
     else
         request_answer(leg->remote->worker, leg_pop(leg), reply);
     if (leg->first)
@@ -262,7 +273,7 @@ static void leg_ended(void *owner, bool may_have_run)
         request_answer(remote->worker, leg_pop(leg),
                        GF_BYTES("-CLUSTERDOWN The cluster is down\r\n"));
     while (leg->first)
-        request_bounce(remote, leg_pop(leg), 1);
+        gf_forward_bounce(remote, leg_pop(leg), 1);
     leg_destroy(leg);
 }
 

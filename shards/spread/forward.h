@@ -22,6 +22,7 @@
 struct gf_command;
 struct gf_conn;
 struct gf_remote;
+struct gf_request;
 
 /* gf_forward_must_drain - no request of the connection may start, here or elsewhere, before those
  * under way are answered. */
@@ -35,6 +36,14 @@ bool gf_forward_is_all_at(const struct gf_conn *conn, uint16_t node);
 void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_command *command,
                         const struct gf_bytes *words, uint32_t count);
 void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_command *exec);
+
+/* For a request that tries another way first. gf_forward_request makes it; the caller retires it,
+ * and puts it into the pipeline. After gf_forward_bounce it is to go again, by a map of at least
+ * this version. gf_forward_resend sends all such requests, unless others are still under way. */
+struct gf_request *gf_forward_request(struct gf_conn *conn, const struct gf_command *command,
+                                      const struct gf_bytes *words, uint32_t count);
+void gf_forward_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version);
+void gf_forward_resend(struct gf_remote *remote);
 
 /* gf_forward_bar - no request follows those that are under way. */
 void gf_forward_bar(struct gf_remote *remote);

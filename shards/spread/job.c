@@ -3,6 +3,7 @@
 
 #include "modules/registry.h"
 #include "shards/spread/coordinator.h"
+#include "shards/spread/read_batch.h"
 #include "shards/worker.h"
 
 static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *command,
@@ -50,7 +51,7 @@ enum gf_txn_verdict gf_spread_job_command(struct gf_batch *batch, struct gf_job 
 {
     struct gf_call call = gf_job_call(job);
 
-    gf_coordinator_begin(batch, false);
+    gf_coordinator_begin(batch, false)->only_reads = gf_read_batch_takes(call.command);
     return gf_coordinator_end(batch, gf_call_on_keys(batch, &call));
 }
 

@@ -75,6 +75,7 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
     gf_resp_put_number(out, (c->batch->hold.may_restart ? GF_STEP_MAY_RESTART : 0) |
                                 (c->has_token ? GF_STEP_HAS_TOKEN : 0) |
                                 (has_keys(c) ? GF_STEP_HAS_KEYS : 0) |
+                                (c->only_reads ? GF_STEP_ONLY_READS : 0) |
                                 (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
     gf_resp_put_chain(out, &party->wanted);
     party->has_granted &= party->has_begun;

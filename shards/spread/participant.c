@@ -169,6 +169,8 @@ static bool lock_step(struct gf_node_participant *p)
         gf_resp_put_header(&p->answer, ':', GF_TXN_DOWN);
     } else if (is_good && lock_is_served(p, &lock)) {
         p->id = lock.id;
+        if (is_first)
+            hold->txn.terms.reads = lock.flags & GF_STEP_ONLY_READS;
         if (p->first_since == 0 && lock.count > 0) {
             p->first_partition = lock.keys[0].partition;
             p->first_since = map->partitions[p->first_partition].since;

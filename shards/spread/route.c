@@ -24,6 +24,7 @@
 #include "shards/spread/forward.h"
 #include "shards/spread/job.h"
 #include "shards/spread/listeners.h"
+#include "shards/spread/reads.h"
 #include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
 #include "shards/spread/state.h"
@@ -147,6 +148,26 @@ static void exec_show(const struct request *r)
     show(r);
 }
 
+static bool has_reads(const struct gf_conn *conn)
+{
+    return conn->remote && conn->remote->reads;
+}
+
+/* It comes to route_on_keys. */
+static bool is_on_keys(const struct gf_command *command)
+{
+    return !(command->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)) &&
+           !(command->traits & (GF_RUNS_SCRIPT | GF_PUBLISHES | GF_COMPOUND));
+}
+
+static enum gf_admission_verdict route_read(const struct request *r)
+{
+    if (!gf_reads_add(r->conn, r->command, r->words, r->count))
+        return gf_spread_drain(r->conn);
+    show(r);
+    return GF_ADMIT_PASSED;
+}
+
 static enum gf_admission_verdict route_on_keys(const struct request *r,
                                                const struct gf_where *where)
 {
@@ -155,12 +176,18 @@ static enum gf_admission_verdict route_on_keys(const struct request *r,
 
     if ((r->command->flags & GF_BLOCKING) && conn->requests_count > 0)
         return gf_spread_drain(conn); /* also here: it may be sent away while it waits */
+    if (where->is_several && !where->must_wait && !where->is_down &&
+        gf_reads_take(conn, r->command, r->words, r->count))
+        return route_read(r);
+    if (has_reads(conn) && !gf_reads_let_pass(conn, r->command, r->words, r->count))
+        return gf_spread_drain(conn);
     if (gf_where_is_here(where, conn->worker))
         return GF_ADMIT_GO;
     verdict = not_here(r, where);
     if (verdict != GF_ADMIT_GO)
         return verdict;
-    show(r);
+    if (!conn->session.is_circuit) /* otherwise it has bounced, and was shown before */
+        show(r);
     if (r->command->flags & GF_BLOCKING)
         gf_blocked_start(conn, r->command, r->words, r->count);
     else if (where->is_several)
@@ -296,13 +323,14 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     if (conn->worker->directory->dismisses && !conn->session.is_circuit)
         return gf_spread_hold(conn);
     if (conn->requests_count > 0 &&
-        (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words)))
+        (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words) ||
+         (has_reads(conn) && !is_on_keys(command))))
         return gf_spread_drain(conn);
     if (conn->session.is_provisional && (verdict = route_provisional(&r)) != GF_ADMIT_GO)
         return verdict;
     if (command->traits & GF_PUBLISHES)
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
-    else if (!conn->session.is_circuit && !conn->session.is_provisional)
+    else if (!conn->session.is_circuit && !conn->session.is_provisional && !has_reads(conn))
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
     if ((command->flags & GF_HOME) &&
         (gf_announcement_admit(conn, command) != GF_ADMIT_GO ||

@@ -4,7 +4,8 @@
  *   here, and served        runs here                           runs here
  *   on one other node       is passed on; on a core's port,     bounces
  *                           MOVED
- *   on several nodes        becomes a transaction over them     bounces
+ *   on several nodes        is a read in one round, or a        bounces
+ *                           transaction over them
  *   paused, or unowned      waits                               waits
  */
 #pragma once

@@ -20,6 +20,8 @@
 #include "shards/spread/missed_events.h"
 #include "shards/spread/participant.h"
 #include "shards/spread/quiescence.h"
+#include "shards/spread/read_batch.h"
+#include "shards/spread/reads.h"
 #include "shards/spread/route.h"
 #include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
@@ -46,6 +48,7 @@ static const struct {
     const char *name;
     void (*run)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 } steps[] = {
+    {"@read", gf_read_batch_receive},
     {"@call", gf_node_participant_step},
     {"@script-call", gf_node_participant_step},
     {"@lock", gf_node_participant_step},
@@ -162,6 +165,7 @@ void gf_spread_start(struct gf_worker *worker)
     gf_list_init(&spread->preparing);
     worker->spread = spread;
     worker->scripts->over_nodes = &over_nodes_hooks;
+    gf_reads_start(worker);
     gf_events_start(worker);
     gf_listeners_start_passing(worker);
     gf_nodes_start(worker, renewed);
@@ -178,6 +182,7 @@ void gf_spread_leave(struct gf_worker *worker)
     if (!worker->spread)
         return;
     gf_timer_stop(worker->core, &worker->spread->tick);
+    gf_read_locks_release(worker);
     gf_events_leave(worker);
     gf_nodes_leave(worker);
 }
@@ -193,6 +198,7 @@ void gf_spread_stop(struct gf_worker *worker)
     if (!worker->spread)
         return;
     gf_nodes_stop(worker);
+    gf_reads_stop(worker);
     gf_doubt_forget(worker, UINT64_MAX);
     gf_free(GF_MEMORY_OTHER, worker->spread);
     worker->spread = NULL;

@@ -8,6 +8,7 @@
 #include "core/list.h"
 #include "core/timer.h"
 #include "shards/requests/admission.h"
+#include "shards/spread/read_locks.h"
 
 struct gf_circuit;
 struct gf_conn;
@@ -31,6 +32,8 @@ struct gf_spread {
     enum gf_announcement announcement;
     bool may_have_skipped; /* it has sent messages without a lease, so perhaps by an old map */
     struct gf_timer tick;
+    struct gf_reads *reads; /* of reads.c; owned */
+    struct gf_read_locks read_locks;
 };
 
 /* What a connection has to do with other nodes. It exists only while there is something. */
@@ -45,11 +48,12 @@ struct gf_remote {
     uint64_t bounced;       /* some are to go again, by a map of this version; or 0 */
     size_t unanswered_size; /* bytes */
 
-    struct gf_blocked *blocked; /* blocked.c; or NULL */
-    struct gf_list watches;     /* watches.c */
-    struct gf_list listeners;   /* listeners.c */
-    uint64_t listened_version;  /* of the map whose nodes all have one of them; or 0 */
-    bool has_searched;          /* for the scripts of its next request (script_search.c) */
+    struct gf_conn_reads *reads; /* reads.c; or NULL */
+    struct gf_blocked *blocked;  /* blocked.c; or NULL */
+    struct gf_list watches;      /* watches.c */
+    struct gf_list listeners;    /* listeners.c */
+    uint64_t listened_version;   /* of the map whose nodes all have one of them; or 0 */
+    bool has_searched;           /* for the scripts of its next request (script_search.c) */
 
     /* Of a circuit's connection. */
     struct gf_node_participant *participant; /* or NULL */

@@ -100,6 +100,8 @@ static bool call_step(const struct step *step)
     if (!keys_are_held(step, &call))
         return answer_with(step, "@0\r\n");
     writes = call.command->flags & GF_WRITE;
+    if (writes && step->batch->hold.txn.terms.reads)
+        return false;
     if (writes)
         gf_undo_before_call(step->undo, &call);
     if (gf_call_on_keys_here(step->batch, &call) != GF_TXN_GO)
@@ -178,7 +180,7 @@ static bool put_step(const struct step *step)
     struct gf_parcel parcel;
     bool is_stored;
 
-    if (step->count != 3 ||
+    if (step->count != 3 || hold->txn.terms.reads ||
         !gf_parcel_load(&loader, (uint32_t)step->worker->settings.databases, &parcel) ||
         parcel.kind == GF_PARCEL_PIECE || !is_held(step, parcel.key))
         return false;

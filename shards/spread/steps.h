@@ -45,6 +45,7 @@ enum gf_step_flag {
     GF_STEP_NEEDS_ROOM = 1u << 1,  /* it is refused above maxmemory */
     GF_STEP_HAS_TOKEN = 1u << 2,   /* in a cycle, the others are to give up first */
     GF_STEP_HAS_KEYS = 1u << 3,    /* on any node */
+    GF_STEP_ONLY_READS = 1u << 4,  /* so reads without locks may pass it */
 };
 
 /* gf_step_run - @call, @get, @put, @room or @busy, on keys that the batch's hold has. Appends the

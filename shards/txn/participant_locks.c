@@ -58,12 +58,15 @@ static void loan_begin(struct gf_worker *worker, struct gf_participant *p, uint3
                             p->outgoing.message.home);
 }
 
+/* In a spread cluster, the keys that it has used stay locked until release_stamp. */
 static void loan_end(struct gf_worker *worker, const struct gf_participant *p)
 {
     if (!gf_participant_is_remote(p))
         return;
     gf_heap_return(worker->heap);
+    worker->stamps.knows_keys = worker->directory && !p->has_all && !p->has_whole;
     worker->txn_hooks->take_back(worker, p->partitions, p->partitions_count);
+    worker->stamps.knows_keys = false;
     if (p->uses && p->partitions_count > worker->owned_count / 2)
         gf_background_catch_up(worker);
 }
@@ -304,11 +307,22 @@ void gf_participant_pause(struct gf_worker *worker, struct gf_participant *p)
     say_busy(worker, p);
 }
 
+/* A transaction may have written here long before it got its last key on another node. For a read
+ * over nodes, its keys change now (spread/README.md). */
+static void release_stamp(struct gf_worker *worker, const struct gf_participant *p)
+{
+    gf_stamps_note_keys(worker, p->hashes, p->keys_had);
+    for (uint32_t i = 0; i < p->partitions_count && p->has_all; i++)
+        gf_stamps_note_partition(worker, p->partitions[i]);
+}
+
 void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
 {
     struct gf_claim held = p->has_whole ? whole_claim(p) : keys_claim(p, 0, p->keys_locked);
     bool holds = p->has_whole || p->keys_locked > 0;
 
+    if (worker->directory && !p->terms->reads)
+        release_stamp(worker, p);
     if (p->is_pinned)
         gf_heap_unpin(worker->heap);
     if (p->has_taken)

@@ -1,4 +1,4 @@
-/* A sink of key events that notes the core's turn. See stamps.h. */
+/* A sink of key events that notes the core's logical clock. See stamps.h. */
 #include "shards/txn/stamps.h"
 
 #include "core/alloc.h"
@@ -8,10 +8,28 @@
 
 #define KEY_STAMPS 8192u /* a power of two */
 #define IDLE_NS 1000000000u
+#define TURN_SHIFT 8 /* more advances in one turn only make stamps too new for a while */
 
-static uint64_t turn_now(const struct gf_worker *worker)
+/* A place knows which of its keys has changed last. So a false alarm needs changes of two other
+ * keys there, and a hot key raises none for its neighbours. */
+struct gf_key_stamp {
+    uint64_t stamp;
+    uint32_t tag; /* the high half of that key's hash */
+    uint32_t gap; /* the stamps of all other keys are lower by at least so much */
+};
+
+static uint64_t stamp_now(const struct gf_worker *worker)
 {
-    return atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
+    uint64_t stamp = atomic_load_explicit(&worker->core->turns, memory_order_relaxed) << TURN_SHIFT;
+
+    return stamp > worker->stamps.advanced ? stamp : worker->stamps.advanced;
+}
+
+static uint64_t stamp_of(const struct gf_stamps *stamps, uint64_t hash)
+{
+    const struct gf_key_stamp *place = &stamps->keys[hash % KEY_STAMPS];
+
+    return place->tag == hash >> 32 ? place->stamp : place->stamp - place->gap;
 }
 
 static struct gf_worker *worker_of(struct gf_event_sink *sink)
@@ -21,8 +39,24 @@ static struct gf_worker *worker_of(struct gf_event_sink *sink)
 
 void gf_stamps_note_partition(struct gf_worker *worker, uint16_t partition)
 {
-    if (worker->stamps.turns)
-        worker->stamps.turns[KEY_STAMPS + partition] = turn_now(worker);
+    struct gf_stamps *stamps = &worker->stamps;
+
+    if (stamps->keys && !stamps->knows_keys)
+        stamps->partitions[partition] = stamps->last = stamp_now(worker);
+}
+
+void gf_stamps_note_keys(struct gf_worker *worker, const uint64_t *hashes, uint32_t count)
+{
+    struct gf_stamps *stamps = &worker->stamps;
+
+    for (uint32_t i = 0; i < count && stamps->keys; i++) {
+        struct gf_key_stamp *place = &stamps->keys[hashes[i] % KEY_STAMPS];
+        uint32_t tag = (uint32_t)(hashes[i] >> 32);
+        uint64_t now = stamps->last = stamp_now(worker);
+        uint64_t gap = now - place->stamp + (place->tag == tag ? place->gap : 0);
+
+        *place = (struct gf_key_stamp){now, tag, gap < UINT32_MAX ? (uint32_t)gap : UINT32_MAX};
+    }
 }
 
 static void key_changed(struct gf_event_sink *sink, const struct gf_event *event)
@@ -30,7 +64,7 @@ static void key_changed(struct gf_event_sink *sink, const struct gf_event *event
     struct gf_worker *worker = worker_of(sink);
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, event->key);
 
-    worker->stamps.turns[hash % KEY_STAMPS] = turn_now(worker);
+    gf_stamps_note_keys(worker, &hash, 1);
 }
 
 static void database_cleared(struct gf_event_sink *sink, struct gf_partition *partition,
@@ -47,37 +81,49 @@ static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *p
     database_cleared(sink, partition, a);
 }
 
-static void stamps_start(struct gf_worker *worker)
+static void stamps_use(struct gf_worker *worker)
 {
     struct gf_stamps *stamps = &worker->stamps;
-    size_t count = KEY_STAMPS + worker->server->router.partitions_count;
 
-    *stamps = (struct gf_stamps){
-        .sink = {.take = key_changed, .cleared = database_cleared, .swapped = databases_swapped},
-        .turns = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*stamps->turns)),
-        .first_turn = turn_now(worker),
-    };
+    stamps->used_ns = worker->core->now_ns;
+    if (stamps->keys)
+        return;
+    stamps->sink = (struct gf_event_sink){
+        .take = key_changed, .cleared = database_cleared, .swapped = databases_swapped};
+    stamps->keys = gf_alloc_zero(GF_MEMORY_OTHER, KEY_STAMPS * sizeof(*stamps->keys));
+    stamps->partitions =
+        gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(uint64_t));
+    stamps->first = stamps->last = stamp_now(worker);
     gf_events_add(&worker->events, &stamps->sink);
     gf_events_want(&worker->events, &stamps->sink, GF_EVENT_CHANGED);
 }
 
-/* A follower applies its leader's changes without events. */
-bool gf_stamps_are_before(struct gf_worker *worker, const uint16_t *partitions,
-                          const uint64_t *hashes, uint32_t count, uint64_t turn)
+uint64_t gf_stamps_advance(struct gf_worker *worker)
 {
-    struct gf_stamps *stamps = &worker->stamps;
+    stamps_use(worker);
+    return worker->stamps.advanced = stamp_now(worker) + 1;
+}
+
+/* A follower applies its leader's changes without events. */
+bool gf_stamps_are_below(struct gf_worker *worker, const uint16_t *partitions,
+                         const uint64_t *hashes, uint32_t count, uint64_t stamp)
+{
+    const struct gf_stamps *stamps = &worker->stamps;
 
     if (worker->view.role != GF_ROLE_LEADER)
         return false;
-    if (!stamps->turns)
-        stamps_start(worker);
-    stamps->used_ns = worker->core->now_ns;
-    for (uint32_t i = 0; i < count; i++) {
-        if (stamps->turns[hashes[i] % KEY_STAMPS] >= turn ||
-            stamps->turns[KEY_STAMPS + partitions[i]] >= turn)
+    stamps_use(worker);
+    for (uint32_t i = 0; i < count && stamps->last >= stamp; i++) {
+        if (stamp_of(stamps, hashes[i]) >= stamp || stamps->partitions[partitions[i]] >= stamp)
             return false;
     }
-    return stamps->first_turn < turn;
+    return stamps->first < stamp;
+}
+
+bool gf_stamps_are_before(struct gf_worker *worker, const uint16_t *partitions,
+                          const uint64_t *hashes, uint32_t count, uint64_t turn)
+{
+    return gf_stamps_are_below(worker, partitions, hashes, count, turn << TURN_SHIFT);
 }
 
 void gf_stamps_tick(struct gf_worker *worker)
@@ -90,9 +136,10 @@ void gf_stamps_stop(struct gf_worker *worker)
 {
     struct gf_stamps *stamps = &worker->stamps;
 
-    if (!stamps->turns)
+    if (!stamps->keys)
         return;
     gf_events_remove(&worker->events, &stamps->sink);
-    gf_free(GF_MEMORY_OTHER, stamps->turns);
-    stamps->turns = NULL;
+    gf_free(GF_MEMORY_OTHER, stamps->keys);
+    gf_free(GF_MEMORY_OTHER, stamps->partitions);
+    stamps->keys = NULL;
 }

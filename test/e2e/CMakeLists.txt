@@ -160,6 +160,7 @@ e2e_once(catalog         180 "asan;tsan" --cores 2)
 e2e_once(script_apps     300 release --cores 2)
 e2e_once(document_apps   300 release --cores 2)
 e2e_once(json_paths      120 asan --cores 2)
+e2e_once(spread_reads    300 "asan;tsan")
 e2e_once(spread_commands 300 release NEEDS tally)
 # With GF_COPIES=3, these programs run against a spread cluster with copies.
 e2e_test(copies_commands spread_commands 300 release Scripts Interrupted)

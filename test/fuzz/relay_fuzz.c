@@ -4,6 +4,7 @@
  * The input is lines. If it begins with "=", the server leads the map. Otherwise it has joined.
  * After "==" the cluster has copies, and the server owns all partitions, as their only voter.
  * After "===" another node is there first, and owns them.
+ * After "+" it has joined a cluster of version 3.
  *
  *   0 .. 7 words      a request on that circuit; 4 to 7 go to core 1
  *   t n version db flags    terms for circuit n; the version is added to the map's
@@ -706,6 +707,7 @@ static void run_begin(struct gf_bytes input)
     run.fake.traces = getenv("FUZZ_TRACE") != NULL;
     gf_cluster_map_init(&run.map, PARTITIONS);
     run.map.leader_life = FAKE_LIFE;
+    run.map.cluster_version = gf_resp_is(input, '+') ? GF_MAP_VERSIONED : 0;
     for (uint64_t life = FAKE_LIFE - 1; life <= FAKE_LIFE + 1; life++) {
         struct gf_map_node node = {.life = life,
                                    .name = {(char)('a' + life)},

@@ -29,6 +29,17 @@ const struct gf_bytes fuzz_seeds[] = {
              "1 @heritage\n1 @scripts 0 e0e1f9fabfc9d4800c877a703b823ac0578ff8db\n"),
     GF_BYTES("1 @scout BLPOP a b\n5 @scout XREAD b\nc RPUSH a x\n0 @pass 1\nd BLPOP a 0\nf 1 5\n"
              "2 CLIENT TRACKING ON REDIRECT 103\n2 @invalidate a b\n2 @invalidate\n"),
+    /* Reads in one round. */
+    GF_BYTES(
+        "+\nc MSET a 1 b 2\nc PEXPIRE a 9\n0 @read 0 #0,0,5,0,0,0,2,MGET,a,1,3,900,3,TOUCH,b,b\n"
+        "4 @read 1 #99999999,1,6,0,5,9000,2,MGET,a,0,0,9,2,EXISTS,b,0,0,0,2,DEL,c\nc DEL a b\n"
+        "1 @read 1 #9,9,2,0,0,0,2,MGET,b\nf 1 5\n2 @lock 0 7 $v 17 #=a\n2 @call 0 2 DEL a\nw 2\n"),
+    GF_BYTES(
+        "+\nr @read #7,7,0,*1~$1~v~\nc MGET a c d\nw 1\nr @read #8,8,0,:1~,1\n"
+        "c EXISTS a b c\nd TOUCH b d\nw 1\nr @read #9,9,2\nr MGET *1 _\nc MGET a c\nc SET b 1\n"
+        "w 2\nr @read #9,9,0,*2~_~$9~v~\nd MGET c c a\nw 1\nr @read\nc MGET c d\nm 0-21\nx 1\n"),
+    GF_BYTES(
+        "==\nc SET a 1\n0 @read 0 #0,0,2,0,0,9,2,MGET,a\n0 @read 1 #0,0,2,0,0,9,2,MGET,a\nw 1\n"),
     /* Steps with copies. */
     GF_BYTES(
         "==\n0 @lock 2 7 $v 0 #\n0 @call 0 2 MSET a 1 b 2 c 3 d 4\n0 @prepare #0,1,2,3\n"

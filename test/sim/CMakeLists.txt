@@ -80,6 +80,8 @@ sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
 sim_test(sim_spread_anew  1..3     1..1     --episode lose-founders)
 gf_add_test(sim_spread_anew_more BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 4..25 --episode lose-founders)
+sim_test(sim_spread_mget  1..10    1..1     --episode reads)
+sim_test(sim_spread_late  1..4     1..1     --episode stragglers)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
@@ -108,7 +110,7 @@ gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1,5 --copies --episode users)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
-foreach(episode newcomer skew pin fill lag wait convert deadlines update turns)
+foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
               COMMAND sim_spread --seeds 1..4 --copies --episode ${episode})
 endforeach()

@@ -92,6 +92,14 @@ static void plan_with_streams(struct sim_cluster *cluster)
     plan(cluster);
 }
 
+static void plan_with_reads(struct sim_cluster *cluster)
+{
+    contend(cluster);
+    sim_course.users.streams = true;
+    contend(cluster);
+    plan(cluster);
+}
+
 static void plan_with_flushes(struct sim_cluster *cluster)
 {
     sim_course.users.flush_one_in = 8;
@@ -484,6 +492,12 @@ static bool has_several_keys(const struct sim_verb *verb)
     return verb->keys_count > 1 && is_plain(verb);
 }
 
+static bool is_split_read_or_set(const struct sim_verb *verb)
+{
+    return strncmp(verb->text, "MGET", 4) == 0 || strncmp(verb->text, "EXISTS", 6) == 0 ||
+           strncmp(verb->text, "SET", 3) == 0;
+}
+
 static bool is_script(const struct sim_verb *verb)
 {
     return strstr(verb->text, "DECRBY'");
@@ -577,6 +591,8 @@ static const struct episode extras[] = {
     {.name = "users", .play = change_users},
     {.name = "update", .play = sim_trial_update},
     {.name = "turns", .play = plan, .focus = is_script, .is_planned = true},
+    {.name = "reads", .play = plan_with_reads, .focus = is_split_read_or_set, .is_planned = true},
+    {.name = "stragglers", .play = sim_trial_stragglers},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

@@ -37,5 +37,8 @@ void sim_trial_newcomer(struct sim_cluster *cluster);
 void sim_trial_skew(struct sim_cluster *cluster);
 void sim_trial_convert(struct sim_cluster *cluster);
 
+/* Of reads without locks (stragglers.c). It also suits a cache. */
+void sim_trial_stragglers(struct sim_cluster *cluster);
+
 /* Of releases (update.c). It also suits a cache. */
 void sim_trial_update(struct sim_cluster *cluster);

@@ -1,0 +1,300 @@
+/* The order and the attempts of each connection's reads. See reads.h. */
+#include "shards/spread/reads.h"
+
+#include "core/alloc.h"
+#include "shards/map/keys.h"
+#include "shards/map/slot.h"
+#include "shards/requests/words.h"
+#include "shards/spread/forward.h"
+#include "shards/spread/read_round.h"
+#include "shards/spread/state.h"
+#include "shards/worker.h"
+
+#define READS_VERSION 3 /* of a cluster whose nodes all know @read */
+#define ATTEMPTS_MAX 8u
+#define LOCK_TRIPS 2u /* read locks last for so many times the last attempt */
+#define LOCK_US_MAX 1000000u
+#define ROUND_WORDS_MAX 4096u     /* then further reads wait for the next turn */
+#define WORDS_SIZE_MAX (1u << 20) /* bytes of one connection's reads, and of a round */
+#define SET_BITS 2048u
+
+_Static_assert(ROUND_WORDS_MAX <= GF_READ_WORDS_MAX, "one more read fits into each batch");
+
+/* Slots share their bits, and none is ever cleared. A false match costs a drain. */
+struct slot_set {
+    uint64_t words[SET_BITS / 64];
+};
+
+/* The unanswered reads of one connection. */
+struct gf_conn_reads {
+    struct gf_link link; /* gf_reads.due */
+    struct gf_remote *remote;
+    struct gf_list sent;   /* gf_read.link, in order; owned */
+    struct gf_list unsent; /* those behind them */
+    uint32_t out_count;    /* of the sent ones, without a verdict */
+    bool has_failed;       /* the first has: no more are sent until all are back */
+    size_t size;           /* bytes of their words */
+    uint64_t sent_ns;      /* when the attempt began */
+    struct slot_set read;
+    struct slot_set others; /* of the other requests that have started beside them */
+};
+
+/* Of one core. */
+struct gf_reads {
+    struct gf_read_round round;
+    struct gf_list due; /* gf_conn_reads.link: they have reads to send */
+    struct gf_op send;
+};
+
+static void set_add(struct slot_set *set, uint32_t slot)
+{
+    set->words[slot % SET_BITS / 64] |= UINT64_C(1) << slot % 64;
+}
+
+static bool set_has(const struct slot_set *set, uint32_t slot)
+{
+    return set->words[slot % SET_BITS / 64] >> slot % 64 & 1;
+}
+
+static struct gf_read *first_of(const struct gf_list *list)
+{
+    struct gf_link *link = gf_list_peek_front(list);
+
+    return link ? gf_container(link, struct gf_read, link) : NULL;
+}
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+static void send_soon(struct gf_conn_reads *own)
+{
+    struct gf_worker *worker = own->remote->worker;
+    struct gf_reads *reads = worker->spread->reads;
+
+    if (own->has_failed || !gf_link_is_free(&own->link))
+        return;
+    gf_list_push_back(&reads->due, &own->link);
+    if (!gf_op_is_deferred(&reads->send))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &reads->send);
+}
+
+static void send_done(struct gf_op *op, int result)
+{
+    struct gf_reads *reads = gf_container(op, struct gf_reads, send);
+    struct gf_core *core = reads->round.worker->core;
+    size_t words_count = 0, size = 0;
+    struct gf_link *link;
+
+    (void)result; /* always GF_OK */
+    while ((link = gf_list_peek_front(&reads->due)) && words_count < ROUND_WORDS_MAX &&
+           size < WORDS_SIZE_MAX) {
+        struct gf_conn_reads *own = gf_container(link, struct gf_conn_reads, link);
+        struct gf_read *read = gf_container(gf_list_pop_front(&own->unsent), struct gf_read, link);
+
+        GF_ASSERT(!own->has_failed);
+        gf_list_push_back(&own->sent, &read->link);
+        if (gf_list_empty(&own->unsent))
+            gf_list_remove(link);
+        if (own->out_count++ == 0)
+            own->sent_ns = core->now_ns;
+        words_count += read->keys_count + 1;
+        size += read->size;
+        gf_read_round_add(&reads->round, read);
+    }
+    if (link)
+        gf_core_defer(core, GF_PHASE_WORK, op);
+    gf_read_round_send(&reads->round);
+}
+
+/* ---- verdicts -------------------------------------------------------------------------------- */
+
+static struct gf_request *read_end(struct gf_conn_reads *own, struct gf_read *read)
+{
+    struct gf_request *request = read->request;
+
+    own->size -= read->size;
+    gf_list_remove(&read->link);
+    gf_read_destroy(read);
+    return request;
+}
+
+/* The connection's other reads follow the first, so that they keep their order. */
+static void reads_give_up(struct gf_conn_reads *own)
+{
+    struct gf_read *read;
+
+    gf_list_splice_back(&own->sent, &own->unsent);
+    while ((read = first_of(&own->sent))) {
+        own->remote->worker->counters.spread_reads_locked += read->request->conn != NULL;
+        gf_forward_bounce(own->remote, read_end(own, read), 1);
+    }
+    gf_forward_resend(own->remote);
+}
+
+/* An attempt with read locks brings the marks against which the next one is checked. */
+static void read_count_failure(struct gf_conn_reads *own, struct gf_read *read)
+{
+    struct gf_worker *worker = own->remote->worker;
+    uint64_t lock_us = LOCK_TRIPS * (worker->core->now_ns - own->sent_ns) / 1000 + 1;
+
+    if (++read->failures_count % 2 == 0)
+        read->lock_us = lock_us < LOCK_US_MAX ? (uint32_t)lock_us : LOCK_US_MAX;
+    worker->counters.spread_reads_repeated += read->failures_count == 1;
+    worker->counters.spread_reads_contended += read->failures_count == 2;
+}
+
+static void reads_repeat(struct gf_conn_reads *own, enum gf_read_verdict why)
+{
+    for (struct gf_link *link = gf_list_peek_front(&own->sent); link;
+         link = gf_list_next(&own->sent, link)) {
+        struct gf_read *read = gf_container(link, struct gf_read, link);
+
+        read->flags |= read->verdict != GF_READ_PUT_OFF ? GF_READ_REPEATED : 0;
+        read->lock_us = 0;
+        if (why == GF_READ_CHANGED && read->verdict != GF_READ_PUT_OFF)
+            read_count_failure(own, read);
+    }
+    gf_list_splice_back(&own->sent, &own->unsent);
+    gf_list_splice_back(&own->unsent, &own->sent);
+    own->has_failed = false;
+    send_soon(own);
+}
+
+static void first_failed(struct gf_conn_reads *own, const struct gf_read *first)
+{
+    own->has_failed = true;
+    if (!gf_link_is_free(&own->link))
+        gf_list_remove(&own->link);
+    if (own->out_count > 0)
+        return;
+    if (first->verdict == GF_READ_REFUSED || first->failures_count + 1 >= ATTEMPTS_MAX ||
+        !first->request->conn)
+        reads_give_up(own);
+    else
+        reads_repeat(own, first->verdict);
+}
+
+static void read_back(struct gf_read *read)
+{
+    struct gf_conn_reads *own = read->owner;
+    struct gf_remote *remote = own->remote;
+
+    own->out_count--;
+    while ((read = first_of(&own->sent)) && read->unanswered_count == 0) {
+        if (read->verdict == GF_READ_GOOD && !gf_read_merge(read))
+            read->verdict = GF_READ_REFUSED;
+        if (read->verdict != GF_READ_GOOD) {
+            first_failed(own, read);
+            break;
+        }
+        read->request->state = GF_REQUEST_DONE;
+        gf_request_home(remote->worker, read_end(own, read));
+    }
+    if (!gf_list_empty(&own->sent) || !gf_list_empty(&own->unsent))
+        return;
+    GF_ASSERT(own->out_count == 0 && gf_link_is_free(&own->link));
+    gf_free(GF_MEMORY_OTHER, own);
+    remote->reads = NULL;
+    gf_remote_tidy(remote);
+}
+
+/* ---- requests -------------------------------------------------------------------------------- */
+
+/* A batch speaks for no client. So an owner could not record who caches a key, or give an import
+ * its own clock. A circuit brings the reads that have given up. */
+bool gf_reads_take(const struct gf_conn *conn, const struct gf_command *command,
+                   const struct gf_bytes *words, uint32_t count)
+{
+    return gf_read_batch_takes(command) && !conn->session.is_circuit && !conn->tracking &&
+           !conn->session.imports && gf_view_has_version(&conn->worker->view, READS_VERSION) &&
+           count <= GF_READ_WORDS_MAX && gf_words_size(words, count) <= WORDS_SIZE_MAX;
+}
+
+static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)
+{
+    struct gf_conn_reads *own = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*own));
+
+    own->remote = gf_remote_of(conn);
+    gf_list_init(&own->sent);
+    gf_list_init(&own->unsent);
+    conn->attention |= GF_ATTENTION_ROUTE; /* for gf_reads_let_pass */
+    return own->remote->reads = own;
+}
+
+static struct gf_request *request_make(struct gf_conn *conn, const struct gf_command *command,
+                                       const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_request *request = gf_forward_request(conn, command, words, count);
+
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    gf_request_retire(conn->worker, request);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    return request;
+}
+
+/* Nobody has noted the keys of the requests before the first read. */
+bool gf_reads_add(struct gf_conn *conn, const struct gf_command *command,
+                  const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_conn_reads *own = conn->remote ? conn->remote->reads : NULL;
+    struct gf_read *read;
+
+    if (own ? own->size > WORDS_SIZE_MAX || conn->jobs_count > 0 : conn->requests_count > 0)
+        return false;
+    own = own ? own : conn_reads_create(conn);
+    read = gf_read_create(words, count);
+    for (uint32_t i = 0; i < read->keys_count; i++) {
+        if (set_has(&own->others, read->keys[i].slot)) {
+            gf_read_destroy(read);
+            return false;
+        }
+        set_add(&own->read, read->keys[i].slot);
+    }
+    read->owner = own;
+    read->request = request_make(conn, command, words, count);
+    read->flags = (conn->session.resp == 3 ? GF_READ_RESP3 : 0) |
+                  (conn->session.no_touch ? GF_READ_NO_TOUCH : 0);
+    own->size += read->size;
+    gf_list_push_back(&own->unsent, &read->link);
+    conn->worker->counters.spread_reads++;
+    send_soon(own);
+    return true;
+}
+
+bool gf_reads_let_pass(struct gf_conn *conn, const struct gf_command *command,
+                       const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_conn_reads *own = conn->remote->reads;
+    bool is_apart = true;
+    struct gf_keys keys;
+
+    gf_keys_init(&keys, command, words, count);
+    for (uint32_t i = 0; i < keys.count && is_apart; i++) {
+        uint32_t slot = gf_slot_of(words[keys.indexes[i]]);
+
+        is_apart = !set_has(&own->read, slot);
+        set_add(&own->others, slot);
+    }
+    gf_keys_deinit(&keys);
+    return is_apart;
+}
+
+void gf_reads_start(struct gf_worker *worker)
+{
+    struct gf_reads *reads = gf_alloc(GF_MEMORY_OTHER, sizeof(*reads));
+
+    *reads =
+        (struct gf_reads){.round = {.worker = worker, .back = read_back}, .send.done = send_done};
+    gf_list_init(&reads->due);
+    worker->spread->reads = reads;
+}
+
+void gf_reads_stop(struct gf_worker *worker)
+{
+    struct gf_reads *reads = worker->spread->reads;
+
+    gf_core_defer_cancel(worker->core, &reads->send);
+    gf_read_round_deinit(&reads->round);
+    gf_free(GF_MEMORY_OTHER, reads);
+}
