@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "core/core.h"
+#include "modules/keyspace/heap.h"
 #include "raft/journal.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -28,6 +29,8 @@
 #define RECEIVE_PART 32
 #define REQUESTS_PART 32
 #define SPARSE_PART 128
+#define COPIED_PART_MAX 2
+#define PINNED_PART 32
 #define LOG_PART 64         /* twice this must be no outsize buffer (maxmemory.c) */
 #define FREED_PART 64       /* buffers come and go all the time ... */
 #define FREED_DATA_PART 256 /* ... data does not */
@@ -149,4 +152,23 @@ void gf_footprint_apply(struct gf_worker *worker)
 size_t gf_footprint_requests_size(const struct gf_worker *worker)
 {
     return share_of(worker, REQUESTS_PART);
+}
+
+int64_t gf_footprint_copied_size(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    int64_t size_max = (int64_t)(worker->settings.maxmemory / COPIED_PART_MAX);
+    int64_t size = 0;
+
+    for (uint16_t core = 0; core < server->cores_count && worker->directory; core++)
+        size += atomic_load_explicit(&server->workers[core].maxmemory.copied, memory_order_relaxed);
+    return size < size_max ? size : size_max;
+}
+
+int64_t gf_footprint_pinned_size(const struct gf_worker *worker)
+{
+    if (!worker->directory || worker->heap->pinned == 0 ||
+        worker->maxmemory.evictor.policy == GF_NOEVICTION)
+        return 0;
+    return (int64_t)(worker->settings.maxmemory / PINNED_PART);
 }

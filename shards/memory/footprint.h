@@ -33,3 +33,12 @@ void gf_footprint_limit_allocator(struct gf_worker *worker);
 
 /* gf_footprint_requests_size - bytes that this core's pool of free requests may keep. */
 size_t gf_footprint_requests_size(const struct gf_worker *worker);
+
+/* What transactions over nodes add for a moment, and for which no key is evicted.
+ *
+ * gf_footprint_copied_size - bytes of their copies of values.
+ * gf_footprint_pinned_size - bytes of holes, at most. A transaction pins the heap while it waits,
+ * so an evicted key leaves only a hole. A lack of a few bytes would cost keys until whole pages are
+ * empty. */
+int64_t gf_footprint_copied_size(const struct gf_worker *worker);
+int64_t gf_footprint_pinned_size(const struct gf_worker *worker);

@@ -189,7 +189,8 @@ static int64_t node_exempt(const struct gf_worker *worker)
 
         arriving += is_outsize(worker, size) ? size : 0;
     }
-    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker));
+    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker)) +
+           gf_footprint_copied_size(worker);
 }
 
 /* Bytes that the node may still take; negative when it holds too much. What is resident beyond the
@@ -201,12 +202,14 @@ static int64_t node_room(const struct gf_worker *worker)
     int64_t limit = memory_limit(worker);
     int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
     int64_t outside = at_most(memory->outside, (int64_t)gf_footprint_outside_size_max(worker));
+    int64_t spare;
 
     if (memory->blind)
         return room;
     if (memory->has_garbage)
         outside = at_least(outside, memory->outside - memory->outside_before);
-    return room - at_most(node_spare(worker), limit / SPARE_PART_MAX) - outside;
+    spare = at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
+    return room - at_most(spare, limit / SPARE_PART_MAX) - outside;
 }
 
 static bool may_evict(const struct gf_worker *worker)
@@ -588,6 +591,16 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
            (is_cache && worker->memory_hooks->follows(worker));
 }
 
+/* In a spread cache, reads too take buffers and stacks on several nodes. While nobody writes, keys
+ * go for those only as far as the next write would have to wait. */
+static bool may_put_off(const struct gf_worker *worker, int64_t room)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+
+    return worker->directory && !memory->shortage && may_evict(worker) && memory->excess == 0 &&
+           memory->changes == worker->key_counts.changes && !must_wait(worker, room);
+}
+
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 {
     enum progress progress;
@@ -599,7 +612,9 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
         int64_t missing;
 
         room = look(worker);
-        missing = node_reserve(worker) - room;
+        missing = may_put_off(worker, room) ? 0 : node_reserve(worker) - room;
+        if (missing <= 0)
+            worker->maxmemory.changes = worker->key_counts.changes;
         progress = missing > 0 ? step(worker, missing, must_wait(worker, room)) : PROGRESS_NONE;
     } while (progress == PROGRESS_MADE && gf_core_clock_ns(worker->core) < end_ns);
     /* When nothing is left that may go, writes need not wait. */

@@ -11,6 +11,9 @@
  * for at most a quarter of the limit. An outsize one, of more than a 32nd, does not count at all:
  * it is a copy of one large value on its way to or from a client, the disk or a follower.
  *
+ * A command over nodes may run on copies of values. Those evict nothing either, up to half of the
+ * limit.
+ *
  * A limit that is set below what the node holds leaves an excess. The background evicts it, and
  * writes are held to the limit plus the excess, which only falls. So a write makes room for itself,
  * and does not wait for the rest.
@@ -49,6 +52,8 @@ struct gf_maxmemory {
     int64_t expected;         /* bytes of the large requests that keep arriving                  */
     int64_t arrived;          /* bytes of the largest one that arrived lately                    */
     _Atomic int64_t arriving; /* bytes so far of the largest one that is not complete            */
+    _Atomic int64_t copied;   /* bytes of data that are passing copies of values */
+    uint64_t changes;         /* of keys on this core, when the reserve was last free */
     uint64_t clients_limit;   /* maxmemory-clients: bytes for the node; 0: there is none */
     uint32_t stuck_ticks;     /* in a row, at which ... */
     bool is_stuck;            /* ... the last step of eviction found none of the keys */

@@ -127,29 +127,16 @@ static void pace_pause(struct gf_pace *pace)
 static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
                         const struct gf_parcel *parcel, const struct gf_parcel_place *place)
 {
-    const struct gf_registry *registry = worker->plugins->registry;
-    uint8_t id = parcel->bytes.size > 0 ? (uint8_t)parcel->bytes.data[0] : GF_TYPE_IDS;
-    const struct gf_piece_type *type = gf_registry_pieces(registry, id);
-    struct gf_loader loader = gf_loader_of(parcel->bytes);
-    struct gf_value value;
-
-    loader.hash_seed = worker->server->hash_seed;
-    loader.pace = place->pace;
     if (parcel->is_first) { /* its earlier state goes now, so that it is not here twice */
         draft_drop(worker, arrival);
         (void)gf_parcel_store(&(struct gf_parcel){.key = parcel->key}, place, NULL);
         gf_background_poke(worker);
     }
-    if (!type || !(parcel->is_first || arrival->has_draft) ||
-        !gf_piece_load(type, gf_registry_types(registry)[id]->name, &loader, parcel->is_last,
-                       &arrival->draft))
+    if (!(parcel->is_first || arrival->has_draft) ||
+        !gf_parcel_store_piece(parcel, place, worker->plugins->registry, &arrival->draft))
         return false;
     arrival->has_draft = !parcel->is_last;
-    if (!parcel->is_last)
-        return true;
-    value = arrival->draft.value;
-    arrival->draft.value = (struct gf_value){0};
-    return gf_parcel_store(parcel, place, &value);
+    return true;
 }
 
 static bool parcel_store(struct gf_worker *worker, struct arrival *arrival,

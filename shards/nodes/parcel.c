@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/registry.h"
 #include "shards/placement/wire_format.h"
 
 #define VALUE_INSIDE 512 /* bytes of a value that need no allocation */
@@ -134,4 +135,24 @@ bool gf_parcel_store(const struct gf_parcel *parcel, const struct gf_parcel_plac
     else
         gf_object_set_idle_ms(object, parcel->use, place->now_ms);
     return object != NULL;
+}
+
+bool gf_parcel_store_piece(const struct gf_parcel *parcel, const struct gf_parcel_place *place,
+                           const struct gf_registry *registry, struct gf_piece_draft *draft)
+{
+    uint8_t id = parcel->bytes.size > 0 ? (uint8_t)parcel->bytes.data[0] : GF_TYPE_IDS;
+    const struct gf_piece_type *type = gf_registry_pieces(registry, id);
+    struct gf_loader loader = gf_loader_of(parcel->bytes);
+    struct gf_value value;
+
+    loader.hash_seed = gf_keyspace_context_of(place->keyspace)->hash_seed;
+    loader.pace = place->pace;
+    if (!type || !gf_piece_load(type, gf_registry_types(registry)[id]->name, &loader,
+                                parcel->is_last, draft))
+        return false;
+    if (!parcel->is_last)
+        return true;
+    value = draft->value;
+    draft->value = (struct gf_value){0};
+    return gf_parcel_store(parcel, place, &value);
 }

@@ -11,6 +11,8 @@
 struct gf_loader;
 struct gf_pace;
 struct gf_piece;
+struct gf_piece_draft;
+struct gf_registry;
 
 enum gf_parcel_kind {
     GF_PARCEL_MISSING, /* the key does not exist */
@@ -62,3 +64,7 @@ bool gf_parcel_load(struct gf_loader *loader, uint32_t databases, struct gf_parc
  */
 bool gf_parcel_store(const struct gf_parcel *parcel, const struct gf_parcel_place *place,
                      struct gf_value *value);
+
+/* gf_parcel_store_piece - adds a PIECE to the draft, and stores its value after the last one. */
+bool gf_parcel_store_piece(const struct gf_parcel *parcel, const struct gf_parcel_place *place,
+                           const struct gf_registry *registry, struct gf_piece_draft *draft);

@@ -206,6 +206,7 @@ const char *gf_relay_receive(struct gf_relay *relay, struct gf_bytes bytes)
     const char *fault = NULL;
 
     relay->silent_ticks = 0;
+    relay->probed_ns = 0;
     while (!fault && bytes.size > 0) {
         struct gf_bytes piece;
 

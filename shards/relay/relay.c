@@ -33,6 +33,7 @@ static void relay_disconnect(struct gf_relay *relay)
     relay->call = NULL;
     relay->wire = NULL;
     relay->header_size = relay->data_left = relay->silent_ticks = 0;
+    relay->probed_ns = 0;
     for (uint32_t number = 0; number < relay->served.capacity; number++)
         gf_served_cut(relay, number);
     for (uint32_t number = 0; number < relay->circuits.capacity; number++)
@@ -116,6 +117,7 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
         gf_host_of(&local, own_ip);
         relay->failing_ns = 0;
         relay->silent_ticks = 0;
+        relay->probed_ns = 0;
     }
     if (relay->greeted)
         relay->greeted(relay->owner,
@@ -241,6 +243,24 @@ bool gf_relay_is_resting(const struct gf_relay *relay)
 bool gf_relay_is_overdue(const struct gf_relay *relay)
 {
     return gf_relay_was_overdue(relay, relay->worker->core->now_ns);
+}
+
+/* A handshake that is under way stands for the ping. */
+void gf_relay_probe(struct gf_relay *relay)
+{
+    if (relay->probed_ns != 0 || (!relay->wire && !relay->call))
+        return;
+    relay->probed_ns = relay->worker->core->now_ns;
+    gf_relay_signal(relay, GF_RELAY_PING, 0);
+}
+
+bool gf_relay_is_hung(const struct gf_relay *relay)
+{
+    const struct gf_worker *worker = relay->worker;
+
+    return relay->probed_ns != 0 &&
+           worker->core->now_ns >= relay->probed_ns + gf_directory_timeouts_ns(worker, 1) / 2 &&
+           !gf_peers_life_is_busy(worker, relay->life);
 }
 
 /* A node that stops politely still answers what it was asked, and closes its relays itself. */

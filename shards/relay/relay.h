@@ -39,6 +39,11 @@ bool gf_relay_is_overdue(const struct gf_relay *relay);
 bool gf_relay_has_rested(const struct gf_relay *relay, uint64_t since_ns);
 bool gf_relay_was_overdue(const struct gf_relay *relay, uint64_t since_ns);
 
+/* gf_relay_probe - asks its node for a sign of life. gf_relay_is_hung - that has sent nothing for
+ * half an election timeout since, and does not work on a long command. */
+void gf_relay_probe(struct gf_relay *relay);
+bool gf_relay_is_hung(const struct gf_relay *relay);
+
 /* ---- to an address, for a node that has no map yet ------------------------------------------- */
 
 /* What the last handshake has brought. */

@@ -68,6 +68,7 @@ struct gf_relay {
     struct gf_op pump;
     uint64_t rest_end_ns; /* after a failure */
     uint64_t failing_ns;  /* since when no handshake has succeeded; or 0 */
+    uint64_t probed_ns;   /* since when a probe has had no answer; or 0 */
     uint32_t ticks;
     uint32_t silent_ticks;
 

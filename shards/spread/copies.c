@@ -2,15 +2,21 @@
 #include "shards/spread/copies.h"
 
 #include "core/alloc.h"
+#include "modules/registry.h"
+#include "shards/memory/background.h"
 #include "shards/nodes/parcel.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/server.h"
 #include "shards/spread/locks.h"
+#include "shards/spread/steps.h"
 #include "shards/worker.h"
 
 #define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1))
+#define PIECES_VERSION 3 /* of a cluster whose nodes all know @piece */
+#define PURGE_PART 64    /* of maxmemory: larger copies go back to the system at once */
 #define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
+#define PIECES_SIZE_MAX (4 * (size_t)GF_COPY_SIZE_MAX) /* bytes; no honest node sends as many */
 #define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
 
 /* One key that the command has asked for. */
@@ -36,6 +42,7 @@ struct copies {
     struct copy *first; /* owned */
     struct copy *changed;
     struct copy **changed_end;
+    int64_t size;        /* its share of gf_maxmemory.copied */
     struct gf_buf error; /* of a @get or @put: the reply of the command */
 };
 
@@ -89,14 +96,27 @@ static void reader_note(struct copies *copies, uint32_t db, struct gf_bytes key)
         (void)gf_coordinator_call(copies->c, key, &call, words, GF_COUNT(words));
 }
 
-static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key)
+static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key, bool is_piece)
 {
-    struct gf_chain *out = gf_party_request(gf_coordinator_party(copies->c, key));
+    struct gf_coordinator *c = copies->c;
+    struct gf_party *party = gf_coordinator_party(c, key);
+    struct gf_chain *out = gf_party_request(party);
+    bool only_small = !is_piece && party != c->own &&
+                      gf_view_has_version(&c->batch->hold.worker->view, PIECES_VERSION);
 
-    gf_resp_put_header(out, '*', 3);
-    gf_resp_put_word(out, GF_BYTES("@get"));
+    gf_resp_put_header(out, '*', 3 + only_small);
+    gf_resp_put_word(out, is_piece ? GF_BYTES("@piece") : GF_BYTES("@get"));
     gf_resp_put_number(out, db);
     gf_resp_put_word(out, key);
+    if (only_small)
+        gf_resp_put_number(out, 1);
+}
+
+/* No key is to be evicted for them. */
+static void copies_book(struct copies *copies, int64_t size)
+{
+    copies->size += size;
+    atomic_fetch_add(&copies->c->batch->hold.worker->maxmemory.copied, size);
 }
 
 /* Owners may have kept times of their own (time.h). By the earliest, no copy has expired. */
@@ -110,40 +130,97 @@ static void clock_follow(struct copies *copies, uint64_t owner_ms)
         copies->x->now_ms = owner_ms;
 }
 
-static void copy_take(struct copies *copies, uint32_t db, struct gf_bytes key)
+static bool whole_store(struct copies *copies, const struct gf_parcel *parcel,
+                        struct gf_parcel_place place)
+{
+    const struct gf_object *object;
+    struct gf_hold_pace pace;
+
+    place.pace = gf_hold_pace_init(&pace, &copies->c->batch->hold);
+    if (!gf_parcel_store(parcel, &place, NULL))
+        return false;
+    object = gf_parcel_find(&place);
+    copies_book(copies, object ? (int64_t)gf_parcel_memory(&place, object) : 0);
+    return true;
+}
+
+/* It does not pause, so all that the core allocates meanwhile is the copy's. */
+static bool piece_store(struct copies *copies, const struct gf_parcel *parcel,
+                        struct gf_parcel_place place, struct gf_piece_draft *draft)
+{
+    struct gf_worker *worker = copies->c->batch->hold.worker;
+    const _Atomic int64_t *data_size = &worker->core->memory.bytes[GF_MEMORY_DATA];
+    int64_t before = atomic_load(data_size);
+    bool is_stored =
+        draft && gf_parcel_store_piece(parcel, &place, worker->plugins->registry, draft);
+
+    copies_book(copies, atomic_load(data_size) - before);
+    return is_stored;
+}
+
+/* `draft` is NULL for the reply to @get. Returns whether pieces of the value are still to come. */
+static bool copy_take(struct copies *copies, uint32_t db, struct gf_bytes key,
+                      struct gf_piece_draft *draft)
 {
     struct gf_coordinator *c = copies->c;
     struct gf_bytes reply = gf_coordinator_reply(c, gf_coordinator_party(c, key));
     struct gf_parcel_place place = place_of(copies, db, key);
-    struct gf_hold_pace pace;
     struct gf_loader loader;
     struct gf_parcel parcel;
 
     if (!is_good(copies, reply))
-        return;
+        return false;
+    if (!draft && gf_resp_is(reply, ':'))
+        return true;
     loader = gf_loader_of(gf_resp_body(reply));
-    place.pace = gf_hold_pace_init(&pace, &c->batch->hold);
     (void)gf_keyspace_work_slice(place.keyspace, WORK_PER_COPY);
     if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
-        parcel.kind == GF_PARCEL_PIECE || !gf_parcel_store(&parcel, &place, NULL))
-        (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
-    else if (parcel.kind == GF_PARCEL_WHOLE)
+        !(parcel.kind == GF_PARCEL_PIECE ? piece_store(copies, &parcel, place, draft)
+                                         : whole_store(copies, &parcel, place)))
+        return gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+    if (parcel.kind != GF_PARCEL_MISSING)
         clock_follow(copies, gf_load_up_to(&loader, INT64_MAX));
+    return parcel.kind == GF_PARCEL_PIECE && !parcel.is_last;
 }
 
-/* In one round trip. The transaction has these keys. */
+/* One piece at a time, so that neither node has the value's bytes beside the value. */
+static void large_fetch(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_worker *worker = c->batch->hold.worker;
+    struct gf_piece_draft draft = {0};
+    bool has_more = copies->error.size == 0;
+
+    for (size_t size = 0; has_more && c->failure == GF_TXN_GO;) {
+        copy_ask(copies, db, key, true);
+        (void)gf_coordinator_await(c);
+        size += gf_coordinator_party(c, key)->replies.size;
+        has_more = size <= PIECES_SIZE_MAX ? copy_take(copies, db, key, &draft)
+                                           : gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+    }
+    gf_draft_drop(&draft, worker->heap, copies->context.types);
+    gf_background_poke(worker);
+}
+
+/* Small values take one round trip together. The transaction has these keys. */
 static void copies_fetch(struct copies *copies, uint32_t db, const struct gf_bytes *keys,
                          uint32_t count)
 {
+    bool is_large[FETCHES_MAX];
+
     if (copies->error.size > 0 || copies->c->failure != GF_TXN_GO)
         return;
     for (uint32_t i = 0; i < count; i++)
         reader_note(copies, db, keys[i]);
     for (uint32_t i = 0; i < count; i++)
-        copy_ask(copies, db, keys[i]);
+        copy_ask(copies, db, keys[i], false);
     (void)gf_coordinator_await(copies->c);
     for (uint32_t i = 0; i < count; i++)
-        copy_take(copies, db, keys[i]);
+        is_large[i] = copy_take(copies, db, keys[i], NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_large[i])
+            large_fetch(copies, db, keys[i]);
+    }
 }
 
 static void copies_fetch_named(struct copies *copies, const struct gf_keys *keys)
@@ -264,8 +341,11 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
     };
 }
 
+/* Freed memory that stays resident would count towards maxmemory. */
 static void copies_deinit(struct copies *copies)
 {
+    uint64_t limit = copies->c->batch->hold.worker->settings.maxmemory;
+
     while (copies->first) {
         struct copy *copy = copies->first;
 
@@ -280,6 +360,9 @@ static void copies_deinit(struct copies *copies)
     }
     gf_free(GF_MEMORY_OTHER, (void *)copies->databases);
     gf_buf_deinit(&copies->error);
+    if (limit != 0 && copies->size > (int64_t)(limit / PURGE_PART))
+        gf_memory_purge();
+    copies_book(copies, -copies->size);
 }
 
 /* The command's pace is its hold's, so that it pauses like one on real keys. */

@@ -11,11 +11,14 @@
 #include "shards/relay/served.h"
 #include "shards/requests/transaction.h"
 #include "shards/requests/words.h"
+#include "shards/spread/reads.h"
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
 #define REPEATS_MAX 3u /* of a read: it may be its own reply that ends the circuit */
 #define UNANSWERED_SIZE_MAX (1u << 20) /* bytes of one connection; the other end buffers them */
+#define CLOGGED_NS 10000000u           /* without a reply to its client ... */
+#define CLOGGED_SIZE (32u << 10)       /* ... while so many bytes of them wait */
 
 /* A connection's unanswered requests on one circuit. */
 struct leg {
@@ -35,10 +38,39 @@ static bool is_exec(const struct gf_request *request)
     return request->command->traits & GF_RUNS_TRANSACTION;
 }
 
+static bool is_clogged(struct gf_remote *remote)
+{
+    const struct gf_conn *conn = remote->conn;
+    bool has_stood = remote->bytes_out == conn->session.bytes_out;
+    size_t size = 0;
+
+    if (remote->worker->core->now_ns < remote->looked_ns + CLOGGED_NS)
+        return false;
+    remote->looked_ns = remote->worker->core->now_ns;
+    remote->bytes_out = conn->session.bytes_out;
+    if (!has_stood)
+        return false;
+    for (struct gf_link *link = gf_list_peek_front(&conn->requests); link;
+         link = gf_list_next(&conn->requests, link)) {
+        const struct gf_request *request = gf_container(link, struct gf_request, link);
+
+        size += request->answered ? gf_chain_size(&request->reply) : 0;
+    }
+    return size + gf_reads_kept_size(remote) > CLOGGED_SIZE;
+}
+
+void gf_forward_tick(struct gf_remote *remote)
+{
+    if (remote->conn && !remote->reads && !gf_list_empty(&remote->legs) && is_clogged(remote))
+        gf_forward_bar(remote);
+}
+
 bool gf_forward_must_drain(const struct gf_conn *conn)
 {
     const struct gf_remote *remote = conn->remote;
 
+    if (remote && is_clogged(conn->remote))
+        return true;
     return remote && (remote->bounced != 0 || !gf_list_empty(&remote->legs)) &&
            (remote->version != conn->worker->directory->map.version ||
             remote->unanswered_size > UNANSWERED_SIZE_MAX);

@@ -10,6 +10,9 @@
  *
  * Failure: a read whose circuit breaks goes again. A write may have run, so its client is closed.
  *
+ * A node that hangs: the replies behind its own cannot leave. Once they take some memory, the
+ * connection starts no more requests.
+ *
  * On close: requests that are under way still run.
  */
 #pragma once
@@ -47,6 +50,9 @@ void gf_forward_resend(struct gf_remote *remote);
 
 /* gf_forward_bar - no request follows those that are under way. */
 void gf_forward_bar(struct gf_remote *remote);
+
+/* gf_forward_tick - bars a clogged connection. Requests for this core's keys are not routed. */
+void gf_forward_tick(struct gf_remote *remote);
 
 /* gf_forward_leave - its connection closes, and has not dropped its requests yet. */
 void gf_forward_leave(struct gf_remote *remote);

@@ -5,6 +5,7 @@
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
+#include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
 #include "shards/server.h"
 #include "shards/spread/steps.h"
@@ -63,6 +64,12 @@ static bool has_keys(const struct gf_coordinator *c)
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
+/* A transaction that can begin again keeps no keys of healthy nodes while it waits for that one. */
+static bool must_avoid(const struct gf_coordinator *c, uint16_t node)
+{
+    return c->batch->hold.may_restart && gf_relay_is_hung(gf_relay_to(c->batch->hold.worker, node));
+}
+
 static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_lock_mode mode)
 {
     struct gf_chain *out = gf_party_request(party);
@@ -82,6 +89,8 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
     party->has_time &= party->has_begun;
     party->has_begun = true;
     party->is_asked = true;
+    if (c->batch->hold.may_restart)
+        gf_round_probe(&c->round);
 }
 
 static enum answer answer_take(struct gf_coordinator *c, struct gf_party *party)
@@ -156,8 +165,8 @@ struct wish {
     struct gf_party **parties; /* NULL where the transaction has the key; owned */
 };
 
-/* Returns false: a partition has no owner, or the job's own hold may not use it yet. A participant
- * beside that hold could wait for it. */
+/* Returns false: a partition has no owner that answers, or the job's own hold may not use it yet. A
+ * participant beside that hold could wait for it. */
 static bool parties_find(struct gf_coordinator *c, struct wish *wish)
 {
     const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
@@ -170,7 +179,8 @@ static bool parties_find(struct gf_coordinator *c, struct wish *wish)
             continue;
         if (gf_directory_is_down(c->batch->hold.worker, wish->keys[i].partition))
             return gf_coordinator_fail(c, GF_TXN_DOWN);
-        if (owner == GF_NO_NODE || (c->own && owner == c->batch->hold.worker->directory->self))
+        if (owner == GF_NO_NODE || must_avoid(c, owner) ||
+            (c->own && owner == c->batch->hold.worker->directory->self))
             return false;
         wish->parties[i] = party_of_node(c, owner);
     }
@@ -350,7 +360,8 @@ static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)
     if (gf_directory_is_any_down(worker))
         (void)gf_coordinator_fail(c, GF_TXN_DOWN);
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == GF_NO_NODE || c->failure != GF_TXN_GO)
+        if (map->partitions[id].owner == GF_NO_NODE || c->failure != GF_TXN_GO ||
+            must_avoid(c, map->partitions[id].owner))
             return BOUNCED;
     }
     if (c->own && !gf_directory_lets_use_all(worker, c->batch->job->request->generation))

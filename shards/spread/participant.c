@@ -48,6 +48,7 @@ struct gf_node_participant {
     uint32_t words_count;
     struct gf_chain answer;
     struct gf_undo undo;
+    struct gf_step_tap tap;
 };
 
 static void state_change(struct gf_node_participant *p, unsigned from, enum state to)
@@ -263,6 +264,8 @@ static bool step_run(struct gf_node_participant *p)
 
     GF_ASSERT(p->state & TAKES_STEPS);
     GF_ASSERT(p->batch->hold.txn.is_prepared == (p->state == PREPARED));
+    if (!gf_bytes_is(name, "@piece"))
+        gf_step_tap_close(&p->tap);
     if (gf_bytes_is(name, "@commit"))
         return commit_step(p);
     if (p->state == PREPARED && !gf_bytes_is(name, "@abort"))
@@ -278,6 +281,8 @@ static bool step_run(struct gf_node_participant *p)
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
     } else if (gf_bytes_is(name, "@prepare")) {
         return prepare_step(p);
+    } else if (gf_bytes_is(name, "@piece")) {
+        return gf_step_piece(p->batch, &p->tap, p->words, p->words_count, &p->answer);
     } else if (gf_bytes_is(name, "@check")) {
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (gf_bytes_is(name, "@watched") && p->words_count == 2) {
@@ -369,6 +374,7 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
         p->words = NULL;
         gf_hold_await(&batch->hold, step_answer);
     }
+    gf_step_tap_close(&p->tap);
     batch->hold.killed = batch->hold.acts_for_token = false;
     if (p->state & TAKES_STEPS)
         decide_alone(p);

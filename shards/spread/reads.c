@@ -280,6 +280,16 @@ bool gf_reads_let_pass(struct gf_conn *conn, const struct gf_command *command,
     return is_apart;
 }
 
+size_t gf_reads_kept_size(const struct gf_remote *remote)
+{
+    struct gf_link *link = remote->reads ? gf_list_peek_front(&remote->reads->sent) : NULL;
+    size_t size = 0;
+
+    for (; link; link = gf_list_next(&remote->reads->sent, link))
+        size += gf_container(link, struct gf_read, link)->replies.size;
+    return size;
+}
+
 void gf_reads_start(struct gf_worker *worker)
 {
     struct gf_reads *reads = gf_alloc(GF_MEMORY_OTHER, sizeof(*reads));

@@ -21,6 +21,7 @@
 
 struct gf_command;
 struct gf_conn;
+struct gf_remote;
 struct gf_worker;
 
 void gf_reads_start(struct gf_worker *worker);
@@ -29,6 +30,9 @@ void gf_reads_stop(struct gf_worker *worker);
 /* gf_reads_take - this request, whose keys are on several nodes, can go this way. */
 bool gf_reads_take(const struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
+
+/* gf_reads_kept_size - bytes of the parts that have come back for its unanswered reads. */
+size_t gf_reads_kept_size(const struct gf_remote *remote);
 
 /* These two are called while the connection is dispatched. false: it must be drained first.
  *

@@ -152,6 +152,31 @@ static void patience_fired(struct gf_timer *timer)
     }
 }
 
+static void probe_fired(struct gf_timer *timer)
+{
+    struct gf_round_of_nodes *round = gf_container(timer, struct gf_round_of_nodes, probe);
+    struct gf_worker *worker = round->hold->worker;
+
+    gf_round_probe(round);
+    for (uint32_t i = 0; i < round->count; i++) {
+        struct gf_party *party = round->parties[i];
+
+        if (party->unanswered_count == 0 ||
+            gf_cluster_map_find_life(&worker->directory->map, party->life) != party->node)
+            continue;
+        gf_relay_probe(gf_relay_to(worker, party->node));
+        if (gf_relay_is_hung(gf_relay_to(worker, party->node)))
+            gf_party_close(party);
+    }
+}
+
+void gf_round_probe(struct gf_round_of_nodes *round)
+{
+    struct gf_worker *worker = round->hold->worker;
+
+    gf_timer_start(worker->core, &round->probe, gf_directory_timeouts_ns(worker, 1) / 2);
+}
+
 bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
 {
     struct gf_core *core = round->hold->worker->core;
@@ -166,6 +191,7 @@ bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
     while (round->unanswered_count > 0)
         gf_hold_wait(round->hold);
     gf_timer_stop(core, &round->patience);
+    gf_timer_stop(core, &round->probe);
     return !round->is_late;
 }
 
@@ -224,6 +250,7 @@ void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
                            (request->imports ? GF_CIRCUIT_IMPORTS : 0) |
                            (request->tracks ? GF_CIRCUIT_TRACKS : 0)},
         .patience.fired = patience_fired,
+        .probe.fired = probe_fired,
     };
 }
 

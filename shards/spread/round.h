@@ -39,6 +39,7 @@ struct gf_round_of_nodes {
     bool is_late;
     struct gf_party *token; /* while this one keeps the cluster's token, patience has no end */
     struct gf_timer patience;
+    struct gf_timer probe;
 };
 
 /* gf_round_init - its circuits speak for the client of the batch's job. */
@@ -60,6 +61,10 @@ struct gf_chain *gf_party_request(struct gf_party *party);
 /* gf_round_await - until each party has answered all, or is lost. After patience_ns, unless that is
  * 0, those that have not answered are lost, and it returns false. */
 bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns);
+
+/* gf_round_probe - during the next wait, a party whose node hangs is lost within an election
+ * timeout. Otherwise that takes as long as its relay lasts. */
+void gf_round_probe(struct gf_round_of_nodes *round);
 
 /* gf_party_reply - the next one; empty if the party was lost before. It is valid until the round
  * waits again. */

@@ -59,6 +59,7 @@ static const struct {
     {"@check", gf_node_participant_step},
     {"@watched", gf_node_participant_step},
     {"@get", gf_node_participant_step},
+    {"@piece", gf_node_participant_step},
     {"@put", gf_node_participant_step},
     {"@room", gf_node_participant_step},
     {"@busy", gf_node_participant_step},
@@ -126,6 +127,9 @@ static void tick_fired(struct gf_timer *timer)
     gf_spread_wake_all(spread);
     listeners_renew(worker);
     gf_events_tick(worker);
+    for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link;
+         link = gf_list_next(&spread->remotes, link))
+        gf_forward_tick(gf_container(link, struct gf_remote, link));
     if (worker->core->now_ns > outcome_ns)
         gf_doubt_forget(worker, worker->core->now_ns - outcome_ns);
 }

@@ -19,7 +19,10 @@ struct gf_remote *gf_remote_of(struct gf_conn *conn)
     if (remote)
         return remote;
     remote = conn->remote = gf_alloc(GF_MEMORY_OTHER, sizeof(*remote));
-    *remote = (struct gf_remote){.worker = conn->worker, .conn = conn};
+    *remote = (struct gf_remote){.worker = conn->worker,
+                                 .conn = conn,
+                                 .looked_ns = conn->worker->core->now_ns,
+                                 .bytes_out = conn->session.bytes_out};
     gf_list_init(&remote->legs);
     gf_list_init(&remote->watches);
     gf_list_init(&remote->listeners);

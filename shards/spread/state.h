@@ -47,6 +47,8 @@ struct gf_remote {
     uint64_t version;       /* of the map by which they went; 0: no others may follow them */
     uint64_t bounced;       /* some are to go again, by a map of this version; or 0 */
     size_t unanswered_size; /* bytes */
+    uint64_t looked_ns;     /* when it was last asked whether it is clogged ... */
+    uint64_t bytes_out;     /* ... and what its client had got by then */
 
     struct gf_conn_reads *reads; /* reads.c; or NULL */
     struct gf_blocked *blocked;  /* blocked.c; or NULL */

@@ -5,6 +5,7 @@
 
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "shards/log/draft.h"
 #include "shards/nodes/parcel.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
@@ -17,6 +18,7 @@
 
 #define CALL_HEAD 3u /* words in front of the command */
 #define EVENT_NAME_MAX 64
+#define PIECE_FACTOR 2u /* times log-piece-size; each piece costs a round trip */
 
 struct step {
     struct gf_batch *batch;
@@ -126,6 +128,19 @@ static void late_key_treat(const struct step *step, struct gf_bytes key, bool wr
     treat(&step->batch->hold, &call);
 }
 
+/* A value has one tap at most, and a move or a rewrite may have attached theirs. */
+static bool goes_in_pieces(const struct step *step, const struct gf_parcel_place *place,
+                           const struct gf_object *object)
+{
+    struct gf_value value;
+
+    if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) ||
+        gf_tap_of(place->keyspace, object))
+        return false;
+    value = gf_value_of(object);
+    return gf_draft_is_large(step->worker, &value, gf_parcel_memory(place, object));
+}
+
 static bool get_step(const struct step *step)
 {
     struct gf_hold_pace pace;
@@ -134,7 +149,7 @@ static bool get_step(const struct step *step)
     struct gf_chain parcel = {0};
     uint64_t db;
 
-    if (step->count != 3 || !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
+    if (step->count < 3 || !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
         !is_held(step, step->words[2]))
         return false;
     late_key_treat(step, step->words[2], false, gf_late_keys_before);
@@ -146,9 +161,63 @@ static bool get_step(const struct step *step)
     object = gf_parcel_find(&place);
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
+    if (step->count > 3 && goes_in_pieces(step, &place, object))
+        return answer_with(step, ":0\r\n");
     gf_parcel_save(&parcel, &place, object);
     gf_save_u64(&(struct gf_saver){.chain = &parcel}, place.now_ms);
     gf_resp_put_chain(step->answer, &parcel);
+    return true;
+}
+
+void gf_step_tap_close(struct gf_step_tap *tap)
+{
+    if (!tap->object)
+        return;
+    if (tap->tap.value)
+        tap->tap.type->attach(tap->tap.value, NULL);
+    gf_chain_clear(&tap->tap.patches);
+    tap->object = NULL;
+}
+
+static void piece_answer(const struct step *step, struct gf_step_tap *tap,
+                         const struct gf_parcel_place *place, const struct gf_object *object)
+{
+    const struct gf_registry *registry = step->worker->plugins->registry;
+    struct gf_piece piece = {.object = object, .is_first = !tap->object};
+    struct gf_value value = gf_value_of(object);
+    struct gf_chain bytes = {0}, parcel = {0};
+
+    if (piece.is_first) {
+        gf_tap_open(&tap->tap, &value, gf_registry_pieces(registry, value.type),
+                    gf_registry_types(registry)[value.type]->name);
+        tap->piece_size = PIECE_FACTOR * step->worker->settings.log_piece_size + place->key.size;
+    }
+    piece.is_last = gf_tap_next(&tap->tap, &value, &bytes, tap->piece_size);
+    tap->object = piece.is_last ? NULL : object;
+    gf_parcel_save_piece(&parcel, place, &piece, &bytes);
+    gf_save_u64(&(struct gf_saver){.chain = &parcel}, place->now_ms);
+    gf_resp_put_chain(step->answer, &parcel);
+}
+
+/* The object stays where it is, because a hold that pauses pins its heap. */
+bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct gf_bytes *words,
+                   uint32_t count, struct gf_chain *answer)
+{
+    struct step step = {batch, batch->hold.worker, NULL, words, count, answer};
+    struct gf_parcel_place place;
+    const struct gf_object *object;
+    uint64_t db;
+
+    if (count != 3 || !number_of(words[1], step.worker->settings.databases - 1, &db) ||
+        !is_held(&step, words[2]))
+        return false;
+    place = gf_undo_place_of(&batch->hold, (uint32_t)db, words[2]);
+    object = gf_parcel_find(&place);
+    if (tap->object && tap->object != object)
+        return false;
+    if (!tap->object && !goes_in_pieces(&step, &place, object))
+        return get_step(&step);
+    piece_answer(&step, tap, &place, object);
     return true;
 }
 

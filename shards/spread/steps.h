@@ -5,6 +5,8 @@
  *   @call db resp words...             the command's reply
  *   @script-call db resp words...      the same for a redis.call
  *   @get db key                        its parcel (nodes/parcel.h) and the time; or an error
+ *   @get db key 1                      the same, but ":0" for a large value; since version 3
+ *   @piece db key                      the same as the first, with the next piece of such a value
  *   @put parcel events                 "+OK"; events: class and name of each, to be emitted
  *   @room                              "+OK", or the error of a node above maxmemory
  *   @busy is_function                  "+OK"; those who wait for its keys have got BUSY
@@ -26,6 +28,7 @@
 #include <stdint.h>
 
 #include "core/buf.h"
+#include "modules/keyspace/pieces.h"
 
 struct gf_batch;
 struct gf_undo;
@@ -47,6 +50,19 @@ enum gf_step_flag {
     GF_STEP_HAS_KEYS = 1u << 3,    /* on any node */
     GF_STEP_ONLY_READS = 1u << 4,  /* so reads without locks may pass it */
 };
+
+/* The value that a participant is sending in pieces; zeroed: none. */
+struct gf_step_tap {
+    const struct gf_object *object;
+    struct gf_tap tap;
+    size_t piece_size;
+};
+
+/* gf_step_piece - @piece, like gf_step_run.
+ * gf_step_tap_close - before any other use of the keys. */
+bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct gf_bytes *words,
+                   uint32_t count, struct gf_chain *answer);
+void gf_step_tap_close(struct gf_step_tap *tap);
 
 /* gf_step_run - @call, @get, @put, @room or @busy, on keys that the batch's hold has. Appends the
  * answer.

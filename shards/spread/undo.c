@@ -64,7 +64,7 @@ static void records_unlist(struct gf_undo *undo)
     }
 }
 
-static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
+static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
 {
     struct gf_hold *hold = &undo->batch->hold;
     uint64_t hash = gf_keyspace_hash(hold->worker->server->hash_seed, key);
@@ -81,10 +81,11 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
     gf_key_table_add(&undo->keys, &record->keyed);
     object = gf_parcel_find(&place);
     record->had_value = object != NULL;
-    if (object && gf_parcel_memory(&place, object) > GF_UNDO_SIZE_MAX)
+    if (object && gf_parcel_memory(&place, object) + (may_lose ? undo->size : 0) > GF_UNDO_SIZE_MAX)
         return;
     gf_parcel_save(&parcel, &place, object);
     gf_buf_take_chain(&record->parcel, &parcel);
+    undo->size += record->parcel.size;
 }
 
 static struct gf_undo *undo_of(struct gf_event_sink *sink)
@@ -146,7 +147,7 @@ static void sink_add(struct gf_undo *undo)
 
 void gf_undo_before_key(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
 {
-    key_keep(undo, db, key);
+    key_keep(undo, db, key, false);
     sink_add(undo);
 }
 
@@ -163,6 +164,15 @@ static bool may_write_db(const struct gf_call *call, uint32_t db)
     return db == call->db;
 }
 
+static bool may_lose_keys(const struct gf_undo *undo, const struct gf_call *call)
+{
+    const struct gf_worker *worker = undo->batch->hold.worker;
+
+    return !worker->durable.serving && worker->settings.maxmemory != 0 &&
+           worker->maxmemory.evictor.policy != GF_NOEVICTION && gf_command_is_sum(call->command) &&
+           (call->command->key_flags & GF_KEY_RM);
+}
+
 void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call)
 {
     bool has_two = (call->command->flags & GF_TWO_DATABASES) || gf_bytes_is(call->words[0], "COPY");
@@ -172,7 +182,7 @@ void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call)
     gf_keys_init(&keys, call->command, call->words, call->words_count);
     for (uint32_t db = has_two ? 0 : call->db; db < end; db++) {
         for (uint32_t i = 0; i < keys.count && (!has_two || may_write_db(call, db)); i++)
-            key_keep(undo, db, call->words[keys.indexes[i]]);
+            key_keep(undo, db, call->words[keys.indexes[i]], may_lose_keys(undo, call));
     }
     gf_keys_deinit(&keys);
     sink_add(undo);

@@ -5,6 +5,9 @@
  * it is evicted: a cache may lose a key, and must not keep half of a transaction. With copies, it
  * then comes back from the log (logged.h).
  *
+ * In a cache that evicts, the same holds for the keys of DEL and UNLINK once the records have that
+ * size in all. Otherwise other keys would be evicted to keep those that a client wants gone.
+ *
  * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
  */
 #pragma once
@@ -25,6 +28,7 @@ struct gf_undo {
     struct gf_event_sink sink;   /* tells which keys a command changes */
     struct gf_key_table keys;    /* the records since the last SWAPDB or flush */
     struct gf_undo_record *last; /* of all, linked backwards; owned */
+    size_t size;                 /* bytes of their parcels */
 };
 
 void gf_undo_init(struct gf_undo *undo, struct gf_batch *batch);

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
-"""MGET, EXISTS and TOUCH over the nodes of a spread cluster. The simulator checks their races."""
+"""Reads over the nodes of a spread cluster, and what commands over nodes cost other clients.
+The simulator checks their races."""
 
+import os
+import time
 import unittest
 
 from spread_nodes import Spread, info
@@ -73,6 +76,61 @@ class Reads(unittest.TestCase):
             self.assertEqual(replies.pop(), number(1))
             self.assertTrue(all(plain(it) == [b"x" * size, *VALUES[1:]] for it in replies))
             self.assertEqual(self.total("spread_reads_locked") > 0, locked)
+
+
+class Hang(unittest.TestCase):
+    def test_the_other_nodes_keep_neither_locks_nor_replies_for_it(self):
+        with Spread(size=4, election_ms=3000) as cluster:
+            cluster.wait_settled()
+            home, hung = cluster[0], cluster[3]
+            near, far = cluster.key_on(cluster[1]), cluster.key_on(hung)
+            large = cluster.key_on(cluster[1], "large")
+            home.call("MSET", near, "1", far, "1", large, b"x" * 20_000)
+            reader, writer, eager = (self.enterContext(home.client(60)) for _ in range(3))
+            before = int(info(home, "stats")["commands_relayed"])
+            hung.pause()
+            try:
+                reader.send("MGET", near, far)
+                writer.send("MSET", near, "2", far, "2")
+                eager.send("GET", far)
+                for _ in range(50):
+                    eager.send("GET", large)
+                    home.call("EXISTS", large)   # by the same relay
+                    time.sleep(0.01)
+                self.assertLess(int(info(home, "stats")["commands_relayed"]) - before, 50 + 25)
+                with cluster[1].client(60) as client:
+                    self.assertEqual(plain(client.call("GET", near)), b"1")
+            finally:
+                hung.resume()
+            self.assertIn(plain(reader.read()), ([b"1", b"1"], [b"2", b"2"]))
+            self.assertEqual(writer.read(), OK)
+            self.assertEqual([len(plain(eager.read())) for _ in range(51)], [1] + [20_000] * 50)
+
+
+class FullCache(unittest.TestCase):
+    def test_commands_that_store_nothing_evict_next_to_nothing(self):
+        with Spread("--maxmemory", "48mb", "--maxmemory-policy", "allkeys-lru",
+                    election_ms=3000) as cluster:
+            cluster.wait_settled()
+            client = self.enterContext(cluster[0].client(60))
+            sets = [cluster.key_on(node) for node in cluster]
+            pages = [f"page:{i}" for i in range(600)]
+
+            def evicted():
+                return sum(int(info(node, "stats")["evicted_keys"]) for node in cluster)
+
+            for i in range(0, 12_000, 50):
+                client.pipeline([("SET", i + k, b"x" * 10_000) for k in range(50)])
+            for page in pages:
+                client.call("SET", page, b"x" * 40_000)
+            for _ in range(100):
+                members = [os.urandom(500) for _ in range(100)]
+                client.pipeline([("SADD", key, *members) for key in sets])
+            before = evicted()
+            self.assertGreater(before, 0)
+            self.assertEqual(client.call("SINTERCARD", 3, *sets), number(10_000))
+            self.assertGreater(plain(client.call("UNLINK", *pages)), 300)
+            self.assertLess(evicted() - before, 400)   # the copies have the size of 3,900 keys
 
 
 if __name__ == "__main__":

@@ -661,8 +661,9 @@ static void server_start(void)
              "dir /data\ncluster-secret-file /secret\nnode-name 10.0.0.1\nprotected-mode no\n"
              "pin-cores no\ncluster-election-timeout 50\nproto-max-bulk-len 1mb\ncores %d\n"
              "cluster-enabled yes\nenable-debug-command yes\ncluster-encryption no\n"
-             "notify-keyspace-events Eg\n",
-             run.twists && sim_one_in(&run.world, 4) ? 1 : 2);
+             "notify-keyspace-events Eg\n%s",
+             run.twists && sim_one_in(&run.world, 4) ? 1 : 2,
+             run.map.cluster_version != 0 ? "log-piece-size 256\n" : "");
     file_write("/gofish.conf", text);
     source.driver = sim_driver_create(&run.node.machine, NULL);
     if (gf_settings_load(&settings, &source, &action, &path, text, sizeof(text)) != GF_OK)

@@ -40,6 +40,12 @@ const struct gf_bytes fuzz_seeds[] = {
         "w 2\nr @read #9,9,0,*2~_~$9~v~\nd MGET c c a\nw 1\nr @read\nc MGET c d\nm 0-21\nx 1\n"),
     GF_BYTES(
         "==\nc SET a 1\n0 @read 0 #0,0,2,0,0,9,2,MGET,a\n0 @read 1 #0,0,2,0,0,9,2,MGET,a\nw 1\n"),
+    /* A copy in pieces. */
+    GF_BYTES(
+        "+\n1 RPUSH a x $long $long $long y\n0 @lock 1 9 $v 0 #=a,=b\n0 @get 0 a 1\n0 @piece 0 b\n"
+        "0 @piece 0 a\n0 @piece 0 a\n0 @call 0 2 DEL a\n0 @abort 0\n"),
+    GF_BYTES("+\nc SET a text\nw 1\nr @get :0\nr @piece #2,0,c,1,1,0,0,<a,9\nc COPY c b\nw 1\n"
+             "r @piece #2,0,c,0,1,0,0,>a,9\nc SUNION c d\nw 1\n"),
     /* Steps with copies. */
     GF_BYTES(
         "==\n0 @lock 2 7 $v 0 #\n0 @call 0 2 MSET a 1 b 2 c 3 d 4\n0 @prepare #0,1,2,3\n"
