@@ -77,6 +77,13 @@ static void send_soon(struct gf_conn_reads *own)
         gf_core_defer(worker->core, GF_PHASE_WORK, &reads->send);
 }
 
+/* Only the first read of a round is never put off. Behind a pipeline of large replies, a connection
+ * would be put off in every round. */
+static bool must_be_first(const struct gf_conn_reads *own, const struct gf_read *read)
+{
+    return read->verdict == GF_READ_PUT_OFF && gf_list_empty(&own->sent);
+}
+
 static void send_done(struct gf_op *op, int result)
 {
     struct gf_reads *reads = gf_container(op, struct gf_reads, send);
@@ -88,9 +95,12 @@ static void send_done(struct gf_op *op, int result)
     while ((link = gf_list_peek_front(&reads->due)) && words_count < ROUND_WORDS_MAX &&
            size < WORDS_SIZE_MAX) {
         struct gf_conn_reads *own = gf_container(link, struct gf_conn_reads, link);
-        struct gf_read *read = gf_container(gf_list_pop_front(&own->unsent), struct gf_read, link);
+        struct gf_read *read = first_of(&own->unsent);
 
-        GF_ASSERT(!own->has_failed);
+        GF_ASSERT(read && !own->has_failed);
+        if (words_count > 0 && must_be_first(own, read))
+            break;
+        gf_list_remove(&read->link);
         gf_list_push_back(&own->sent, &read->link);
         if (gf_list_empty(&own->unsent))
             gf_list_remove(link);

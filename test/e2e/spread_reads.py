@@ -78,6 +78,27 @@ class Reads(unittest.TestCase):
             self.assertEqual(self.total("spread_reads_locked") > 0, locked)
 
 
+class LargeReplies(unittest.TestCase):
+    def test_a_small_read_does_not_wait_for_the_pipeline_of_another_client(self):
+        with Spread(election_ms=3000) as cluster:
+            cluster.wait_settled()
+            home = cluster[0]
+            near, small = cluster.key_on(home), cluster.key_on(cluster[1])
+            large = cluster.key_on(cluster[1], "large")
+            heavy, light = (self.enterContext(home.client(60)) for _ in range(2))
+            light.call("SET", large, b"x" * 300_000)   # it fills the answer of a round
+            heavy.call("SET", near, "before")
+            home.pause()   # so that both begin in one round
+            try:
+                for _ in range(100):
+                    heavy.send("MGET", near, large)
+                light.send("MGET", near, small)
+                light.send("SET", near, "after")
+            finally:
+                home.resume()
+            self.assertIn(b"after", [plain(heavy.read())[0] for _ in range(100)])
+
+
 class Hang(unittest.TestCase):
     def test_the_other_nodes_keep_neither_locks_nor_replies_for_it(self):
         with Spread(size=4, election_ms=3000) as cluster:
