@@ -127,6 +127,7 @@ Test(request_away, comes_home_to_nobody, .timeout = 60)
     char far[16];
 
     node_start(&two, 2, NULL);
+    node_stop_batching(&two);
     node_key(&two, 1, 0, far);
     node_client_open(&gone, &two, 0);
     node_client_format(&gone, "SET %s 1\r\nGET %s\r\n", far, far);
