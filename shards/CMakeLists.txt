@@ -115,6 +115,7 @@ gf_library(shards
   source/copy.c
   source/dialog.c
   source/failover.c
+  source/group.c
   source/link.c
   source/primaries.c
   source/routine.c

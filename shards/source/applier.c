@@ -3,6 +3,7 @@
 
 #include "core/log.h"
 #include "core/text.h"
+#include "shards/source/group.h"
 #include "shards/source/translate.h"
 #include "shards/source/writer.h"
 #include "shards/worker.h"
@@ -51,12 +52,14 @@ bool gf_source_applier_check(struct gf_source_applier *applier)
 struct stream {
     struct gf_source_link *link;
     struct gf_source_sentinels *sentinels;
+    struct gf_source_writer *writer;
     struct gf_translator translator;
     struct gf_parser parser;
     struct gf_words words;
     struct gf_buf in;
     uint64_t offset;       /* of `in` */
-    uint64_t whole_offset; /* the last one outside of a transaction */
+    uint64_t whole_offset; /* the last one outside of a transaction or group */
+    uint64_t group_end;    /* the offset behind the last group */
 };
 
 static bool stream_refuse(struct stream *stream, struct gf_bytes what, const char *why)
@@ -67,6 +70,33 @@ static bool stream_refuse(struct stream *stream, struct gf_bytes what, const cha
                           stream->translator.wants_new_copy ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
                           "%s:%u has sent '%.*s', which %s", link->address.host, link->address.port,
                           (int)gf_text_head(what, NAME_SHOWN_MAX).size, what.data, why);
+}
+
+static struct gf_translator *translator_of(struct stream *stream)
+{
+    /* A module may come or go during any wait. */
+    stream->translator.registry = stream->link->attempt->worker->plugins->registry;
+    return &stream->translator;
+}
+
+/* A group begins a batch, because the writer can name a failed command only within one. */
+static void group_begin(struct stream *stream, struct gf_bytes rest)
+{
+    size_t size = gf_source_group_size(translator_of(stream), stream->link->attempt->worker, rest);
+
+    if (size == 0 || !gf_source_writer_flush(stream->writer))
+        return;
+    GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("MULTI"));
+    stream->translator.is_in_group = true;
+    stream->group_end = stream->offset + size;
+}
+
+static void group_end(struct stream *stream)
+{
+    GF_ASSERT(stream->translator.is_in_group);
+    GF_ASSERT(!stream->translator.is_in_transaction);
+    GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("EXEC"));
+    stream->translator.is_in_group = false;
 }
 
 /* Returns whether it has taken a command off `rest`. */
@@ -83,16 +113,19 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
         return stream_refuse(stream, *rest, "is no command, or exceeds proto-max-bulk-len");
     if (result == GF_PARSE_MORE)
         return false;
-    stream->translator.registry = stream->link->attempt->worker->plugins->registry;
+    if (gf_source_group_may_begin(translator_of(stream), stream->words.items, parsed.words_count))
+        group_begin(stream, *rest);
     if (parsed.words_count > 0)
-        why = gf_translate(&stream->translator, stream->words.items, parsed.words_count);
+        why = gf_translate(translator_of(stream), stream->words.items, parsed.words_count);
     if (why)
         return stream_refuse(stream, stream->words.items[0], why);
     gf_source_sentinels_hear(stream->sentinels, stream->words.items, parsed.words_count,
                              stream->link->id);
     *rest = gf_text_skip(*rest, parsed.size);
     stream->offset += parsed.size;
-    if (!stream->translator.is_in_transaction)
+    if (stream->translator.is_in_group && stream->offset == stream->group_end)
+        group_end(stream);
+    if (!stream->translator.is_in_transaction && !stream->translator.is_in_group)
         stream->whole_offset = stream->offset;
     return true;
 }
@@ -126,7 +159,7 @@ static bool piece_run(struct stream *stream)
     spool->released += size;
     stream->translator.now_ms = gf_core_now_ms(attempt->worker->core);
     rest = gf_buf_bytes(&stream->in);
-    while (rest.size > 0 && command_take(stream, &rest))
+    while (rest.size > 0 && gf_attempt_is_open(attempt) && command_take(stream, &rest))
         gf_pace_step(&attempt->routines->pace, 1);
     if (stream->offset - stream->whole_offset + rest.size >
         attempt->worker->settings.client_query_buffer_limit)
@@ -142,6 +175,7 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
     struct stream stream = {
         .link = link,
         .sentinels = &applier->sentinels,
+        .writer = writer,
         .translator = {.sink = &writer->sink,
                        .pace = &link->attempt->routines->pace,
                        .is_one_of_several = applier->primaries->count > 1,
@@ -156,6 +190,7 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
     applier->loaded_ns = gf_attempt_now_ns(link->attempt);
     gf_sink_select(&writer->sink, applier->snapshot.stream_database);
     while (gf_source_writer_flush(writer)) {
+        GF_ASSERT(!stream.translator.is_in_group);
         applier->is_loaded = true;
         applier->handled_offset = link->first_offset + link->stream.released;
         link->applied_offset = stream.whole_offset;

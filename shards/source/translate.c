@@ -26,6 +26,11 @@ static void word_append(struct request *r, struct gf_bytes word)
     r->extra[r->extra_count++] = word;
 }
 
+static bool is_queued(const struct request *r)
+{
+    return r->translator->is_in_transaction || r->translator->is_in_group;
+}
+
 /* ---- relative times -------------------------------------------------------------------------- */
 
 /* A bad number stays bad, so that its command fails. */
@@ -169,11 +174,11 @@ static void json_mset_rewrite(struct request *r)
         has_only_roots &= gf_bytes_is(r->words[i], "$") || gf_bytes_is(r->words[i], ".");
     if (has_only_roots || r->count % 3 != 1)
         return;
-    if (!r->translator->is_in_transaction)
+    if (!is_queued(r))
         GF_SINK_COMMAND(sink, GF_BYTES("MULTI"));
     for (uint32_t i = 1; i < r->count; i += 3)
         GF_SINK_COMMAND(sink, r->words[0], r->words[i], r->words[i + 1], r->words[i + 2]);
-    if (!r->translator->is_in_transaction)
+    if (!is_queued(r))
         GF_SINK_COMMAND(sink, GF_BYTES("EXEC"));
     r->count = 0;
 }
@@ -284,15 +289,33 @@ static bool is_only_about_indexes(const struct request *r)
                         : gf_text_take(&name, "INDEX");
 }
 
+/* The source has the same rename-command. */
+static struct gf_bytes own_name(const struct gf_translator *translator, struct gf_bytes name)
+{
+    const struct gf_command *named = gf_registry_find_public(translator->registry, name);
+
+    return named && (named->flags & GF_DISABLED) ? gf_bytes_of(named->name) : name;
+}
+
+const struct gf_command *gf_translator_find(const struct gf_translator *translator,
+                                            struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_command *command, *container;
+    struct gf_bytes name = words[0];
+
+    words[0] = own_name(translator, name);
+    command = gf_registry_find_words(translator->registry, words, count, &container);
+    words[0] = name;
+    return command;
+}
+
 const char *gf_translate(struct gf_translator *translator, struct gf_bytes *words, uint32_t count)
 {
     struct request r = {.translator = translator, .words = words, .count = count};
     const struct gf_command *container;
-    const struct gf_command *named = gf_registry_find_public(translator->registry, words[0]);
     const char *why;
 
-    if (named && (named->flags & GF_DISABLED)) /* the source has the same rename-command */
-        words[0] = gf_bytes_of(named->name);
+    words[0] = own_name(translator, words[0]);
     if (gf_bytes_is(words[0], "REPLCONF")) {
         translator->wants_ack = true;
         return NULL;
@@ -305,8 +328,11 @@ const char *gf_translate(struct gf_translator *translator, struct gf_bytes *word
     why = why_refused(&r);
     if (why)
         return why;
-    if (r.command->traits & (GF_BEGINS_TRANSACTION | GF_RUNS_TRANSACTION))
+    if (r.command->traits & (GF_BEGINS_TRANSACTION | GF_RUNS_TRANSACTION)) {
         translator->is_in_transaction = r.command->traits & GF_BEGINS_TRANSACTION;
+        if (translator->is_in_group)
+            return NULL;
+    }
     request_send(&r);
     return NULL;
 }

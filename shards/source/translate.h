@@ -8,6 +8,7 @@
 #include "shards/source/bloom_defaults.h"
 #include "shards/source/sink.h"
 
+struct gf_command;
 struct gf_pace;
 struct gf_registry;
 
@@ -18,6 +19,7 @@ struct gf_translator {
     uint64_t now_ms;
     bool is_one_of_several;     /* primaries */
     bool keeps_empty_documents; /* as in gf_primaries */
+    bool is_in_group;           /* the caller has sent a MULTI, and will send the EXEC (group.h) */
     struct gf_bloom_defaults bloom_defaults;
 
     /* Results. */
@@ -25,6 +27,11 @@ struct gf_translator {
     bool wants_ack;
     bool wants_new_copy; /* instead of the command that was refused */
 };
+
+/* gf_translator_find - the row of a command, by either of its names; or NULL. `words` end up as
+ * they were. */
+const struct gf_command *gf_translator_find(const struct gf_translator *translator,
+                                            struct gf_bytes *words, uint32_t count);
 
 /* gf_translate - one command. It may change `words`.
  *

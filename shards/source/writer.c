@@ -56,8 +56,8 @@ static bool is_transient(struct gf_bytes error)
 
 /* Each primary of a cluster passes the same FUNCTION DELETE on. RedisBloom passes on the items
  * that a full filter has refused. */
-static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
-                        struct gf_bytes reply)
+static void element_check(struct gf_source_writer *writer, struct gf_bytes label,
+                          struct gf_bytes reply)
 {
     struct gf_bytes text;
 
@@ -68,6 +68,18 @@ static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
     (void)gf_attempt_end(writer->attempt, is_transient(text) ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
                          "'%.*s' has failed here: %.*s", (int)label.size, label.data,
                          (int)text.size, text.data);
+}
+
+/* BF.MADD and its kind have their errors in an array. */
+static void reply_check(struct gf_source_writer *writer, struct gf_bytes label,
+                        struct gf_bytes reply)
+{
+    struct gf_bytes elements = gf_resp_is(reply, '*') ? gf_resp_body(reply) : reply;
+
+    while ((reply = gf_resp_next(&elements)).size > 0) {
+        element_check(writer, label, reply);
+        gf_pace_step(&writer->attempt->routines->pace, 1);
+    }
 }
 
 static struct gf_bytes label_next(struct gf_bytes *labels)
@@ -92,13 +104,11 @@ static void replies_check(struct gf_source_writer *writer)
     while (may_have_error && labels.size > 0) {
         struct gf_bytes label = label_next(&labels);
         struct gf_bytes reply = gf_resp_next(&rest);
-        struct gf_bytes elements = gf_resp_is(reply, '*') ? gf_resp_body(reply) : reply;
         bool is_exec = gf_resp_is(reply, '*') && gf_bytes_is(label, "EXEC");
+        struct gf_bytes results = is_exec ? gf_resp_body(reply) : reply;
 
-        while ((reply = gf_resp_next(&elements)).size > 0) {
+        while ((reply = gf_resp_next(&results)).size > 0)
             reply_check(writer, is_exec && queued.size > 0 ? label_next(&queued) : label, reply);
-            gf_pace_step(&writer->attempt->routines->pace, 1);
-        }
         if (gf_bytes_is(label, "MULTI"))
             queued = labels;
     }

@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""REPLICAOF: transactions of the source that arrive together share a commit."""
+
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from cluster_nodes import Cluster                                            # noqa: E402
+from replicaof import ELECTION_MS, PATIENT, Case                             # noqa: E402
+from spread_nodes import Spread                                              # noqa: E402
+from support import resp                                                     # noqa: E402
+from support.fixture import eventually, run, start_server                    # noqa: E402
+from support.following import WAIT_S, call, info, wait_for                   # noqa: E402
+
+ROUNDS = 100
+STREAMS = ("MULTI;SET job# x;INCR jobs;EXEC;PING;INCR jobs;REPLCONF GETACK *",
+           "MSET a# 1 b# 2 c# 3;DEL a# b#",
+           "RENAME c# d#;LPUSH todo #;RPOPLPUSH todo done",
+           "SELECT 1;INCR jobs;MULTI;INCR jobs;SELECT 0;INCR jobs;EXEC",
+           "INCR jobs;PUBLISH news #",
+           "JSON.SET doc# $ {};JSON.MSET doc# $.a # doc# $.no.parent 1")
+
+
+def encode(text):
+    return b"".join(resp.encode(line.split()) for line in text.split(";"))
+
+
+def transactions(nodes):
+    rows = (info(node, "commandstats").get("cmdstat_exec", "calls=0") for node in nodes)
+    return sum(int(row.split(",")[0].removeprefix("calls=")) for row in rows)
+
+
+class Following(Case):
+    def begin(self, *nodes):
+        self.source = self.mock()
+        self.source.begin(nodes[0])
+        self.source.apply("SET text v")
+        self.talker = next(node for node in nodes if "source_links" in info(node))
+
+    def send_together(self, data):
+        """All of it arrives while an earlier write is paused."""
+        call(self.talker, "CLIENT", "PAUSE", 1000000, "WRITE")
+        for part in encode("SET text v"), data:
+            self.source.send(part)
+            self.wait_offset("slave_read_repl_offset", self.source.offset)
+        call(self.talker, "CLIENT", "UNPAUSE")
+
+    def wait_offset(self, name, offset):
+        self.assertTrue(eventually(lambda: int(info(self.talker)[name]) == offset, WAIT_S), name)
+
+    def check_shared_commits(self, *nodes):
+        numbers = [b"%d" % i for i in range(ROUNDS)]
+        self.begin(*nodes)
+        with nodes[-1].client(WAIT_S) as listener, self.talker.client(WAIT_S) as reader:
+            listener.call("SUBSCRIBE", "news")
+            for text in STREAMS:
+                before = transactions(nodes)
+                self.send_together(b"".join(encode(text.replace("#", str(i))) for i in range(ROUNDS)))
+                self.source.apply()
+                self.assertIn(transactions(nodes) - before, range(1, 5), text)
+            self.assertEqual([resp.plain(listener.read())[2] for _ in numbers], numbers)
+            lines = "MGET jobs d7", "LRANGE done 0 -1", "JSON.GET doc7", "DBSIZE", "SELECT 1", "GET jobs"
+            self.assertEqual([resp.plain(reader.call(*line.split())) for line in lines],
+                             [[b"%d" % (4 * ROUNDS), b"3"], numbers[::-1], b'{"a":7}', 3 * ROUNDS + 3,
+                              resp.plain(resp.OK), b"%d" % (2 * ROUNDS)])
+
+
+class OneNode(Following):
+    def setUp(self):
+        self.server = self.enterContext(start_server("--durability", "sync", *PATIENT))
+
+    def test_commits_are_shared(self):
+        self.check_shared_commits(self.server)
+        self.server.kill()
+        self.server.restart()
+        self.assertTrue(eventually(lambda: call(self.server, "GET", "jobs").value == b"%d" % (4 * ROUNDS), WAIT_S))
+
+    def test_half_a_transaction_neither_runs_nor_holds_up_the_others(self):
+        half = encode("MULTI;INCR a")
+        self.begin(self.server)
+        self.send_together(encode("MULTI;INCR a;INCR b;INCR c;EXEC") * 1000 + half)
+        self.wait_offset("slave_repl_offset", self.source.offset - len(half))
+        self.assertEqual(resp.plain(call(self.server, "MGET", *"abc")), [b"1000"] * 3)
+        self.assertIn(transactions([self.server]), range(3, 10))
+        self.source.apply("INCR b", "INCR c", "EXEC")
+        self.assertEqual(resp.plain(call(self.server, "MGET", *"abc")), [b"1001"] * 3)
+
+    def test_a_flush_and_a_large_transaction_run_between_groups(self):
+        pairs = encode("MULTI;INCR a;INCR b;EXEC") * 3
+        self.begin(self.server)
+        self.send_together(pairs + encode("MULTI;INCR a;FLUSHALL;EXEC") + pairs +
+                           encode("MULTI;" + "INCR a;" * 2000 + "EXEC") + pairs)
+        self.source.apply()
+        self.assertEqual(resp.plain(call(self.server, "MGET", "a", "b")), [b"2006", b"6"])
+
+    def test_a_failure_in_a_group_stops_it(self):
+        overflow = "BF.RESERVE f 1e-300 1 EXPANSION 1;MULTI;BF.MADD f " + " ".join(map(str, range(1200))) + ";EXEC"
+        for text, why in ((overflow, "'BF.MADD f' has failed"), ("INCR text", "'INCR text' has failed"),
+                          ("RENAME none other", "'RENAME none' has failed"), ("SELECT 99", "'SELECT 99' has failed"),
+                          ("MULTI;MULTI;EXEC", "nested"), ("EXEC", "without MULTI"), ("GET text", "no place")):
+            self.begin(self.server)
+            self.send_together(encode(f"MSET a 1 b 1;{text};MSET a 2 b 2"))
+            wait_for(self.server, state="stopped", error=why)
+
+
+class Clusters(Following):
+    def test_one_leader(self):
+        with Cluster(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
+            cluster.wait_ready()
+            self.check_shared_commits(*cluster)
+
+    def test_spread_with_copies(self):
+        with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
+            cluster.wait_settled()
+            self.check_shared_commits(*cluster)
+
+
+if __name__ == "__main__":
+    run()
