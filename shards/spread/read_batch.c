@@ -148,7 +148,7 @@ static enum gf_read_verdict part_admit(const struct reading *r, const struct par
             return GF_READ_REFUSED;
         if (!gf_locks_let_tidy(&worker->locks, r->partitions[i]) ||
             gf_locks_has_writer(&worker->locks, r->hashes[i]))
-            return GF_READ_CHANGED;
+            return GF_READ_HELD;
     }
     return GF_READ_GOOD;
 }
@@ -210,7 +210,7 @@ static bool part_run(struct reading *r, const struct part *part, struct gf_reply
     return run.failure == GF_MSG_NONE && !gf_chain_is_cut(&budget->chain);
 }
 
-/* The first attempt is the one that the statistics count, so it runs on changed keys too. */
+/* The statistics count the first run, which therefore happens on changed keys too. */
 static void part_answer(struct reading *r, const struct part *part)
 {
     _Alignas(struct gf_chunk) char inside[sizeof(struct gf_chunk) + REPLY_INSIDE];

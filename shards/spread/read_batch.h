@@ -34,14 +34,15 @@ struct gf_read_mark {
 enum gf_read_flag {
     GF_READ_RESP3 = 1u << 0,
     GF_READ_NO_TOUCH = 1u << 1,
-    GF_READ_REPEATED = 1u << 2, /* an earlier attempt is in the statistics */
+    GF_READ_REPEATED = 1u << 2, /* an earlier run of the part is in the statistics */
 };
 
 /* That of a read is the highest of its parts. */
 enum gf_read_verdict {
     GF_READ_GOOD,    /* its keys are as they were at the mark */
     GF_READ_PUT_OFF, /* the parts before it have filled the answer */
-    GF_READ_CHANGED, /* a key has changed since the mark, or a writer holds it */
+    GF_READ_HELD,    /* a writer holds a key */
+    GF_READ_CHANGED, /* a key has changed since the mark */
     GF_READ_REFUSED, /* the core does not serve a key, or the reply is an error or too large */
 };
 

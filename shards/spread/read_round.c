@@ -19,7 +19,8 @@ struct gf_read_part {
     struct gf_read_trip *trip;
     struct gf_read_part *next; /* of the trip */
     uint32_t keys_count;
-    size_t at; /* the rest of its reply, in gf_read.replies */
+    bool is_counted; /* it has run, in this attempt or before */
+    size_t at;       /* the rest of its reply, in gf_read.replies */
     size_t end;
 };
 
@@ -58,7 +59,7 @@ struct gf_read *gf_read_create(const struct gf_bytes *words, uint32_t count)
     GF_ASSERT(count >= 2 && count <= GF_READ_WORDS_MAX);
     *read = (struct gf_read){.parts = (void *)((char *)read + size), .keys_count = count - 1};
     for (uint32_t i = 1; i < count; i++) {
-        read->keys[i - 1].slot = gf_slot_of(words[i]);
+        read->keys[i - 1] = (struct gf_read_key){.slot = gf_slot_of(words[i])};
         read->size += words[i].size + sizeof(*words) + sizeof(*read->parts);
     }
     return read;
@@ -130,7 +131,7 @@ static void part_begin(const struct gf_read_part *part)
     struct gf_saver saver = {.chain = &part->trip->bytes};
 
     gf_save_u64(&saver, read->request->db);
-    gf_save_u64(&saver, read->flags);
+    gf_save_u64(&saver, read->flags | (part->is_counted ? GF_READ_REPEATED : 0));
     gf_save_u64(&saver, read->lock_us);
     gf_save_u64(&saver, part->keys_count + 1);
     gf_save_bytes(&saver, read->request->words[0]);
@@ -144,6 +145,8 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
     GF_ASSERT(read->unanswered_count == 0);
     if (!round->nodes)
         round->nodes = gf_alloc_zero(GF_MEMORY_OTHER, (OWN_NODE + 1) * sizeof(*round->nodes));
+    for (uint32_t i = 0; read->parts_count > 0 && i < read->keys_count; i++)
+        read->keys[i].is_counted = read->parts[read->keys[i].part].is_counted;
     read->verdict = GF_READ_GOOD;
     read->parts_count = 0;
     read->replies.size = 0;
@@ -151,6 +154,7 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
         struct gf_read_part *part = part_of(trip_of(round, (uint32_t)key->slot >> shift), read);
 
         part->keys_count++;
+        part->is_counted |= key->is_counted;
         key->part = (uint16_t)(part - read->parts);
     }
     read->unanswered_count = read->parts_count;
@@ -203,6 +207,7 @@ static void trip_end(void *owner, struct gf_bytes answer)
         struct gf_read *read = part->read;
 
         next = part->next;
+        part->is_counted |= verdict == GF_READ_GOOD || verdict == GF_READ_CHANGED;
         read->verdict = verdict > read->verdict ? verdict : read->verdict;
         if (--read->unanswered_count == 0)
             trip->round->back(read);

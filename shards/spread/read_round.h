@@ -15,7 +15,8 @@ struct gf_request;
 
 struct gf_read_key {
     uint16_t slot;
-    uint16_t part; /* index, in this attempt */
+    uint16_t part : 15;      /* index, in this attempt */
+    uint16_t is_counted : 1; /* as a hit or a miss, by an earlier attempt */
 };
 
 /* One command. */

@@ -16,6 +16,7 @@
 #define LOCK_US_MAX 1000000u
 #define ROUND_WORDS_MAX 4096u     /* then further reads wait for the next turn */
 #define WORDS_SIZE_MAX (1u << 20) /* bytes of one connection's reads, and of a round */
+#define CONTENDED_WINDOW_MIN 16u  /* so many reads still share the attempts at a hot key */
 #define SET_BITS 2048u
 
 _Static_assert(ROUND_WORDS_MAX <= GF_READ_WORDS_MAX, "one more read fits into each batch");
@@ -31,10 +32,12 @@ struct gf_conn_reads {
     struct gf_remote *remote;
     struct gf_list sent;   /* gf_read.link, in order; owned */
     struct gf_list unsent; /* those behind them */
-    uint32_t out_count;    /* of the sent ones, without a verdict */
-    bool has_failed;       /* the first has: no more are sent until all are back */
-    size_t size;           /* bytes of their words */
-    uint64_t sent_ns;      /* when the attempt began */
+    uint32_t sent_count;
+    uint32_t window;    /* the limit of sent_count */
+    uint32_t out_count; /* of the sent ones, without a verdict */
+    bool has_failed;    /* the first has: no more are sent until all are back */
+    size_t size;        /* bytes of their words */
+    uint64_t sent_ns;   /* when the attempt began */
     struct slot_set read;
     struct slot_set others; /* of the other requests that have started beside them */
 };
@@ -65,12 +68,17 @@ static struct gf_read *first_of(const struct gf_list *list)
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
+static bool may_send(const struct gf_conn_reads *own)
+{
+    return !own->has_failed && own->sent_count < own->window && !gf_list_empty(&own->unsent);
+}
+
 static void send_soon(struct gf_conn_reads *own)
 {
     struct gf_worker *worker = own->remote->worker;
     struct gf_reads *reads = worker->spread->reads;
 
-    if (own->has_failed || !gf_link_is_free(&own->link))
+    if (!may_send(own) || !gf_link_is_free(&own->link))
         return;
     gf_list_push_back(&reads->due, &own->link);
     if (!gf_op_is_deferred(&reads->send))
@@ -97,12 +105,13 @@ static void send_done(struct gf_op *op, int result)
         struct gf_conn_reads *own = gf_container(link, struct gf_conn_reads, link);
         struct gf_read *read = first_of(&own->unsent);
 
-        GF_ASSERT(read && !own->has_failed);
+        GF_ASSERT(read && may_send(own));
         if (words_count > 0 && must_be_first(own, read))
             break;
         gf_list_remove(&read->link);
         gf_list_push_back(&own->sent, &read->link);
-        if (gf_list_empty(&own->unsent))
+        own->sent_count++;
+        if (!may_send(own))
             gf_list_remove(link);
         if (own->out_count++ == 0)
             own->sent_ns = core->now_ns;
@@ -154,19 +163,21 @@ static void read_count_failure(struct gf_conn_reads *own, struct gf_read *read)
 
 static void reads_repeat(struct gf_conn_reads *own, enum gf_read_verdict why)
 {
+    uint32_t window_min = why == GF_READ_PUT_OFF ? 1 : CONTENDED_WINDOW_MIN;
+
     for (struct gf_link *link = gf_list_peek_front(&own->sent); link;
          link = gf_list_next(&own->sent, link)) {
         struct gf_read *read = gf_container(link, struct gf_read, link);
 
-        read->flags |= read->verdict != GF_READ_PUT_OFF ? GF_READ_REPEATED : 0;
         read->lock_us = 0;
-        if (why == GF_READ_CHANGED && read->verdict != GF_READ_PUT_OFF)
+        if (why != GF_READ_PUT_OFF && read->verdict != GF_READ_PUT_OFF)
             read_count_failure(own, read);
     }
     gf_list_splice_back(&own->sent, &own->unsent);
     gf_list_splice_back(&own->unsent, &own->sent);
+    own->window = own->sent_count / 2 > window_min ? own->sent_count / 2 : window_min;
+    own->sent_count = 0;
     own->has_failed = false;
-    send_soon(own);
 }
 
 static void first_failed(struct gf_conn_reads *own, const struct gf_read *first)
@@ -196,9 +207,12 @@ static void read_back(struct gf_read *read)
             first_failed(own, read);
             break;
         }
+        own->sent_count--;
+        own->window += own->window < UINT32_MAX;
         read->request->state = GF_REQUEST_DONE;
         gf_request_home(remote->worker, read_end(own, read));
     }
+    send_soon(own);
     if (!gf_list_empty(&own->sent) || !gf_list_empty(&own->unsent))
         return;
     GF_ASSERT(own->out_count == 0 && gf_link_is_free(&own->link));
@@ -224,6 +238,7 @@ static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)
     struct gf_conn_reads *own = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*own));
 
     own->remote = gf_remote_of(conn);
+    own->window = UINT32_MAX;
     gf_list_init(&own->sent);
     gf_list_init(&own->unsent);
     conn->attention |= GF_ATTENTION_ROUTE; /* for gf_reads_let_pass */

@@ -7,6 +7,9 @@
  * Order: a connection's reads take effect in their order, because all that follow a failed one are
  * repeated with it. A read and any other request are under way together only if they share no key.
  *
+ * Window: each repeat halves the number of a connection's reads that may be under way, and each
+ * answer adds one. So the repeated work is linear in the length of a pipeline.
+ *
  * Failure: from its third attempt on, a read keeps writers off its keys (read_locks.h). One that
  * still fails, or is refused, becomes a transaction, by the way of a bounced request (forward.h).
  *

@@ -69,6 +69,13 @@ class Reads(unittest.TestCase):
             [("MGET", *KEYS), ("MGET", *KEYS, "other"), ("MGET", *KEYS)])
         self.assertEqual((plain(first), second.is_error(), plain(third)), (VALUES, True, VALUES))
 
+    def test_large_replies_repeat_a_pipeline_only_a_few_times(self):
+        near, far = (self.cluster.key_on(self.cluster[i], "x" * 1000) for i in (2, 1))
+        self.client.pipeline([("SET", near, "1"), ("SET", far, b"x" * 100_000)])
+        self.client.pipeline([("MGET", near, far)] * 300)
+        self.assertEqual(self.total("keyspace_hits"), 2 * 300)
+        self.assertLess(int(info(self.cluster[2], "stats")["total_net_input_bytes"]), 10 * 300 * 1000)
+
     def test_only_a_very_large_part_needs_a_transaction(self):
         for size, locked in (100_000, False), (1_100_000, True):
             self.client.call("SET", KEYS[0], b"x" * size)
