@@ -35,6 +35,10 @@
 #define FREED_PART 64       /* buffers come and go all the time ... */
 #define FREED_DATA_PART 256 /* ... data does not */
 
+#define COPIED_MARGIN_PART 4 /* of what the process may use beyond maxmemory */
+#define UNBOOKED_PART 8      /* of all that it may use: code, stacks, holes, the kernel's buffers */
+
+#define SMALL_COPIES_SIZE (256 * KIB)
 #define TURN_SIZE (2 * MIB)
 #define FREED_SIZE_MIN (128 * KIB) /* two of the allocator's pages */
 #define FREED_SIZE_MAX (64 * MIB)
@@ -154,10 +158,37 @@ size_t gf_footprint_requests_size(const struct gf_worker *worker)
     return share_of(worker, REQUESTS_PART);
 }
 
+/* Bytes between maxmemory and the limit of the container, or the memory of the machine. */
+static uint64_t margin_size(const struct gf_worker *worker)
+{
+    uint64_t size = worker->server->memory_size, limit = worker->settings.maxmemory;
+
+    if (size == 0)
+        return UINT64_MAX;
+    return limit < size ? size - limit : 0;
+}
+
+int64_t gf_footprint_copied_size_max(const struct gf_worker *worker)
+{
+    uint64_t by_limit = worker->settings.maxmemory / COPIED_PART_MAX;
+    uint64_t by_margin = margin_size(worker) / COPIED_MARGIN_PART;
+
+    return (int64_t)(by_limit < by_margin ? by_limit : by_margin);
+}
+
+/* The copies count once more, for the result that the command makes of them. */
+bool gf_footprint_allows_copies(const struct gf_worker *worker, int64_t size)
+{
+    int64_t memory_size = (int64_t)worker->server->memory_size;
+
+    return memory_size == 0 || size <= (int64_t)SMALL_COPIES_SIZE ||
+           gf_server_memory(worker->server) + size <= memory_size - memory_size / UNBOOKED_PART;
+}
+
 int64_t gf_footprint_copied_size(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
-    int64_t size_max = (int64_t)(worker->settings.maxmemory / COPIED_PART_MAX);
+    int64_t size_max = gf_footprint_copied_size_max(worker);
     int64_t size = 0;
 
     for (uint16_t core = 0; core < server->cores_count && worker->directory; core++)

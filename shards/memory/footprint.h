@@ -36,9 +36,14 @@ size_t gf_footprint_requests_size(const struct gf_worker *worker);
 
 /* What transactions over nodes add for a moment, and for which no key is evicted.
  *
- * gf_footprint_copied_size - bytes of their copies of values.
+ * gf_footprint_copied_size - bytes of their copies of values, up to the size_max.
  * gf_footprint_pinned_size - bytes of holes, at most. A transaction pins the heap while it waits,
  * so an evicted key leaves only a hole. A lack of a few bytes would cost keys until whole pages are
  * empty. */
 int64_t gf_footprint_copied_size(const struct gf_worker *worker);
+int64_t gf_footprint_copied_size_max(const struct gf_worker *worker);
 int64_t gf_footprint_pinned_size(const struct gf_worker *worker);
+
+/* gf_footprint_allows_copies - a command that has made copies of this size may go on, without the
+ * risk that the kernel kills the process. */
+bool gf_footprint_allows_copies(const struct gf_worker *worker, int64_t size);

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "modules/registry.h"
 #include "shards/memory/background.h"
+#include "shards/memory/footprint.h"
 #include "shards/nodes/parcel.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
@@ -176,7 +177,8 @@ static bool copy_take(struct copies *copies, uint32_t db, struct gf_bytes key,
     (void)gf_keyspace_work_slice(place.keyspace, WORK_PER_COPY);
     if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
         !(parcel.kind == GF_PARCEL_PIECE ? piece_store(copies, &parcel, place, draft)
-                                         : whole_store(copies, &parcel, place)))
+                                         : whole_store(copies, &parcel, place)) ||
+        !gf_footprint_allows_copies(c->batch->hold.worker, copies->size))
         return gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
     if (parcel.kind != GF_PARCEL_MISSING)
         clock_follow(copies, gf_load_up_to(&loader, INT64_MAX));

@@ -5,6 +5,7 @@
 
 #include "core/core.h"
 #include "shards/memory/background.h"
+#include "shards/memory/footprint.h"
 #include "support/pair_fixture.h"
 
 #define MIB ((int64_t)1 << 20)
@@ -225,4 +226,22 @@ Test(maxmemory, evicts_beside_a_locked_key)
     cr_expect_eq(evicted(), 19);
     cr_expect(gf_keyspace_peek(node.server.partitions[partition]->databases[0], hash, key, 0));
     gf_locks_release(&node_enter(&node, core)->locks, &claim);
+}
+
+/* The sizes are those of the Helm chart. */
+Test(maxmemory, copies_of_a_command_over_nodes_stay_within_the_container)
+{
+    struct gf_worker *worker = node_enter(&node, 0);
+    int64_t keys_size = 768 * MIB - gf_server_memory(&node.server);
+
+    node.server.memory_size = 1024 * MIB;
+    worker->settings.maxmemory = 768 * MIB;
+    cr_expect_eq(gf_footprint_copied_size_max(worker), 64 * MIB);
+    book_ballast(keys_size + 60 * MIB);
+    cr_expect(gf_footprint_allows_copies(worker, 60 * MIB));
+    book_ballast(70 * MIB); /* of other commands */
+    cr_expect_not(gf_footprint_allows_copies(worker, MIB));
+    cr_expect(gf_footprint_allows_copies(worker, VALUE_SIZE));
+    book_ballast(-keys_size - 130 * MIB);
+    worker->settings.maxmemory = 0;
 }
