@@ -150,6 +150,7 @@ gf_library(shards
   spread/events.c
   spread/forward.c
   spread/job.c
+  spread/linger.c
   spread/listeners.c
   spread/locks.c
   spread/logged.c

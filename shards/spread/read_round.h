@@ -24,6 +24,7 @@ struct gf_read {
     struct gf_link link; /* its owner's */
     void *owner;
     struct gf_request *request; /* borrowed */
+    uint64_t sent_ns;           /* its owner's */
     uint32_t failures_count;    /* its owner's */
     uint32_t flags;             /* enum gf_read_flag */
     uint32_t lock_us;           /* for read_locks.h; or 0 */

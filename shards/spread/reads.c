@@ -6,6 +6,7 @@
 #include "shards/map/slot.h"
 #include "shards/requests/words.h"
 #include "shards/spread/forward.h"
+#include "shards/spread/linger.h"
 #include "shards/spread/read_round.h"
 #include "shards/spread/state.h"
 #include "shards/worker.h"
@@ -37,7 +38,6 @@ struct gf_conn_reads {
     uint32_t out_count; /* of the sent ones, without a verdict */
     bool has_failed;    /* the first has: no more are sent until all are back */
     size_t size;        /* bytes of their words */
-    uint64_t sent_ns;   /* when the attempt began */
     struct slot_set read;
     struct slot_set others; /* of the other requests that have started beside them */
 };
@@ -46,7 +46,7 @@ struct gf_conn_reads {
 struct gf_reads {
     struct gf_read_round round;
     struct gf_list due; /* gf_conn_reads.link: they have reads to send */
-    struct gf_op send;
+    struct gf_linger linger;
 };
 
 static void set_add(struct slot_set *set, uint32_t slot)
@@ -73,16 +73,18 @@ static bool may_send(const struct gf_conn_reads *own)
     return !own->has_failed && own->sent_count < own->window && !gf_list_empty(&own->unsent);
 }
 
+/* A repeat does not linger: its marks would age, and its read locks end. */
 static void send_soon(struct gf_conn_reads *own)
 {
-    struct gf_worker *worker = own->remote->worker;
-    struct gf_reads *reads = worker->spread->reads;
+    struct gf_reads *reads = own->remote->worker->spread->reads;
 
     if (!may_send(own) || !gf_link_is_free(&own->link))
         return;
     gf_list_push_back(&reads->due, &own->link);
-    if (!gf_op_is_deferred(&reads->send))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &reads->send);
+    if (first_of(&own->unsent)->parts_count > 0)
+        gf_linger_end(&reads->linger);
+    else
+        gf_linger_join(&reads->linger);
 }
 
 /* Only the first read of a round is never put off. Behind a pipeline of large replies, a connection
@@ -94,12 +96,13 @@ static bool must_be_first(const struct gf_conn_reads *own, const struct gf_read 
 
 static void send_done(struct gf_op *op, int result)
 {
-    struct gf_reads *reads = gf_container(op, struct gf_reads, send);
+    struct gf_reads *reads = gf_container(op, struct gf_reads, linger.leave);
     struct gf_core *core = reads->round.worker->core;
     size_t words_count = 0, size = 0;
     struct gf_link *link;
 
     (void)result; /* always GF_OK */
+    gf_linger_reset(&reads->linger);
     while ((link = gf_list_peek_front(&reads->due)) && words_count < ROUND_WORDS_MAX &&
            size < WORDS_SIZE_MAX) {
         struct gf_conn_reads *own = gf_container(link, struct gf_conn_reads, link);
@@ -113,14 +116,14 @@ static void send_done(struct gf_op *op, int result)
         own->sent_count++;
         if (!may_send(own))
             gf_list_remove(link);
-        if (own->out_count++ == 0)
-            own->sent_ns = core->now_ns;
+        own->out_count++;
+        read->sent_ns = core->now_ns;
         words_count += read->keys_count + 1;
         size += read->size;
         gf_read_round_add(&reads->round, read);
     }
     if (link)
-        gf_core_defer(core, GF_PHASE_WORK, op);
+        gf_linger_end(&reads->linger);
     gf_read_round_send(&reads->round);
 }
 
@@ -153,7 +156,7 @@ static void reads_give_up(struct gf_conn_reads *own)
 static void read_count_failure(struct gf_conn_reads *own, struct gf_read *read)
 {
     struct gf_worker *worker = own->remote->worker;
-    uint64_t lock_us = LOCK_TRIPS * (worker->core->now_ns - own->sent_ns) / 1000 + 1;
+    uint64_t lock_us = LOCK_TRIPS * (worker->core->now_ns - read->sent_ns) / 1000 + 1;
 
     if (++read->failures_count % 2 == 0)
         read->lock_us = lock_us < LOCK_US_MAX ? (uint32_t)lock_us : LOCK_US_MAX;
@@ -170,7 +173,7 @@ static void reads_repeat(struct gf_conn_reads *own, enum gf_read_verdict why)
         struct gf_read *read = gf_container(link, struct gf_read, link);
 
         read->lock_us = 0;
-        if (why != GF_READ_PUT_OFF && read->verdict != GF_READ_PUT_OFF)
+        if (why != GF_READ_PUT_OFF && read->verdict > GF_READ_PUT_OFF)
             read_count_failure(own, read);
     }
     gf_list_splice_back(&own->sent, &own->unsent);
@@ -198,8 +201,10 @@ static void read_back(struct gf_read *read)
 {
     struct gf_conn_reads *own = read->owner;
     struct gf_remote *remote = own->remote;
+    struct gf_linger *linger = &remote->worker->spread->reads->linger;
 
     own->out_count--;
+    gf_linger_measure(linger, read->sent_ns);
     while ((read = first_of(&own->sent)) && read->unanswered_count == 0) {
         if (read->verdict == GF_READ_GOOD && !gf_read_merge(read))
             read->verdict = GF_READ_REFUSED;
@@ -217,6 +222,7 @@ static void read_back(struct gf_read *read)
         return;
     GF_ASSERT(own->out_count == 0 && gf_link_is_free(&own->link));
     gf_free(GF_MEMORY_OTHER, own);
+    linger->active_count--;
     remote->reads = NULL;
     gf_remote_tidy(remote);
 }
@@ -241,6 +247,7 @@ static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)
     own->window = UINT32_MAX;
     gf_list_init(&own->sent);
     gf_list_init(&own->unsent);
+    conn->worker->spread->reads->linger.active_count++;
     conn->attention |= GF_ATTENTION_ROUTE; /* for gf_reads_let_pass */
     return own->remote->reads = own;
 }
@@ -319,8 +326,8 @@ void gf_reads_start(struct gf_worker *worker)
 {
     struct gf_reads *reads = gf_alloc(GF_MEMORY_OTHER, sizeof(*reads));
 
-    *reads =
-        (struct gf_reads){.round = {.worker = worker, .back = read_back}, .send.done = send_done};
+    *reads = (struct gf_reads){.round = {.worker = worker, .back = read_back},
+                               .linger = {.worker = worker, .leave.done = send_done}};
     gf_list_init(&reads->due);
     worker->spread->reads = reads;
 }
@@ -329,7 +336,7 @@ void gf_reads_stop(struct gf_worker *worker)
 {
     struct gf_reads *reads = worker->spread->reads;
 
-    gf_core_defer_cancel(worker->core, &reads->send);
+    gf_linger_reset(&reads->linger);
     gf_read_round_deinit(&reads->round);
     gf_free(GF_MEMORY_OTHER, reads);
 }

@@ -1,7 +1,7 @@
 /* MGET, EXISTS and the other split reads over nodes, in one round and without a transaction.
  * README.md argues that they are linearizable.
  *
- * Happy path: the reads of all connections of a turn leave together (read_round.h). Their pipelines
+ * Happy path: the reads of all connections leave together (linger.h, read_round.h). Their pipelines
  * go on meanwhile.
  *
  * Order: a connection's reads take effect in their order, because all that follow a failed one are
