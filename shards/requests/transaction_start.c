@@ -265,6 +265,14 @@ static bool may_log_draft(const struct gf_worker *worker, const struct gf_queued
            gf_draft_words_are_large(worker, queued->words, queued->words_count);
 }
 
+/* The source's many commands may have been grouped into it (source/group.h), so it must pause
+ * between them too. A group has no command that would need the token. */
+static bool may_be_group(const struct gf_conn *conn)
+{
+    return (conn->attention & GF_ATTENTION_SOURCE) &&
+           (conn->transaction->flags & (GF_WRITE | GF_ALL_KEYS | GF_NOSCRIPT)) == GF_WRITE;
+}
+
 /* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
  * draft cannot be logged without pauses. Only that way knows strict commands and guards. */
 static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
@@ -309,7 +317,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     while ((link = gf_list_pop_front(&conn->watches)))
         gf_list_push_back(&transaction->watches, link);
-    if (goes_as_script(worker, transaction)) {
+    if (may_be_group(conn) || goes_as_script(worker, transaction)) {
         worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
         return true;
     }
