@@ -82,7 +82,14 @@ static struct gf_translator *translator_of(struct stream *stream)
 /* A group begins a batch, because the writer can name a failed command only within one. */
 static void group_begin(struct stream *stream, struct gf_bytes rest)
 {
-    size_t size = gf_source_group_size(translator_of(stream), stream->link->attempt->worker, rest);
+    const struct gf_worker *worker = stream->link->attempt->worker;
+    struct gf_source_group_limits limits = {
+        .parser = &worker->parser_limits,
+        .reply_size_max = worker->output_limits[GF_OUTPUT_NORMAL].hard_size,
+        .is_spread = worker->directory != NULL,
+        .is_cache = worker->directory && !worker->durable.serving,
+    };
+    size_t size = gf_source_group_size(translator_of(stream), &limits, rest);
 
     if (size == 0 || !gf_source_writer_flush(stream->writer))
         return;

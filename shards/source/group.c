@@ -5,20 +5,23 @@
 #include "core/text.h"
 #include "modules/row.h"
 #include "modules/strict.h"
+#include "protocol/parser.h"
 #include "shards/map/keys.h"
 #include "shards/map/slot.h"
-#include "shards/worker.h"
 
 /* Readers wait for the keys of a group. A command without keys counts as one key. */
 #define GROUP_KEYS_MAX 1024u
 #define GROUP_SIZE_MAX (256u << 10)
+#define KEY_REPLY_SIZE (1u << 20) /* bytes of the reply that are left free for each key */
 
-#define STEPS_PER_COMMIT                                                                           \
-    32u /* so many steps of a transaction over nodes cost as much as a commit */
+/* Over nodes, a command costs more in a transaction than alone. So a group takes only so many
+ * commands to save one stall. */
+#define SPREAD_GAP_MAX 32u
 
 enum kind {
     KIND_PLAIN,
     KIND_STALLS,
+    KIND_SESSION, /* it stalls too; but in a spread cache, that costs less than a transaction */
     KIND_MULTI,
     KIND_EXEC,
     KIND_APART, /* in no group: it needs more than the keys that it names, or will be refused */
@@ -59,7 +62,7 @@ static struct member member_of(const struct gf_translator *translator, struct gf
     if (command->traits & GF_RUNS_TRANSACTION)
         return (struct member){KIND_EXEC, 1};
     if (command->traits & (GF_SELECTS | GF_PUBLISHES))
-        return (struct member){KIND_STALLS, 1};
+        return (struct member){KIND_SESSION, 1};
     if ((command->traits & GF_PINGS) || gf_bytes_is(words[0], "REPLCONF"))
         return (struct member){KIND_PLAIN, 1}; /* they are dropped */
     if ((command->flags & (GF_HOME | GF_ALL_KEYS | GF_NO_MULTI)) || gf_command_is_strict(command) ||
@@ -78,7 +81,7 @@ bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf
     if (translator->is_in_group || translator->is_in_transaction || count == 0)
         return false;
     kind = member_of(translator, words, count).kind;
-    return kind == KIND_STALLS || kind == KIND_MULTI;
+    return kind == KIND_STALLS || kind == KIND_SESSION || kind == KIND_MULTI;
 }
 
 static bool command_next(struct gf_parser *parser, struct gf_bytes *rest, struct gf_words *words)
@@ -93,19 +96,18 @@ static bool command_next(struct gf_parser *parser, struct gf_bytes *rest, struct
     return parsed.words_count > 0;
 }
 
-/* How many commands a group takes to save one stall. Over nodes, a command costs more in a
- * transaction than alone, and a cache has no commit that would make up for that. */
-static uint32_t gap_max(const struct gf_worker *worker)
+/* A group has one reply, with all the values that LMOVE and its kind answer. */
+static bool keys_fit(const struct gf_source_group_limits *limits, uint32_t count)
 {
-    if (!worker->directory)
-        return GROUP_KEYS_MAX;
-    return worker->durable.serving ? STEPS_PER_COMMIT : 0;
+    return count <= GROUP_KEYS_MAX &&
+           (limits->reply_size_max == 0 || count <= limits->reply_size_max / KEY_REPLY_SIZE);
 }
 
-size_t gf_source_group_size(const struct gf_translator *translator, const struct gf_worker *worker,
-                            struct gf_bytes stream)
+size_t gf_source_group_size(const struct gf_translator *translator,
+                            const struct gf_source_group_limits *limits, struct gf_bytes stream)
 {
     struct gf_bytes rest = gf_text_head(stream, GROUP_SIZE_MAX);
+    uint32_t gap_max = limits->is_spread ? SPREAD_GAP_MAX : GROUP_KEYS_MAX;
     uint32_t keys_count = 0, stalls_count = 0, gap = 0;
     bool is_in_transaction = false;
     struct gf_words words = {0};
@@ -113,15 +115,20 @@ size_t gf_source_group_size(const struct gf_translator *translator, const struct
     size_t size = 0;
 
     GF_ASSERT(!translator->is_in_transaction);
-    gf_parser_init(&parser, &worker->parser_limits);
+    gf_parser_init(&parser, limits->parser);
     parser.authenticated = true;
-    while (gap++ < gap_max(worker) && command_next(&parser, &rest, &words)) {
+    while (gap++ < gap_max && command_next(&parser, &rest, &words)) {
         struct member member = member_of(translator, words.items, words.count);
         enum kind misplaced = is_in_transaction ? KIND_MULTI : KIND_EXEC;
 
         keys_count += member.keys_count;
-        if (member.kind == KIND_APART || member.kind == misplaced || keys_count > GROUP_KEYS_MAX)
+        if (member.kind == KIND_APART || member.kind == misplaced || !keys_fit(limits, keys_count))
             break;
+        if (member.kind == KIND_SESSION && limits->is_cache && !is_in_transaction) {
+            if (size == 0)
+                break;
+            continue;
+        }
         if (member.kind == KIND_MULTI || member.kind == KIND_EXEC)
             is_in_transaction = member.kind == KIND_MULTI;
         if (member.kind != KIND_PLAIN && !is_in_transaction) {

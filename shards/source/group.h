@@ -14,12 +14,19 @@
 
 #include "shards/source/translate.h"
 
-struct gf_worker;
+struct gf_parser_limits;
+
+struct gf_source_group_limits {
+    const struct gf_parser_limits *parser;
+    uint64_t reply_size_max; /* bytes that the writer's connection may get; 0: any */
+    bool is_spread;
+    bool is_cache; /* spread, without copies */
+};
 
 /* gf_source_group_may_begin - with this command. */
 bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf_bytes *words,
                                uint32_t count);
 
 /* gf_source_group_size - of the group at the start of `stream`. 0: none would save a commit. */
-size_t gf_source_group_size(const struct gf_translator *translator, const struct gf_worker *worker,
-                            struct gf_bytes stream);
+size_t gf_source_group_size(const struct gf_translator *translator,
+                            const struct gf_source_group_limits *limits, struct gf_bytes stream);

@@ -3,6 +3,7 @@
 
 import os
 import sys
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -20,15 +21,23 @@ STREAMS = ("MULTI;SET job# x;INCR jobs;EXEC;PING;INCR jobs;REPLCONF GETACK *",
            "SELECT 1;INCR jobs;MULTI;INCR jobs;SELECT 0;INCR jobs;EXEC",
            "INCR jobs;PUBLISH news #",
            "JSON.SET doc# $ {};JSON.MSET doc# $.a # doc# $.no.parent 1")
+NEW_INCRS = """for i = 1, 100000 do
+    local new = redis.call('INFO', 'commandstats'):match('cmdstat_incr:calls=(%d+)') - ARGV[1]
+    if new > 0 then return new end
+end"""
 
 
 def encode(text):
     return b"".join(resp.encode(line.split()) for line in text.split(";"))
 
 
+def calls(node, name):
+    row = info(node, "commandstats").get(f"cmdstat_{name}", "calls=0")
+    return int(row.split(",")[0].removeprefix("calls="))
+
+
 def transactions(nodes):
-    rows = (info(node, "commandstats").get("cmdstat_exec", "calls=0") for node in nodes)
-    return sum(int(row.split(",")[0].removeprefix("calls=")) for row in rows)
+    return sum(calls(node, "exec") for node in nodes)
 
 
 class Following(Case):
@@ -38,18 +47,21 @@ class Following(Case):
         self.source.apply("SET text v")
         self.talker = next(node for node in nodes if "source_links" in info(node))
 
-    def send_together(self, data):
-        """All of it arrives while an earlier write is paused."""
+    def send_together(self, data, behind=("PING",)):
+        """All of it arrives while an earlier write is paused. Returns the reply to the command behind the pause."""
         call(self.talker, "CLIENT", "PAUSE", 1000000, "WRITE")
         for part in encode("SET text v"), data:
             self.source.send(part)
             self.wait_offset("slave_read_repl_offset", self.source.offset)
-        call(self.talker, "CLIENT", "UNPAUSE")
+        with self.talker.client(WAIT_S) as client:
+            client.send_raw(encode("CLIENT UNPAUSE") + resp.encode(behind))
+            self.assertEqual(client.read(), resp.OK)
+            return client.read().value
 
     def wait_offset(self, name, offset):
         self.assertTrue(eventually(lambda: int(info(self.talker)[name]) == offset, WAIT_S), name)
 
-    def check_shared_commits(self, *nodes):
+    def check_shared_commits(self, *nodes, is_cache=False):
         numbers = [b"%d" % i for i in range(ROUNDS)]
         self.begin(*nodes)
         with nodes[-1].client(WAIT_S) as listener, self.talker.client(WAIT_S) as reader:
@@ -58,7 +70,8 @@ class Following(Case):
                 before = transactions(nodes)
                 self.send_together(b"".join(encode(text.replace("#", str(i))) for i in range(ROUNDS)))
                 self.source.apply()
-                self.assertIn(transactions(nodes) - before, range(1, 5), text)
+                expected = [0] if is_cache and "PUBLISH" in text else range(1, 5)
+                self.assertIn(transactions(nodes) - before, expected, text)
             self.assertEqual([resp.plain(listener.read())[2] for _ in numbers], numbers)
             lines = "MGET jobs d7", "LRANGE done 0 -1", "JSON.GET doc7", "DBSIZE", "SELECT 1", "GET jobs"
             self.assertEqual([resp.plain(reader.call(*line.split())) for line in lines],
@@ -94,6 +107,21 @@ class OneNode(Following):
         self.source.apply()
         self.assertEqual(resp.plain(call(self.server, "MGET", "a", "b")), [b"2006", b"6"])
 
+    def test_nothing_expires_in_a_group(self):
+        self.begin(self.server)
+        self.source.apply("SET a 1 PXAT %d" % (time.time() * 1000 - 5000))
+        self.send_together(encode("RENAME a b;INCR b;PERSIST b;RENAME b c"))
+        self.source.apply()
+        self.assertEqual(call(self.server, "GET", "c").value, b"2")
+
+    def test_replies_do_not_add_up_to_the_output_limit(self):
+        self.begin(self.server)
+        call(self.server, "CONFIG", "SET", "client-output-buffer-limit", "normal 8mb 0 0")
+        self.source.apply("RPUSH a " + "x" * 30000)
+        self.send_together(encode("RPOPLPUSH a b;RPOPLPUSH b a") * 200)
+        self.source.apply()
+        self.assertEqual(info(self.server)["source_full_syncs"], "1")
+
     def test_a_failure_in_a_group_stops_it(self):
         overflow = "BF.RESERVE f 1e-300 1 EXPANSION 1;MULTI;BF.MADD f " + " ".join(map(str, range(1200))) + ";EXEC"
         for text, why in ((overflow, "'BF.MADD f' has failed"), ("INCR text", "'INCR text' has failed"),
@@ -102,6 +130,29 @@ class OneNode(Following):
             self.begin(self.server)
             self.send_together(encode(f"MSET a 1 b 1;{text};MSET a 2 b 2"))
             wait_for(self.server, state="stopped", error=why)
+
+
+class Latency(Following):
+    def setUp(self):
+        self.server = self.enterContext(start_server("--durability", "none", *PATIENT, cores=1))
+
+    def check_others_are_served(self, text, length):
+        """A reader's script has a turn between the group's first INCR and its second."""
+        def sees_the_middle():
+            self.source.apply("INCR n")
+            return self.send_together(encode(text), ("EVAL_RO", NEW_INCRS, 0, calls(self.server, "incr"))) == 1
+
+        self.begin(self.server)
+        self.source.apply("RPUSH list" + " x" * length)
+        self.assertTrue(eventually(sees_the_middle, WAIT_S))
+        self.source.apply()
+        self.assertGreater(transactions([self.server]), 0)
+
+    def test_a_long_write_beside_select_runs_in_slices(self):
+        self.check_others_are_served("SELECT 0;INCR n;LREM list 0 y;INCR n;PUBLISH news 1", 900000)
+
+    def test_a_group_of_short_writes_pauses(self):
+        self.check_others_are_served("DEL a b;INCR n;" + "LREM list 0 y;" * 1000 + "INCR n;DEL a b", 900)
 
 
 class Clusters(Following):
@@ -114,6 +165,11 @@ class Clusters(Following):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster)
+
+    def test_spread_cache(self):
+        with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16) as cluster:
+            cluster.wait_settled()
+            self.check_shared_commits(*cluster, is_cache=True)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 /* Any bytes from the server that REPLICAOF follows: as its snapshot, its stream, and its slots.
  *
  * They are refused, or whole commands come out. The size of the window does not change the verdict
- * on a snapshot, and one that has passed the check can be loaded.
+ * on a snapshot, and one that has passed the check can be loaded. A group ends behind a whole
+ * command, and outside of a transaction.
  */
 #include "fuzz/fuzz.h"
 
@@ -12,6 +13,7 @@
 #include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "protocol/parser.h"
+#include "shards/source/group.h"
 #include "shards/source/primaries.h"
 #include "shards/source/snapshot.h"
 #include "shards/source/translate.h"
@@ -27,6 +29,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("HPEXPIRE h 5 FIELDS 1 f\nGETEX k PX 1\nPING\nREPLCONF GETACK *\nFLUSHALL\n"),
     GF_BYTES("XADD x IDMP p i MAXLEN = 5 LIMIT 3 1-1 LIMIT v\nXTRIM x MINID 5 LIMIT 1\n"),
     GF_BYTES("JSON.MSET a $ 1 b $.c.d 2\nJSON.DEL a $.b\n"),
+    GF_BYTES(
+        "MULTI\nINCR a\nEXEC\nPING\nMULTI\nSELECT 1\nJSON.MSET a $.b 1\nEXEC\nMULTI\nDEL a b\n"),
+    GF_BYTES("MSET a 1 b 2\nZUNIONSTORE z 2 a b\nPUBLISH c m\nSORT a BY w* STORE b\nRENAME a b\n"),
     GF_BYTES("*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n$3\r\n::1\r\n:7000\r\n$2\r\nid\r\n"),
     {0},
 };
@@ -90,6 +95,50 @@ static int64_t snapshot_read(size_t piece_size, struct gf_sink *sink)
     return (int64_t)(snapshot.keys_checked + snapshot.keys_loaded);
 }
 
+/* Only arrays are grouped, and few of those survive a mutation. */
+static void arrays_add(struct gf_buf *to, struct gf_bytes rest)
+{
+    struct gf_sink sink = {.add = sink_add};
+    struct gf_words words = {0};
+
+    while (request_next(&rest, &words)) {
+        gf_sink_header(&sink, '*', words.count);
+        for (uint32_t i = 0; i < words.count; i++)
+            gf_sink_word(&sink, words.items[i]);
+    }
+    gf_buf_add(to, gf_buf_bytes(&command));
+    gf_buf_add(to, rest);
+    gf_buf_deinit(&command);
+    gf_words_deinit(&words);
+}
+
+static void group_check(struct gf_translator translator, struct gf_bytes stream)
+{
+    struct gf_source_group_limits group_limits = {.parser = &limits,
+                                                  .reply_size_max = (stream.size % 16) << 20};
+    size_t size = gf_source_group_size(&translator, &group_limits, stream);
+    struct gf_bytes rest = gf_text_head(stream, size);
+    struct gf_words words = {0};
+
+    translator.is_in_group = true;
+    while (request_next(&rest, &words))
+        (void)gf_translate(&translator, words.items, words.count);
+    GF_ASSERT(size <= stream.size && rest.size == 0 && !translator.is_in_transaction);
+    gf_words_deinit(&words);
+}
+
+static void stream_read(struct gf_translator *translator, struct gf_bytes rest)
+{
+    struct gf_words words = {0};
+
+    for (struct gf_bytes from = rest; request_next(&rest, &words); from = rest) {
+        if (gf_source_group_may_begin(translator, words.items, words.count))
+            group_check(*translator, from);
+        (void)gf_translate(translator, words.items, words.count);
+    }
+    gf_words_deinit(&words);
+}
+
 static void registry_end(void)
 {
     gf_registry_destroy(registry);
@@ -103,9 +152,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                        .now_ms = 1000,
                                        .is_one_of_several = size % 2,
                                        .keeps_empty_documents = true};
-    struct gf_bytes rest = input;
     struct gf_primaries primaries;
-    struct gf_words words = {0};
     char why[256];
 
     if (!registry && gf_registry_create(NULL, 0, &registry, why, sizeof(why)) == GF_OK)
@@ -117,9 +164,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gf_buf_deinit(&file);
 
     translator.registry = registry;
-    while (request_next(&rest, &words))
-        (void)gf_translate(&translator, words.items, words.count);
-    gf_words_deinit(&words);
+    arrays_add(&file, input);
+    stream_read(&translator, gf_buf_bytes(&file));
+    gf_buf_deinit(&file);
 
     if (gf_primaries_parse(input, &(struct gf_source_address){"::1", 1}, &primaries))
         GF_ASSERT(primaries.count > 0 && primaries.addresses[0].port != 0);
