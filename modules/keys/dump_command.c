@@ -228,7 +228,7 @@ static void restore(struct gf_exec *x)
     }
     if (restore_is_over(x, &restore))
         restore_nothing(x, &restore);
-    else if (gf_rev_admit(x, &value))
+    else
         restore_put(x, &restore, &value);
     if (value.pointer != NULL) /* not stored: it may take long to free */
         gf_keyspace_retire(restore.place.keyspace, value.type, value.pointer);

@@ -2,7 +2,6 @@
 #include "modules/revisions/call.h"
 
 #include "modules/revisions/type.h"
-#include "modules/store.h"
 
 #define SIZE_DEFAULT (32u << 20)
 #define HISTORY_DEFAULT (4u << 20)
@@ -109,33 +108,24 @@ static uint64_t highest_of(const struct gf_rev_tree *tree)
                : head->last_lease - GF_REV_LEASE_OFFSET;
 }
 
-/* The revision above which 1/divisor of those from now on is left. It rises with the clock, so
- * trees that start just below it stay below it. */
-static uint64_t horizon_of(const struct gf_exec *x, uint64_t divisor)
+/* Less than a quarter of the revisions from now on is left above it. That limit rises with the
+ * clock, so trees that start just below it stay below it. */
+static bool is_far(const struct gf_rev_call *call)
 {
-    return GF_REV_SKIP_MAX - GF_REV_SKIP_MAX / divisor + x->now_ms * 1000 / divisor;
+    return highest_of(call->tree) >= GF_REV_SKIP_MAX / 4 * 3 + call->x->now_ms * 1000 / 4;
 }
 
-/* A replay asks nobody before it stores, and must take what its log has. */
-bool gf_rev_admit(struct gf_exec *x, const struct gf_value *value)
-{
-    if (value->type != GF_TYPE_REVISIONS || !(x->events->wanted & GF_EVENTS_STORE) ||
-        highest_of(value->pointer) < horizon_of(x, 2))
-        return true;
-    gf_reply_error_text(x->reply,
-                        "ERR the tree's revisions are decades ahead of the server's time. "
-                        "Copy its paths into a new tree");
-    return false;
-}
-
-/* A later tree in this partition starts above the revisions and lease ids of this one. But a log
- * may hold a tree that would leave too few for the others. */
+/* A later tree in this partition starts above the revisions and lease ids of this one, unless that
+ * would leave it too few. */
 static void highest_note(const struct gf_rev_call *call)
 {
+    struct gf_strict *strict = call->x->strict;
     uint64_t highest = highest_of(call->tree);
 
-    if (highest > call->x->strict->highest && highest < horizon_of(call->x, 4))
-        call->x->strict->highest = highest;
+    if (highest > strict->highest_far)
+        strict->highest_far = highest;
+    if (highest > strict->highest && !is_far(call))
+        strict->highest = highest;
 }
 
 bool gf_rev_open(struct gf_rev_call *call)
@@ -188,7 +178,7 @@ void gf_rev_skip(struct gf_rev_call *call, uint64_t revision)
  * is above all that its key has given out, here or on another server. */
 static void rewind_mend(struct gf_rev_call *call)
 {
-    uint64_t start = start_choose(call->x);
+    uint64_t start = is_far(call) ? call->x->strict->highest_far + 1 : start_choose(call->x);
     uint64_t revision = start < GF_REV_SKIP_MAX ? start : GF_REV_SKIP_MAX;
     char text[GF_I64_TEXT_MAX];
     const struct gf_bytes words[] = {GF_BYTES("REV.BUMP"),

@@ -107,10 +107,20 @@ class Rewinds(backup_cuts.Case):
             reply = node.call("RESTORE", "{tree}other", 0, empty_tree(dump, *numbers), "REPLACE")
             self.ask(node, "REV.GET {tree}other /a", "DEL tree")
             self.use(node)
-            self.assertIn(b"decades ahead", reply.value)
+            self.assertEqual(reply.value, b"OK")
         ahead = now + 10 * 365 * 86400 * 10**6      # as after a wrong clock
         self.ask(node, ("RESTORE", "tree", 0, empty_tree(dump, ahead, 1), "REPLACE"))
         self.check_ways(node)
+
+    def test_a_dump_from_a_clock_that_was_a_century_ahead(self):
+        node = self.single()
+        dump = self.ask(node, "REV.SET first /a v", "DUMP first")
+        for year in 2100, 2150:
+            revision = (year - 1970) * 365 * 86400 * 10**6
+            for _ in range(2):
+                self.ask(node, ("RESTORE", "tree", 0, empty_tree(dump, revision, 1), "REPLACE"))
+                self.use(node)
+        self.assertLess(self.ask(node, "REV.SET {tree}new /a v"), revision)
 
     def test_a_read_that_hands_a_lock_over(self):
         node = self.single()
