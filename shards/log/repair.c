@@ -1,6 +1,8 @@
 /* The states of a partition that needs a fresh copy. See repair.h. */
 #include "shards/log/repair.h"
 
+#include <stdio.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/log.h"
@@ -30,6 +32,7 @@ enum state {
 struct gf_repair {
     enum state state;
     bool is_broken;
+    bool is_marked;          /* it has a file (repair.h) */
     uint32_t delay_timeouts; /* before it asks, the next time that it goes wrong */
     uint64_t index;          /* of the last bad entry */
     uint64_t ask_ns;         /* when it asks next */
@@ -149,6 +152,58 @@ bool gf_repair_awaits_copy(const struct gf_worker *worker)
     return false;
 }
 
+/* ---- through a restart ----------------------------------------------------------------------- */
+
+static const char *mark_path(const struct gf_worker *worker, uint16_t partition,
+                             char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/differs-%u", worker->settings.dir, partition);
+    return path;
+}
+
+void gf_repair_mark(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+    int error = driver->ops->file_replace(driver, mark_path(worker, partition, path), GF_BYTES(""));
+
+    worker->apply.repairs[partition].is_marked = true;
+    if (error != GF_OK)
+        gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; run CLUSTER COMPARE after the next start",
+                    path, gf_error_text(error));
+}
+
+bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].is_marked;
+}
+
+static void mark_read(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+    char *content;
+    size_t size;
+    int error = driver->ops->file_read(driver, mark_path(worker, partition, path), &content, &size);
+
+    worker->apply.repairs[partition].is_marked = error != GF_ENOENT;
+    if (error == GF_OK)
+        gf_free(GF_MEMORY_OTHER, content);
+}
+
+/* The mark goes when a start would build the same data that the partition has now. */
+static void mark_look(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+
+    if (!status.has_caught_up || status.has_old_base || gf_apply_is_at(worker, partition))
+        return;
+    worker->apply.repairs[partition].is_marked = false;
+    (void)driver->ops->file_remove(driver, mark_path(worker, partition, path)); /* it is harmless */
+}
+
 /* ---- each tick ------------------------------------------------------------------------------- */
 
 static void repair_end(struct gf_worker *worker, uint16_t partition)
@@ -195,8 +250,8 @@ static void suspect_look(struct gf_worker *worker, uint16_t partition, bool lead
     if (has_better)
         gf_log_line(GF_LOG_WARNING,
                     "cluster: partition %u waits for a node with a better copy. If none takes "
-                    "over, restart this node",
-                    partition);
+                    "over, remove the file differs-%u and restart this node",
+                    partition, partition);
     else
         copy_keep(worker, partition);
 }
@@ -254,6 +309,8 @@ void gf_repair_tick(struct gf_worker *worker)
 
         if (it->state != SOUND && it->state != REWOUND)
             repair_look(worker, worker->owned[i]);
+        else if (it->state == SOUND && it->is_marked && worker->durable.open)
+            mark_look(worker, worker->owned[i]);
         is_broken |= it->is_broken;
     }
     if (worker->apply.is_broken && !is_broken && !gf_op_is_deferred(&worker->apply.playable))
@@ -265,6 +322,8 @@ void gf_repair_start(struct gf_worker *worker)
 {
     worker->apply.repairs = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                                sizeof(struct gf_repair));
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        mark_read(worker, worker->owned[i]);
 }
 
 void gf_repair_stop(struct gf_worker *worker)

@@ -29,6 +29,11 @@ void gf_repair_tick(struct gf_worker *worker);
  * this node serves it, it makes the copy itself. */
 void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
+/* gf_repair_mark - a digest has differed. The file `differs-N` says so until the repair is over. A
+ * start checks the digests in the log of such a partition, and so finds whether it still differs. */
+void gf_repair_mark(struct gf_worker *worker, uint16_t partition);
+bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition);
+
 /* gf_repair_fail - that entry cannot be applied. Empties the partition, which nobody reads. */
 void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index);
 

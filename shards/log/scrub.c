@@ -96,13 +96,14 @@ static struct sum sum_of(struct gf_keyspace *keyspace, const union step *step, u
 
 /* ---- on a follower --------------------------------------------------------------------------- */
 
-/* A node that loads has seen these steps before, or has no time for them. */
+/* A node that loads has seen these steps before, or has no time for them, unless one differed. */
 static bool may_compare(const struct gf_worker *worker, uint16_t partition)
 {
     return worker->replay.compares && worker->durable.replicas &&
            worker->replay.logs[partition].state == GF_REPLAY_WHOLE &&
            gf_repair_is_sound(worker, partition) &&
-           !gf_refresh_status(worker->durable.replicas, partition).is_loading;
+           (gf_repair_is_marked(worker, partition) ||
+            !gf_refresh_status(worker->durable.replicas, partition).is_loading);
 }
 
 bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
@@ -127,6 +128,7 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
             step.to == END_CURSOR && db + 1 == data->databases_count;
         return true;
     }
+    gf_repair_mark(worker, partition);
     worker->counters.copy_comparisons++;
     worker->counters.copy_differences++;
     gf_log_line(GF_LOG_WARNING,

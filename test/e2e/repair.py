@@ -13,6 +13,7 @@ import socket
 import tarfile
 import tempfile
 import unittest
+from unittest import mock
 
 from cluster_nodes import Cluster, Node
 from spread_nodes import Spread, info
@@ -320,6 +321,9 @@ class OneLeader(Case):
     def a_leader(self):
         return self.cluster.wait_leader()
 
+    def keys_led_by(self, node):
+        return OTHERS
+
     def test_followers_heal_from_their_leader(self):
         self.form("--cluster-compare-interval", 1)
         self.fill(self.cluster[0])
@@ -351,19 +355,39 @@ class OneLeader(Case):
         self.settle()
         self.assertEqual(self.compare(), 0)
 
-    def test_a_wrong_copy_leaves_the_lead_to_a_good_one(self):
-        """A second repair is delayed. The good node restarts meanwhile, so it does not look any better."""
+    def lose_leader_before_repair(self, keys_of=lambda node: OTHERS):
+        """A second repair is delayed. The good node stops too, so it does not look any better."""
         self.form("--partitions", 8)
         self.fill(self.cluster[0])
         lost = self.a_leader()
         wrong, good = self.cluster.others(lost)
+        self.keys = keys_of(lost)
+        self.send(lost, *(("SET", key, "v") for key in self.keys))
         for _ in range(2):
             self.until(lambda: self.total("copy_repairs") == self.total("copy_differences"))
             self.settle()
-            self.send(lost, *(("FAULT.LOSE", key, wrong.process.pid) for key in OTHERS))
+            self.send(lost, *(("FAULT.LOSE", key, wrong.process.pid) for key in self.keys))
             self.assertGreater(self.compare(), 0)
         lost.kill()
         good.kill()
+        return wrong, good
+
+    def test_a_wrong_copy_is_still_known_after_its_restart(self):
+        wrong, good = self.lose_leader_before_repair(self.keys_led_by)
+        pid = wrong.process.pid
+        wrong.kill()
+        with mock.patch.dict(os.environ, FAULT_PID=str(pid)):
+            wrong.start()
+        good.start()
+        self.until(lambda: wrong.is_ready() and ask(good, "EXISTS", *self.keys) == len(self.keys))
+        differences = int(info(wrong, "stats")["copy_differences"])
+        self.send(good, "CLUSTER COMPARE")
+        self.until(lambda: all(info(it, "stats")["copy_comparisons_pending"] == "0" for it in (wrong, good)))
+        self.until(lambda: not any(pathlib.Path(wrong.directory).glob("differs-*")))
+        self.assertEqual([int(info(it, "stats")["copy_differences"]) for it in (wrong, good)], [differences, 0])
+
+    def test_a_wrong_copy_leaves_the_lead_to_a_good_one(self):
+        wrong, good = self.lose_leader_before_repair()
         good.start()
         self.until(lambda: wrong.is_ready() and ask(good, "EXISTS", *OTHERS) == len(OTHERS))
         self.assertNotIn("keeps this node's data", wrong.log())
@@ -421,6 +445,9 @@ class SpreadCopies(OneLeader):
 
     def a_leader(self):
         return self.cluster[1]
+
+    def keys_led_by(self, node):
+        return [self.cluster.key_on(node, name) for name in "abcdefgh"]
 
     def test_a_node_is_not_ready_while_it_awaits_a_copy(self):
         def is_noticed():   # each repair of the same partition begins later

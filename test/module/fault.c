@@ -49,15 +49,16 @@ static void rename_unlogged(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-/* FAULT.LOSE key pid: a replay in that process deletes the key. */
+/* FAULT.LOSE key pid: a replay in that process, or with that FAULT_PID, deletes the key. */
 static void key_lose(struct gf_exec *x)
 {
     struct gf_place place = gf_place_next(x);
     struct gf_object *object = gf_place_peek(x, &place);
+    const char *former = getenv("FAULT_PID"); /* NOLINT(concurrency-mt-unsafe) */
     uint64_t pid;
 
     if (object && is_replay(x) && gf_bytes_parse_u64(x->args->words[2], &pid) &&
-        pid == (uint64_t)getpid())
+        (pid == (uint64_t)getpid() || (former && gf_bytes_is(x->args->words[2], former))))
         gf_keyspace_remove(place.keyspace, place.hash, object);
     gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "fault");
     gf_reply_ok(x->reply);
