@@ -8,12 +8,13 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from spread_copies import COPIES, held           # noqa: E402
+from spread_losses import GATE, Listener, lose_at_gate  # noqa: E402
 from spread_nodes import Spread, info, share     # noqa: E402
 from support import resp                         # noqa: E402
 from support.fixture import eventually, run      # noqa: E402
 
-UNTIL_LOST = """redis.call('set', KEYS[1], 'new') redis.call('publish', 'news', 'undone')
-                while true do redis.call('get', KEYS[2]) end"""
+UNTIL_LOST = ("redis.call('set', KEYS[1], 'new') redis.call('publish', 'news', 'undone') " + GATE +
+              "while true do redis.call('get', KEYS[2]) end")
 TELL = "redis.call('set', KEYS[1], 'new') return redis.call(ARGV[1], 'news', 'written')"
 STRAY = """redis.call('incr', KEYS[1]) redis.call('incr', KEYS[2])
            if ARGV[1] then redis.call('incr', ARGV[1]) end return 1 --"""
@@ -21,20 +22,9 @@ COPY_UNTIL_LOST = """for place = 3, #KEYS do redis.call('copy', KEYS[1], KEYS[pl
                      while true do redis.call('get', KEYS[2]) end"""
 
 
-def lose_unnoticed(cluster, lost, key):
-    """With events off during the failover of `key`, their subscribers stay connected."""
-    nodes, option = cluster.others(lost), "notify-keyspace-events"
-    flags = resp.plain(nodes[0].call("CONFIG", "GET", option))[1]
-    assert nodes[0].call("CONFIG", "SET", option, "") == resp.OK
-    lost.kill()
-    assert eventually(lambda: not any(node.call(*words).is_error() for node in nodes
-                                      for words in (("GET", key), ("DBSIZE",))), 60)
-    assert eventually(lambda: nodes[0].call("CONFIG", "SET", option, flags) == resp.OK, 60)
-
-
 class Messages(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Spread(*COPIES, "--notify-keyspace-events", "E$",
+        self.cluster = self.enterContext(Spread(*COPIES, "--notify-keyspace-events", "E$", "--busy-reply-threshold", 0,
                                                 cores=(1, 2, 1), partitions=16))
         self.cluster.wait_settled()
 
@@ -54,11 +44,10 @@ class Messages(unittest.TestCase):
     def test_nobody_hears_of_a_write_that_is_undone(self):
         first, second, lost = self.cluster
         keys = [self.cluster.key_on(node) for node in (second, lost)]
-        clients = [self.subscriber(node, "PSUBSCRIBE", "*") for node in (first, second)]
+        clients = [Listener(self, node) for node in (first, second)]
         with first.client(60) as writer:
             writer.send("EVAL", UNTIL_LOST, 2, *keys)
-            self.assertTrue(eventually(lambda: "cmdstat_get" in info(lost, "commandstats")))
-            lose_unnoticed(self.cluster, lost, keys[1])
+            lose_at_gate(first, lost, *clients)
             self.assertIn(b"was lost", writer.read().value)
             self.assertIsNone(writer.call("GET", keys[0]).value)
             writer.call("PUBLISH", "news", "next")
@@ -163,14 +152,13 @@ class LargeValues(unittest.TestCase):
         items, counter = (self.cluster.key_on(self.node, name) for name in "ab")
         words = ("EVAL", "redis.call('rpush', KEYS[1], 'before') redis.call('incr', KEYS[2]) "
                  "if not ARGV[1] then return 0 end redis.call('get', ARGV[1]) "
-                 "redis.call('lpop', KEYS[1]) redis.call('incr', KEYS[2]) " + self.UNTIL_LOST, 2, items, counter)
+                 "redis.call('lpop', KEYS[1]) redis.call('incr', KEYS[2]) " + GATE + self.UNTIL_LOST,
+                 2, items, counter)
         self.client.pipeline([("RPUSH", items, *range(self.ELEMENTS)), words])
-        subscriber = self.connect(self.node)
-        subscriber.call("PSUBSCRIBE", "*")
+        subscriber = Listener(self, self.node)
         for request in words, words, (*words, far):
             self.client.send(*request)
-        self.node.wait_log("has written")
-        lose_unnoticed(self.cluster, self.lost, far)
+        lose_at_gate(self.node, self.lost, subscriber)
         self.assertEqual([self.client.read() for _ in range(2)], [resp.number(0)] * 2)
         self.assertIn(b"was lost", self.client.read().value)
 
