@@ -261,6 +261,7 @@ gf_library(shards
   scripts/batch.c
   scripts/call.c
   scripts/call_reply.c
+  scripts/changes.c
   scripts/compound.c
   scripts/eval.c
   scripts/eval_command.c

@@ -17,12 +17,14 @@ struct gf_catalog {
     struct gf_lua *lua; /* NULL until its first use; owned */
     struct gf_script_cache scripts;
     struct gf_library_set libraries;
-    struct gf_op sweep;    /* deferred while flushed scripts wait to be freed */
-    uint32_t changes_live; /* that this core has started (change.h) */
+    struct gf_op sweep;            /* deferred while flushed scripts wait to be freed */
+    uint32_t changes_live;         /* that this core has started (change.h) */
+    struct gf_change_scope *scope; /* of the session command that runs now; or NULL */
 
     bool has_unlogged_scripts; /* on the keeper: the log has missed a change (script_record.h) */
 
-    /* On the keeper: gf_library_change.link. The first is in the log, and waits for the disk. */
+    /* On the keeper: gf_library_change.link. The first is in the log, and waits for the disk;
+     * or all wait for the end of GF_ATTENTION_LIBRARIES. */
     struct gf_list library_changes;
 
     /* library_load.h */

@@ -4,7 +4,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/catalog/catalog.h"
-#include "shards/clients/conn.h"
 #include "shards/log/hooks.h"
 #include "shards/map/message.h"
 #include "shards/requests/fanout_command.h"
@@ -28,9 +27,7 @@ void gf_change_start_for(struct gf_fanout_command *command, struct gf_change *ch
 {
     struct gf_worker *home = command->worker;
 
-    if (command->queued && !home->durable.sync && !home->durable.replicas &&
-        (home->core->count == 1 || gf_epochs_are_on(home)))
-        change->waiter = command->conn;
+    change->scope = home->catalog->scope;
     gf_fanout_command_hold(command);
     gf_change_start(home, change);
 }
@@ -63,7 +60,7 @@ void gf_change_spread(struct gf_worker *keeper, struct gf_change *change)
 {
     change->round = (struct gf_fanout){.on_core = spread_on_core,
                                        .done = spread_done,
-                                       .settled = change->awaits_commit && !change->waiter};
+                                       .settled = change->awaits_commit && !change->scope};
     gf_fanout_start(keeper, &change->round);
 }
 
@@ -71,8 +68,7 @@ void gf_change_home(struct gf_worker *home, struct gf_change *change)
 {
     GF_ASSERT(home->catalog->changes_live > 0);
     home->catalog->changes_live--;
-    if (change->awaits_commit && change->waiter)
-        change->waiter->position =
-            gf_epochs_are_on(home) ? gf_epochs_tie_all(home) : gf_durable_changes(home);
+    if (change->scope)
+        change->scope->awaits_commit |= change->awaits_commit;
     change->done(home, change);
 }

@@ -16,15 +16,22 @@
 #include "shards/log/fanout.h"
 #include "shards/map/outbox.h"
 
-struct gf_conn;
 struct gf_fanout_command;
+struct gf_staged_entry;
+
+/* What the changes of a transaction leave to its commit (scripts/changes.h). */
+struct gf_change_scope {
+    struct gf_staged_entry **staged; /* for records of libraries; NULL: they go to the log */
+    bool has_libraries;              /* it has staged some */
+    bool awaits_commit;
+};
 
 /* Embedded in its owner, who sets the callbacks and leaves it alone until `done`. */
 struct gf_change {
     struct gf_outgoing outgoing; /* first */
     struct gf_fanout round;
     bool awaits_commit; /* set by `decide`: `done` comes when the keeper's log is committed, too */
-    struct gf_conn *waiter; /* its output waits for that commit, instead of `done`; or NULL */
+    struct gf_change_scope *scope; /* it waits for that commit, instead of `done`; or NULL */
     /* Changes the keeper's catalog and calls gf_change_spread, in one step: at once or later. */
     void (*decide)(struct gf_worker *keeper, struct gf_change *change);
     /* Runs on several cores at once, so it only reads the change. */
@@ -36,8 +43,7 @@ struct gf_change {
 void gf_change_start(struct gf_worker *home, struct gf_change *change);
 void gf_change_spread(struct gf_worker *keeper, struct gf_change *change);
 
-/* gf_change_start_for - holds the command, and starts its change. On a single node with `async`, a
- * transaction does not keep its keys while the disk takes the change: only its answer waits. */
+/* gf_change_start_for - holds the running command, and starts its change in its scope. */
 void gf_change_start_for(struct gf_fanout_command *command, struct gf_change *change);
 
 /* The handlers of its message. */

@@ -10,15 +10,24 @@
 #include "shards/catalog/library_change.h"
 
 #include "core/alloc.h"
+#include "core/assert.h"
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/library_record.h"
 #include "shards/worker.h"
 
+static struct gf_staged_entry **staged_of(const struct gf_library_change *change)
+{
+    return change->change.scope ? change->change.scope->staged : NULL;
+}
+
+/* NULL also while it has to wait for an EXEC. */
 static struct gf_library_change *first_change(const struct gf_worker *keeper)
 {
     struct gf_link *link = gf_list_peek_front(&keeper->catalog->library_changes);
 
-    return link ? gf_container(link, struct gf_library_change, link) : NULL;
+    if (!link || (keeper->attention & GF_ATTENTION_LIBRARIES))
+        return NULL;
+    return gf_container(link, struct gf_library_change, link);
 }
 
 static bool name_is_taken(const struct gf_library_set *set, const struct gf_library_change *change,
@@ -60,10 +69,10 @@ static enum gf_message_id change_check(const struct gf_library_set *set,
 static void change_record(struct gf_worker *keeper, const struct gf_library_change *change)
 {
     if (change->action == GF_LIBRARY_FLUSH && !gf_list_empty(&keeper->catalog->libraries.entries))
-        gf_library_record_flush(keeper);
+        gf_library_record_flush(keeper, staged_of(change));
     if (change->action == GF_LIBRARY_DELETE)
-        gf_library_record_delete(keeper, change->name);
-    gf_library_record_all(keeper, &change->added);
+        gf_library_record_delete(keeper, staged_of(change), change->name);
+    gf_library_record_all(keeper, staged_of(change), &change->added);
 }
 
 static void change_apply(struct gf_worker *worker, const struct gf_change *base)
@@ -73,6 +82,8 @@ static void change_apply(struct gf_worker *worker, const struct gf_change *base)
 
     if (change->refusal != GF_MSG_NONE)
         return;
+    if (staged_of(change))
+        worker->attention |= GF_ATTENTION_LIBRARIES;
     if (change->action == GF_LIBRARY_FLUSH)
         gf_library_set_clear(set);
     if (change->action == GF_LIBRARY_DELETE)
@@ -87,6 +98,11 @@ static bool change_begin(struct gf_worker *keeper, struct gf_library_change *cha
     if (change->refusal != GF_MSG_NONE)
         return true;
     keeper->key_counts.changes++;
+    if (staged_of(change)) {
+        change->change.scope->has_libraries = true;
+        change_record(keeper, change);
+        return true;
+    }
     if (!keeper->record.on || keeper->directory) /* a spread cluster keeps them with its map */
         return true;
     gf_record_tie(keeper, GF_LIBRARIES_PARTITION);
@@ -123,8 +139,33 @@ static void change_decide(struct gf_worker *keeper, struct gf_change *base)
     struct gf_library_change *change = (struct gf_library_change *)base;
 
     gf_list_push_back(&keeper->catalog->library_changes, &change->link);
-    if (first_change(keeper) == change)
+    if (first_change(keeper) == change) {
         changes_run(keeper);
+    } else if (base->scope && base->scope->has_libraries) { /* the others wait for its EXEC */
+        (void)change_begin(keeper, change);
+        change_end(keeper, change);
+    }
+}
+
+static void release_apply(struct gf_worker *worker, const struct gf_change *change)
+{
+    (void)change;
+    GF_ASSERT(worker->attention & GF_ATTENTION_LIBRARIES);
+    worker->attention &= ~(uint32_t)GF_ATTENTION_LIBRARIES;
+}
+
+static void release_decide(struct gf_worker *keeper, struct gf_change *change)
+{
+    release_apply(keeper, change);
+    gf_change_spread(keeper, change);
+    changes_run(keeper);
+}
+
+void gf_libraries_release(struct gf_worker *home, struct gf_change *change,
+                          void (*done)(struct gf_worker *home, struct gf_change *change))
+{
+    *change = (struct gf_change){.decide = release_decide, .apply = release_apply, .done = done};
+    gf_change_start(home, change);
 }
 
 void gf_library_change_init(struct gf_library_change *change, const struct gf_worker *home,
@@ -132,7 +173,10 @@ void gf_library_change_init(struct gf_library_change *change, const struct gf_wo
                             void (*done)(struct gf_worker *home, struct gf_change *change))
 {
     *change = (struct gf_library_change){
-        .change = {.decide = change_decide, .apply = change_apply, .done = done},
+        .change = {.scope = home->catalog->scope,
+                   .decide = change_decide,
+                   .apply = change_apply,
+                   .done = done},
         .action = action,
         .refusal = GF_MSG_NONE,
         .settle.done = change_settled,
@@ -188,7 +232,7 @@ void gf_libraries_rewrite(struct gf_worker *keeper)
 {
     const struct gf_library_change *waiting = first_change(keeper);
 
-    gf_library_record_all(keeper, &keeper->catalog->libraries);
+    gf_library_record_all(keeper, NULL, &keeper->catalog->libraries);
     if (waiting)
         change_record(keeper, waiting);
 }

@@ -3,6 +3,9 @@
  * The keeper (change.h) takes one at a time. It checks the names, logs the change, and applies it.
  * With `--durability sync` it waits for the disk before the last step, so no client can see a
  * library that a crash would take back. A refused change has no effect at all.
+ *
+ * The change of an EXEC is staged, and applied at once for the commands behind it. Until it counts,
+ * GF_ATTENTION_LIBRARIES holds back other changes, other users of libraries, and their rewrite.
  */
 #pragma once
 
@@ -40,6 +43,10 @@ void gf_library_change_init(struct gf_library_change *change, const struct gf_wo
 
 /* gf_library_change_deinit - after `done`, or if it was never started. */
 void gf_library_change_deinit(struct gf_library_change *change);
+
+/* gf_libraries_release - the staged changes count. Starts `change`, which tells all cores. */
+void gf_libraries_release(struct gf_worker *home, struct gf_change *change,
+                          void (*done)(struct gf_worker *home, struct gf_change *change));
 
 /* The hooks `size`, `replayed`, `rewrite`, `adopt` and `adopted` of log/hooks.h. */
 uint64_t gf_libraries_size(const struct gf_worker *keeper);

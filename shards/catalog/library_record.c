@@ -16,6 +16,13 @@ _Static_assert(GF_SCRIPT_NO_WRITES == 1 && GF_SCRIPT_ALLOW_OOM == 2 && GF_SCRIPT
                    GF_SCRIPT_NO_CLUSTER == 8 && GF_SCRIPT_ALLOW_CROSS_SLOT == 16,
                "logs hold these numbers");
 
+static struct gf_buf *record_begin(struct gf_worker *keeper, struct gf_staged_entry **staged,
+                                   uint32_t words_count)
+{
+    return staged ? gf_record_stage_command(keeper, staged, GF_LIBRARIES_PARTITION, words_count)
+                  : gf_record_command(keeper, GF_LIBRARIES_PARTITION, words_count);
+}
+
 static uint32_t load_words_count(const struct gf_library *library)
 {
     return HEAD_WORDS + library->functions_count * FUNCTION_WORDS;
@@ -39,12 +46,13 @@ static void load_words_add(struct gf_buf *entry, const struct gf_library *librar
     }
 }
 
-void gf_library_record_all(struct gf_worker *keeper, const struct gf_library_set *set)
+void gf_library_record_all(struct gf_worker *keeper, struct gf_staged_entry **staged,
+                           const struct gf_library_set *set)
 {
     for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));) {
         uint32_t count = load_words_count(at->library);
 
-        load_words_add(gf_record_command(keeper, GF_LIBRARIES_PARTITION, count), at->library);
+        load_words_add(record_begin(keeper, staged, count), at->library);
     }
 }
 
@@ -57,18 +65,19 @@ void gf_library_record_into(struct gf_buf *entry, struct gf_entry_state *state,
     }
 }
 
-void gf_library_record_delete(struct gf_worker *keeper, struct gf_bytes name)
+void gf_library_record_delete(struct gf_worker *keeper, struct gf_staged_entry **staged,
+                              struct gf_bytes name)
 {
-    struct gf_buf *entry = gf_record_command(keeper, GF_LIBRARIES_PARTITION, 3);
+    struct gf_buf *entry = record_begin(keeper, staged, 3);
 
     gf_entry_add_word(entry, GF_BYTES("FUNCTION"));
     gf_entry_add_word(entry, GF_BYTES("DELETE"));
     gf_entry_add_word(entry, name);
 }
 
-void gf_library_record_flush(struct gf_worker *keeper)
+void gf_library_record_flush(struct gf_worker *keeper, struct gf_staged_entry **staged)
 {
-    struct gf_buf *entry = gf_record_command(keeper, GF_LIBRARIES_PARTITION, 2);
+    struct gf_buf *entry = record_begin(keeper, staged, 2);
 
     gf_entry_add_word(entry, GF_BYTES("FUNCTION"));
     gf_entry_add_word(entry, GF_BYTES("FLUSH"));

@@ -12,6 +12,8 @@
  * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
  * For a password it also waits until the followers ask for it: the client's next command is AUTH.
  */
+#include "shards/catalog/catalog.h"
+#include "shards/catalog/change.h"
 #include "shards/clients/baseline_file.h"
 #include "shards/settings/secret.h"
 
@@ -462,6 +464,7 @@ static void config_set(struct gf_exec *x)
     bool is_of_source = GF_USER_IS_SOURCE(gf_session_of(x)->conn->session.user);
     bool is_shared = (gf_view_is_cluster(&gf_session_of(x)->worker->view) || is_of_source) &&
                      gf_config_set_is_shared(x->args->words, x->args->count);
+    struct gf_change_scope *scope = gf_session_of(x)->worker->catalog->scope;
     struct rebind rebind = {0};
 
     if (x->args->count % 2 != 0) {
@@ -471,10 +474,12 @@ static void config_set(struct gf_exec *x)
     if (!names_are_good(x) || (is_shared && !may_share(x)) || !values_are_good(x, &rebind))
         return;
 
-    struct gf_fanout_command *fanout =
-        gf_fanout_command_create(x, is_shared ? &config_set_shared_kind : &config_set_kind);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(
+        x, is_shared && !scope ? &config_set_shared_kind : &config_set_kind);
     struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
+    if (scope)
+        scope->awaits_commit |= is_shared;
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
     set->rebind = rebind;
     set->is_adopted = fanout->conn->session.is_circuit;

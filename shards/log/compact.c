@@ -22,6 +22,7 @@
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
 #define PRESSED_SIZE_MAX (8u << 20) /* ... while writers are about to outrun the round */
 #define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
+#define EXEC_LOOK_NS 1000000u       /* ... whether staged libraries count */
 #define FLOW_LOOK_NS 1000000u       /* ... and at whether a slow follower allows more */
 #define FLOW_YIELD_NS 20000000u     /* ... if writers may go first: they look twice as often */
 
@@ -158,6 +159,7 @@ enum step {
     STEP_BEGIN,   /* ... with what is old                  */
     STEP_END,     /* ... and to have all that was written  */
     STEP_LOCK,    /* a command has the key that is next    */
+    STEP_EXEC,    /* ... or has staged libraries           */
 };
 
 static bool round_is_over(const struct gf_worker *worker)
@@ -193,6 +195,9 @@ static enum step compact_step(struct gf_worker *worker)
     if (!gf_compact_may_write(worker))
         return STEP_NOTHING;
     if (!compact->active) {
+        if ((worker->attention & GF_ATTENTION_LIBRARIES) &&
+            partition_next(worker) == GF_LIBRARIES_PARTITION)
+            return STEP_EXEC;
         if (!file_begin(worker))
             return STEP_BEGIN;
         partition_begin(worker, partition_next(worker));
@@ -352,6 +357,8 @@ static void compact_done(struct gf_op *op, int result)
                                                  : gf_journal_position(worker->durable.journal);
     if (step == STEP_LOCK)
         compact_queue(worker);
+    else if (step == STEP_EXEC)
+        gf_timer_start(worker->core, &compact->rest, EXEC_LOOK_NS);
     else if (step != STEP_NOTHING && !gf_durable_wait(worker, &compact->settle))
         compact_settled(worker, &compact->settle);
     gf_durable_look(worker);

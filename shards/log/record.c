@@ -123,12 +123,6 @@ static struct gf_page page_of(struct gf_worker *worker, uint16_t partition, bool
     return page;
 }
 
-static void page_add(const struct gf_page *page, const struct gf_entry_seen *seen,
-                     const struct gf_bytes *words, uint32_t count)
-{
-    gf_entry_add_words(page->entry, page->state, seen, words, count);
-}
-
 void gf_record_part(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                     const struct gf_joint *joint)
 {
@@ -227,7 +221,7 @@ static void add_gone(const struct gf_page *page, const struct gf_entry_seen *see
 {
     const struct gf_bytes words[] = {GF_BYTES("DEL"), key};
 
-    page_add(page, seen, words, GF_COUNT(words));
+    gf_entry_add_words(page->entry, page->state, seen, words, GF_COUNT(words));
 }
 
 /* Most values are small: they are written to the stack first. */
@@ -375,7 +369,7 @@ static void record_databases(struct gf_worker *worker, const struct gf_partition
     if (worker->record.notes)
         notes_flush(worker, worker->record.notes, true);
     page = page_of(worker, partition->id, true);
-    page_add(&page, &seen, words, count);
+    gf_entry_add_words(page.entry, page.state, &seen, words, count);
     gf_durable_changed(worker, NULL);
 }
 
@@ -683,13 +677,25 @@ void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
     worker->record.staged = NULL;
 }
 
-struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition, uint32_t words_count)
+static struct gf_buf *add_keyless(const struct gf_worker *worker, struct gf_page page,
+                                  uint32_t count)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core)};
-    struct gf_page page = gf_page_of_log(worker, partition);
 
-    gf_entry_add(page.entry, page.state, &seen, words_count);
+    gf_entry_add(page.entry, page.state, &seen, count);
     return page.entry;
+}
+
+struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition, uint32_t words_count)
+{
+    return add_keyless(worker, gf_page_of_log(worker, partition), words_count);
+}
+
+struct gf_buf *gf_record_stage_command(const struct gf_worker *worker,
+                                       struct gf_staged_entry **staged, uint16_t partition,
+                                       uint32_t words_count)
+{
+    return add_keyless(worker, staged_page(staged, partition), words_count);
 }
 
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
@@ -724,7 +730,7 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
         return;
     page = staged_page(staged, partition);
     if (object)
-        page_add(&page, &seen, purge, GF_COUNT(purge));
+        gf_entry_add_words(page.entry, page.state, &seen, purge, GF_COUNT(purge));
     else
         add_gone(&page, &seen, key);
 }

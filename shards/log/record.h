@@ -114,6 +114,10 @@ void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
  * `on`. The caller adds the words to the returned entry at once, with gf_entry_add_word. */
 struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition,
                                  uint32_t words_count);
+/* gf_record_stage_command - the same in a staged entry. */
+struct gf_buf *gf_record_stage_command(const struct gf_worker *worker,
+                                       struct gf_staged_entry **staged, uint16_t partition,
+                                       uint32_t words_count);
 
 /* gf_record_tie - before such commands, if they are a change and no rewrite: a crash keeps them
  * only with all earlier writes (epoch.h). */

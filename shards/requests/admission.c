@@ -312,6 +312,28 @@ static enum gf_admission_verdict check_disk(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+static bool reads_libraries(const struct gf_command *command)
+{
+    return (command->flags & GF_NOSCRIPT) && strcmp(command->group, "scripting") == 0 &&
+           (strncmp(command->name, "FCALL", strlen("FCALL")) == 0 ||
+            strcmp(command->name, "LIST") == 0 || strcmp(command->name, "DUMP") == 0);
+}
+
+/* Another client's EXEC has changed libraries, and a crash may still take that back. */
+static enum gf_admission_verdict check_libraries(struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+    bool is_exec = transaction && gf_transaction_is_exec(a->command);
+    bool waits = reads_libraries(a->command);
+
+    for (uint32_t i = 0; is_exec && i < transaction->commands_count; i++)
+        waits |= reads_libraries(transaction->commands[i].command);
+    if (!waits)
+        return GF_ADMIT_GO;
+    gf_throttle_hold(a->conn);
+    return GF_ADMIT_LATER;
+}
+
 /* A monitor only watches: it may not use keys. */
 static enum gf_admission_verdict check_monitoring(struct gf_admission *a)
 {
@@ -488,6 +510,7 @@ const struct gf_check gf_checks[] = {
     {check_paused,                   CLIENT | QUEUE | EXEC,                     GF_ATTENTION_PAUSE,        0},
     {check_memory,                   CLIENT | QUEUE,                            GF_ATTENTION_MEMORY,       0},
     {check_monitoring,               CLIENT | QUEUE,                            GF_ATTENTION_MONITORING,   0},
+    {check_libraries,                CLIENT         | EXEC,                     GF_ATTENTION_LIBRARIES,    0},
     {check_searches,                                  EXEC,                     GF_ATTENTION_MULTI,        0},
     {check_scripts,                                   EXEC,                     GF_ATTENTION_MULTI,        0},
 };

@@ -18,6 +18,7 @@
 #include "shards/requests/watch.h"
 #include "shards/requests/words.h"
 #include "shards/server.h"
+#include "shards/settings/scope.h"
 #include "shards/worker.h"
 
 /* Adds what one command needs to the union: partitions of `plan`, each once. */
@@ -273,6 +274,17 @@ static bool may_be_group(const struct gf_conn *conn)
            (conn->transaction->flags & (GF_WRITE | GF_ALL_KEYS | GF_NOSCRIPT)) == GF_WRITE;
 }
 
+/* Of libraries, indexes, users or shared settings (scripts/changes.h). */
+static bool logs_change(const struct gf_worker *worker, const struct gf_queued *queued)
+{
+    const struct gf_command *command = queued->command;
+
+    return (command->flags & GF_HOME) && !worker->directory &&
+           ((command->flags & GF_WRITE) || (command->traits & GF_CHANGES_USERS) ||
+            (gf_bytes_is(queued->words[0], "CONFIG") &&
+             gf_config_set_is_shared(queued->words, queued->words_count)));
+}
+
 /* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
  * draft cannot be logged without pauses. Only that way knows strict commands and guards. */
 static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
@@ -291,7 +303,8 @@ static bool goes_as_script(const struct gf_worker *worker, const struct gf_trans
     if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))
         return transaction->has_scripts;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
-        needs_pauses |= may_log_draft(worker, &transaction->commands[i]);
+        needs_pauses |= may_log_draft(worker, &transaction->commands[i]) ||
+                        logs_change(worker, &transaction->commands[i]);
     return transaction->has_scripts || needs_pauses;
 }
 

@@ -213,6 +213,15 @@ static void jobs_finish(struct gf_hold *hold)
     }
 }
 
+static uint64_t batch_commit(struct gf_batch *batch)
+{
+    if (GF_LIKELY(!batch->changes.scope.has_libraries && !batch->changes.scope.awaits_commit))
+        return gf_hold_commit(&batch->hold);
+    if (batch->hold.worker->scripts->collector == batch)
+        collector_resign(batch->hold.worker);
+    return gf_batch_changes_commit(batch);
+}
+
 static void batch_main(void *context)
 {
     struct gf_batch *batch = context;
@@ -223,7 +232,7 @@ static void batch_main(void *context)
 
         jobs_run(batch);
         batch->committing = true;
-        batch->position = gf_hold_commit(hold);
+        batch->position = batch_commit(batch);
         batch->committing = false;
         if (!batch->job)
             return;

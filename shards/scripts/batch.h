@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "shards/scripts/changes.h"
 #include "shards/scripts/hold.h"
 
 struct gf_coordinator;
@@ -21,6 +22,7 @@ struct gf_batch {
     struct gf_list ran;      /* gf_job.link: jobs that wait for the commit                */
     uint64_t position;       /* of the log, that their answers wait for                   */
     bool committing;
+    struct gf_batch_changes changes;
     struct gf_coordinator *coordinator; /* while its job uses other nodes (over_nodes.h); or NULL */
     struct gf_conn *lua_conn;   /* stands for the script as a client (call.c); or NULL; owned */
     const struct gf_call *call; /* the session command that is about to run ...              */

@@ -8,6 +8,7 @@
 #include "core/core.h"
 #include "modules/row.h"
 #include "modules/trait.h"
+#include "shards/catalog/catalog.h"
 #include "shards/clients/slow_event.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/execute.h"
@@ -221,16 +222,31 @@ void gf_call_report(const struct gf_call *call, struct gf_conn *conn)
 
 /* ---- on a connection ----------------------------------------------------------------------- */
 
+/* A spread cluster keeps such changes with its map. */
+static struct gf_change_scope *scope_of(struct gf_batch *batch)
+{
+    const struct gf_worker *worker = batch->hold.worker;
+
+    if (!worker->record.on || worker->directory)
+        return NULL;
+    if (!batch->changes.scope.has_libraries)
+        batch->changes.scope.staged =
+            gf_view_has_version(&worker->view, 3) ? &batch->hold.txn.terms.joint.staged : NULL;
+    return &batch->changes.scope;
+}
+
 static void session_run(struct gf_hold *hold)
 {
-    const struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
+    struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_conn *conn = batch->call_conn;
 
     conn->held = false;
     hold->worker->scripts->calling = batch;
+    hold->worker->catalog->scope = scope_of(batch);
     hold->worker->embargo.cause = &hold->txn.terms.joint.staged;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
     hold->worker->embargo.cause = NULL;
+    hold->worker->catalog->scope = NULL;
     hold->worker->scripts->calling = NULL;
     if (conn->held) { /* it asks other cores */
         conn->executing = &hold->turn;
@@ -253,10 +269,6 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     conn->reply.chain = &conn->out;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->executing = NULL;
-    if (conn == batch->lua_conn && conn->position != 0 && !conn->worker->durable.sync) {
-        conn->position = 0; /* it has no output, so the job's answer waits (catalog/change.h) */
-        batch->job->is_strict = batch->hold.txn.terms.is_strict = true;
-    }
 }
 
 bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,

@@ -1,5 +1,5 @@
 /* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
- * So is one with strict commands, and one that must pause although it has a session command
+ * So is one with strict commands or logged session commands, and one that must pause although it has a session command
  * (requests/transaction_start.c).
  */
 #include "core/assert.h"
@@ -19,6 +19,8 @@
 #include "shards/scripts/job.h"
 #include "shards/scripts/scripts.h"
 #include "shards/worker.h"
+
+#define LIBRARIES_HASH UINT64_C(0x6c69627261726965) /* of a key that stands for them (changes.h) */
 
 static struct gf_eval script_of(const struct gf_queued *queued)
 {
@@ -218,6 +220,12 @@ static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
     gf_chain_clear(&error);
 }
 
+static bool changes_libraries(const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) && (command->flags & GF_WRITE) &&
+           strcmp(command->group, "scripting") == 0;
+}
+
 static void job_add_command(struct gf_job *job, struct gf_queued *queued)
 {
     struct gf_plan plan;
@@ -233,6 +241,9 @@ static void job_add_command(struct gf_job *job, struct gf_queued *queued)
         job->roams |= plan.keys_count == 0;
     }
     gf_plan_deinit(&plan);
+    if (changes_libraries(queued->command) && !job->conn->worker->directory)
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
     job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);
     if (is_script(queued))
         job_add_script(job, queued);

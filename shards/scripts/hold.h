@@ -40,8 +40,9 @@ struct gf_hold {
     /* Set by the code on the fiber. */
     bool may_restart; /* the running script has had no effect so far              */
     bool killed;
-    bool in_session; /* it waits for a session command, which counts as running */
-    bool wide;       /* other cores lend all their free partitions when asked    */
+    bool keeps_token; /* beyond the commit */
+    bool in_session;  /* it waits for a session command, which counts as running */
+    bool wide;        /* other cores lend all their free partitions when asked    */
     uint32_t restarts;
     uint64_t stuck_ns_max; /* then it takes itself to be in a deadlock; 0: never */
 

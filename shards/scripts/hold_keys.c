@@ -195,7 +195,8 @@ void gf_hold_discard(struct gf_hold *hold)
 uint64_t gf_hold_commit(struct gf_hold *hold)
 {
     atomic_store_explicit(&hold->txn.terms.busy, GF_TXN_GO, memory_order_relaxed);
-    gf_hold_release_token(hold); /* it wants no more keys */
+    if (!hold->keeps_token)
+        gf_hold_release_token(hold); /* it wants no more keys */
     (void)gf_hold_call(hold, gf_txn_commit);
     keys_forget(hold);
     gf_hold_set_long(hold, false);

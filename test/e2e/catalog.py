@@ -14,6 +14,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
+from cluster_nodes import Cluster
 from support import rdb_old, resp
 from support.fixture import ServerCase, eventually, run, start_server
 from support.resp import OK, array, bulk, number
@@ -327,6 +328,59 @@ class Kept(unittest.TestCase):
         self.do(*(("FUNCTION", "LOAD", library(name, name) + " " * 800000) for name in "abcdefgh"))
         self.assertEqual(len(self.crash()), 8)
         self.assertNotIn("rewrite begins", self.server.stderr())
+
+    def test_a_transaction_keeps_its_libraries_with_its_writes(self):
+        for durability in "sync", "async":
+            self.start("--durability", durability, "--busy-reply-threshold", "0")
+            self.do(("FUNCTION", "LOAD", library("old", "f")))
+            transaction_start(self, self.server)
+            self.do(("BGREWRITEAOF",), *[("INCR", "beside"), ("WAITAOF", 1, 0, 0)] * 10)
+            self.server.kill()
+            self.server.restart(*self.options)
+            self.client = self.enterContext(self.server.client(60))
+            self.assertEqual(outcome(self.client), ([b"old"], 0))
+
+            writer, later = transaction_start(self, self.server), self.enterContext(self.server.client(60))
+            later.send("FUNCTION", "DELETE", "brief")
+            self.client.send("FCALL", "f", 0)
+            self.enterContext(self.server.client()).pipeline([("BGREWRITEAOF",), ("SUBSCRIBE", "gate")])
+            self.assertEqual([writer.read().value[3], later.read(), self.client.read()], [number(2), OK, number(3)])
+            self.do(("WAITAOF", 1, 0, 0))
+            self.crash()
+            self.assertEqual(outcome(self.client), ([b"new"], 4))
+
+    def test_so_does_a_failover(self):
+        cluster = self.enterContext(Cluster("--partitions", 4, "--busy-reply-threshold", 0, cores=2, election_ms=1500))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        leader.call("FUNCTION", "LOAD", library("old", "f"))
+        for ends, expected in (False, ([b"old"], 0)), (True, ([b"brief", b"new"], 4)):
+            writer = transaction_start(self, leader)
+            if ends:
+                self.enterContext(leader.client()).call("SUBSCRIBE", "gate")
+                self.assertFalse(writer.read().is_error())
+            leader.kill()
+            leader.start()
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            self.assertEqual(outcome(self.enterContext(leader.client(60))), expected)
+
+
+def transaction_start(test, server):
+    """It changes libraries and keys, and stops half-way until somebody subscribes to `gate`."""
+    gate = "redis.log(3, ARGV[1]) while redis.call('pubsub', 'numsub', 'gate')[2] == 0 do end"
+    client, mark = test.enterContext(server.client(60)), os.urandom(8).hex()
+    client.pipeline([("MULTI",), ("FUNCTION", "DELETE", "old"), ("MSET", *"a1b2c3d4"),
+                     ("FUNCTION", "RESTORE", dump(library("new", "f", result=2), library("brief", "g"))),
+                     ("FCALL", "f", 0), ("EVAL", gate, 0, mark),
+                     ("FUNCTION", "LOAD", "REPLACE", library("new", "f", result=3))])
+    client.send("EXEC")
+    test.assertTrue(eventually(lambda: mark in server.stderr(), 60))
+    return client
+
+
+def outcome(client):
+    return sorted(libraries(client)), client.call("EXISTS", *"abcd").value
 
 
 if __name__ == "__main__":

@@ -199,10 +199,12 @@ class OneNode(States, unittest.TestCase):
     def test_a_transaction_waits_for_room_without_its_keys(self):
         """It is admitted, and then its user is too large for the log."""
         rules = [f"~{random.Random(number).randbytes(120).hex()}" for number in range(4000)]
-        for cores, last in ((1, ("PING",)), (2, ("PING",)), (1, ("FLUSHALL",)), (2, ("FLUSHALL",))):
+        ways = (("async", ("PING",)), ("async", ("FLUSHALL",)), ("sync", ("PING",)), ("sync", ("SET", "own", 1)))
+        for cores, (durability, last) in ((cores, way) for cores in (1, 2) for way in ways):
             disk = mount(self, types.SimpleNamespace(directory=tempfile.mkdtemp()), 16)
             self.node.end()
-            self.node.start("--dir", disk, "--durability-segment-size", "256kb", "--cores", cores)
+            self.node.start("--dir", disk, "--durability-segment-size", "256kb", "--cores", cores,
+                            "--durability", durability)
             self.node.wait_ready()
             client = self.enterContext(self.node.client(60))
             client.pipeline([("FT.CREATE", "index", "SCHEMA", "text", "TAG"), ("SAVE",), ("MULTI",), ("MGET", *NAMES),
@@ -211,7 +213,10 @@ class OneNode(States, unittest.TestCase):
             client.send("EXEC")
             self.assertTrue(eventually(lambda: b"large" in resp.plain(self.node.call("ACL", "USERS")), 60))
             with self.node.client(60) as other:
-                self.assertFalse(other.pipeline(FORMS["watch"](("MGET", *NAMES)))[-1].is_error())
+                if durability == "async":
+                    self.assertFalse(other.pipeline(FORMS["watch"](("MGET", *NAMES)))[-1].is_error())
+                for name in NAMES:   # a write with `sync` keeps its keys, but not their partitions
+                    self.assertFalse(other.call("GET", f"{{{name}}}beside" if "SET" in last else name).is_error())
             self.assertFalse(select.select([client.sock], [], [], 0)[0])
             junk.unlink()
             self.assertEqual(client.read().value[1], resp.OK)
