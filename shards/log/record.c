@@ -146,7 +146,7 @@ void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *st
     if (gf_record_is_replicated(&worker->record) && joint->number == 0)
         GF_ASSERT(!staged_entry->next);
     gf_record_part(worker, staged_entry, joint);
-    if (staged_entry->swapped)
+    if (staged_entry->swapped && joint->number == 0) /* else once the joint is decided */
         gf_compact_swapped(worker, staged_entry->partition);
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/log/compact.h"
 #include "shards/log/open_joints.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
@@ -124,12 +125,14 @@ static void staged_confirm(struct gf_worker *worker, const struct gf_participant
 
     if (joint->number == 0 || !p->staged)
         return;
-    if (gf_record_is_replicated(&worker->record)) {
+    if (gf_record_is_replicated(&worker->record))
         gf_open_joints_decide(worker, joint);
-        return;
+    for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next) {
+        if (!gf_record_is_replicated(&worker->record))
+            gf_record_done(worker, entry->partition, joint->number);
+        if (entry->swapped) /* only now: a rewrite begins with the libraries, staged ones too */
+            gf_compact_swapped(worker, entry->partition);
     }
-    for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next)
-        gf_record_done(worker, entry->partition, joint->number);
 }
 
 static bool prepare(struct gf_worker *worker, struct gf_participant *p)

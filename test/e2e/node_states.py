@@ -220,6 +220,38 @@ class OneNode(States, unittest.TestCase):
             self.assertFalse(select.select([client.sock], [], [], 0)[0])
             junk.unlink()
             self.assertEqual(client.read().value[1], resp.OK)
+
+    @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
+    def test_a_rewrite_keeps_no_library_of_half_a_transaction(self):
+        """SWAPDB makes the rewrite of partition 0 begin again. The other core has no room for its part."""
+        gate = "redis.log(3, 'at the gate') while redis.call('pubsub', 'numsub', 'gate')[2] == 0 do end"
+        disk = mount(self, types.SimpleNamespace(directory=tempfile.mkdtemp()), 32)
+        options = ("--dir", disk, "--durability-segment-size", "256kb", "--cores", 2, "--partitions", 2,
+                   "--durability", "sync", "--busy-reply-threshold", 0, "--log-compression", "no")
+        self.node.end()
+        self.node.start(*options)
+        self.node.wait_ready()
+        client = self.enterContext(self.node.client(60))
+        client.pipeline([("MULTI",), ("MSET", "a", os.urandom(2 << 20), "b", 1), ("EVAL", gate, 0), ("SWAPDB", 0, 1),
+                         ("FUNCTION", "LOAD", "#!lua name=undecided\nredis.register_function('f', function() end)")])
+        client.send("EXEC")
+        self.node.wait_log("at the gate")
+        self.node.call("BGREWRITEAOF")
+        self.node.wait_log("rewrite begins", 2)
+        junk = take_room(disk)
+        self.enterContext(self.node.client(60)).send("SUBSCRIBE", "gate")
+
+        def is_prepared():
+            with contextlib.suppress(FileNotFoundError):
+                return any(b"undecided" in it.read_bytes() for it in junk.parent.glob("*/**/*") if it.is_file())
+            return False
+        self.assertTrue(eventually(is_prepared, 60))
+        self.node.kill()
+        junk.unlink()
+        self.node.start(*options)
+        self.node.wait_ready()
+        self.assertNotIn(b"keys=", self.node.call("INFO", "keyspace").value)
+        self.assertEqual(self.node.call("FUNCTION", "LIST"), resp.array())
         self.node.end()
         self.node.start()
         self.node.wait_ready()
