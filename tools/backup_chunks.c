@@ -79,7 +79,7 @@ static bool is_left_out(const struct backup_chunks *chunks, bool is_outdated)
 
     if (gf_bytes_is(words[0], "CONFIG"))
         return is_outdated || is_unwanted_setting(chunks);
-    return gf_bytes_is(words[0], "CLUSTER") || (is_outdated && gf_bytes_is(words[0], "FUNCTION"));
+    return gf_bytes_is(words[0], "CLUSTER");
 }
 
 /* Returns false if the entry does not read. */
@@ -219,6 +219,17 @@ static bool trees_mark(struct backup_chunks *chunks, uint16_t id)
     return entry_end(chunks, id);
 }
 
+/* A spread cluster keeps them with its map. Those in its log are from before CLUSTER SPREAD. */
+static bool libraries_flush(struct backup_chunks *chunks)
+{
+    const struct gf_bytes words[] = {GF_BYTES("FUNCTION"), GF_BYTES("FLUSH")};
+
+    gf_entry_add_words(&chunks->partitions[GF_LIBRARIES_PARTITION].entry,
+                       &(struct gf_entry_state){0}, &(struct gf_entry_seen){0}, words,
+                       GF_COUNT(words));
+    return entry_end(chunks, GF_LIBRARIES_PARTITION);
+}
+
 int backup_chunks_finish(struct backup_chunks *chunks)
 {
     bool reads = chunks->places != NULL;
@@ -227,6 +238,8 @@ int backup_chunks_finish(struct backup_chunks *chunks)
         reads = partition_finish(chunks, (uint16_t)id);
     for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
         reads = epoch_finish(chunks, (uint16_t)id) && trees_mark(chunks, (uint16_t)id);
+    if (reads && chunks->origin.is_spread)
+        reads = libraries_flush(chunks);
     reads =
         reads && entry_give(chunks, GF_LIBRARIES_PARTITION, gf_buf_bytes(&chunks->shared), false);
     return reads ? GF_OK : GF_ECORRUPT;

@@ -474,11 +474,18 @@ class SpreadOut(Case):
         self.check_through_many_faults(self.start())
 
     def test_a_backup_over_tls_founds_another_cluster(self):
+        def loads_with_writes(node):
+            with contextlib.suppress(OSError, resp.Closed), node.client() as client:
+                load = ("FUNCTION", "LOAD", "REPLACE", LIBRARY % ("gone", "gone"))
+                return not client.pipeline([("MULTI",), load, ("MSET", *"a1b2"), ("EXEC",)])[-1].is_error()
+            return False
+
         tls = certificates.Setup()
         with Convertible(*OPTIONS, *FEW, secret=True, start=False) as cluster:
             cluster.start_with_tls(tls)
             cluster.wait_ready()
             self.must(cluster[0], "FUNCTION", "LOAD", "REPLACE", LIBRARY % ("gone", "gone"))
+            self.wait(lambda: loads_with_writes(cluster[0]))
             self.spread(cluster)
             self.must(cluster[0], "FUNCTION", "FLUSH")
             self.share_something(cluster[0])
