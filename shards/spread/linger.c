@@ -4,6 +4,8 @@
 #include "shards/placement/directory.h"
 #include "shards/worker.h"
 
+#define COUNT_MIN 3u
+#define COUNT_MAX 32u   /* more would save little, and leave the other nodes idle */
 #define ROUND_PART 100u /* of an election timeout; a longer round counts as that */
 #define SMOOTHING 8u    /* the weight of the past against one sample */
 
@@ -15,15 +17,18 @@ void gf_linger_end(struct gf_linger *linger)
 
 static void timer_fired(struct gf_timer *timer)
 {
-    gf_linger_end(gf_container(timer, struct gf_linger, timer));
+    struct gf_linger *linger = gf_container(timer, struct gf_linger, timer);
+
+    linger->usual_count = linger->usual_count * SMOOTHING / (SMOOTHING + 1);
+    gf_linger_end(linger);
 }
 
 void gf_linger_join(struct gf_linger *linger)
 {
     GF_ASSERT(linger->active_count > 0);
     if (linger->usual_count < linger->active_count)
-        linger->usual_count = linger->active_count;
-    if (++linger->ready_count >= linger->usual_count * 3 / 4) {
+        linger->usual_count = linger->active_count < COUNT_MAX ? linger->active_count : COUNT_MAX;
+    if (++linger->ready_count >= linger->usual_count || linger->usual_count < COUNT_MIN) {
         gf_linger_end(linger);
     } else if (gf_timer_is_idle(&linger->timer)) {
         linger->timer.fired = timer_fired;
@@ -36,7 +41,6 @@ void gf_linger_reset(struct gf_linger *linger)
     gf_timer_stop(linger->worker->core, &linger->timer);
     gf_core_defer_cancel(linger->worker->core, &linger->leave);
     linger->ready_count = 0;
-    linger->usual_count = linger->usual_count * SMOOTHING / (SMOOTHING + 1);
 }
 
 void gf_linger_measure(struct gf_linger *linger, uint64_t left_ns)

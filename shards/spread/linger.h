@@ -1,8 +1,8 @@
 /* When the next round of a core leaves.
  *
  * A round costs a send, a receive and a wake-up at both ends for each node, whatever it carries. So
- * it waits for three quarters of the connections that have lately had commands at the same time,
- * but at most for half as long as a round takes. One or two clients never wait.
+ * it waits for as many connections as have lately had commands at the same time, but at most for
+ * half as long as a round takes. One or two clients never wait.
  */
 #pragma once
 
@@ -15,7 +15,7 @@ struct gf_linger {
     struct gf_worker *worker;
     struct gf_op leave;    /* runs in the phase "work" */
     uint32_t active_count; /* connections with unanswered commands; the owner counts them */
-    uint32_t usual_count;  /* its recent peak */
+    uint32_t usual_count;  /* its peak, which falls with each wait in vain */
     uint32_t ready_count;  /* of those that wait for the next round */
     uint64_t round_ns;     /* a moving average */
     struct gf_timer timer;
