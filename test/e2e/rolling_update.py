@@ -73,6 +73,10 @@ class Writer(threading.Thread):
         self.ends = False
         self.lock = threading.Lock()    # held while steps are under way
         self.errors = collections.Counter()
+        self.wrong = []
+
+    def check(self, steps, replies):
+        """Adds wrong replies to self.wrong."""
 
     def keys(self, *kinds):
         return [f"{self.name}:{kind}" for kind in kinds]
@@ -82,7 +86,9 @@ class Writer(threading.Thread):
         replies = client.pipeline([words for step in steps for words in self.commands(step)])
         errors = [reply for reply in replies if reply.is_error()]
         self.errors.update(error.value.split()[0].decode() for error in errors[:1])
-        self.acknowledged += 0 if errors else STEPS_AT_ONCE
+        if not errors:
+            self.check(steps, replies)
+            self.acknowledged += STEPS_AT_ONCE
         return not errors
 
     def run(self):
@@ -131,6 +137,25 @@ class Scripts(Writer):
         return [elements, [entry[1][1] for entry in answer(node, "XRANGE", stream, "-", "+")]]
 
 
+class Splits(Writer):
+    """MSET, MGET and DEL of keys in many partitions."""
+
+    def commands(self, step):
+        keys = self.keys(*(f"{kind}{step}" for kind in "abcd"))
+        return [("MSET", *(word for key in keys for word in (key, element(step)))),
+                ("DEL", *keys[2:]), ("MGET", *keys)]
+
+    def check(self, steps, replies):
+        """An earlier attempt of a step may still run, and set the deleted keys again."""
+        for step, reply in zip(steps, replies[2::3]):
+            if resp.plain(reply) not in ([element(step)] * 2 + [None] * 2, [element(step)] * 4):
+                self.wrong.append(reply)
+
+    def found(self, node):
+        steps = range(1, self.acknowledged + 1)
+        return [answer(node, "MGET", *self.keys(*(f"{kind}{it}" for it in steps))) for kind in "ab"]
+
+
 class Update(Case):
     has_log = True
 
@@ -150,7 +175,7 @@ class Update(Case):
         self.turns = itertools.count(1)
         self.write_all_types()
         self.writers = [Transactions(self.cluster, "multi"), Scripts(self.cluster, "script"),
-                        Scripts(self.cluster, "{tagged}")]
+                        Scripts(self.cluster, "{tagged}"), Splits(self.cluster, "split")]
         for writer in self.writers:
             writer.start()
             self.addCleanup(writer.join)
@@ -168,7 +193,7 @@ class Update(Case):
         self.others = self.other_keys(leader)
 
     def other_keys(self, leader):
-        return stored.contents(leader, without=("multi:", "script:", "{tagged}:"))
+        return stored.contents(leader, without=("multi:", "script:", "{tagged}:", "split:"))
 
     def work(self):
         """The writers get on, and the leader rewrites its log meanwhile."""
@@ -182,6 +207,7 @@ class Update(Case):
     def check_data(self, stage, node):
         """The writers are locked, or have ended."""
         for writer in self.writers:
+            self.assertEqual(writer.wrong, [], stage)
             wanted = [element(step + 1) for step in range(writer.acknowledged)]
             for found in writer.found(node):
                 self.assertTrue(found[:len(wanted)] == wanted, f"{stage}: {writer.name}")
