@@ -74,7 +74,8 @@ def episodes(options):
 
 def commands(options, episode):
     first, last = map(int, options.seeds.split(".."))
-    for seed in range(first, last + 1):
+    favorite = PLANTS[options.plant].get("first_seed")
+    for seed in sorted(range(first, last + 1), key=lambda seed: seed != favorite):
         yield [options.sim, "--seed", str(seed), "--episode", *episode.split()]
 
 
