@@ -178,6 +178,7 @@ gf_library(shards
   spread/watches.c
   spread/where.c
   spread/wishes.c
+  spread/writes.c
 
   nodes/adoption.c
   nodes/beat.c

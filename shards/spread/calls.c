@@ -146,14 +146,40 @@ static struct gf_party **parts_send(struct gf_coordinator *c, const struct gf_ca
     return parties;
 }
 
-void gf_calls_split(struct gf_coordinator *c, const struct gf_call *call,
-                    const struct gf_keys *keys)
-{
-    struct gf_party **parties = parts_send(c, call, keys);
+/* A command whose parts are sent. */
+struct split {
+    struct gf_party **parties; /* of each key; owned */
+    uint32_t keys_count;
+};
 
-    if (gf_coordinator_await(c) && !gf_calls_merge(&c->round, call, parties, keys->count))
+static void split_merge(struct gf_coordinator *c, const struct gf_call *call, struct split split)
+{
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    for (uint32_t i = 0; i < split.keys_count; i++)
+        split.parties[i]->is_asked = true;
+    if (!gf_calls_merge(&c->round, call, split.parties, split.keys_count))
         (void)gf_coordinator_fail(c, GF_TXN_LOST);
-    gf_free(GF_MEMORY_OTHER, (void *)parties);
+}
+
+void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint32_t count)
+{
+    struct split *splits = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*splits));
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_keys keys;
+
+        gf_keys_init(&keys, calls[i].command, calls[i].words, calls[i].words_count);
+        splits[i] = (struct split){parts_send(c, &calls[i], &keys), keys.count};
+        gf_keys_deinit(&keys);
+    }
+    (void)gf_coordinator_await(c);
+    for (uint32_t i = 0; i < count; i++) {
+        if (c->failure == GF_TXN_GO)
+            split_merge(c, &calls[i], splits[i]);
+        gf_free(GF_MEMORY_OTHER, (void *)splits[i].parties);
+    }
+    gf_free(GF_MEMORY_OTHER, splits);
 }
 
 /* A read needs no undo, so its parts go with the locks. false: that has not worked. */
@@ -387,7 +413,7 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
     else if (party)
         run_on_party(c, party, call);
     else if (gf_command_is_sum(call->command))
-        gf_calls_split(c, call, keys);
+        gf_calls_split(c, call, 1);
     else if (!gf_sequence_run(c, call, keys))
         gf_copies_run(c, call, keys);
 }

@@ -16,9 +16,8 @@
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
                       enum gf_txn_verdict *ret_verdict);
 
-/* gf_calls_split - for a command with a `merge`, whose keys the transaction has. */
-void gf_calls_split(struct gf_coordinator *c, const struct gf_call *call,
-                    const struct gf_keys *keys);
+/* gf_calls_split - commands with a `merge`, whose keys the transaction has, in one round trip. */
+void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint32_t count);
 
 /* gf_calls_merge - appends one reply that is made of the next reply of each party with `is_asked`.
  * false: one of them is lost, or has bounced.

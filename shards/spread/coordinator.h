@@ -26,6 +26,7 @@ struct gf_coordinator {
     bool is_admitted; /* ... by more than a strict read: it is not refused for room any more */
     bool needs_room;  /* its next locks are refused above maxmemory */
     enum gf_txn_verdict failure; /* GO: none */
+    uint64_t patience_ns;        /* for its first locks, if it has a limit of its own; or 0 */
     uint64_t busy_ns;            /* when it last said that its script is busy */
     struct gf_wait *wait;        /* a blocking command may wait; or NULL */
 

@@ -147,8 +147,8 @@ static void request_send(struct gf_conn *conn, uint16_t node, struct gf_request 
     gf_request_retire(conn->worker, request);
 }
 
-struct gf_request *gf_forward_request(struct gf_conn *conn, const struct gf_command *command,
-                                      const struct gf_bytes *words, uint32_t count)
+static struct gf_request *request_create(struct gf_conn *conn, const struct gf_command *command,
+                                         const struct gf_bytes *words, uint32_t count)
 {
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
@@ -159,10 +159,23 @@ struct gf_request *gf_forward_request(struct gf_conn *conn, const struct gf_comm
     return request;
 }
 
+struct gf_request *gf_forward_enqueue(struct gf_conn *conn, const struct gf_command *command,
+                                      const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_request *request = request_create(conn, command, words, count);
+
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    gf_request_retire(conn->worker, request);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    return request;
+}
+
 void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_command *command,
                         const struct gf_bytes *words, uint32_t count)
 {
-    request_send(conn, node, gf_forward_request(conn, command, words, count));
+    request_send(conn, node, request_create(conn, command, words, count));
     if (GF_UNLIKELY(gf_command_sees_names(command)))
         gf_conn_hold(conn); /* until gf_request_home, as on one node */
 }
@@ -213,6 +226,23 @@ static void bounced_send(struct gf_remote *remote)
         }
         leg_send(leg, request);
     }
+}
+
+void gf_forward_to_self(struct gf_remote *remote, const struct gf_conn *conn,
+                        struct gf_request *first)
+{
+    struct gf_circuit_terms terms = gf_circuit_terms_of(conn);
+    struct leg *leg;
+
+    GF_ASSERT(gf_list_empty(&remote->legs));
+    terms.flags |= GF_CIRCUIT_FORWARDS;
+    leg = leg_create(remote, gf_relay_to_self(remote->worker), &terms, GF_NO_NODE);
+    for (struct gf_request *request = first, *next; request; request = next) {
+        next = request->together;
+        gf_request_drop_reply(request);
+        leg_send(leg, request);
+    }
+    gf_forward_bar(remote);
 }
 
 void gf_forward_resend(struct gf_remote *remote)

@@ -129,8 +129,8 @@ static uint64_t patience_of(const struct gf_coordinator *c)
 {
     const struct gf_hold *hold = &c->batch->hold;
 
-    if (!c->has_token && !has_keys(c))
-        return 0;
+    if (c->patience_ns != 0 || (!c->has_token && !has_keys(c)))
+        return c->patience_ns;
     if (!hold->may_restart)
         return gf_directory_timeouts_ns(hold->worker, GF_DEADLOCK_TIMEOUTS);
     return (uint64_t)PATIENCE_NS << (hold->restarts < DOUBLINGS_MAX ? hold->restarts
@@ -251,7 +251,7 @@ static enum answer wish_ask(struct gf_coordinator *c, struct wish *wish)
 
     if (wish_lowest(wish, &is_only) && !is_only) {
         wish_send(c, wish, NULL, GF_LOCK_TRY);
-        answer = answers_await(c, 0);
+        answer = answers_await(c, c->patience_ns);
         if (answer == REFUSED && !had_keys)
             gf_coordinator_release(c);
         else
@@ -322,6 +322,46 @@ bool gf_node_locks_want(struct gf_coordinator *c, const struct gf_hold_key *keys
     if (c->failure == GF_TXN_GO)
         gf_txn_time_share(c);
     return c->failure == GF_TXN_GO;
+}
+
+/* Returns false: a party has answered anything else than a digit for each of its keys. */
+static bool grants_take(struct gf_coordinator *c, const struct wish *wish)
+{
+    for (uint32_t at = 0; at < c->round.count; at++) {
+        struct gf_party *party = c->round.parties[at];
+        struct gf_bytes reply = gf_party_reply(party);
+        struct gf_bytes digits = gf_resp_is(reply, '$') ? gf_resp_body(reply) : GF_BYTES("");
+
+        for (uint32_t i = 0, used = 0; i < wish->count; i++) {
+            if (wish->parties[i] != party)
+                continue;
+            if (used == digits.size)
+                return false;
+            if (digits.data[used++] != '1')
+                continue;
+            key_note(c, wish->keys[i], party);
+            party->has_granted = true;
+        }
+    }
+    return true;
+}
+
+bool gf_node_locks_try_each(struct gf_coordinator *c, const struct gf_hold_key *keys,
+                            uint32_t count)
+{
+    struct wish wish = wish_of(keys, count);
+    bool is_answered = false;
+
+    GF_ASSERT(c->round.count == 0);
+    if (parties_find(c, &wish)) {
+        wish_send(c, &wish, NULL, GF_LOCK_EACH);
+        is_answered = gf_round_await(&c->round, c->patience_ns) && grants_take(c, &wish);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)wish.parties);
+    if (!is_answered)
+        return gf_coordinator_fail(c, GF_TXN_RESTART);
+    gf_txn_time_share(c);
+    return true;
 }
 
 bool gf_node_locks_try_begin(struct gf_coordinator *c, const struct gf_hold_key *keys,

@@ -13,6 +13,10 @@
 
 bool gf_node_locks_want(struct gf_coordinator *c, const struct gf_hold_key *keys, uint32_t count);
 
+/* gf_node_locks_try_each - a transaction without keys gets those of these that are free. */
+bool gf_node_locks_try_each(struct gf_coordinator *c, const struct gf_hold_key *keys,
+                            uint32_t count);
+
 /* gf_node_locks_want_all - all keys of all nodes. Afterwards the parties that have begun and are
  * not the token's are those of the owners; the job's own hold stands for this node. */
 bool gf_node_locks_want_all(struct gf_coordinator *c);

@@ -19,7 +19,8 @@
 #include "shards/spread/watches.h"
 #include "shards/worker.h"
 
-#define KEY_SIZE_MIN 2u /* bytes of a key in @lock */
+#define KEY_SIZE_MIN 2u            /* bytes of a key in @lock */
+#define QUEUE_SIZE_MAX (64u << 10) /* bytes of steps that wait; and of answers that do */
 
 /* participant.h lists the transitions. The values are bits, so that each can name its origins. */
 enum state {
@@ -35,6 +36,12 @@ enum state {
 #define TAKES_STEPS (LOCKING | RUNNING | PREPARED)
 #define DECIDED (COMMITTED | ABORTED | DROPPED)
 
+struct queued_step {
+    struct gf_link link;
+    uint32_t count;
+    struct gf_bytes words[]; /* and their bytes */
+};
+
 struct gf_node_participant {
     enum state state;
     struct gf_conn *conn;   /* NULL: it takes no step any more */
@@ -44,7 +51,10 @@ struct gf_node_participant {
     uint64_t lives_sum;     /* of the map when it began */
     uint64_t first_since;   /* of the first partition in which it has locked ... */
     uint16_t first_partition;
-    struct gf_bytes *words; /* the step that is due; or NULL; owned */
+    struct gf_list queue;         /* queued_step.link; owned */
+    size_t queued_size;           /* bytes that have joined it since it was last empty */
+    bool holds_conn;              /* until it is empty again */
+    const struct gf_bytes *words; /* of its first step; or NULL */
     uint32_t words_count;
     struct gf_chain answer;
     struct gf_undo undo;
@@ -133,6 +143,20 @@ static bool must_give_way(const struct gf_hold *hold, const struct lock *lock)
            atomic_load(&hold->worker->server->holds.all_wanted) > 0;
 }
 
+/* A try is all or nothing, and may cost a trip to other cores. So it narrows down by halves. */
+static void each_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    for (uint32_t at = 0, span = count; at < count;) {
+        span = span < count - at ? span : count - at;
+        if (gf_hold_try(hold, keys + at, span) || span == 1) {
+            at += span;
+            span *= 2;
+        } else {
+            span /= 2;
+        }
+    }
+}
+
 static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)
 {
     struct gf_hold *hold = &p->batch->hold;
@@ -146,7 +170,9 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     }
     if (lock->mode == GF_LOCK_TOKEN)
         return token_take(p);
-    if (lock->mode == GF_LOCK_STAY)
+    if (lock->mode == GF_LOCK_EACH)
+        each_try(hold, lock->keys, lock->count);
+    if (lock->mode == GF_LOCK_STAY || lock->mode == GF_LOCK_EACH)
         return GF_TXN_GO;
     if (lock->mode == GF_LOCK_ALL)
         return gf_hold_want_all(hold);
@@ -155,6 +181,22 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     if (hold->touched.count == 0 && hold->all_since_ms == 0)
         return gf_hold_lock(hold, lock->keys, lock->count);
     return gf_hold_want(hold, lock->keys, lock->count);
+}
+
+static void lock_answer(struct gf_node_participant *p, const struct lock *lock,
+                        enum gf_txn_verdict verdict)
+{
+    if (lock->mode != GF_LOCK_EACH || verdict != GF_TXN_GO) {
+        gf_resp_put_header(&p->answer, ':', verdict);
+        return;
+    }
+    gf_resp_put_header(&p->answer, '$', lock->count);
+    for (uint32_t i = 0; i < lock->count; i++) {
+        bool is_granted = gf_touched_find(&p->batch->hold.touched, lock->keys[i].hash);
+
+        gf_chain_append(&p->answer, is_granted ? GF_BYTES("1") : GF_BYTES("0"));
+    }
+    gf_chain_append(&p->answer, GF_BYTES("\r\n"));
 }
 
 /* Until @time says otherwise, its time is that of its first keys. */
@@ -176,7 +218,7 @@ static bool lock_step(struct gf_node_participant *p)
             p->first_partition = lock.keys[0].partition;
             p->first_since = map->partitions[p->first_partition].since;
         }
-        gf_resp_put_header(&p->answer, ':', lock_take(p, &lock));
+        lock_answer(p, &lock, lock_take(p, &lock));
         if (is_first && p->state == LOCKING)
             hold->slice.now_ms = gf_batch_clock_ms(p->batch);
     } else {
@@ -319,7 +361,12 @@ static void step_answer(struct gf_hold *hold)
         conn_leave(p);
     gf_chain_splice(&conn->out, &p->answer);
     gf_conn_flush_later(conn);
-    gf_conn_release(conn);
+    if (p->words)
+        return;
+    if (p->holds_conn)
+        gf_conn_release(conn);
+    p->holds_conn = false;
+    p->queued_size = 0;
 }
 
 /* A node that has left the map since the beginning was not asked, and may have committed. */
@@ -357,6 +404,41 @@ static void decide_alone(struct gf_node_participant *p)
     }
 }
 
+static void queue_look(struct gf_node_participant *p)
+{
+    struct gf_link *link = gf_list_peek_front(&p->queue);
+    const struct queued_step *step = link ? gf_container(link, struct queued_step, link) : NULL;
+
+    p->words = step ? step->words : NULL;
+    p->words_count = step ? step->count : 0;
+}
+
+static void queue_push(struct gf_node_participant *p, const struct gf_bytes *words, uint32_t count)
+{
+    size_t size = sizeof(struct queued_step) + gf_words_copy_size(words, count);
+    struct queued_step *step = gf_alloc(GF_MEMORY_BUFFERS, size);
+
+    *step = (struct queued_step){.count = count};
+    gf_words_copy_to(words, count, step->words);
+    gf_list_push_back(&p->queue, &step->link);
+    p->queued_size += size;
+    queue_look(p);
+}
+
+static void queue_pop(struct gf_node_participant *p)
+{
+    gf_free(GF_MEMORY_BUFFERS,
+            gf_container(gf_list_pop_front(&p->queue), struct queued_step, link));
+    queue_look(p);
+}
+
+/* No answer at all means that the step was malformed. */
+static bool answer_may_wait(const struct gf_node_participant *p)
+{
+    return p->words && !gf_chain_empty(&p->answer) && !gf_chain_is_cut(&p->answer) &&
+           gf_chain_size(&p->answer) < QUEUE_SIZE_MAX;
+}
+
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_node_participant *p = job->owner;
@@ -370,9 +452,11 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
         }
         if (!step_run(p))
             gf_chain_clear(&p->answer);
-        gf_free(GF_MEMORY_BUFFERS, p->words);
-        p->words = NULL;
-        gf_hold_await(&batch->hold, step_answer);
+        queue_pop(p);
+        if (!answer_may_wait(p))
+            gf_hold_await(&batch->hold, step_answer);
+        if (p->conn && p->words && gf_slice_is_over(&batch->hold.slice))
+            gf_hold_yield(&batch->hold, 0);
     }
     gf_step_tap_close(&p->tap);
     batch->hold.killed = batch->hold.acts_for_token = false;
@@ -393,7 +477,8 @@ static void participant_ended(void *owner)
 
     if (p->conn)
         gf_conn_close(p->conn, false);
-    gf_free(GF_MEMORY_BUFFERS, p->words);
+    while (p->words)
+        queue_pop(p);
     gf_chain_clear(&p->answer);
     gf_free(GF_MEMORY_OTHER, p);
 }
@@ -410,10 +495,12 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
                                           .conn = conn,
                                           .coordinator = gf_served_caller(conn),
                                           .lives_sum = conn->worker->spread->lives_sum};
+        gf_list_init(&p->queue);
     }
-    p->words = gf_words_copy(words, count);
-    p->words_count = count;
-    gf_conn_hold(conn);
+    queue_push(p, words, count);
+    p->holds_conn = !gf_bytes_is(words[0], "@call") || p->queued_size > QUEUE_SIZE_MAX;
+    if (p->holds_conn)
+        gf_conn_hold(conn);
     if (is_new)
         gf_request_start(conn->worker,
                          gf_spread_job_aside(conn, participant_run, participant_ended, p)->request);
@@ -425,7 +512,8 @@ void gf_node_participant_time(struct gf_conn *conn, const struct gf_bytes *words
 {
     struct gf_node_participant *p = conn->remote ? conn->remote->participant : NULL;
 
-    if (p && p->batch && p->state == LOCKING && gf_txn_time_adopt(&p->batch->hold, words, count))
+    if (p && p->batch && !p->words && p->state == LOCKING &&
+        gf_txn_time_adopt(&p->batch->hold, words, count))
         state_change(p, LOCKING, RUNNING);
     else
         gf_served_refuse(conn);

@@ -1,7 +1,8 @@
 /* One node's share of a transaction over several nodes. It is a job whose hold takes the keys, and
  * whose fiber waits for the steps that a circuit brings (steps.h).
  *
- * Happy path: it locks, runs calls, keeps undo records, and ends at @commit or @abort.
+ * Happy path: it locks, runs calls, keeps undo records, and ends at @commit or @abort. Calls that
+ * arrive together run together, and share one send. Any other step holds the circuit.
  *
  * Failure: when its circuit ends, or another participant asks about the transaction, it takes no
  * step any more. If it has changed something, it keeps its locks until doubt.h has the outcome.

@@ -13,6 +13,7 @@
 #include "shards/scripts/scripts.h"
 #include "shards/spread/blocked.h"
 #include "shards/spread/state.h"
+#include "shards/spread/writes.h"
 #include "shards/worker.h"
 
 static bool may_write(const struct gf_command *command)
@@ -60,7 +61,8 @@ static bool is_writing(const struct gf_conn *conn)
 
 void gf_quiescence_look(struct gf_quiescence *wave, const struct gf_worker *worker)
 {
-    bool is_busy = worker->scripts->writers > 0 || gf_waiters_have_turns(worker);
+    bool is_busy = worker->scripts->writers > 0 || gf_waiters_have_turns(worker) ||
+                   gf_writes_are_pending(worker);
 
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link && !is_busy;
          link = gf_list_next(&worker->conns, link))

@@ -252,19 +252,6 @@ static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)
     return own->remote->reads = own;
 }
 
-static struct gf_request *request_make(struct gf_conn *conn, const struct gf_command *command,
-                                       const struct gf_bytes *words, uint32_t count)
-{
-    struct gf_request *request = gf_forward_request(conn, command, words, count);
-
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
-    gf_request_retire(conn->worker, request);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
-    return request;
-}
-
 /* Nobody has noted the keys of the requests before the first read. */
 bool gf_reads_add(struct gf_conn *conn, const struct gf_command *command,
                   const struct gf_bytes *words, uint32_t count)
@@ -284,7 +271,7 @@ bool gf_reads_add(struct gf_conn *conn, const struct gf_command *command,
         set_add(&own->read, read->keys[i].slot);
     }
     read->owner = own;
-    read->request = request_make(conn, command, words, count);
+    read->request = gf_forward_enqueue(conn, command, words, count);
     read->flags = (conn->session.resp == 3 ? GF_READ_RESP3 : 0) |
                   (conn->session.no_touch ? GF_READ_NO_TOUCH : 0);
     own->size += read->size;

@@ -30,6 +30,7 @@
 #include "shards/spread/state.h"
 #include "shards/spread/walk.h"
 #include "shards/spread/where.h"
+#include "shards/spread/writes.h"
 #include "shards/worker.h"
 
 struct request {
@@ -153,6 +154,17 @@ static bool has_reads(const struct gf_conn *conn)
     return conn->remote && conn->remote->reads;
 }
 
+static bool has_writes(const struct gf_conn *conn)
+{
+    return conn->remote && conn->remote->writes;
+}
+
+/* Each of its requests must be routed, so that none passes these. */
+static bool has_splits(const struct gf_conn *conn)
+{
+    return has_reads(conn) || has_writes(conn);
+}
+
 /* It comes to route_on_keys. */
 static bool is_on_keys(const struct gf_command *command)
 {
@@ -160,9 +172,9 @@ static bool is_on_keys(const struct gf_command *command)
            !(command->traits & (GF_RUNS_SCRIPT | GF_PUBLISHES | GF_COMPOUND));
 }
 
-static enum gf_admission_verdict route_read(const struct request *r)
+static enum gf_admission_verdict added(const struct request *r, bool is_added)
 {
-    if (!gf_reads_add(r->conn, r->command, r->words, r->count))
+    if (!is_added)
         return gf_spread_drain(r->conn);
     show(r);
     return GF_ADMIT_PASSED;
@@ -172,13 +184,17 @@ static enum gf_admission_verdict route_on_keys(const struct request *r,
                                                const struct gf_where *where)
 {
     struct gf_conn *conn = r->conn;
+    bool may_split = where->is_several && !where->must_wait && !where->is_down;
     enum gf_admission_verdict verdict;
 
     if ((r->command->flags & GF_BLOCKING) && conn->requests_count > 0)
         return gf_spread_drain(conn); /* also here: it may be sent away while it waits */
-    if (where->is_several && !where->must_wait && !where->is_down &&
-        gf_reads_take(conn, r->command, r->words, r->count))
-        return route_read(r);
+    if (may_split && gf_writes_take(conn, r->command, r->words, r->count))
+        return added(r, gf_writes_add(conn, r->command, r->words, r->count));
+    if (has_writes(conn))
+        return gf_spread_drain(conn);
+    if (may_split && gf_reads_take(conn, r->command, r->words, r->count))
+        return added(r, gf_reads_add(conn, r->command, r->words, r->count));
     if (has_reads(conn) && !gf_reads_let_pass(conn, r->command, r->words, r->count))
         return gf_spread_drain(conn);
     if (gf_where_is_here(where, conn->worker))
@@ -324,13 +340,13 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
         return gf_spread_hold(conn);
     if (conn->requests_count > 0 &&
         (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words) ||
-         (has_reads(conn) && !is_on_keys(command))))
+         (has_splits(conn) && !is_on_keys(command))))
         return gf_spread_drain(conn);
     if (conn->session.is_provisional && (verdict = route_provisional(&r)) != GF_ADMIT_GO)
         return verdict;
     if (command->traits & GF_PUBLISHES)
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
-    else if (!conn->session.is_circuit && !conn->session.is_provisional && !has_reads(conn))
+    else if (!conn->session.is_circuit && !conn->session.is_provisional && !has_splits(conn))
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
     if ((command->flags & GF_HOME) &&
         (gf_announcement_admit(conn, command) != GF_ADMIT_GO ||

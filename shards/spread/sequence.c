@@ -127,7 +127,6 @@ static int64_t split_as(const struct sequence *s, const char *name, struct gf_by
     struct gf_call call = *s->call;
     struct gf_chain chain = {0};
     struct gf_buf reply = {0};
-    struct gf_keys keys;
     int64_t number;
 
     words[0] = gf_bytes_of(name);
@@ -136,9 +135,7 @@ static int64_t split_as(const struct sequence *s, const char *name, struct gf_by
     call.words_count = count;
     call.reply = &chain;
     call.budget = GF_BUDGET_CLIENT;
-    gf_keys_init(&keys, call.command, words, count);
-    gf_calls_split(s->c, &call, &keys);
-    gf_keys_deinit(&keys);
+    gf_calls_split(s->c, &call, 1);
     gf_buf_take_chain(&reply, &chain);
     if (gf_resp_is(gf_buf_bytes(&reply), '-'))
         (void)gf_coordinator_fail(s->c, GF_TXN_NO_MEMORY);

@@ -29,6 +29,7 @@
 #include "shards/spread/testimony.h"
 #include "shards/spread/watches.h"
 #include "shards/spread/wishes.h"
+#include "shards/spread/writes.h"
 #include "shards/worker.h"
 
 #define TICKS_PER_TIMEOUT 5u
@@ -170,6 +171,7 @@ void gf_spread_start(struct gf_worker *worker)
     worker->spread = spread;
     worker->scripts->over_nodes = &over_nodes_hooks;
     gf_reads_start(worker);
+    gf_writes_start(worker);
     gf_events_start(worker);
     gf_listeners_start_passing(worker);
     gf_nodes_start(worker, renewed);
@@ -203,6 +205,7 @@ void gf_spread_stop(struct gf_worker *worker)
         return;
     gf_nodes_stop(worker);
     gf_reads_stop(worker);
+    gf_writes_stop(worker);
     gf_doubt_forget(worker, UINT64_MAX);
     gf_free(GF_MEMORY_OTHER, worker->spread);
     worker->spread = NULL;

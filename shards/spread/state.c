@@ -34,7 +34,7 @@ void gf_remote_tidy(struct gf_remote *remote)
 {
     if (!gf_list_empty(&remote->legs) || remote->blocked || !gf_list_empty(&remote->watches) ||
         !gf_list_empty(&remote->listeners) || remote->participant || remote->committed != 0 ||
-        remote->bounced != 0 || remote->has_searched || remote->reads)
+        remote->bounced != 0 || remote->has_searched || remote->reads || remote->writes)
         return;
     if (remote->conn)
         remote->conn->remote = NULL;

@@ -32,7 +32,8 @@ struct gf_spread {
     enum gf_announcement announcement;
     bool may_have_skipped; /* it has sent messages without a lease, so perhaps by an old map */
     struct gf_timer tick;
-    struct gf_reads *reads; /* of reads.c; owned */
+    struct gf_reads *reads;   /* of reads.c; owned */
+    struct gf_writes *writes; /* of writes.c; owned */
     struct gf_read_locks read_locks;
 };
 
@@ -50,12 +51,13 @@ struct gf_remote {
     uint64_t looked_ns;     /* when it was last asked whether it is clogged ... */
     uint64_t bytes_out;     /* ... and what its client had got by then */
 
-    struct gf_conn_reads *reads; /* reads.c; or NULL */
-    struct gf_blocked *blocked;  /* blocked.c; or NULL */
-    struct gf_list watches;      /* watches.c */
-    struct gf_list listeners;    /* listeners.c */
-    uint64_t listened_version;   /* of the map whose nodes all have one of them; or 0 */
-    bool has_searched;           /* for the scripts of its next request (script_search.c) */
+    struct gf_conn_reads *reads;   /* reads.c; or NULL */
+    struct gf_conn_writes *writes; /* writes.c; or NULL */
+    struct gf_blocked *blocked;    /* blocked.c; or NULL */
+    struct gf_list watches;        /* watches.c */
+    struct gf_list listeners;      /* listeners.c */
+    uint64_t listened_version;     /* of the map whose nodes all have one of them; or 0 */
+    bool has_searched;             /* for the scripts of its next request (script_search.c) */
 
     /* Of a circuit's connection. */
     struct gf_node_participant *participant; /* or NULL */

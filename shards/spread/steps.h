@@ -41,6 +41,7 @@ enum gf_lock_mode {
     GF_LOCK_ALL,   /* all keys of the node, which must have that version of the map */
     GF_LOCK_TOKEN, /* the node's token (scripts/README.md) */
     GF_LOCK_STAY,  /* no key, with the checks of ALL; no partition leaves a participant's node */
+    GF_LOCK_EACH,  /* those that are free; it answers a string with 0 or 1 for each; version 3 */
 };
 
 enum gf_step_flag {

@@ -81,6 +81,10 @@ sim_test(sim_spread_anew  1..3     1..1     --episode lose-founders)
 gf_add_test(sim_spread_anew_more BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 4..25 --episode lose-founders)
 sim_test(sim_spread_mget  1..10    1..1     --episode reads)
+sim_test(sim_spread_mset  1..6     1..1     --episode groups)
+sim_test(sim_spread_mset_lost 1..6 1..1     --episode lost-groups)
+gf_add_test(sim_spread_copies_mset BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..4 --episode lost-groups --copies)
 sim_test(sim_spread_late  1..4     1..1     --episode stragglers)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim

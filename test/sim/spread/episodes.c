@@ -304,11 +304,11 @@ static void participant_harm(struct sim_member *member)
 }
 
 /* Participants lose their coordinators around the commit. Some cannot ask the others either. */
-static void cast_doubt(struct sim_cluster *cluster)
+static void doubts_cast(struct sim_cluster *cluster, uint32_t count)
 {
     struct sim_world *world = cluster->world;
 
-    for (uint32_t left = 3 * STRIKES_MAX; left > 0; left--) {
+    for (uint32_t left = count; left > 0; left--) {
         bool commits = sim_one_in(world, 2);
         bool isolates = commits && sim_one_in(world, 3);
 
@@ -326,6 +326,37 @@ static void cast_doubt(struct sim_cluster *cluster)
         sim_cluster_run(cluster, isolates ? 3 * cluster->timeout_ns : cluster->timeout_ns / 5);
         sim_faults_heal_network(cluster);
     }
+}
+
+static void cast_doubt(struct sim_cluster *cluster)
+{
+    doubts_cast(cluster, 3 * STRIKES_MAX);
+}
+
+/* The workers go to two nodes, so that their writes share transactions. */
+static void huddle(struct sim_cluster *cluster)
+{
+    struct sim_member *members[2];
+
+    sim_course_quiet(cluster);
+    for (int i = 0; i < 2; i++)
+        members[i] = sim_course_draw(cluster);
+    for (int id = SIM_FIRST_WORKER; id < SIM_CACHE_USERS; id++)
+        sim_cache_user_connect(&sim_course.users.all[id], members[id % 2]);
+    sim_course.users.are_paused = false;
+}
+
+static void plan_with_groups(struct sim_cluster *cluster)
+{
+    huddle(cluster);
+    contend(cluster);
+    plan(cluster);
+}
+
+static void doubt_groups(struct sim_cluster *cluster)
+{
+    huddle(cluster);
+    doubts_cast(cluster, 4); /* more unknown writes make the search for an order too long */
 }
 
 /* FLUSHALL meets long queues of commands that have often begun again, and have become patient. */
@@ -498,6 +529,12 @@ static bool is_split_read_or_set(const struct sim_verb *verb)
            strncmp(verb->text, "SET", 3) == 0;
 }
 
+static bool is_split(const struct sim_verb *verb)
+{
+    return strncmp(verb->text, "MSET ", 5) == 0 || strcmp(verb->text, "DEL $a $b") == 0 ||
+           strncmp(verb->text, "MGET", 4) == 0;
+}
+
 static bool is_script(const struct sim_verb *verb)
 {
     return strstr(verb->text, "DECRBY'");
@@ -592,6 +629,8 @@ static const struct episode extras[] = {
     {.name = "update", .play = sim_trial_update},
     {.name = "turns", .play = plan, .focus = is_script, .is_planned = true},
     {.name = "reads", .play = plan_with_reads, .focus = is_split_read_or_set, .is_planned = true},
+    {.name = "groups", .play = plan_with_groups, .focus = is_split, .is_planned = true},
+    {.name = "lost-groups", .play = doubt_groups, .focus = is_split},
     {.name = "stragglers", .play = sim_trial_stragglers},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
