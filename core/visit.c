@@ -171,12 +171,13 @@ bool gf_visit_begin(struct gf_core *core, struct gf_core *peer)
 
     if (core->visits->visitor || pthread_mutex_trylock(&visits->lock) != 0)
         return false;
+    atomic_store_explicit(&peer->visits_count, atomic_load(&peer->visits_count) + 1,
+                          memory_order_relaxed);
     if (!atomic_load(&visits->is_open)) {
         pthread_mutex_unlock(&visits->lock);
         return false;
     }
     core->has_visited = true;
-    peer->visits_count++;
     visits->visitor = core;
     peer->driver->ops = &visits->noting;
     return true;

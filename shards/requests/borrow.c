@@ -25,10 +25,19 @@ struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id)
 {
     struct gf_borrowing *borrowing = &worker->borrowing;
 
-    if (!borrowing->at_hand[id] && gf_core_take(worker->core, worker->core->peers[id])) {
-        borrowing->at_hand[id] = &worker->server->workers[id];
-        borrowing->taken[borrowing->taken_count++] = id;
+    if (borrowing->at_hand[id])
+        return borrowing->at_hand[id];
+    if (!gf_core_take(worker->core, worker->core->peers[id])) {
+        borrowing->awake_core = id;
+        return NULL;
     }
+    if (id == borrowing->awake_core) {
+        borrowing->awake_since_ns = 0;
+        if (borrowing->rests_for_core)
+            borrowing->rest_until_ns = 0;
+    }
+    borrowing->at_hand[id] = &worker->server->workers[id];
+    borrowing->taken[borrowing->taken_count++] = id;
     return borrowing->at_hand[id];
 }
 
@@ -175,21 +184,24 @@ static void loan_end(const struct gf_borrow *borrow, struct gf_worker *owner, in
 }
 
 /* This core's own commands with locks keep the other cores awake, and end by themselves. */
-static bool may_wait(struct gf_conn *conn)
+bool gf_borrow_may_wait(struct gf_conn *conn)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_borrowing *borrowing = &worker->borrowing;
-    uint64_t now_ns = gf_core_clock_ns(worker->core);
+    uint64_t now_ns;
 
     if (!gf_borrow_is_usual(worker))
         return false;
+    now_ns = gf_core_clock_ns(worker->core);
     if (conn->borrow_since_ns == 0)
         conn->borrow_since_ns = now_ns;
     if (worker->multis_live > 0 || borrowing->awake_since_ns == 0)
         borrowing->awake_since_ns = now_ns;
     if (now_ns - borrowing->awake_since_ns < AWAKE_NS && now_ns - conn->borrow_since_ns < DRAIN_NS)
         return true;
+    borrowing->rests_for_core = now_ns - conn->borrow_since_ns < DRAIN_NS;
     borrowing->awake_since_ns = 0;
+    conn->borrow_since_ns = 0;
     borrowing->rest_until_ns = now_ns + REST_NS;
     return false;
 }
@@ -218,7 +230,7 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
             result = GF_BORROW_DONE;
         } else {
             gf_borrow_give_back(worker);
-            if (may_wait(conn))
+            if (gf_borrow_may_wait(conn))
                 return GF_BORROW_LATER;
         }
     }

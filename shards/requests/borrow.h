@@ -7,8 +7,8 @@
  * and no message, and is atomic.
  *
  * While the connections are gathered (balance.h), the other cores are awake only for moments, and
- * a write over several cores waits for that to pass. If it took locks instead, the next command would meet those
- * and take locks too, and so on for as long as the load lasts.
+ * a command waits for that to pass. If it took locks or joined a batch instead, it would keep them
+ * awake for the next command, and so on for as long as the load lasts.
  *
  * Where an answer or a lock must wait for a disk, the command takes the way of multi.h.
  */
@@ -27,8 +27,10 @@ struct gf_worker;
 
 /* Of one core. */
 struct gf_borrowing {
-    uint64_t awake_since_ns; /* since when it has found other cores awake; or 0 */
-    uint64_t rest_until_ns;  /* until then, no command waits for them to sleep */
+    uint16_t awake_core;     /* the last one that could not be taken */
+    uint64_t awake_since_ns; /* since when commands have waited for it; or 0 */
+    uint64_t rest_until_ns;  /* until then, no command waits ... */
+    bool rests_for_core;     /* ... or until that core sleeps again */
     uint32_t taken_count;
     uint16_t taken[GF_CORES_MAX];
     struct gf_worker *at_hand[GF_CORES_MAX]; /* by core: this one, and those taken; or NULL */
@@ -63,6 +65,9 @@ void gf_borrow_give_back(struct gf_worker *worker);
 
 /* gf_borrow_is_usual - the other cores sleep, or are expected to in a moment. */
 bool gf_borrow_is_usual(const struct gf_worker *worker);
+
+/* gf_borrow_may_wait - a core could not be taken. Returns whether to try again in the next turn. */
+bool gf_borrow_may_wait(struct gf_conn *conn);
 
 /* gf_borrow_begin - with DONE, the plan's partitions are here until gf_borrow_end. Otherwise
  * nothing has happened.

@@ -412,16 +412,34 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
     execute(conn, conn->worker, ahead, words);
 }
 
+static inline int64_t buffers_size(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_BUFFERS],
+                                memory_order_relaxed);
+}
+
+/* The reply's chunks are booked at the home core, which will free them. */
+static __attribute__((noinline)) void reply_rebook(struct gf_worker *home, int64_t size)
+{
+    gf_memory_add(GF_MEMORY_BUFFERS, -size);
+    gf_core_enter(home->core);
+    gf_memory_add(GF_MEMORY_BUFFERS, size);
+}
+
 /* It does the same for both kinds of owner: a branch would be mispredicted half of the time. */
 void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
                    const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
+    const struct gf_chunk *last = conn->out.last;
+    int64_t buffers_before = buffers_size(owner);
 
     GF_VERIFY(conn->requests_count == 0);
     worker->counters.commands_local += owner == worker;
     worker->counters.commands_remote += owner != worker;
     gf_core_enter(owner->core);
     execute(conn, owner, ahead, words);
+    if (GF_UNLIKELY(conn->out.last != last))
+        reply_rebook(worker, buffers_size(owner) - buffers_before);
     gf_core_enter(worker->core);
 }

@@ -56,11 +56,9 @@ static void plan_add(struct gf_plan *plan, uint32_t partition)
     uint16_t core = plan->worker->server->router.owners[partition];
 
     plan->partitions[plan->partitions_count++] = (uint16_t)partition;
-    if (!plan->cores[core]) {
-        plan->cores[core] = 1;
-        plan->cores_count++;
-        plan->core = core;
-    }
+    plan->cores_count += !plan->cores[core]; /* a branch would be mispredicted */
+    plan->cores[core] = 1;
+    plan->core = core;
 }
 
 void gf_plan_add_once(struct gf_plan *plan, uint16_t partition, uint8_t *seen)
