@@ -63,6 +63,8 @@ enum gf_more_flag {
     /* A module that is loaded later may bring a command of this name, which then takes its place.
      * Built-in commands with a dot in their name have this flag without saying so. */
     GF_REPLACEABLE = 1u << 0,
+    /* Clients hand work to others with it, as with LPUSH: it waits for its pipeline's writes. */
+    GF_HANDS_OVER = 1u << 1,
 };
 
 /* How the answers of a command's parts become one, when its keys live on several cores. A part is

@@ -325,6 +325,7 @@ gf_library(shards
   requests/multi_part.c
   requests/multi_route.c
   requests/multi_start.c
+  requests/order.c
   requests/partition_task.c
   requests/pipeline.c
   requests/plan.c

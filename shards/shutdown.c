@@ -80,7 +80,8 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
         link = gf_list_next(&worker->conns, link);
-        gf_conn_close(conn, after_reply);
+        if (!after_reply || !conn->order.waves) /* or its pipeline would have holes */
+            gf_conn_close(conn, after_reply);
     }
 }
 

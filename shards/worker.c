@@ -36,6 +36,7 @@
 #include "shards/requests/batching.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
+#include "shards/requests/order.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
@@ -147,7 +148,7 @@ static void (*const conn_leave[])(struct gf_conn *conn) = {
 
 static size_t conn_queued_size(const struct gf_conn *conn)
 {
-    return gf_transaction_queued_size(conn) + gf_http_client_held_size(conn);
+    return gf_transaction_queued_size(conn) + gf_http_client_held_size(conn) + gf_waves_size(conn);
 }
 
 static const struct gf_conn_hooks conn_hooks = {

@@ -191,6 +191,7 @@ static const struct gf_history pop_history[] = {
 static const struct gf_command commands[] = {
     {
         .name = "LPUSH", .run = lpush, .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .history = push_history, .history_count = GF_COUNT(push_history),
@@ -202,6 +203,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "RPUSH", .run = rpush, .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .history = push_history, .history_count = GF_COUNT(push_history),
@@ -213,6 +215,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "LPUSHX", .run = lpushx, .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .history = pushx_history, .history_count = GF_COUNT(pushx_history),
@@ -224,6 +227,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "RPUSHX", .run = rpushx, .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .history = pushx_history, .history_count = GF_COUNT(pushx_history),

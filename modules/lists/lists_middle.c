@@ -199,6 +199,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "LINSERT", .run = linsert, .flags = GF_WRITE | GF_GROWS | GF_SLICED, .arity = 5,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .since = "2.2.0", .group = "list",

@@ -206,6 +206,7 @@ static const struct gf_key_spec move_keys[] = {
 static const struct gf_command commands[] = {
     {
         .name = "LMOVE", .run = lmove, .flags = GF_WRITE | GF_GROWS, .arity = 5,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .since = "6.2.0", .group = "list",
@@ -218,6 +219,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "RPOPLPUSH", .run = rpoplpush, .flags = GF_WRITE | GF_GROWS, .arity = 3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .deprecated_since = "6.2.0",
@@ -231,6 +233,7 @@ static const struct gf_command commands[] = {
     {
         .name = "BLMOVE", .run = blmove,
         .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = 6,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .since = "6.2.0", .group = "list",
@@ -245,6 +248,7 @@ static const struct gf_command commands[] = {
     {
         .name = "BRPOPLPUSH", .run = brpoplpush,
         .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = 4,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .deprecated_since = "6.2.0",

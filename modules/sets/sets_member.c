@@ -270,6 +270,7 @@ static const struct gf_key_spec smove_keys[] = {
 static const struct gf_command commands[] = {
     {
         .name = "SADD", .run = sadd, .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -3,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1, .element = 2,
         .key_flags = GF_KEY_RW | GF_KEY_INSERT,
         .history = several_members, .history_count = GF_COUNT(several_members),
@@ -318,6 +319,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SMOVE", .run = smove, .flags = GF_WRITE | GF_FAST, .arity = 4,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = smove_keys, .key_specs_count = GF_COUNT(smove_keys),
         .since = "1.0.0", .group = "set", .complexity = "O(1)",

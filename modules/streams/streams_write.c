@@ -366,6 +366,7 @@ static const struct gf_command commands[] = {
     {
         .name = "XADD", .run = xadd,
         .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_SLICED, .arity = -5,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
         .tips = "nondeterministic_output",
         .history = xadd_history, .history_count = GF_COUNT(xadd_history),

@@ -235,6 +235,7 @@ static const struct gf_command commands[] = {
     {
         .name = "ZADD", .run = zadd,
         .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = -4,
+        .more_flags = GF_HANDS_OVER,
         .key_first = 1, .key_last = 1, .key_step = 1, .element = 3,
         .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
         .history = zadd_history, .history_count = GF_COUNT(zadd_history),

@@ -34,13 +34,13 @@
 #include "protocol/parser.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/conn_hooks.h"
+#include "shards/clients/conn_order.h"
 #include "shards/clients/conn_session.h"
 #include "shards/log/durable.h"
 #include "shards/map/attention.h"
 
 struct gf_core;
 struct gf_multi;
-struct gf_request;
 struct gf_transaction;
 struct gf_subscriber;
 struct gf_tracking;
@@ -108,6 +108,7 @@ struct gf_conn {
     struct gf_settle settle; /* `leaving` waits for the disk, before it is sent        */
     uint64_t out_since_ns;   /* since when the output is over its soft limit; 0 = not */
     struct gf_list requests; /* gf_request.link, in order                            */
+    struct gf_conn_order order;
     uint32_t requests_count;
     uint32_t batched_count;             /* keys of its commands in batches (batching.h) */
     uint64_t batches_from;              /* session.commands, before which none joins a batch */
@@ -148,8 +149,7 @@ struct gf_conn {
     struct gf_link gate_link;     /* it is held for another node */
 };
 
-/* gf_conn_open - a new client on this core. Takes the handle. gf_conn_open_on - with another
- * driver. */
+/* gf_conn_open - a new client on this core. Takes the handle. */
 struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle,
                              const struct gf_session *session);
 struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driver, int handle,

@@ -59,7 +59,7 @@ static bool loses_answers(const struct gf_conn *conn)
     uint32_t waiting = conn->blocked ? 1 : 0;
 
     return gf_conn_output_size(conn) > 0 || conn->requests_count > waiting || conn->pins > 0 ||
-           conn->in.size > 0;
+           conn->in.size > 0 || conn->order.waves;
 }
 
 void gf_conn_close(struct gf_conn *conn, bool after_reply)

@@ -27,7 +27,8 @@ uint8_t gf_client_state(const struct gf_conn *conn)
 /* The other end only needs to know when all are answered, so the count may lag until then. */
 static uint64_t answered(const struct gf_conn *conn)
 {
-    bool is_busy = conn->held || conn->requests_count > 0 || !gf_conn_is_open(conn);
+    bool is_busy =
+        conn->held || conn->requests_count > 0 || conn->order.waves || !gf_conn_is_open(conn);
 
     return is_busy ? conn->session.tunnel.answered : conn->session.commands;
 }

@@ -64,7 +64,7 @@ static void cut_off_if_waiting(struct gf_conn *conn)
     if (conn->session.on_sentinel_port && conn->pins == 0 && conn->position == 0)
         return; /* its output does not speak of data */
     if (is_bound(conn) || gf_upstream_local_requests(conn) > 0 || conn->pins > 0 ||
-        !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link))
+        conn->order.waves || !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link))
         gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "this node no longer leads");
     conn->position = 0;
 }

@@ -281,7 +281,7 @@ void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_
     struct gf_worker *worker = conn->worker;
     struct gf_monitors *monitors = worker->monitors;
 
-    if (is_shown_already(conn))
+    if (is_shown_already(conn) || conn->order.waves) /* those began before the monitor came */
         return;
     if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
         line_write(&monitors->line, conn, words, words_count);

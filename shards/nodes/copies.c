@@ -117,8 +117,8 @@ static bool is_involved(const struct gf_conn *conn)
 {
     if (conn->session.is_circuit)
         return !gf_registrar_has_caller(conn);
-    return conn->requests_count > 0 || conn->pins > 0 || !gf_chain_empty(&conn->out) ||
-           !gf_link_is_free(&conn->settle.link) || conn->blocked ||
+    return conn->requests_count > 0 || conn->pins > 0 || conn->order.waves ||
+           !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link) || conn->blocked ||
            !gf_list_empty(&conn->watches) || conn->tracking || conn->session.monitor;
 }
 

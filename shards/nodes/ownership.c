@@ -189,8 +189,9 @@ static bool clients_dismiss(struct gf_worker *worker)
         next = gf_list_next(&worker->conns, link);
         if (conn->session.is_circuit)
             continue;
-        is_done &= conn->requests_count == 0;
-        gf_conn_close(conn, true);
+        is_done &= conn->requests_count == 0 && !conn->order.waves;
+        if (!conn->order.waves)
+            gf_conn_close(conn, true);
     }
     return is_done;
 }

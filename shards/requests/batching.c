@@ -5,6 +5,7 @@
 #include "modules/registry.h"
 #include "shards/requests/batch_set.h"
 #include "shards/requests/handover.h"
+#include "shards/requests/order.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -230,9 +231,8 @@ static inline bool may_join(const struct gf_conn *conn, const struct gf_ahead *a
             gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first]));
 }
 
-/* How many of the first commands have one key, and may join. */
-static uint32_t one_keys_count(const struct gf_conn *conn, const struct gf_ahead *ahead,
-                               uint32_t count)
+/* Returns how many of the first commands have one key, and are to join. */
+static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
     const struct gf_worker *worker = conn->worker;
     uint32_t found = 0;
@@ -240,7 +240,8 @@ static uint32_t one_keys_count(const struct gf_conn *conn, const struct gf_ahead
     for (; found < count; found++, ahead++) {
         if (!ahead->located || !may_join(conn, ahead) || ahead->parsed.size > GF_REQUEST_LARGE ||
             gf_command_is_strict(ahead->command) ||
-            !has_room_at(worker, worker->homes[ahead->partition]))
+            !has_room_at(worker, worker->homes[ahead->partition]) ||
+            ((ahead->command->flags & GF_WRITE) && !gf_order_join(conn, ahead)))
             break;
     }
     return found;
@@ -378,7 +379,8 @@ static bool split_read_add(struct gf_conn *conn, const struct gf_ahead *ahead)
 /* A reply would overtake the keyspace events of its command. */
 bool gf_batching_may_begin(const struct gf_conn *conn)
 {
-    return conn->worker->batching && conn->requests_count == 0 && !conn->session.imports &&
+    return conn->worker->batching && conn->requests_count == 0 && !conn->order.waves &&
+           !conn->session.imports &&
            !((conn->worker->attention | conn->attention) & ~(uint32_t)GF_ATTENTION_USER) &&
            !conn->worker->audience.wants_events;
 }
@@ -386,11 +388,11 @@ bool gf_batching_may_begin(const struct gf_conn *conn)
 /* How many more keys the connection may have under way. */
 static uint32_t window_of(const struct gf_conn *conn)
 {
-    uint32_t used = conn->batched_count + conn->requests_count;
+    const struct gf_worker *worker = conn->worker;
+    uint32_t most = worker->settings.pipeline_order == GF_PIPELINE_STRICT ? 1 : conn->requests_max;
+    uint32_t used = conn->batched_count + conn->requests_count - (conn->batched_count > 0);
 
-    return used < conn->requests_max && !conn->worker->audience.wants_events
-               ? conn->requests_max - used
-               : 0;
+    return used < most && !worker->audience.wants_events ? most - used : 0;
 }
 
 /* The connection's next command cannot join. */
@@ -412,7 +414,7 @@ uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
     if (conn->batched_count == 0 && !gf_batching_may_begin(conn))
         return 0;
     if (!batching->span.holds && conn->session.commands >= conn->batches_from)
-        joined = one_keys_count(conn, ahead, count < window ? count : window);
+        joined = one_keys_admit(conn, ahead, count < window ? count : window);
     if (joined > 0)
         one_keys_add(conn, ahead, joined);
     while (joined < count && window_of(conn) > 0 && split_read_add(conn, &ahead[joined]))

@@ -24,6 +24,7 @@
 #include "shards/requests/execute.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
+#include "shards/requests/order.h"
 #include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
 #include "shards/requests/route.h"
@@ -32,14 +33,15 @@
 #include "shards/worker.h"
 
 #define TURN_NS 5000000u /* then a costly pipeline goes on in the next turn */
-#define COSTLY_NS                                                                                  \
-    200000u /* of GF_CONN_AHEAD commands; quicker ones are not worth a copy of the rest */
+/* Of GF_CONN_AHEAD commands. Quicker ones are not worth a copy of the rest. */
+#define COSTLY_NS 200000u
 
 /* How the commands that were parsed together get to their keys. */
 enum way {
     WAY_EACH,    /* here if they can; otherwise by gf_route */
     WAY_AT_HAND, /* as their owners, all of which are taken */
     WAY_BATCH,
+    WAY_LATER, /* an owner is awake for a moment, and the pipeline is too deep to mind */
 };
 
 /* DEL, EXISTS or MGET of one key. */
@@ -49,7 +51,7 @@ static bool names_one_key(const struct gf_command *command, uint32_t words_count
            !command->find_keys && !(command->flags & (GF_BLOCKING | GF_SLICED));
 }
 
-/* Finds partition and hash of the only key, if the command has exactly one. */
+/* Finds partition and hash of the only key, if the command has exactly one. Else the hash is 0. */
 static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead *ahead,
                                 const struct gf_bytes *words)
 {
@@ -59,13 +61,16 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
 
     ahead->here = false;
     ahead->located = false;
+    ahead->key_hash = 0;
     if (GF_UNLIKELY(!command || (uint32_t)command->key_first >= ahead->parsed.words_count))
         return;
     if (GF_UNLIKELY(!gf_command_has_one_key(command)) &&
-        (worker->peers || !names_one_key(command, ahead->parsed.words_count)))
+        !names_one_key(command, ahead->parsed.words_count))
         return;
     key = words[command->key_first];
     ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
+    if (GF_UNLIKELY(worker->peers != NULL) && !gf_command_has_one_key(command))
+        return;
     ahead->partition = gf_router_partition(&server->router, key);
     ahead->here = worker->homes[ahead->partition] == worker->core->id;
     ahead->located = true;
@@ -157,11 +162,13 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
             if (gf_balance_is_gathered(&worker->balance))
                 owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
             if (!owner)
-                return WAY_BATCH;
+                return count == GF_CONN_AHEAD && gf_borrow_may_wait(conn) ? WAY_LATER : WAY_BATCH;
             conn->has_hopped = true;
         }
         ahead->keyspace = gf_prefetch_keyspace(owner, ahead->partition, conn->session.db);
     }
+    if (count > 0 && worker->ahead[0].located) /* any other may wait again */
+        conn->borrow_since_ns = 0;
     return worker->borrowing.taken_count > 0 ? WAY_AT_HAND : WAY_EACH;
 }
 
@@ -171,7 +178,7 @@ static inline enum way ahead_prepare(struct gf_conn *conn, uint32_t count)
     struct gf_worker *worker = conn->worker;
     enum way way = worker->batching ? way_choose(conn, count) : WAY_EACH;
 
-    if (way == WAY_BATCH || count < 2)
+    if (way >= WAY_BATCH || count < 2)
         return way;
     for (struct gf_ahead *ahead = worker->ahead; way == WAY_EACH && ahead < worker->ahead + count;
          ahead++)
@@ -235,37 +242,57 @@ static inline void depart(struct gf_conn *conn)
         gf_multi_depart(conn);
     if (conn->worker->batching)
         gf_batching_close(conn);
+    if (GF_UNLIKELY(conn->order.waves != NULL))
+        gf_waves_close(conn);
+}
+
+static inline bool is_under_way(const struct gf_conn *conn)
+{
+    return conn->requests_count > 0 || conn->order.waves;
 }
 
 /* Runs the batch. Returns how many ran; fewer than `count` when the connection was held, closed, or
  * one could not start. */
-static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
+static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
     enum way way = ahead_prepare(conn, count);
     uint32_t i;
 
+    if (way == WAY_LATER)
+        return 0;
     for (i = 0; i < count; i++) {
-        const struct gf_ahead *ahead = &worker->ahead[i];
+        struct gf_ahead *ahead = &worker->ahead[i];
+        const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
-        if (conn->batched_count > 0)
-            return i + gf_batching_add(conn, ahead, count - i);
-        if (GF_UNLIKELY(conn->gathered != NULL)) {
-            if (gf_multi_gather(conn, ahead, &worker->words.items[ahead->parsed.words_first]))
+        if (GF_UNLIKELY(is_under_way(conn))) {
+            enum gf_order_verdict verdict;
+
+            if (conn->batched_count > 0)
+                return i + gf_batching_add(conn, ahead, count - i);
+            if (conn->gathered) {
+                if (gf_multi_gather(conn, ahead, words))
+                    continue;
+                gf_multi_depart(conn);
+                break;
+            }
+            if (conn->requests_count >= conn->requests_max) {
+                conn->full = true;
+                gf_conn_hold(conn);
+                break;
+            }
+            verdict = gf_order_admit(conn, ahead, data);
+            if (verdict == GF_ORDER_DEFERRED)
                 continue;
-            gf_multi_depart(conn);
-            break;
+            if (verdict == GF_ORDER_LATER)
+                break;
         }
-        if (GF_UNLIKELY(conn->requests_count >= conn->requests_max)) {
-            conn->full = true;
-            gf_conn_hold(conn);
+        if (GF_UNLIKELY(!run_one(conn, ahead, words, way)))
             break;
-        }
-        if (GF_UNLIKELY(
-                !run_one(conn, ahead, &worker->words.items[ahead->parsed.words_first], way)))
-            break;
+        if (GF_UNLIKELY(is_under_way(conn)))
+            gf_order_started(conn, ahead);
     }
     return i;
 }
@@ -370,7 +397,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         size_t parsed_size;
 
         result = parse_ahead(conn, data + used, size - used, &count, &parsed_size);
-        ran = run_ahead(conn, count);
+        ran = run_ahead(conn, data + used, count);
         report_if_slow(conn, ran, gf_timing_batch(worker));
         if (GF_UNLIKELY(gf_slow_event_is_large(parsed_size,
                                                worker->settings.commandlog_request_larger_than)))
@@ -394,7 +421,8 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
             resume_later(conn);
             break;
         }
-        if (result == GF_PARSE_ERROR && conn->state == GF_CONN_OPEN && !conn->held)
+        if (result == GF_PARSE_ERROR && conn->state == GF_CONN_OPEN && !conn->held &&
+            !conn->order.waves)
             protocol_error(conn);
     }
     depart(conn);

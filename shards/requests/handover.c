@@ -21,7 +21,7 @@ static bool conn_must_stay(const struct gf_conn *conn)
 static bool conn_is_quiet(const struct gf_conn *conn)
 {
     return conn->state == GF_CONN_OPEN && !conn->held && conn->requests_count == 0 &&
-           !conn->sending && !gf_conn_has_output(conn) && conn->pins == 0;
+           !conn->sending && !gf_conn_has_output(conn) && conn->pins == 0 && !conn->order.waves;
 }
 
 static bool may_move(const struct gf_conn *conn)

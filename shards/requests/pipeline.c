@@ -5,6 +5,7 @@
 #include "shards/clients/conn.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/handover.h"
+#include "shards/requests/order.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
 #include "shards/worker.h"
@@ -25,9 +26,11 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
             break;
         gf_list_remove(link);
         conn->requests_count--;
-        gf_request_move_reply(first, &conn->out);
+        if (GF_LIKELY(!conn->order.waves) || !gf_waves_keep(conn, first))
+            gf_request_move_reply(first, &conn->out);
         gf_request_release(conn->worker, first);
     }
+    conn->order.is_awaited &= conn->requests_count > 0;
     gf_conn_flush_later(conn);
     if (conn->full && conn->requests_count <= conn->requests_max / 2) {
         conn->full = false;
@@ -68,6 +71,8 @@ void gf_pipeline_leave(struct gf_conn *conn)
     }
     conn->requests_count = 0;
     conn->batched_count = 0;
+    if (conn->order.waves)
+        gf_waves_destroy(conn);
 }
 
 void gf_pipeline_check(const struct gf_conn *conn)

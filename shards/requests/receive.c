@@ -10,6 +10,7 @@
 #include "shards/clients/envelope.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/handover.h"
+#include "shards/requests/order.h"
 #include "shards/worker.h"
 
 #define AHEAD_FACTOR 8        /* a buffer is made for so many times the bytes that have arrived */
@@ -20,6 +21,8 @@ static void conn_process_in(struct gf_conn *conn)
 {
     size_t used;
 
+    if (GF_UNLIKELY(conn->order.waves != NULL))
+        gf_waves_turn(conn);
     if (conn->held || conn->moving || conn->state != GF_CONN_OPEN || conn->in.size == 0)
         return;
     used = gf_dispatch(conn, conn->in.data, conn->in.size);
@@ -84,7 +87,7 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
 {
     size_t used = 0;
 
-    if (conn->in.size == 0 && !conn->held && !conn->moving)
+    if (conn->in.size == 0 && !conn->held && !conn->moving && !conn->order.waves)
         used = gf_dispatch(conn, data, size);
     if (used < size && conn->state == GF_CONN_OPEN) {
         struct gf_bytes rest = {.data = data + used, .size = size - used};
@@ -132,7 +135,7 @@ static void conn_end(struct gf_conn *conn)
 
 void gf_receive_broken(struct gf_conn *conn)
 {
-    bool has_more_to_run = conn->in.size > 0 || conn->upstream;
+    bool has_more_to_run = conn->in.size > 0 || conn->order.waves || conn->upstream;
 
     conn->broken = true;
     /* The other end of a tunnel has given up its requests, and its client may have retried them. */

@@ -11,6 +11,7 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, port),
     offsetof(struct gf_settings, bind),
     offsetof(struct gf_settings, loglevel),
+    offsetof(struct gf_settings, pipeline_order),
     offsetof(struct gf_settings, export_rdb_version),
     offsetof(struct gf_settings, export_databases),
     offsetof(struct gf_settings, export_skip_trees),

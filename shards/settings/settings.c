@@ -59,6 +59,13 @@ static const struct gf_option_value gf_leaders_values[] = {
     {.name = NULL},
 };
 
+static const struct gf_option_value gf_pipeline_order_values[] = {
+    {.name = "keys", .value = GF_PIPELINE_KEYS},
+    {.name = "pushes", .value = GF_PIPELINE_PUSHES},
+    {.name = "strict", .value = GF_PIPELINE_STRICT},
+    {.name = NULL},
+};
+
 static const struct gf_option_value gf_tls_auth_values[] = {
     {.name = "no", .value = GF_TLS_AUTH_NO},
     {.name = "yes", .value = GF_TLS_AUTH_YES},

@@ -38,6 +38,7 @@ enum gf_append {
 enum gf_io_driver { GF_IO_AUTO, GF_DRIVERS(GF_DRIVER_ID) };
 #undef GF_DRIVER_ID
 enum gf_leaders { GF_LEADERS_ONE, GF_LEADERS_SPREAD };
+enum gf_pipeline_order { GF_PIPELINE_KEYS, GF_PIPELINE_PUSHES, GF_PIPELINE_STRICT };
 enum gf_encryption { GF_ENCRYPTION_NO, GF_ENCRYPTION_YES, GF_ENCRYPTION_OPTIONAL };
 enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
 enum gf_certificate_user {

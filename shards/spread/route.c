@@ -336,7 +336,7 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     if (conn->session.is_circuit && gf_served_bounced(conn) != 0 &&
         !(command->traits & GF_BEGINS_TRANSACTION))
         return bounce(&r, gf_served_bounced(conn));
-    if (conn->worker->directory->dismisses && !conn->session.is_circuit)
+    if (conn->worker->directory->dismisses && !conn->session.is_circuit && !conn->order.waves)
         return gf_spread_hold(conn);
     if (conn->requests_count > 0 &&
         (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words) ||

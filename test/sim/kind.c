@@ -24,6 +24,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"slices", &kind->slices},
                  {"scripts", &kind->scripts},
                  {"waits", &kind->waits},
+                 {"pushes", &kind->pushes},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -119,6 +120,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         tls_settle(&world->climate);
     if (kind->users)
         users_settle(kind, settings);
+    if (kind->pushes) /* no job may be refused or evicted */
+        kind->evicts = kind->evicts_all = kind->monitors = false;
     kind->rewrites = kind->rewrites || kind->pieces;
     kind->crashes = kind->crashes || kind->rewrites;
     kind->slices = kind->slices || kind->rewrites; /* a few keys a turn: much happens in between */
@@ -164,16 +167,16 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
-             kind->sets_clock ? " sets-clock" : "",
-             kind->evicts_all ? " evicts-all"
-             : kind->evicts   ? " evicts"
-                              : "",
-             kind->monitors ? " monitors" : "", kind->speaks3 ? " speaks3" : "",
-             kind->operates ? " operates" : "", kind->stops ? " stops" : "",
-             kind->listens ? " listens" : "", kind->slices ? " slices" : "",
-             kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
-             kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
-             kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
-             kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "");
+    snprintf(
+        text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
+        kind->evicts_all ? " evicts-all"
+        : kind->evicts   ? " evicts"
+                         : "",
+        kind->monitors ? " monitors" : "", kind->speaks3 ? " speaks3" : "",
+        kind->operates ? " operates" : "", kind->stops ? " stops" : "",
+        kind->listens ? " listens" : "", kind->slices ? " slices" : "", kind->waits ? " waits" : "",
+        kind->keeps ? " keeps" : "", kind->late ? " late" : "", kind->crashes ? " crashes" : "",
+        kind->fills ? " fills" : "", kind->rewrites ? " rewrites" : "",
+        kind->scripts ? " scripts" : "", kind->pieces ? " pieces" : "", kind->tls ? " tls" : "",
+        kind->users ? " users" : "", kind->pushes ? " pushes" : "");
 }

@@ -276,6 +276,8 @@ static void player_play(struct sim_player *player)
         sim_twins_play(&player->client);
     else if (shared && player->manner == SIM_POLITE && world->kind.rewrites && sim_one_in(world, 4))
         sim_rewrites_play(&player->client);
+    else if (shared && player->manner == SIM_POLITE && world->kind.pushes && !sim_one_in(world, 4))
+        sim_deals_play_push(&workload->shared.deals, &player->client);
     else if (shared && player->manner == SIM_POLITE)
         sim_shared_play(&workload->shared, &player->client);
     else
@@ -371,7 +373,7 @@ static void player_init(struct sim_player *player, struct sim_workload *workload
     player->hot = (uint32_t)sim_below(world, SIM_COUNTERS);
     player->quits_one_in = (uint32_t)(sim_below(world, 2) * sim_size(world, 500));
     player->rests_one_in = (uint32_t)(sim_below(world, 2) * sim_size(world, 100));
-    if (id == 1 && (world->kind.operates || sim_one_in(world, 3)))
+    if (id == 1 && !world->kind.pushes && (world->kind.operates || sim_one_in(world, 3)))
         player->manner = SIM_OPERATOR;
     if ((id == 2 || id == 3) && world->kind.monitors)
         player->manner = SIM_WATCHER;

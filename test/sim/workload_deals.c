@@ -309,6 +309,58 @@ void sim_deals_play(struct sim_deals *deals, struct sim_client *client)
         play_give(deals, client);
 }
 
+/* ---- Pushes -------------------------------------------------------------------------------- */
+
+static void check_stored(struct deal *deal, const struct sim_reply *reply)
+{
+    if (reply->kind != SIM_REPLY_INTEGER || reply->integer != 0)
+        deal_fail(deal, reply, "an odd answer to SETBIT");
+}
+
+static void check_pushed(struct deal *deal, const struct sim_reply *reply)
+{
+    if (reply->kind != SIM_REPLY_INTEGER || reply->integer < 1)
+        deal_fail(deal, reply, "an odd answer to LPUSH");
+}
+
+static void check_order(struct deal *deal, const struct sim_reply *reply)
+{
+    const struct sim_reply *bits = &reply->elements[1];
+    size_t job;
+
+    if (reply->kind != SIM_REPLY_ARRAY || reply->integer != 2)
+        deal_fail(deal, reply, "an odd answer to EXEC");
+    job = (size_t)number_of(&reply->elements[0]);
+    if (job != 0 && (bits->kind != SIM_REPLY_BULK || job / 8 >= bits->text.size ||
+                     !((uint8_t)bits->text.data[job / 8] & (0x80u >> job % 8))))
+        deal_fail(deal, reply, "a push is seen before an earlier write");
+}
+
+void sim_deals_play_push(struct sim_deals *deals, struct sim_client *client)
+{
+    uint32_t queue = (uint32_t)sim_below(deals->world, QUEUES);
+    bool looks = sim_one_in(deals->world, 4);
+    struct deal *deal = deal_create(deals, client, looks ? 4 : 2);
+    struct sim_command on_bits = {0}, on_list = {0};
+
+    sim_command_print(&on_bits, "%s", looks ? "GET" : "SETBIT");
+    sim_command_print(&on_bits, "stored:%u", queue);
+    sim_command_print(&on_list, "%s", looks ? "LINDEX" : "LPUSH");
+    sim_command_print(&on_list, "pushed:%u", queue);
+    sim_command_print(&on_list, "%u", looks ? 0 : ++deals->pushes_count);
+    if (looks) {
+        send_words(deal, 0, "MULTI", check_simple);
+        deal_send(deal, 1, &on_list, check_simple);
+        deal_send(deal, 2, &on_bits, check_simple);
+        send_words(deal, 3, "EXEC", check_order);
+        return;
+    }
+    sim_command_print(&on_bits, "%u", deals->pushes_count);
+    sim_command_print(&on_bits, "1");
+    deal_send(deal, 0, &on_bits, check_stored);
+    deal_send(deal, 1, &on_list, check_pushed);
+}
+
 void sim_deals_init(struct sim_deals *deals, struct sim_world *world)
 {
     *deals = (struct sim_deals){.world = world};

@@ -90,6 +90,7 @@ struct sim_kind {
     bool monitors;         /* somebody watches                                            */
     bool listens;          /* somebody is subscribed to what others publish               */
     bool waits;            /* many wait for keys, and for long                            */
+    bool pushes;           /* pipelines store jobs, and push their numbers */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */
     bool stops;            /* the server stops while clients play, not when they are done */

@@ -298,6 +298,23 @@ void node_client_format(struct node_client *client, const char *format, ...)
     node_client_send(client, text);
 }
 
+void node_client_play(struct node_client *client, const char *text)
+{
+    char line[20000], *end = line;
+
+    for (; *text; text++) {
+        if (*text != '@') {
+            *end++ = *text;
+            continue;
+        }
+        node_key(client->node, (uint16_t)(*++text - '0'), 0, end);
+        end += strlen(end);
+    }
+    *end = '\0';
+    node_client_send(client, line);
+    node_turn(client->node, client->conn->worker->core->id);
+}
+
 void node_client_send_gets(struct node_client *client, const char *key, uint32_t count)
 {
     char *text = malloc(count * 32);

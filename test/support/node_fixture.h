@@ -84,6 +84,8 @@ void node_client_send(struct node_client *client, const char *text);
 /* node_client_format - the same, made by printf. */
 void node_client_format(struct node_client *client, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* node_client_play - the same, with @N for the first key of core N. Then its core turns once. */
+void node_client_play(struct node_client *client, const char *text);
 /* node_client_send_gets - GET key, `count` times, in one piece. */
 void node_client_send_gets(struct node_client *client, const char *key, uint32_t count);
 /* node_client_read - takes over what has been answered so far; sets `ended`. */

@@ -32,31 +32,15 @@ static void teardown(void)
 
 TestSuite(batching, .init = setup, .fini = teardown, .timeout = 60);
 
-/* @0, @1 and @2 stand for the keys. Only the client's core turns. */
-static void send_by(struct node_client *client, const char *text)
-{
-    char line[20000], *end = line;
-
-    for (; *text; text++) {
-        if (*text == '@')
-            end = stpcpy(end, keys[*++text - '0']);
-        else
-            *end++ = *text;
-    }
-    *end = '\0';
-    node_client_send(client, line);
-    node_turn(&three, client->conn->worker->core->id);
-}
-
 static void ask(uint16_t core, const char *text, const char *answer)
 {
-    send_by(&clients[core], text);
+    node_client_play(&clients[core], text);
     node_client_expect(&clients[core], answer);
 }
 
 Test(batching, a_pipeline_takes_one_request_and_one_send)
 {
-    send_by(&clients[0], "INCR @0\nINCR @1\nINCR @2\nINCR @1\nLLEN @2\nDEL @0\n");
+    node_client_play(&clients[0], "INCR @0\nINCR @1\nINCR @2\nINCR @1\nLLEN @2\nDEL @0\n");
     cr_assert_eq(node_worker(&three, 0)->requests_live, 1);
     node_client_expect(&clients[0], ":1\r\n:1\r\n:1\r\n:2\r\n-WRONGTYPE Operation against a key "
                                     "holding the wrong kind of value\r\n:1\r\n");
@@ -74,9 +58,9 @@ Test(batching, a_split_read_sees_earlier_writes_and_takes_no_lock)
 /* Core 1 has not had a turn between the write and the arrival of its own client's read. */
 Test(batching, whoever_has_seen_a_later_write_sees_the_earlier_one)
 {
-    send_by(&clients[0], "SET @1 job\nSET @2 ready\n");
-    send_by(&clients[2], "GET @2\n");
-    send_by(&clients[1], "GET @1\n");
+    node_client_play(&clients[0], "SET @1 job\nSET @2 ready\n");
+    node_client_play(&clients[2], "GET @2\n");
+    node_client_play(&clients[1], "GET @1\n");
     node_client_expect(&clients[2], "$5\r\nready\r\n");
     node_client_expect(&clients[1], "$3\r\njob\r\n");
 }
@@ -84,8 +68,8 @@ Test(batching, whoever_has_seen_a_later_write_sees_the_earlier_one)
 /* Core 1 finds the later set in the ring that it looks at first. */
 Test(batching, all_owners_run_two_sets_in_the_same_order)
 {
-    send_by(&clients[2], "SET @0 x\nSET @1 x\nSET @2 x\n");
-    send_by(&clients[0], "MGET @0 @1 @2\n");
+    node_client_play(&clients[2], "SET @0 x\nSET @1 x\nSET @2 x\n");
+    node_client_play(&clients[0], "MGET @0 @1 @2\n");
     node_client_expect(&clients[0], "*3\r\n$1\r\nx\r\n$1\r\nx\r\n$1\r\nx\r\n");
 }
 
@@ -94,7 +78,7 @@ Test(batching, a_locked_key_holds_up_only_its_own_commands)
     struct node_lock lock;
 
     node_lock(&three, &lock, keys[1]);
-    send_by(&clients[0], "INCR @1\nINCR @2\nINCRBY @1 10\nINCRBY @0 5\n");
+    node_client_play(&clients[0], "INCR @1\nINCR @2\nINCRBY @1 10\nINCRBY @0 5\n");
     ask(2, "MGET @0 @2\n", "*2\r\n$1\r\n5\r\n$1\r\n1\r\n");
     node_unlock(&three, &lock);
     node_client_expect(&clients[0], ":1\r\n:1\r\n:11\r\n:5\r\n");
@@ -105,7 +89,7 @@ Test(batching, a_request_may_be_home_before_its_set)
     struct node_lock lock;
 
     node_lock(&three, &lock, keys[1]);
-    send_by(&clients[0], "INCRBY @2 2\nINCR @1\n");
+    node_client_play(&clients[0], "INCRBY @2 2\nINCR @1\n");
     node_turn(&three, 1);
     node_unlock(&three, &lock);
     node_turn(&three, 1);
@@ -119,9 +103,9 @@ Test(batching, the_reads_behind_a_disturbed_one_run_again_too)
     struct node_lock lock;
 
     node_lock(&three, &lock, keys[1]);
-    send_by(&clients[0], "MGET @1 @2\nMGET @0 @2\n");
+    node_client_play(&clients[0], "MGET @1 @2\nMGET @0 @2\n");
     node_turn(&three, 1);
-    send_by(&clients[2], "SET @2 new\n");
+    node_client_play(&clients[2], "SET @2 new\n");
     node_unlock(&three, &lock);
     node_client_expect_times(&clients[0], "*2\r\n$-1\r\n$3\r\nnew\r\n", 2);
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
@@ -133,11 +117,11 @@ Test(batching, a_split_read_passes_the_locks_of_another)
     struct node_lock lock;
 
     node_lock(&three, &lock, keys[2]);
-    send_by(&clients[0], "EXISTS @0 @2\n");
+    node_client_play(&clients[0], "EXISTS @0 @2\n");
     node_turn_all(&three, 10);
     cr_assert_not(gf_locks_idle(&node_worker(&three, 0)->locks));
     ask(1, "EXISTS @0 @1\n", ":0\r\n");
-    send_by(&clients[1], "SET @0 x\nEXISTS @0 @1\n"); /* but not a write that waits */
+    node_client_play(&clients[1], "SET @0 x\nEXISTS @0 @1\n"); /* but not a write that waits */
     node_turn_all(&three, 10);
     node_unlock(&three, &lock);
     node_client_expect(&clients[1], "+OK\r\n:1\r\n");
@@ -149,7 +133,7 @@ Test(batching, a_sleeping_core_is_not_taken_from_both_sides_of_a_set)
     struct gf_core *cores = three.server.cores;
 
     gf_visits_open(node_enter(&three, 2)->core);
-    send_by(&clients[0], "MGET @0 @1\n");
+    node_client_play(&clients[0], "MGET @0 @1\n");
     cr_assert(gf_core_take(node_enter(&three, 0)->core, &cores[2]));
     gf_core_give_back(&cores[0], &cores[2]);
     cr_assert_not(gf_core_take(node_enter(&three, 1)->core, &cores[2]));
@@ -159,7 +143,7 @@ Test(batching, a_sleeping_core_is_not_taken_from_both_sides_of_a_set)
 /* Its keys may have expired, while those of the other part have not. */
 Test(batching, a_core_that_has_used_a_later_time_disturbs_a_read)
 {
-    send_by(&clients[0], "MGET @0 @1\n");
+    node_client_play(&clients[0], "MGET @0 @1\n");
     gf_core_raise_clock(node_enter(&three, 1)->core, three.server.cores[0].wall_us + 5000);
     node_client_expect(&clients[0], "*2\r\n$-1\r\n$-1\r\n");
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
@@ -173,7 +157,7 @@ Test(batching, a_busy_core_holds_up_only_its_own_clients)
     node_turn_all(&three, 2);
     for (uint32_t set = 0; set < 100; set++) { /* more than core 2 may have */
         node_client_format(&other, "GET %s\r\n", keys[2]);
-        send_by(&clients[0], "GET @1\n");
+        node_client_play(&clients[0], "GET @1\n");
         node_turn(&three, 1);
         node_turn(&three, 0);
     }
@@ -228,7 +212,7 @@ Test(batching, the_commands_of_a_closed_connection_still_run)
 
     ask(2, "SETRANGE @2 9000 x\n", ":9001\r\n");
     node_lock(&three, &lock, keys[1]);
-    send_by(&clients[0], "INCR @1\nGET @2\nMGET @1 @2\n");
+    node_client_play(&clients[0], "INCR @1\nGET @2\nMGET @1 @2\n");
     (void)node_enter(&three, 0);
     gf_conn_close(clients[0].conn, false);
     node_turn_all(&three, 5);

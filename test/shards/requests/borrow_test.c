@@ -124,6 +124,28 @@ Test(borrow, takes_locks_if_the_other_core_stays_awake)
     cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
 }
 
+/* If this thread was stopped for long, the command has given up for another reason. */
+Test(borrow, is_usual_again_once_that_core_sleeps)
+{
+    node_client_format(&client, "MSET %s a %s b\r\n", near, far);
+    while (node_worker(&node, 0)->counters.lock_rounds == 0)
+        node_turn_all(&node, 1);
+    node_stop_clock(&node);
+    node_client_expect(&client, "+OK\r\n");
+    run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
+    cr_assert(gf_borrow_is_usual(node_worker(&node, 0)) ||
+              !node_worker(&node, 0)->borrowing.rests_for_core);
+}
+
+Test(borrow, books_a_reply_where_it_is_freed)
+{
+    _Atomic int64_t *booked = &node.server.cores[1].memory.bytes[GF_MEMORY_BUFFERS];
+    int64_t before = atomic_load(booked);
+
+    run_beside_sleeper("INCR %2$s\r\nINCR %1$s\r\n", ":1\r\n:1\r\n");
+    cr_assert_eq(atomic_load(booked), before);
+}
+
 static int64_t data_of(uint16_t core)
 {
     return atomic_load(&node.server.cores[core].memory.bytes[GF_MEMORY_DATA]);
