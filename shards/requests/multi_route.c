@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/strict.h"
 #include "shards/clients/conn.h"
 #include "shards/map/outbox.h"
 #include "shards/requests/answer.h"
@@ -81,15 +82,44 @@ static bool may_block(const struct gf_command *command, const struct gf_plan *pl
            (plan->cores_count == 1 || command->merge == GF_MERGE_NONE);
 }
 
-static void run_here(struct gf_conn *conn, const struct gf_ahead *ahead,
-                     const struct gf_bytes *words, const struct gf_plan *plan)
+static struct gf_ahead located_of(const struct gf_ahead *ahead, const struct gf_plan *plan)
 {
     struct gf_ahead located = *ahead;
 
     located.partition = plan->first_partition;
     located.key_hash = plan->first_hash;
     located.located = true;
+    return located;
+}
+
+static void run_here(struct gf_conn *conn, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words, const struct gf_plan *plan)
+{
+    struct gf_ahead located = located_of(ahead, plan);
+
     gf_execute_here(conn, &located, words);
+}
+
+/* As a request, it would make requests of the rest of its pipeline, too. */
+static bool run_as_sleeper(struct gf_conn *conn, const struct gf_ahead *ahead,
+                           const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_ahead located = located_of(ahead, plan);
+    struct gf_worker *worker = conn->worker;
+    struct gf_worker *owner;
+
+    if (plan->core == worker->core->id || plan->keys_count == 0 ||
+        ahead->parsed.size > GF_REQUEST_LARGE ||
+        (ahead->command->flags & (GF_SLICED | GF_BLOCKING)) ||
+        gf_command_is_strict(ahead->command) || !gf_batching_may_begin(conn) ||
+        !gf_balance_is_gathered(&worker->balance))
+        return false;
+    owner = gf_borrow_take(worker, plan->core);
+    if (!owner || owner->attention != 0 || !gf_locks_idle(&owner->locks))
+        return false;
+    conn->has_hopped = true;
+    gf_execute_as(conn, owner, &located, words);
+    return true;
 }
 
 /* Everything is on one core: this one, where it may have to wait behind a lock, or another. */
@@ -106,6 +136,8 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
         run_here(conn, ahead, words, plan);
         return true;
     }
+    if (run_as_sleeper(conn, ahead, words, plan))
+        return true;
     if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
         return false;
     request = request_make(conn, ahead, words);

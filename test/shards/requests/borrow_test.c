@@ -65,6 +65,14 @@ Test(borrow, takes_the_owner_once_for_a_whole_pipeline)
     cr_assert_eq(node_worker(&node, 0)->requests_free_count, 0, "it has needed a request");
 }
 
+Test(borrow, runs_a_command_whose_keys_are_all_on_the_other_core)
+{
+    run_beside_sleeper("MSET %2$s a %2$s b\r\nEXISTS %2$s %2$s\r\nINCR %1$s\r\n",
+                       "+OK\r\n:2\r\n:1\r\n");
+    cr_assert_eq(node_worker(&node, 0)->requests_free_count, 0, "it has needed a request");
+    cr_assert_eq(node_worker(&node, 0)->counters.commands_remote, 2);
+}
+
 Test(borrow, runs_exec)
 {
     run_beside_sleeper("MULTI\r\nINCR %s\r\nRPUSH %s x y\r\nEXEC\r\n",
