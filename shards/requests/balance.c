@@ -15,6 +15,7 @@
 #define HOPELESS_PERCENT 50u /* ... and with fewer, it ends after half of its ticks */
 #define TRIAL_TICKS 4u       /* connections move, and every core measures a whole tick */
 #define LIGHT_TICKS 10u
+#define SLOW_PERMILLE 4000u /* of all cores: with more, one core cannot be the better choice */
 #define REST_TICKS 20u      /* after a failed trial, doubled ... */
 #define DOUBLINGS_MAX 4u    /* ... up to so many times */
 #define ROUND_TICKS 20u     /* then connections come back that had followed one key */
@@ -30,12 +31,22 @@
 static void trial_end(struct gf_balance_policy *policy, const struct gf_balance_load *load)
 {
     if (load->commands_per_s * 100 >= policy->commands_per_s * KEPT_PERCENT) {
-        *policy = (struct gf_balance_policy){.state = GF_BALANCE_SPREAD};
+        *policy = (struct gf_balance_policy){.state = GF_BALANCE_SPREAD,
+                                             .commands_per_s = policy->commands_per_s};
         return;
     }
     policy->state = GF_BALANCE_GATHERED;
     policy->rest_ticks = REST_TICKS << policy->failures;
     policy->failures += policy->failures < DOUBLINGS_MAX;
+}
+
+/* The load may have become one that stalls. If it has only become heavier, a trial follows. */
+static bool may_suit_one_core(const struct gf_balance_policy *policy,
+                              const struct gf_balance_load *load)
+{
+    return load->total_permille < LIGHT_PERMILLE ||
+           (load->total_permille < SLOW_PERMILLE &&
+            load->commands_per_s * 100 < policy->commands_per_s * KEPT_PERCENT);
 }
 
 void gf_balance_decide(struct gf_balance_policy *policy, const struct gf_balance_load *load)
@@ -58,7 +69,7 @@ void gf_balance_decide(struct gf_balance_policy *policy, const struct gf_balance
             trial_end(policy, load);
         break;
     case GF_BALANCE_SPREAD:
-        policy->ticks = load->total_permille < LIGHT_PERMILLE ? policy->ticks + 1 : 0;
+        policy->ticks = may_suit_one_core(policy, load) ? policy->ticks + 1 : 0;
         if (policy->ticks == LIGHT_TICKS)
             *policy = (struct gf_balance_policy){.state = GF_BALANCE_GATHERED};
         break;

@@ -69,6 +69,20 @@ Test(balance, spreads_a_heavy_load_and_gathers_a_light_one)
     cr_assert_eq(policy.state, GF_BALANCE_GATHERED);
 }
 
+Test(balance, gathers_when_few_cores_do_less_than_one_did)
+{
+    struct gf_balance_load slower = busy;
+
+    cr_assert_eq(ticks_until_change(busy), 1);
+    cr_assert_gt(ticks_until_change(busy), 0);
+    slower.commands_per_s /= 4;
+    slower.total_permille = 16000;
+    cr_assert_eq(ticks_until_change(slower), 0);
+    slower.total_permille = 1600;
+    cr_assert_gt(ticks_until_change(slower), 1);
+    cr_assert_eq(policy.state, GF_BALANCE_GATHERED);
+}
+
 Test(balance, tries_less_and_less_often_where_spreading_is_slower)
 {
     struct gf_balance_load slower = busy;
