@@ -143,6 +143,8 @@ void gf_multi_read(struct gf_worker *worker, struct gf_multi *multi)
 {
     bool may_read = worker->view.role == GF_ROLE_LEADER && !worker->audience.wants_events;
 
+    /* Few reads come this way then, and each would make all writes stamp their keys for a while. */
+    may_read &= !worker->batching || !gf_balance_is_gathered(&worker->balance);
     for (const struct gf_member *member = &multi->first; member; member = member->next)
         may_read &= member->reads && member->keys_count > 0;
     if (!may_read) {
