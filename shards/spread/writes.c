@@ -2,6 +2,7 @@
 #include "shards/spread/writes.h"
 
 #include "core/alloc.h"
+#include "shards/clients/conn_log.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/words.h"
 #include "shards/spread/calls.h"
@@ -162,14 +163,15 @@ static void write_answer(struct gf_conn_writes *own)
     gf_request_home(own->conn->worker, write_pop(own));
 }
 
-/* No write may run behind one that may be missing. */
+/* No command may run behind a write that may be missing. A cut reply would not do: CLIENT REPLY
+ * may discard it. */
 static void member_cut(struct gf_conn_writes *own)
 {
-    own->conn->is_in_doubt = true;
-    while (own->first) {
-        gf_chain_cut(&own->first->reply);
+    if (own->first->conn)
+        gf_conn_cut_off(own->conn, GF_INCIDENT_CLOSED,
+                        "its write over several nodes may have happened");
+    while (own->first)
         write_answer(own);
-    }
 }
 
 static void member_bounce(struct gf_conn_writes *own)

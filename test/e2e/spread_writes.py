@@ -7,7 +7,7 @@ import unittest
 
 from spread_nodes import Spread, info
 from support.fixture import eventually, run
-from support.resp import OK, number, plain
+from support.resp import OK, Closed, number, plain
 
 
 def mset(keys, value):
@@ -113,6 +113,45 @@ class FullNode(unittest.TestCase):
 
             self.assertTrue(eventually(fill, 120))
             self.assertEqual(plain(client.call("MGET", a, b, full)), [b"1", None, None])
+
+
+class LostNode(unittest.TestCase):
+    def stop_before_commit(self, home, lost):
+        """The two run in turns, until `lost` has run its part. It is paused before and after."""
+        def step():
+            home.call("PING")
+            home.pause()
+            lost.resume()
+            has_run = "cmdstat_mset" in info(lost, "commandstats")
+            lost.call("PING")
+            lost.pause()
+            home.resume()
+            return has_run
+
+        self.assertTrue(eventually(step, 60))
+
+    def test_no_command_runs_behind_a_dropped_write_of_a_client_without_replies(self):
+        with Spread(election_ms=3000, copies_count=1) as cluster:
+            cluster.wait_settled()
+            home = cluster.map_leader()
+            lost, other = (node for node in cluster if node is not home)
+            first = [cluster.key_on(node) for node in (home, lost)]
+            second = [cluster.key_on(node, "second") for node in (home, other)]
+            last = cluster.key_on(home, "last")
+            client = self.enterContext(home.client(60))
+            client.call("DEL", *first)   # the relay is connected
+            client.send("CLIENT", "REPLY", "OFF")
+            lost.pause()
+            client.send(*mset(first, "x"))
+            self.stop_before_commit(home, lost)
+            with contextlib.suppress(Closed):
+                client.send(*mset(second, "x"))
+                client.send("SET", last, "x")
+                for _ in range(10):
+                    home.call("PING")
+                lost.kill()
+                client.call("CLIENT", "REPLY", "ON")
+            self.assertNotEqual(plain(home.call("MGET", second[0], last)), [None, b"x"])
 
 
 if __name__ == "__main__":
