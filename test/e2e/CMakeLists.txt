@@ -165,6 +165,7 @@ e2e_test(spread_reads spread_reads 300 "asan;tsan" Reads)
 e2e_test(spread_neighbours spread_reads 300 release Hang FullCache LargeReplies)
 e2e_test(spread_writes spread_writes 300 "asan;tsan" Groups)
 e2e_test(spread_writes_full spread_writes 300 release FullNode)
+e2e_test(spread_writes_lost spread_writes 300 asan LostNode)
 e2e_once(spread_commands 300 release NEEDS tally)
 # With GF_COPIES=3, these programs run against a spread cluster with copies.
 e2e_test(copies_commands spread_commands 300 release Scripts Interrupted)
