@@ -205,6 +205,8 @@ static inline bool run_without_request(struct gf_conn *conn, const struct gf_ahe
 
     if (!ahead->located || conn->requests_count > 0 || conn->session.imports)
         return false;
+    if (GF_UNLIKELY(ahead->parsed.size > GF_CONN_IN_LARGE)) /* gf_route books its arrival */
+        return false;
     owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
     if (GF_UNLIKELY(!owner) && way == WAY_AT_HAND) /* an earlier command has given it back */
         owner = gf_borrow_take(worker, worker->homes[ahead->partition]);

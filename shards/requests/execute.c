@@ -437,6 +437,7 @@ void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct g
     GF_VERIFY(conn->requests_count == 0);
     worker->counters.commands_local += owner == worker;
     worker->counters.commands_remote += owner != worker;
+    owner->core->wall_us = worker->core->wall_us; /* a later take may have raised it */
     gf_core_enter(owner->core);
     execute(conn, owner, ahead, words);
     if (GF_UNLIKELY(conn->out.last != last))

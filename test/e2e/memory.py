@@ -259,6 +259,14 @@ class MaxMemory(unittest.TestCase):
             client.call("FLUSHALL", "ASYNC")
         self.assertTrue(eventually(lambda: server.rss_bytes() < empty + (full - empty) / 3, 20))
 
+    def test_a_large_value_for_a_sleeping_core_counts_once(self):
+        for key in "ab":   # one of each core
+            server = self.start("volatile-lru", "0")
+            with server.client(60) as client:
+                client.pipeline([("SETRANGE", n, 100_000, "x") for n in range(2500)])
+                client.call("CONFIG", "SET", "maxmemory", server.rss_bytes() + (50 << 20))
+                self.assertEqual(client.call("SET", key, b"x" * (30 << 20)), resp.OK)
+
     def test_the_limit_can_be_lowered(self):
         server = self.start("allkeys-lru", f"{2 * LIMIT_MB}mb")
         storm = Storm(server.port, "before", SIZES["mixed"])
