@@ -472,7 +472,6 @@ Test(durable, no_client_is_promised_more_than_there_is)
     end();
 }
 
-/* The answer of COPY leaves before the other core has tied its change to an epoch. */
 static bool info_has(const char *line)
 {
     struct node_client other;
@@ -502,12 +501,18 @@ Test(durable, waitaof_counts_as_blocked)
     end();
 }
 
+/* The answer of COPY leaves before the other core has tied its change to an epoch. */
 Test(durable, waitaof_waits_for_the_epoch_of_a_change_on_its_way)
 {
+    uint64_t safe;
+
     start(GF_DURABILITY_ASYNC);
     node_client_format(&client, "SET %s 1\r\nCOPY %s %s\r\nWAITAOF 1 0 0\r\n", near, near, far);
     node_client_expect(&client, "+OK\r\n:1\r\n*2\r\n:1\r\n:0\r\n");
-    cr_expect_eq(atomic_load(&node.server.epochs.safe), 1);
+    safe = atomic_load(&node.server.epochs.safe);
+    node_turn_all(&node, ROUNDS);
+    cr_expect_gt(safe, 0);
+    cr_expect_eq(safe, atomic_load(&node.server.epochs.tied));
     end();
 }
 
