@@ -25,6 +25,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"scripts", &kind->scripts},
                  {"waits", &kind->waits},
                  {"pushes", &kind->pushes},
+                 {"counts", &kind->counts},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -120,7 +121,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         tls_settle(&world->climate);
     if (kind->users)
         users_settle(kind, settings);
-    if (kind->pushes) /* no job may be refused or evicted */
+    if (kind->pushes || kind->counts) /* nothing may be refused or evicted, or keep batches off */
         kind->evicts = kind->evicts_all = kind->monitors = false;
     kind->rewrites = kind->rewrites || kind->pieces;
     kind->crashes = kind->crashes || kind->rewrites;
@@ -134,7 +135,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         kind->stops = kind->stops && !kind->crashes;     /* one way to end is enough */
         kind->monitors = kind->monitors && !kind->fills; /* they do not see what is refused */
     }
-    if (kind->rewrites || kind->scripts ||
+    if (kind->rewrites || kind->scripts || kind->counts ||
         kind->users) { /* steps go to commands, not to single bytes */
         world->climate.piece_max = 1500;
         world->climate.window_max = 16384;
@@ -167,16 +168,17 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(
-        text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
-        kind->evicts_all ? " evicts-all"
-        : kind->evicts   ? " evicts"
-                         : "",
-        kind->monitors ? " monitors" : "", kind->speaks3 ? " speaks3" : "",
-        kind->operates ? " operates" : "", kind->stops ? " stops" : "",
-        kind->listens ? " listens" : "", kind->slices ? " slices" : "", kind->waits ? " waits" : "",
-        kind->keeps ? " keeps" : "", kind->late ? " late" : "", kind->crashes ? " crashes" : "",
-        kind->fills ? " fills" : "", kind->rewrites ? " rewrites" : "",
-        kind->scripts ? " scripts" : "", kind->pieces ? " pieces" : "", kind->tls ? " tls" : "",
-        kind->users ? " users" : "", kind->pushes ? " pushes" : "");
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+             kind->sets_clock ? " sets-clock" : "",
+             kind->evicts_all ? " evicts-all"
+             : kind->evicts   ? " evicts"
+                              : "",
+             kind->monitors ? " monitors" : "", kind->speaks3 ? " speaks3" : "",
+             kind->operates ? " operates" : "", kind->stops ? " stops" : "",
+             kind->listens ? " listens" : "", kind->slices ? " slices" : "",
+             kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
+             kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
+             kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
+             kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
+             kind->pushes ? " pushes" : "", kind->counts ? " counts" : "");
 }

@@ -391,6 +391,11 @@ static void player_init(struct sim_player *player, struct sim_workload *workload
         player_make_mover(player);
     if (world->kind.operates && player->manner == SIM_OPERATOR)
         player->pause_max_ns = 300 * SIM_US;
+    if (world->kind.counts && player->manner == SIM_POLITE) {
+        player->shared_percent = 100;
+        player->pipeline_max = 4;
+        player->pause_max_ns = 100 * SIM_US;
+    }
     player_think_later(player);
 }
 

@@ -472,6 +472,8 @@ void sim_shared_play(struct sim_shared *shared, struct sim_client *client)
 
     if (shared->world->kind.waits && !shared->world->kind.evicts && sim_below(shared->world, 8) > 0)
         lot = DEALS_LOT;
+    if (shared->world->kind.counts)
+        lot = client->id % 2 ? 12 : 13;
     switch (lot) {
     case 0:
     case 1:

@@ -91,6 +91,7 @@ struct sim_kind {
     bool listens;          /* somebody is subscribed to what others publish               */
     bool waits;            /* many wait for keys, and for long                            */
     bool pushes;           /* pipelines store jobs, and push their numbers */
+    bool counts;           /* clients only add to the counters, or only read them all */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */
     bool stops;            /* the server stops while clients play, not when they are done */
