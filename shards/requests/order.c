@@ -1,12 +1,16 @@
 /* Decides which commands wait for earlier ones, and runs pipelines in two waves. See order.h. */
 #include "shards/requests/order.h"
 
+#include <string.h>
+
 #include "modules/registry.h"
 #include "modules/strict.h"
+#include "modules/trait.h"
 #include "shards/clients/conn_log.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/answer.h"
 #include "shards/server.h"
+#include "shards/worker.h"
 
 #define DEFERRED_MAX 512u
 #define DEFERRED_SIZE_MAX (256u << 10) /* bytes */
@@ -274,6 +278,26 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
                                                                          : defer(conn, ahead, data);
 }
 
+/* Later commands may have to wait for this one. */
+static void note(struct gf_conn_order *order, const struct gf_command *command, uint64_t key_hash)
+{
+    order->command = !order->is_awaited || order->command == command ? command : NULL;
+    order->key_hash = !order->is_awaited || order->key_hash == key_hash ? key_hash : 0;
+    order->is_awaited = true;
+}
+
+bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    struct gf_conn_order *order = &conn->order;
+
+    if (GF_UNLIKELY(ahead->command->more_flags & GF_HANDS_OVER) && order->is_awaited &&
+        order->command != ahead->command && order->key_hash != ahead->key_hash &&
+        conn->worker->settings.pipeline_order != GF_PIPELINE_KEYS)
+        return false;
+    note(order, ahead->command, ahead->key_hash);
+    return true;
+}
+
 static bool is_awaited(const struct gf_conn *conn, const struct gf_command *command)
 {
     if (conn->requests_count == 0 ||
@@ -292,8 +316,7 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
     if (is_awaited(conn, command)) {
         bool is_script = command && (command->traits & GF_RUNS_SCRIPT);
 
-        gf_order_note(&conn->order, command,
-                      is_script ? script_hash(conn, ahead) : ahead->key_hash);
+        note(&conn->order, command, is_script ? script_hash(conn, ahead) : ahead->key_hash);
     }
     if (!waves || !waves->is_second)
         return;

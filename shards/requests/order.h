@@ -19,8 +19,12 @@
  */
 #pragma once
 
-#include "modules/trait.h"
-#include "shards/worker.h"
+#include <stdbool.h>
+#include <stddef.h>
+
+struct gf_ahead;
+struct gf_conn;
+struct gf_request;
 
 enum gf_order_verdict {
     GF_ORDER_GO,
@@ -38,28 +42,9 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
 /* gf_order_started - the command has run or is under way, and there are requests or waves. */
 void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_order_note - later commands may have to wait for this one. */
-static inline void gf_order_note(struct gf_conn_order *order, const struct gf_command *command,
-                                 uint64_t key_hash)
-{
-    order->command = !order->is_awaited || order->command == command ? command : NULL;
-    order->key_hash = !order->is_awaited || order->key_hash == key_hash ? key_hash : 0;
-    order->is_awaited = true;
-}
-
 /* gf_order_join - whether a write on one key may join the connection's batches; if so, it is noted.
  * A set takes effect at one moment, but an earlier write may leave it to wait for a lock. */
-static inline bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
-{
-    struct gf_conn_order *order = &conn->order;
-
-    if (GF_UNLIKELY(ahead->command->more_flags & GF_HANDS_OVER) && order->is_awaited &&
-        order->command != ahead->command && order->key_hash != ahead->key_hash &&
-        conn->worker->settings.pipeline_order != GF_PIPELINE_KEYS)
-        return false;
-    gf_order_note(order, ahead->command, ahead->key_hash);
-    return true;
-}
+bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
 
 /* The rest is for a connection that has waves. */
 
