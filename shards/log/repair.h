@@ -30,7 +30,8 @@ void gf_repair_tick(struct gf_worker *worker);
 void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
 /* gf_repair_mark - a digest has differed. The file `differs-N` says so until the repair is over. A
- * start checks the digests in the log of such a partition, and so finds whether it still differs. */
+ * start checks the digests in the log of such a partition, and so finds whether it still
+ * differs. */
 void gf_repair_mark(struct gf_worker *worker, uint16_t partition);
 bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition);
 

@@ -4,13 +4,14 @@
  * cores for their keys (core/visit.h). More cores help only if the machine has CPUs to spare, and
  * not for every load. So the node tries it, and measures:
  *
- *   GATHERED -> TRIAL     a core is nearly always busy, and idle CPUs would more than pay for the stalls
+ *   GATHERED -> TRIAL     a core is nearly always busy, and idle CPUs would pay for the stalls
  *   TRIAL    -> SPREAD    the node runs about as many commands as before, or more
  *   TRIAL    -> GATHERED  it runs fewer; the next trial comes later each time
- *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU
+ *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU,
+ *                         or a few CPUs for fewer commands than before the trial
  *
- * A *stall* is a command that holds its pipeline for a round trip while the cores are spread: a write
- * over several cores, or one that ends a batch (batching.h).
+ * A *stall* is a command that holds its pipeline for a round trip while the cores are spread: a
+ * write over several cores, or one that ends a batch (batching.h).
  *
  * A connection moves (handover.h) when it next sends something. One that has sent few commands, and
  * needed no other core, stays where it was accepted. So most subscribers stay spread.
@@ -38,7 +39,7 @@ struct gf_balance_load {
 /* Zeroed: gathered. */
 struct gf_balance_policy {
     enum gf_balance_state state;
-    uint32_t ticks;          /* in the trial; or since the spread load became light */
+    uint32_t ticks;          /* in the trial; or since the spread load became light or slow */
     uint32_t rest_ticks;     /* until the next trial may begin */
     uint32_t failures;       /* trials in a row that have failed */
     uint64_t commands_per_s; /* before the trial */

@@ -13,8 +13,8 @@
  * do those behind it. Therefore only split reads may follow one, and they hold their connection.
  *
  * Batches and requests may overtake each other. So a connection begins to batch only when it has no
- * request under way, and a command that cannot join waits for all earlier replies. A connection that
- * changes between the two all the time keeps to requests.
+ * request under way, and a command that cannot join waits for all earlier replies. A connection
+ * that changes between the two all the time keeps to requests.
  *
  * On close: the commands of a closed connection still run, and their replies are dropped.
  */
@@ -50,5 +50,6 @@ void gf_batching_close(struct gf_conn *conn);
 /* gf_batching_post_if_full - between two dispatches. */
 void gf_batching_post_if_full(struct gf_worker *worker);
 
-/* gf_batching_tick - a core that is busy for long must not keep back a pipeline's earlier replies. */
+/* gf_batching_tick - a core that is busy for long must not keep back a pipeline's earlier
+ * replies. */
 void gf_batching_tick(struct gf_worker *worker);

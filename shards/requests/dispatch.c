@@ -359,8 +359,8 @@ bool gf_dispatch_is_overdue(const struct gf_worker *worker)
     return worker->timing.since_ns > worker->core->now_ns + TURN_NS;
 }
 
-/* Whether the pipeline stops behind the commands that have run since `began_ns`. Quick commands take
- * that long only if the thread has lost its CPU. */
+/* Whether the pipeline stops behind the commands that have run since `began_ns`. Quick commands
+ * take that long only if the thread has lost its CPU. */
 static bool must_yield(const struct gf_worker *worker, uint64_t began_ns)
 {
     if (GF_LIKELY(worker->timing.since_ns - began_ns < COSTLY_NS) ||

@@ -1,6 +1,6 @@
 /* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
- * So is one with strict commands or logged session commands, and one that must pause although it has a session command
- * (requests/transaction_start.c).
+ * So is one with strict commands or logged session commands, and one that must pause although it
+ * has a session command (requests/transaction_start.c).
  */
 #include "core/assert.h"
 #include "core/core.h"
