@@ -22,9 +22,12 @@ Aims = dict[Ratio, Aim]
 
 
 def medians(layouts: list[str], measure: Callable[[str], float], repeat: int) -> Figures:
-    """The layouts take turns, so that a slow minute of the machine meets all of them."""
-    runs = [[measure(layout) for layout in layouts] for _ in range(repeat)]
-    return {layout: statistics.median(column) for layout, column in zip(layouts, zip(*runs))}
+    """The layouts take turns. A machine's speed changes within seconds, so each is compared with
+    the first layout of the same turn."""
+    turns = [[measure(layout) for layout in layouts] for _ in range(repeat)]
+    first = statistics.median(turn[0] for turn in turns)
+    return {layout: first * statistics.median(turn[index] / turn[0] for turn in turns)
+            for index, layout in enumerate(layouts)}
 
 
 class Table:
