@@ -9,8 +9,8 @@
 
 #define BUSY_PERMILLE 800u   /* of a core: requests begin to queue */
 #define LIGHT_PERMILLE 500u  /* of all cores: one would not be busy */
-#define IDLE_PERMILLE 700u   /* of the machine: worth another core */
-#define STALL_US 10u         /* of CPU time, on all cores together */
+#define IDLE_PERMILLE 450u   /* of the machine: batches cost about a third more than one core */
+#define STALL_US 40u         /* of CPU time, on all cores together */
 #define KEPT_PERCENT 95u     /* of the commands before a trial */
 #define HOPELESS_PERCENT 50u /* ... and with fewer, it ends after half of its ticks */
 #define TRIAL_TICKS 4u       /* connections move, and every core measures a whole tick */
