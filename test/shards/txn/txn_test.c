@@ -1,5 +1,5 @@
 /* How many rounds and messages a transaction takes, at any number of cores. All cores are awake,
- * so nothing is borrowed. `--verbose` prints the table of docs/performance.md. */
+ * so nothing is borrowed. `--verbose` prints the counts. */
 #include <criterion/criterion.h>
 #include <criterion/logging.h>
 #include <stdio.h>
