@@ -361,7 +361,7 @@ class OneNode(Case):
             client.pipeline([line.split() for line in
                              ("ACL SETUSER default -psync -sync", "CLIENT KILL TYPE replica", "SET last 1")])
             self.assertTrue(call(self.server, "REPLICAOF", "NO", "ONE").is_error())
-            client.call("ACL", "SETUSER", "default", "+@all")
+            client.call("ACL", "SETUSER", "default", "+psync")  # after SYNC, it would know no offset
             self.cut_over(self.server, primary)
 
     def test_sentinels_neither_find_it_nor_kill_its_clients(self):
