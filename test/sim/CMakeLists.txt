@@ -170,7 +170,7 @@ sim_plant(plants/open_keys.c 31..90 "torn|which cannot be|an odd member|has cras
 sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
-sim_plant(plants/blind_read.c 200 "no snapshot|torn|exactly one token")
+sim_plant(plants/blind_read.c 200 "no snapshot" --kind keeps --kind counts)
 sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
 sim_plant(plants/unsorted_parts.c 200 "no snapshot" --kind counts)
 sim_plant(plants/early_push.c 60 "a push is seen before" --kind pushes)
