@@ -261,6 +261,7 @@ static void loading_meet(struct gf_timer *timer)
         !atomic_load(&loading->serves))
         serve(worker);
     if (worker->durable.open && !gf_loading_is_on(worker)) {
+        worker->attention &= ~(uint32_t)GF_ATTENTION_LOADING;
         gf_replay_deinit(&worker->replay);
         gf_progress_stop(worker);
         loading->accept_clients(worker);

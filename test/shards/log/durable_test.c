@@ -191,6 +191,16 @@ Test(durable, no_answer_tells_of_a_write_that_the_disk_lacks)
     end();
 }
 
+/* Or each command for its keys would leave its batch, as one must while the core loads. */
+Test(durable, a_core_without_clients_notices_the_end_of_loading)
+{
+    start(GF_DURABILITY_ASYNC);
+    while (!gf_timer_is_idle(&node_worker(&node, 1)->loading.meet))
+        node_turn_all(&node, 1);
+    cr_assert_eq(node_worker(&node, 1)->attention, 0);
+    end();
+}
+
 /* Its keys are locked until all cores have it on the disk: after a crash it is whole. But with
  * `async` nobody was promised that he need wait for it. */
 Test(durable, a_command_over_several_cores_is_answered_before_the_disk_has_it)
