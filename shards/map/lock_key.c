@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "shards/map/lock_wait.h"
 
 #define BUCKETS_FIRST 16u
 
@@ -41,6 +42,18 @@ static void keys_grow(struct gf_locks *locks)
         }
     }
     gf_free(GF_MEMORY_OTHER, old);
+}
+
+bool gf_locks_has_plain_waiter(const struct gf_locks *locks, uint64_t hash)
+{
+    const struct gf_lock_key *key = gf_lock_key_find(locks, hash);
+
+    for (struct gf_link *link = key ? gf_list_peek_front(&key->queue) : NULL; link;
+         link = gf_list_next(&key->queue, link)) {
+        if (!gf_container(link, struct gf_lock_place, link)->wait->claim->holds)
+            return true;
+    }
+    return false;
 }
 
 struct gf_lock_key *gf_lock_key_use(struct gf_locks *locks, uint64_t hash)

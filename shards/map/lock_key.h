@@ -25,6 +25,9 @@ static inline bool gf_locks_has_writer(const struct gf_locks *locks, uint64_t ha
     return key && key->held > 0 && key->has_writer;
 }
 
+/* gf_locks_has_plain_waiter - a command waits for this very key, and will not hold it. */
+bool gf_locks_has_plain_waiter(const struct gf_locks *locks, uint64_t hash);
+
 /* gf_lock_key_use - it is about to be held or waited for. */
 struct gf_lock_key *gf_lock_key_use(struct gf_locks *locks, uint64_t hash);
 

@@ -3,6 +3,7 @@
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/slow_event.h"
+#include "shards/map/lock_key.h"
 #include "shards/requests/batch_set.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/prefetch.h"
@@ -111,12 +112,13 @@ static __attribute__((noinline)) void leave_with_reply(struct runner *runner,
 }
 
 /* A split read passes the locks of others. If it did not, each one that takes locks would send more
- * after it, for as long as the load lasts. It must not delete a key that they still see alive. */
+ * after it, for as long as the load lasts. It must not delete a key that they still see alive. Nor
+ * may it see a key that can expire before a waiting read runs: its client may have sent both. */
 static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_bytes key)
 {
     uint32_t partition = gf_router_partition(&worker->server->router, key);
     const struct gf_keyspace *keyspace;
-    uint64_t hash;
+    uint64_t hash, until_ms;
 
     if (gf_locks_free(&worker->locks, partition))
         return true;
@@ -126,7 +128,9 @@ static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_byte
     if (!gf_locks_only_read(&worker->locks, partition, hash))
         return false;
     keyspace = worker->partitions[partition]->databases[db];
-    return !keyspace || gf_keyspace_peek(keyspace, hash, key, gf_core_now_ms(worker->core)) ||
+    until_ms =
+        gf_locks_has_plain_waiter(&worker->locks, hash) ? INT64_MAX : gf_core_now_ms(worker->core);
+    return !keyspace || gf_keyspace_peek(keyspace, hash, key, until_ms) ||
            !gf_keyspace_peek(keyspace, hash, key, 0);
 }
 

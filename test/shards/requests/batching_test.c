@@ -127,6 +127,24 @@ Test(batching, a_split_read_passes_the_locks_of_another)
     node_client_expect(&clients[1], "+OK\r\n:1\r\n");
 }
 
+/* Otherwise the key could seem to come back: TYPE runs last, and may find it expired. */
+Test(batching, a_split_read_passes_no_read_of_a_key_that_expires)
+{
+    struct node_lock lock;
+
+    ask(0, "SET @0 x PX 100000\n", "+OK\r\n");
+    node_lock(&three, &lock, keys[2]);
+    node_client_play(&clients[0], "EXISTS @0 @2\n");
+    node_turn_all(&three, 10);
+    node_client_play(&clients[1], "TYPE @0\nEXISTS @0 @1\n");
+    node_turn_all(&three, 10);
+    for (uint16_t core = 0; core < 3; core++)
+        gf_core_raise_clock(node_enter(&three, core)->core,
+                            three.server.cores[core].wall_us + 200000000);
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[1], "+none\r\n:0\r\n");
+}
+
 /* What core 0 has written there would reach a core that has yet to run its part of the read. */
 Test(batching, a_sleeping_core_is_not_taken_from_both_sides_of_a_set)
 {
