@@ -9,5 +9,5 @@ add_executable(sim_types)
 target_link_libraries(sim_types PRIVATE sim_types_world sim_nodes sim_world)
 set_target_properties(sim_types PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-gf_add_test(sim_types BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_types --seeds 1..6)
+gf_add_test(sim_types BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_types --seeds 1..9)
 sim_plants(sim_types sim_types_world)

@@ -65,6 +65,19 @@ static bool rewrite_play(struct sim_trial *trial)
     return has_hit;
 }
 
+/* The start finds some of the pieces, or a rewrite that has only just ended. */
+static bool crash_play(struct sim_trial *trial)
+{
+    struct sim_member *owner = sim_trial_owner(trial);
+    bool has_hit = rewrite_strike(trial);
+
+    sim_member_crash(owner, sim_one_in(owner->node.world, 2), 0);
+    for (uint32_t i = 0; i < trial->nodes.count; i++)
+        sim_trial_read(trial, trial->nodes.first + i);
+    rewrite_await(trial, owner);
+    return has_hit;
+}
+
 /* ---- a move ---------------------------------------------------------------------------------- */
 
 static void drain_order(struct sim_member *member, const char *option)
@@ -190,6 +203,9 @@ static const struct episode {
     {.name = "move-copies", .play = move_play, .nodes_count = FOUNDERS + 1, .copies = FOUNDERS},
     {.name = "backup", .play = backup_play, .nodes_count = 1},
     {.name = "replica", .play = replica_play, .nodes_count = 1},
+    {.name = "crash", .play = crash_play, .nodes_count = 1},
+    {.name = "crash-leader", .play = crash_play, .nodes_count = FOUNDERS},
+    {.name = "crash-copies", .play = crash_play, .nodes_count = FOUNDERS, .copies = FOUNDERS},
 };
 
 static const struct episode *episode_find(const char *name)
