@@ -301,6 +301,17 @@ class Clustered(States):
         self.assert_answered(told)
         self.assert_refused(told, b"CLUSTERDOWN", Attempt.uses_data)
 
+    def test_loading_without_a_lease(self):
+        """A node that starts alone cannot learn how much of its log counts."""
+        for node in self.nodes:
+            node.kill()
+        self.node.start()
+        self.assertTrue(eventually(lambda: info(self.node, "persistence"), 60))
+        told = self.receive(self.send())
+        self.assert_answered(told)
+        told = [(it, text) for it, text in told if b"CLUSTERDOWN" not in text]
+        self.assert_refused(told, b"LOADING", Attempt.uses_data)
+
 
 class Leader(Clustered, unittest.TestCase):
     def start(self):
