@@ -19,7 +19,7 @@ endif()
 option(GF_VERIFY "checks that walk whole structures (GF_VERIFY)" OFF)
 option(GF_SYSTEM_ALLOC "the system's malloc instead of mimalloc, for sanitizers" OFF)
 option(GF_TESTS "build tests and benches" ON)
-option(GF_OWN_RUNNER "unit tests without Criterion's runner, for ThreadSanitizer" OFF)
+option(GF_OWN_RUNNER "unit tests without Criterion's runner, for sanitizers" OFF)
 
 # Warnings are errors with the compiler of CI. A warning that only a newer one gives stops no user.
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 13)
@@ -78,7 +78,6 @@ add_subdirectory(modules)
 add_subdirectory(shards)
 if(GF_TESTS)
   enable_testing()
-  # Criterion's own main does not live with ThreadSanitizer: see there.
   if(GF_OWN_RUNNER)
     set(GF_TEST_MAIN ${CMAKE_SOURCE_DIR}/test/support/fork_main.c)
   endif()

@@ -77,10 +77,8 @@ function(gf_unit_suites program source builds)
       set_property(TEST ${name} APPEND PROPERTY LABELS ${builds})
       continue()
     endif()
-    # With several jobs Criterion itself leaks, and LeakSanitizer counts that.
     gf_add_test(${name} BUILDS ${builds} LIMIT 300 COMMAND ${program} --jobs 1 --filter ${suite}/*)
-    # A leak is reported when a test's process ends, too late for Criterion to count it.
-    # Nor does it count a crash in a teardown.
+    # Criterion's runner counts neither a leak, which is reported too late, nor a crash in a teardown.
     set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION
                          "LeakSanitizer;crashed during its setup or teardown")
   endforeach()

@@ -1,11 +1,13 @@
-/* Runs Criterion's tests without Criterion's runner: for builds with ThreadSanitizer.
+/* Runs Criterion's tests without Criterion's runner, for builds with sanitizers.
  *
  * The runner shares memory with its tests at fixed random addresses, most of which ThreadSanitizer
- * keeps for itself, so a program ends before its first test. Here each test runs in a forked child
- * instead, one after the other, with its own and its suite's fixtures, expected signal and exit
- * code. A race is reported when the child exits, with an exit code that no test expects. The
- * functions below that begin with `criterion_` and `cri_` take the place of the
- * library's; what else the assertions need still comes from it.
+ * keeps for itself, so a program ends before its first test. It also starts the program anew for
+ * each test, which costs AddressSanitizer more than most tests do.
+ *
+ * Here each test runs in a forked child, one after the other, with its own and its suite's
+ * fixtures, expected signal and exit code. A race or a leak is reported when the child exits, with
+ * an exit code that no test expects. The functions below that begin with `criterion_`, `cri_` and
+ * `cr_` take the place of the library's; what else the assertions need still comes from it.
  *
  *   --filter PATTERN   only the tests whose suite/name matches; also --filter=PATTERN. Other
  *                      options of Criterion's are ignored.
@@ -18,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SLOWER 20 /* under ThreadSanitizer, with room to spare */
+#define SLOWER 20 /* under a sanitizer, with room to spare */
 
 /* The linker's names for the sections in which the Test macros leave their pointers. */
 extern struct criterion_test *const __start_cr_tst[];
@@ -86,6 +88,19 @@ void criterion_continue_test(void)
 void criterion_abort_test(void)
 {
     exit(1);
+}
+
+/* Without a teardown, a look for leaks would find some. */
+void criterion_skip_test(const char *format, ...)
+{
+    fprintf(stderr, "SKIPPED %s/%s: %s\n", current->category, current->name, format);
+    _exit(0);
+}
+
+void cr_log(enum criterion_severity severity, const char *format, ...)
+{
+    (void)severity;
+    (void)format;
 }
 
 /* -- the runner -- */
