@@ -229,7 +229,14 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
     return true;
 }
 
-/* The same, timed. What runs between slices does not count. */
+/* Otherwise it also runs on a node that can commit nothing, and would wait there in vain. */
+static bool uses_data(const struct gf_request *request)
+{
+    return request->partitions_count > 0 || request->multi ||
+           (gf_transaction_of(request->errand)->flags & (GF_READ | GF_WRITE | GF_MAY_REPLICATE));
+}
+
+/* commands_run, timed. What runs between slices does not count. */
 static bool transaction_run(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_transaction *transaction = gf_transaction_of(request->errand);
@@ -240,7 +247,7 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
     gf_timing_begin(worker, &span);
     is_done = commands_run(worker, request);
     gf_timing_batch(worker);
-    if (is_done && gf_embargo_is_on(worker)) {
+    if (is_done && gf_embargo_is_on(worker) && uses_data(request)) {
         gf_embargo_logged(worker, &transaction->staged);
         gf_request_wait_for(request, gf_durable_seen(worker)); /* for WATCH and PUBLISH, too */
     }
