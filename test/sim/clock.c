@@ -55,6 +55,15 @@ static uint64_t wall_us(uint64_t at_ns, int64_t offset_us)
     return (uint64_t)((int64_t)(SIM_WALL_ORIGIN_US + at_ns / 1000) + offset_us);
 }
 
+void sim_clock_catch_up(struct sim_clock *clock)
+{
+    sim_clock_stop(clock);
+    clock->settings[clock->settings_count++] = (struct sim_clock_setting){
+        .at_ns = clock->world->now_ns,
+        .offset_us = (int64_t)(clock->seen_us - wall_us(clock->seen_ns, 0)),
+    };
+}
+
 uint64_t sim_clock_wall_us(const struct sim_clock *clock, uint64_t at_ns)
 {
     int64_t offset_us = 0;

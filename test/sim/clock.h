@@ -18,7 +18,7 @@ struct sim_clock_setting {
 struct sim_clock {
     struct sim_world *world;
     struct sim_event event;
-    struct sim_clock_setting settings[SIM_CLOCK_SETTINGS_MAX];
+    struct sim_clock_setting settings[SIM_CLOCK_SETTINGS_MAX + 1]; /* and sim_clock_catch_up */
     uint32_t settings_count;
     /* The last reading of any core. */
     uint64_t seen_ns;
@@ -29,6 +29,9 @@ struct sim_clock {
 void sim_clock_init(struct sim_clock *clock, struct sim_world *world);
 void sim_clock_start(struct sim_clock *clock);
 void sim_clock_stop(struct sim_clock *clock);
+
+/* sim_clock_catch_up - sets it for the last time, to what the node's own clock shows. */
+void sim_clock_catch_up(struct sim_clock *clock);
 
 /* sim_clock_wall_us - what it shows at `at_ns`, not later than now. */
 uint64_t sim_clock_wall_us(const struct sim_clock *clock, uint64_t at_ns);

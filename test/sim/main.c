@@ -43,6 +43,7 @@
 #define KINDS_MAX 4 /* that are asked for */
 /* A run that needs more of both after its steps hangs. */
 #define STEPS_TO_END 3000000
+#define CLOCK_BEHIND_NS (60 * SIM_S)
 #define TIME_TO_END_NS 60000000000ull
 #define STEPS_TO_HEAR 50000 /* for SHUTDOWN to come to the server */
 /* What was begun over several cores ends one after the other when its clients are gone. */
@@ -176,6 +177,25 @@ static bool is_settled(void *context)
     return sim_workload_is_settled(context);
 }
 
+/* While the system's clock is behind, each core logs its time at every tick (log/upkeep.h). With
+ * some orders of the ticks, the logs are then never at rest together. */
+static void steps_until_quiet(struct sim_node *node)
+{
+    struct sim_world *world = node->world;
+    uint64_t late_ns = world->now_ns + CLOCK_BEHIND_NS;
+
+    if (world->kind.sets_clock) {
+        bool quiet = false;
+
+        while (world->now_ns < late_ns && !(quiet = is_quiet(node)) && step(world, node))
+            continue;
+        if (quiet)
+            return;
+        sim_clock_catch_up(world->clock);
+    }
+    steps_until(node, "hanging up", is_quiet, node);
+}
+
 /* The clients come to their end, then the server is stopped. */
 static void run_to_end(struct sim_world *world, struct sim_node *node,
                        struct sim_workload *workload, uint64_t *ret_digest)
@@ -187,7 +207,7 @@ static void run_to_end(struct sim_world *world, struct sim_node *node,
         steps_until(node, "evicting", keeps_limit, node);
     sim_workload_check(workload);
     sim_workload_hang_up(workload);
-    steps_until(node, "hanging up", is_quiet, node);
+    steps_until_quiet(node);
     sim_node_check(node);
     world->quiet = NULL;
     *ret_digest = sim_node_digest(node);
