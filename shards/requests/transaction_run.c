@@ -229,7 +229,7 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
     return true;
 }
 
-/* Otherwise it also runs on a node that can commit nothing, and would wait there in vain. */
+/* A transaction without data waits for no commit: it also runs on a node without a majority. */
 static bool uses_data(const struct gf_request *request)
 {
     return request->partitions_count > 0 || request->multi ||

@@ -40,10 +40,10 @@
 
 #define BACK_OFF_ONE_IN 40 /* steps */
 #define STEPS_DEFAULT 60000
-#define KINDS_MAX 4 /* that are asked for */
+#define KINDS_MAX 4                  /* that are asked for */
+#define CLOCK_BEHIND_NS (60 * SIM_S) /* then steps_until_quiet sets the clock */
 /* A run that needs more of both after its steps hangs. */
 #define STEPS_TO_END 3000000
-#define CLOCK_BEHIND_NS (60 * SIM_S)
 #define TIME_TO_END_NS 60000000000ull
 #define STEPS_TO_HEAR 50000 /* for SHUTDOWN to come to the server */
 /* What was begun over several cores ends one after the other when its clients are gone. */
