@@ -182,24 +182,6 @@ void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint3
     gf_free(GF_MEMORY_OTHER, splits);
 }
 
-/* A read needs no undo, so its parts go with the locks. false: that has not worked. */
-static bool split_with_locks(struct gf_coordinator *c, const struct gf_call *call,
-                             const struct gf_keys *keys, const struct gf_hold_key *places)
-{
-    struct gf_party **parties;
-    bool is_done;
-
-    if (!gf_command_is_sum(call->command) || (call->command->flags & GF_WRITE) || c->batch->run ||
-        !gf_node_locks_try_begin(c, places, keys->count))
-        return false;
-    parties = parts_send(c, call, keys);
-    is_done = gf_coordinator_await(c) && gf_node_locks_try_end(c);
-    if (is_done && !gf_calls_merge(&c->round, call, parties, keys->count))
-        (void)gf_coordinator_fail(c, GF_TXN_LOST);
-    gf_free(GF_MEMORY_OTHER, (void *)parties);
-    return is_done;
-}
-
 /* ---- commands -------------------------------------------------------------------------------- */
 
 static bool may_run(struct gf_coordinator *c, const struct gf_call *call)
@@ -403,7 +385,7 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
         learn_roaming(c->batch);
     c->needs_room =
         !c->batch->run && !c->batch->job->transaction && (call->command->flags & GF_GROWS);
-    if (split_with_locks(c, call, keys, places) || !gf_node_locks_want(c, places, keys->count) ||
+    if (!gf_node_locks_want(c, places, keys->count) ||
         (must_ask_for_room(c, call) && !nodes_have_room(c, call, keys)) || !may_run(c, call))
         return;
     c->needs_room = false;

@@ -364,30 +364,6 @@ bool gf_node_locks_try_each(struct gf_coordinator *c, const struct gf_hold_key *
     return true;
 }
 
-bool gf_node_locks_try_begin(struct gf_coordinator *c, const struct gf_hold_key *keys,
-                             uint32_t count)
-{
-    struct wish wish = wish_of(keys, count);
-    bool begins = c->failure == GF_TXN_GO && !has_keys(c) && parties_find(c, &wish);
-
-    if (begins) {
-        wish_send(c, &wish, NULL, GF_LOCK_TRY);
-        wish_note(c, &wish);
-    }
-    gf_free(GF_MEMORY_OTHER, (void *)wish.parties);
-    return begins;
-}
-
-bool gf_node_locks_try_end(struct gf_coordinator *c)
-{
-    for (uint32_t i = 0; i < c->round.count; i++)
-        c->round.parties[i]->has_time = true; /* its call has run already */
-    if (answers_take(c) == GRANTED)
-        return true;
-    gf_coordinator_release(c);
-    return false;
-}
-
 /* ---- all keys, and the token ----------------------------------------------------------------- */
 
 static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)

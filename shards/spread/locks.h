@@ -21,13 +21,6 @@ bool gf_node_locks_try_each(struct gf_coordinator *c, const struct gf_hold_key *
  * not the token's are those of the owners; the job's own hold stands for this node. */
 bool gf_node_locks_want_all(struct gf_coordinator *c);
 
-/* gf_node_locks_try_begin - for a transaction without keys. The caller sends reads behind the
- * locks, and awaits both. gf_node_locks_try_end - takes each party's first reply. If it returns
- * false without a failure, all is given back, and the replies are worthless. */
-bool gf_node_locks_try_begin(struct gf_coordinator *c, const struct gf_hold_key *keys,
-                             uint32_t count);
-bool gf_node_locks_try_end(struct gf_coordinator *c);
-
 /* gf_node_locks_want_token - the cluster's: that of the node which owns partition 0. */
 enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch);
 
