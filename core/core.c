@@ -74,6 +74,7 @@ void gf_core_read_clocks(struct gf_core *core)
     if (core->now_ns >= core->follow_ns)
         core_follow_system(core);
     core->wall_us = gf_clock_read_us(gf_core_node_clock(core), core->now_ns);
+    gf_multicast_note_time(core);
 }
 
 void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
@@ -81,9 +82,10 @@ void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
     gf_core_assert_here(core->id);
     gf_clock_raise(gf_core_node_clock(core), core->now_ns, floor_us);
     core->wall_us = gf_clock_read_us(gf_core_node_clock(core), core->now_ns);
+    gf_multicast_note_time(core);
 }
 
-/* A multicast runs at the time of its post, so the core takes the new time only afterwards. */
+/* A multicast runs at the time of its number, so the core takes the new time only afterwards. */
 static void core_advance(struct gf_core *core)
 {
     uint64_t before_us = core->wall_us;

@@ -65,6 +65,18 @@ static uint64_t number_of(const struct gf_core *core, struct gf_multicast *multi
     return atomic_compare_exchange_strong(&multicast->number, &number, drawn) ? drawn : number;
 }
 
+void gf_multicast_note_time(const struct gf_core *core)
+{
+    uint64_t floor = gf_core_now_ms(core) << GF_MULTICAST_TIME_SHIFT;
+    uint64_t number;
+
+    if (!core->multicast_hooks)
+        return;
+    number = atomic_load(counter_of(core));
+    while (number < floor && !atomic_compare_exchange_weak(counter_of(core), &number, floor))
+        continue;
+}
+
 /* The part is the other core's from here on. */
 static void part_push(const struct gf_core *core, struct gf_multicast_part *part, uint16_t to)
 {
@@ -98,10 +110,11 @@ void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
     gf_list_push_back(&multicast->parts, &part->link);
 }
 
-void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
+uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
 {
     const struct gf_multicast_part *lent[GF_CORES_MAX];
     uint32_t count = 0;
+    uint64_t number;
 
     gf_core_assert_here(core->id);
     GF_ASSERT(atomic_load(&multicast->number) == PUSHING);
@@ -115,12 +128,11 @@ void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
             part_push(core, part, part->to);
         }
     }
-    multicast->wall_us = gf_clock_read_us(gf_core_node_clock(core), gf_core_clock_ns(core));
     atomic_store(&multicast->number, PUSHED);
-    (void)number_of(core, multicast);
+    number = number_of(core, multicast);
     for (uint32_t i = 0; i < count; i++)
         gf_mesh_alert(core, lent[i]->to, lent[i]->weight, false);
-    (void)gf_multicast_catch_up(core);
+    return number;
 }
 
 /* ---- receiving ------------------------------------------------------------------------------- */
@@ -177,9 +189,10 @@ static void part_run(struct gf_core *core, struct gf_multicast_part *part, struc
 {
     uint16_t home = part->home;
     uint32_t weight = part->weight;
+    uint64_t time_us = gf_multicast_time_ms(part->multicast) * 1000;
 
-    if (part->multicast->wall_us > core->wall_us)
-        core->wall_us = part->multicast->wall_us;
+    if (time_us > core->wall_us)
+        core->wall_us = time_us;
     core->multicast_hooks->run(core, part);
     if (home == core->id) {
         gf_list_push_back(returned, &part->link);
@@ -226,6 +239,11 @@ uint32_t gf_multicast_catch_up(struct gf_core *core)
     count = gf_multicast_is_idle(core) ? 0 : run_up_to(core, limit);
     core->multicasts->reached = limit;
     return count;
+}
+
+bool gf_multicast_has_reached(const struct gf_core *core, uint64_t number)
+{
+    return core->multicasts->reached >= number;
 }
 
 bool gf_multicast_level(const struct gf_core *core, struct gf_core *peer)

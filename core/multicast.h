@@ -11,6 +11,9 @@
  * A receiver reads the counter before its rings, so it has all parts with numbers up to that
  * reading. It draws a missing number itself, because the sender's thread may have lost its CPU.
  *
+ * The high bits of the counter are the latest millisecond that a core has read. So a number is also
+ * the time at which all parts run, and no core that has caught up is ahead of a later one.
+ *
  * Source: the timestamps of Wei et al., "Constant-Time Snapshots with Applications to Concurrent
  * Data Structures", PPoPP 2021.
  */
@@ -25,10 +28,11 @@
 struct gf_core;
 struct gf_multicasts;
 
+#define GF_MULTICAST_TIME_SHIFT 16
+
 /* Its sender owns it, and keeps it until all parts have returned. */
 struct gf_multicast {
     _Atomic uint64_t number;
-    uint64_t wall_us;     /* the moment; no part runs at an earlier time */
     struct gf_list parts; /* gf_multicast_part.link, until it is posted */
 };
 
@@ -56,17 +60,29 @@ bool gf_multicast_can_add(const struct gf_core *core, uint16_t to);
 void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
                       struct gf_multicast_part *part, uint16_t to);
 
-/* gf_multicast_post - lends the parts, and catches up. */
-void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
+/* gf_multicast_post - lends the parts, and returns their number. The sender catches up next. */
+uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
+
+/* gf_multicast_time_ms - Unix time, of one that has a number. */
+static inline uint64_t gf_multicast_time_ms(const struct gf_multicast *multicast)
+{
+    return atomic_load(&multicast->number) >> GF_MULTICAST_TIME_SHIFT;
+}
 
 /* gf_multicast_catch_up - runs this core's parts of all that has been posted, and takes back those
  * that have returned. Returns how many of both. */
 uint32_t gf_multicast_catch_up(struct gf_core *core);
 
+/* gf_multicast_has_reached - this core has run its parts of all up to that number. */
+bool gf_multicast_has_reached(const struct gf_core *core, uint64_t number);
+
 /* The rest is the reactor's. */
 
 struct gf_multicasts *gf_multicasts_create(uint16_t count);
 void gf_multicasts_destroy(struct gf_multicasts *multicasts);
+
+/* gf_multicast_note_time - the core has read the clock: later numbers have that time at least. */
+void gf_multicast_note_time(const struct gf_core *core);
 
 /* gf_multicast_is_idle - there is nothing to catch up with. */
 bool gf_multicast_is_idle(const struct gf_core *core);

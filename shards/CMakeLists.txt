@@ -318,6 +318,7 @@ gf_library(shards
   requests/fanout_command.c
   requests/handover.c
   requests/hot_keys.c
+  requests/latch.c
   requests/loan.c
   requests/merge.c
   requests/multi.c
@@ -482,6 +483,7 @@ gf_library(shards
   map/lock_check.c
   map/lock_key.c
   map/lock_refuse.c
+  map/lock_suspend.c
   map/lock_wait.c
   map/name_table.c
   map/outbox.c

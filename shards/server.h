@@ -90,16 +90,17 @@ struct gf_server {
     uint16_t core_ports_first;    /* port of core 0; 0 = cores have no ports          */
     _Atomic uint64_t next_client; /* last client id given out                         */
     _Atomic uint64_t next_slow[GF_SLOWLOG_KINDS]; /* id of each log's next entry */
-    _Atomic uint64_t next_denial;          /* id of the next entry of ACL LOG                  */
-    _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
-    _Atomic uint64_t next_setting;         /* last version of a setting given out              */
-    _Atomic bool ports_busy;               /* a CONFIG SET of ports, bind or TLS is under way  */
-    _Atomic uint32_t failovers_waiting;    /* FAILOVERs that wait for a fit follower           */
-    _Atomic uint32_t failover_aborts;      /* successful FAILOVER ABORTs so far                */
-    _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */
-    struct gf_holds_shared holds;          /* of scripts */
-    _Atomic uint32_t slices_count;         /* commands that need more than one slice, all cores */
-    _Atomic uint32_t garbage_count;        /* flushed keyspaces that wait to be freed, all cores */
+    _Atomic uint64_t next_denial;       /* id of the next entry of ACL LOG                  */
+    _Atomic uint64_t next_joint;        /* in a cluster: see log/open_joints.h              */
+    _Atomic uint64_t next_setting;      /* last version of a setting given out              */
+    _Atomic bool ports_busy;            /* a CONFIG SET of ports, bind or TLS is under way  */
+    _Atomic uint32_t failovers_waiting; /* FAILOVERs that wait for a fit follower           */
+    _Atomic uint32_t failover_aborts;   /* successful FAILOVER ABORTs so far                */
+    _Atomic uint64_t memory_peak;       /* bytes; the most that was accounted at any tick   */
+    struct gf_holds_shared holds;       /* of scripts */
+    _Atomic uint32_t slices_count;      /* commands that need more than one slice, all cores */
+    _Atomic uint32_t garbage_count;     /* flushed keyspaces that wait to be freed, all cores */
+    struct gf_latch latch;
     struct gf_epochs epochs;               /* of all logs                                      */
     _Atomic uint32_t reading;              /* cores that still read their logs                 */
     _Atomic uint32_t loading;              /* ... or do not serve yet                          */

@@ -57,6 +57,7 @@
 #include "shards/requests/borrow.h"
 #include "shards/requests/hot_keys.h"
 #include "shards/requests/hooks.h"
+#include "shards/requests/latch.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/request.h"
 #include "shards/requests/slice.h"
@@ -167,7 +168,8 @@ struct gf_worker {
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
     struct gf_batching *batching; /* NULL: commands travel as requests; owned */
-    struct gf_stamps stamps;      /* when keys have changed, for reads without locks */
+    struct gf_latch_core latch;
+    struct gf_stamps stamps; /* when keys have changed, for reads without locks */
     struct gf_hot_keys hot_keys;
     struct gf_users users;
     struct gf_denials denials;

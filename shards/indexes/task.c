@@ -3,6 +3,7 @@
 
 #include "shards/indexes/indexes.h"
 #include "shards/server.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/worker.h"
 
 #define SPARE_STACKS 64u
@@ -215,7 +216,8 @@ bool gf_task_open(struct gf_task *task, struct gf_task_key *key)
                                    .holds = true,
                                    .reads = true,
                                    .granted = key_granted};
-    if (!gf_locks_would(&task->worker->locks, &key->claim))
+    if (!gf_locks_may_hold(&task->worker->locks) ||
+        !gf_locks_would(&task->worker->locks, &key->claim))
         return claim_await(task, &key->claim, &key->is_locked);
     key_find(key);
     return true;

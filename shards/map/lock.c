@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/map/lock_key.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/map/lock_wait.h"
 
 void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
@@ -157,6 +158,8 @@ static enum verdict entry_verdict(const struct gf_locks *locks, const struct tur
     const struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
     bool blocked;
 
+    if (gf_locks_suspend_claim(locks, claim))
+        return claim->takes ? DUE : BLOCKED;
     if (claim->takes)
         return partition->held_whole > 0 || is_behind(turn, gf_lock_first_due(partition)) ? DUE
                                                                                           : FREE;
@@ -228,6 +231,7 @@ static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *ke
 
 static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uint64_t since_ms)
 {
+    GF_ASSERT(!locks->is_suspended);
     for (uint32_t i = 0; i < claim->count; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
@@ -267,6 +271,8 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
     GF_ASSERT(claim->count > 0);
     GF_ASSERT(gf_link_is_free(&claim->link));
 
+    if (claim->holds)
+        (void)gf_locks_may_hold(locks);
     verdict = gf_locks_idle(locks) ? FREE : claim_verdict(locks, claim, &stuck);
     if (verdict != FREE) {
         gf_lock_wait_begin(locks, claim, stuck, verdict == DUE);
@@ -286,6 +292,7 @@ void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim)
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
+    (void)gf_locks_may_hold(locks); /* the caller has asked */
     claim_take(locks, claim, locks->now_ms);
 }
 
@@ -333,6 +340,8 @@ void gf_lock_grant_ready(struct gf_locks *locks)
             gf_lock_wait_more(locks, wait, verdict == DUE);
     }
     locks->granting = false;
+    if (locks->used && gf_locks_idle(locks))
+        locks->used(locks);
 #ifdef GF_VERIFY_ENABLED
     locks_check_sometimes(locks);
 #endif

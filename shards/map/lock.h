@@ -11,10 +11,8 @@
  *     names, and looks at them       waits                 waits              waits
  *     names, and waits               goes on, but (2)      waits              waits
  *
- * A core grants claims in the order of arrival wherever they overlap: a big claim is not starved
- * by small ones, and a request that arrives behind a claim on its key waits behind it. Keys are
- * told apart by their hashes: two with the same hash wait for each other, which is no harm; so do
- * keys of the same name in two databases.
+ * A core grants claims in the order of arrival wherever they overlap, so small claims do not starve
+ * a big one. Keys are told apart by their hashes alone, whatever their databases.
  *
  * `names` is the claim of a command that only lists or counts keys (SCAN, DBSIZE). It does not wait
  * for a long command that holds a few keys, because that command creates or deletes them in one
@@ -102,18 +100,19 @@ struct gf_lock_partition {
                                        who changes them; who reads                   */
 };
 
-/* All locks of one core. A release costs what it gives back, and what may go on because of it,
- * however many wait for something else.
+/* All locks of one core. A release costs what it gives back, and what may go on because of it.
  *
  * Invariants (gf_locks_check walks them):
- *   busy      == entries held + claims waiting
+ *   busy      == entries held + claims waiting + is_suspended
  *   of each partition and key: held and wanted are what the claims say
  *   every waiting claim overlaps with what is held or with an older one (unless `granting`)
  */
 struct gf_locks {
     struct gf_list waiting; /* gf_claim.link, oldest first; borrowed      */
     uint32_t partitions_count;
-    uint32_t busy;                        /* entries held + claims waiting              */
+    uint32_t busy;
+    bool is_suspended;                    /* see lock_suspend.h */
+    void (*used)(struct gf_locks *locks); /* the same; or NULL */
     uint32_t passes;                      /* before names that wait                     */
     bool granting;                        /* who is ready is looked at                  */
     struct gf_lock_wait *ready;           /* heap of who is to be looked at             */

@@ -3,6 +3,7 @@
 #include "core/assert.h"
 #include "shards/map/lock.h"
 #include "shards/map/lock_key.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/map/lock_wait.h"
 
 static uint32_t held_of_key(const struct gf_locks *locks, uint64_t hash)
@@ -62,7 +63,7 @@ static bool claim_must_wait(const struct gf_locks *locks, const struct gf_claim 
 {
     const struct gf_link *link = gf_list_peek_front(&locks->waiting);
 
-    if (claim_meets_held(locks, claim))
+    if (claim_meets_held(locks, claim) || gf_locks_suspend_claim(locks, claim))
         return true;
     for (; link != &claim->link; link = gf_list_next(&locks->waiting, link)) {
         if (claims_overlap(claim, gf_container(link, struct gf_claim, link)))
@@ -154,7 +155,7 @@ void gf_locks_check(const struct gf_locks *locks)
 {
     struct expected *expected =
         gf_alloc_zero(GF_MEMORY_OTHER, locks->partitions_count * sizeof(*expected));
-    uint32_t busy = 0, keys_held = 0, keys_wanted = 0;
+    uint32_t busy = locks->is_suspended, keys_held = 0, keys_wanted = 0;
 
     GF_ASSERT(locks->granting || !locks->ready);
     for (struct gf_link *link = gf_list_peek_front(&locks->waiting); link;

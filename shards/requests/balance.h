@@ -11,7 +11,7 @@
  *                         or a few CPUs for fewer commands than before the trial
  *
  * A *stall* is a command that holds its pipeline for a round trip while the cores are spread: a
- * write over several cores, or one that ends a batch (batching.h).
+ * write with locks on several cores, or one that ends a batch (batching.h).
  *
  * A connection moves (handover.h) when it next sends something. One that has sent few commands, and
  * needed no other core, stays where it was accepted. So most subscribers stay spread.

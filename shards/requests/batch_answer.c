@@ -65,20 +65,26 @@ request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_byt
     }
 }
 
-/* The commands on one key whose batches are back. */
+/* The commands whose batches are back, up to the first one that may have to run again. */
 static void span_advance(struct gf_worker *worker, const struct gf_batch_set *set,
                          struct gf_batch_span *span)
 {
     const union gf_batch_slot *slots = (const void *)set->slots.data;
-    const union gf_batch_slot *slot = slots + span->first, *end = slots + span->awaited;
+    const union gf_batch_slot *slot = slots + span->first;
+    const union gf_batch_slot *end =
+        slots + (span->awaited < span->held ? span->awaited : span->held);
     struct gf_request *place = span->place;
     struct gf_conn *conn = place->conn;
     struct gf_chain *out = conn ? gf_batch_out(place) : NULL;
 
-    for (; slot < end && slot->core != GF_BATCH_SPLIT; slot++) {
+    for (; slot < end; slot++) {
         struct gf_bytes result;
 
-        if (GF_UNLIKELY(gf_batch_result_of(set, slot, &result) != GF_BATCH_REPLY)) {
+        if (slot->core == GF_BATCH_SPLIT) {
+            gf_batch_merge(worker, set, slot, place);
+            slot += gf_batch_slots_count(slot) - 1;
+            out = conn ? gf_batch_out(place) : NULL;
+        } else if (GF_UNLIKELY(gf_batch_result_of(set, slot, &result) != GF_BATCH_REPLY)) {
             request_answer(worker, place, result);
             out = conn ? gf_batch_out(place) : NULL;
         } else if (GF_LIKELY(out != NULL)) {
@@ -100,7 +106,7 @@ static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set
     span_advance(worker, set, span);
     GF_ASSERT(span->holds == (span->first < span->end));
     if (span->holds)
-        gf_batch_merge(worker, set, span);
+        gf_batch_merge_held(worker, set, span);
     GF_ASSERT(place->conn == conn);
     span->place = NULL;
     place->state = GF_REQUEST_DONE;
@@ -130,9 +136,11 @@ static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *s
     return true;
 }
 
-static void set_destroy(struct gf_batch_set *set, uint16_t cores_count)
+static void set_destroy(struct gf_worker *worker, struct gf_batch_set *set)
 {
-    for (uint16_t core = 0; core < cores_count; core++) {
+    if (set->is_in_epoch)
+        gf_epoch_leave(worker);
+    for (uint16_t core = 0; core < worker->core->count; core++) {
         struct gf_core_batch *batch = set->batches[core];
 
         if (!batch)
@@ -156,23 +164,26 @@ static void set_answer(struct gf_worker *worker, struct gf_batch_set *set)
             span_answer(worker, set, &spans[i]);
     }
     if (set->away_count == 0)
-        set_destroy(set, worker->core->count);
+        set_destroy(worker, set);
 }
 
 void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set)
 {
     struct gf_batch_span *spans = (void *)set->spans.data;
 
+    gf_timing_turn(worker);
     for (size_t i = 0; i < set->spans.size / sizeof(*spans); i++) {
         if (!spans[i].place || !spans[i].place->conn)
             continue;
         span_advance(worker, set, &spans[i]);
         gf_conn_flush_later(spans[i].place->conn);
     }
+    (void)gf_timing_batch(worker);
 }
 
 void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
 {
+    struct gf_worker *worker = gf_worker_of(core);
     struct gf_list sets;
     struct gf_link *link;
 
@@ -188,6 +199,8 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
         if (gf_link_is_free(&set->link))
             gf_list_push_back(&sets, &set->link);
     }
+    gf_timing_turn(worker);
     while ((link = gf_list_pop_front(&sets)))
-        set_answer(gf_worker_of(core), gf_container(link, struct gf_batch_set, link));
+        set_answer(worker, gf_container(link, struct gf_batch_set, link));
+    (void)gf_timing_batch(worker);
 }

@@ -1,4 +1,4 @@
-/* Makes one reply of the parts of a batched split read, or runs it again. See batching.h. */
+/* Makes one reply of the parts of a split command, or runs a read again. See batching.h. */
 #include "protocol/reply_budget.h"
 #include "shards/clients/slow_event.h"
 #include "shards/requests/batch_set.h"
@@ -7,8 +7,8 @@
 #include "shards/requests/plan.h"
 #include "shards/worker.h"
 
-/* A split read whose parts are all back. */
-struct read {
+/* A split command whose parts are all back. */
+struct split {
     const struct gf_batch_set *set;
     const union gf_batch_slot *parts;
     const uint8_t *key_parts;
@@ -21,38 +21,38 @@ struct read {
     enum gf_batch_outcome outcomes[GF_CORES_MAX];
 };
 
-static const struct gf_batched *part_of(const struct read *read, uint32_t index)
+static const struct gf_batched *part_of(const struct split *split, uint32_t index)
 {
-    const union gf_batch_slot *slot = &read->parts[index];
+    const union gf_batch_slot *slot = &split->parts[index];
 
-    return (const void *)(read->set->batches[slot->core]->commands.data + slot->offset);
+    return (const void *)(split->set->batches[slot->core]->commands.data + slot->offset);
 }
 
-static void read_init(struct read *read, const struct gf_batch_set *set,
-                      const union gf_batch_slot *slot)
+static void split_init(struct split *split, const struct gf_batch_set *set,
+                       const union gf_batch_slot *slot)
 {
     GF_ASSERT(slot->core == GF_BATCH_SPLIT && slot->split.parts_count > 0);
-    read->set = set;
-    read->parts = slot + 1;
-    read->parts_count = slot->split.parts_count;
-    read->key_parts = (const uint8_t *)(read->parts + read->parts_count);
-    read->keys_count = slot->split.keys_count;
-    read->size = 0;
-    read->is_plain = true;
-    read->is_disturbed = false;
-    for (uint32_t i = 0; i < read->parts_count; i++) {
-        read->outcomes[i] = gf_batch_result_of(set, &read->parts[i], &read->results[i]);
-        read->size += read->results[i].size;
-        read->is_plain &= read->outcomes[i] == GF_BATCH_REPLY && read->results[i].data[0] != '-';
-        read->is_disturbed |= read->outcomes[i] == GF_BATCH_DISTURBED;
+    split->set = set;
+    split->parts = slot + 1;
+    split->parts_count = slot->split.parts_count;
+    split->key_parts = (const uint8_t *)(split->parts + split->parts_count);
+    split->keys_count = slot->split.keys_count;
+    split->size = 0;
+    split->is_plain = true;
+    split->is_disturbed = false;
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        split->outcomes[i] = gf_batch_result_of(set, &split->parts[i], &split->results[i]);
+        split->size += split->results[i].size;
+        split->is_plain &= split->outcomes[i] == GF_BATCH_REPLY && split->results[i].data[0] != '-';
+        split->is_disturbed |= split->outcomes[i] == GF_BATCH_DISTURBED;
     }
 }
 
-static void read_drop(struct gf_worker *worker, const struct read *read)
+static void split_drop(struct gf_worker *worker, const struct split *split)
 {
-    for (uint32_t i = 0; i < read->parts_count; i++) {
-        if (read->outcomes[i] == GF_BATCH_REQUEST)
-            gf_request_release(worker, gf_batch_adopt(worker, read->results[i]));
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        if (split->outcomes[i] == GF_BATCH_REQUEST)
+            gf_request_release(worker, gf_batch_adopt(worker, split->results[i]));
     }
 }
 
@@ -69,15 +69,19 @@ static inline size_t element_size(const char *data)
     return (size_t)(end + 2 - data) + (data[0] == '$' && data[1] != '-' ? number + 2 : 0);
 }
 
-static void merge_plain(struct read *read, struct gf_chain *out)
+static void merge_plain(struct split *split, struct gf_chain *out)
 {
-    struct gf_bytes *results = read->results;
+    struct gf_bytes *results = split->results;
     struct gf_reply reply;
     int64_t sum = 0;
 
-    gf_reply_init(&reply, out, part_of(read, 0)->resp);
-    if (part_of(read, 0)->command->merge == GF_MERGE_SUM) {
-        for (uint32_t i = 0; i < read->parts_count; i++) {
+    if (part_of(split, 0)->command->merge == GF_MERGE_OK) {
+        gf_batch_append_reply(out, results[0]);
+        return;
+    }
+    gf_reply_init(&reply, out, part_of(split, 0)->resp);
+    if (part_of(split, 0)->command->merge == GF_MERGE_SUM) {
+        for (uint32_t i = 0; i < split->parts_count; i++) {
             struct gf_bytes digits = {.data = results[i].data + 1, .size = results[i].size - 3};
             int64_t number = 0;
 
@@ -87,11 +91,11 @@ static void merge_plain(struct read *read, struct gf_chain *out)
         gf_reply_int(&reply, sum);
         return;
     }
-    gf_reply_array(&reply, read->keys_count);
-    for (uint32_t i = 0; i < read->parts_count; i++)
+    gf_reply_array(&reply, split->keys_count);
+    for (uint32_t i = 0; i < split->parts_count; i++)
         results[i].data += element_size(results[i].data);
-    for (uint32_t i = 0; i < read->keys_count; i++) {
-        struct gf_bytes *part = &results[read->key_parts[i]];
+    for (uint32_t i = 0; i < split->keys_count; i++) {
+        struct gf_bytes *part = &results[split->key_parts[i]];
         struct gf_bytes element = {.data = part->data, .size = element_size(part->data)};
 
         part->data += element.size;
@@ -102,60 +106,61 @@ static void merge_plain(struct read *read, struct gf_chain *out)
 /* ---- as a request ---------------------------------------------------------------------------- */
 
 /* With the words that the client has sent; it is the next reply of the span. */
-static struct gf_request *request_make(const struct read *read, struct gf_request *place)
+static struct gf_request *request_make(const struct split *split, struct gf_request *place)
 {
     struct gf_request *request = gf_request_acquire(place->conn->worker, place->conn);
     struct gf_bytes words[GF_BATCH_WORDS_MAX];
+    uint32_t step = (uint32_t)part_of(split, 0)->command->key_step;
     const char *next[GF_CORES_MAX];
 
-    for (uint32_t i = 0; i < read->parts_count; i++) {
-        next[i] = part_of(read, i)->words;
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        next[i] = part_of(split, i)->words;
         words[0] = gf_batch_word_next(&next[i]);
     }
-    for (uint32_t i = 0; i < read->keys_count; i++)
-        words[1 + i] = gf_batch_word_next(&next[read->key_parts[i]]);
-    request->command = part_of(read, 0)->command;
-    request->db = part_of(read, 0)->db;
-    request->resp = part_of(read, 0)->resp;
+    for (uint32_t i = 0; i < split->keys_count * step; i++)
+        words[1 + i] = gf_batch_word_next(&next[split->key_parts[i / step]]);
+    request->command = part_of(split, 0)->command;
+    request->db = part_of(split, 0)->db;
+    request->resp = part_of(split, 0)->resp;
     request->owner = request->message.home;
-    gf_request_set_words(request, words, 1 + read->keys_count);
+    gf_request_set_words(request, words, 1 + split->keys_count * step);
     gf_batch_insert(place, request);
     return request;
 }
 
-static __attribute__((noinline)) void merge_long(struct gf_worker *worker, const struct read *read,
-                                                 struct gf_request *place)
+static __attribute__((noinline)) void
+merge_long(struct gf_worker *worker, const struct split *split, struct gf_request *place)
 {
-    struct gf_request *request = request_make(read, place);
+    struct gf_request *request = request_make(split, place);
     struct gf_chain *replies[GF_CORES_MAX];
     uint32_t key_parts[GF_BATCH_WORDS_MAX];
     struct gf_merge_input input = {
         .kind = request->command->merge,
         .replies = replies,
-        .replies_count = read->parts_count,
+        .replies_count = split->parts_count,
         .key_parts = key_parts,
-        .keys_count = read->keys_count,
+        .keys_count = split->keys_count,
     };
     struct gf_reply reply;
 
-    for (uint32_t i = 0; i < read->keys_count; i++)
-        key_parts[i] = read->key_parts[i];
-    for (uint32_t i = 0; i < read->parts_count; i++) {
-        if (read->outcomes[i] == GF_BATCH_REQUEST) {
-            struct gf_request *part = gf_batch_adopt(worker, read->results[i]);
+    for (uint32_t i = 0; i < split->keys_count; i++)
+        key_parts[i] = split->key_parts[i];
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        if (split->outcomes[i] == GF_BATCH_REQUEST) {
+            struct gf_request *part = gf_batch_adopt(worker, split->results[i]);
 
             replies[i] = &part->reply;
             if (part->duration_ns > request->duration_ns)
                 request->duration_ns = part->duration_ns;
         } else {
             replies[i] = &gf_request_acquire(worker, place->conn)->reply;
-            gf_chain_append(replies[i], read->results[i]);
+            gf_chain_append(replies[i], split->results[i]);
         }
     }
     gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
     gf_merge(&reply, &input);
     gf_reply_end(&reply);
-    for (uint32_t i = 0; i < read->parts_count; i++)
+    for (uint32_t i = 0; i < split->parts_count; i++)
         gf_request_release(worker, gf_container(replies[i], struct gf_request, reply));
     if (reply.failed) {
         gf_worker_stats_of(worker, request->command)->failed++;
@@ -167,10 +172,10 @@ static __attribute__((noinline)) void merge_long(struct gf_worker *worker, const
 
 /* Returns the transaction that the read has joined; a new one if `multi` is NULL. */
 static __attribute__((noinline)) struct gf_multi *
-retry(const struct read *read, struct gf_request *place, struct gf_multi *multi)
+retry(const struct split *split, struct gf_request *place, struct gf_multi *multi)
 {
     struct gf_worker *worker = place->conn->worker;
-    struct gf_request *request = request_make(read, place);
+    struct gf_request *request = request_make(split, place);
     bool has_run[GF_CORES_MAX] = {false};
     struct gf_plan plan;
 
@@ -181,45 +186,60 @@ retry(const struct read *read, struct gf_request *place, struct gf_multi *multi)
     else
         multi = gf_multi_create(worker, request, &plan);
     gf_plan_deinit(&plan);
-    for (uint32_t i = 0; i < read->parts_count; i++)
-        has_run[read->parts[i].core] = read->outcomes[i] != GF_BATCH_DISTURBED;
+    for (uint32_t i = 0; i < split->parts_count; i++)
+        has_run[split->parts[i].core] = split->outcomes[i] != GF_BATCH_DISTURBED;
     for (uint32_t i = 0; i < multi->last->parts_count; i++)
         multi->last->parts[i].has_run = has_run[multi->last->parts[i].core];
-    read_drop(worker, read);
+    split_drop(worker, split);
     return multi;
 }
 
-static void read_answer(struct gf_worker *worker, struct read *read, struct gf_request *place)
+static void split_answer(struct gf_worker *worker, struct split *split, struct gf_request *place)
 {
-    if (read->is_plain &&
-        !gf_slow_event_is_large(read->size, worker->settings.commandlog_reply_larger_than))
-        merge_plain(read, gf_batch_out(place));
+    if (split->is_plain &&
+        !gf_slow_event_is_large(split->size, worker->settings.commandlog_reply_larger_than))
+        merge_plain(split, gf_batch_out(place));
     else
-        merge_long(worker, read, place);
-    gf_timing_ran(worker, part_of(read, 0)->command);
+        merge_long(worker, split, place);
+    if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0) && split->is_plain)
+        gf_client_memory_fit_window(place->conn, split->size / split->keys_count);
+    gf_timing_ran(worker, part_of(split, 0)->command);
     worker->counters.commands_multi++;
 }
 
 void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
-                    const struct gf_batch_span *span)
+                    const union gf_batch_slot *slot, struct gf_request *place)
+{
+    struct split split;
+
+    split_init(&split, set, slot);
+    GF_ASSERT(!split.is_disturbed);
+    if (place->conn) {
+        split_answer(worker, &split, place);
+        return;
+    }
+    split_drop(worker, &split);
+    gf_timing_ran(worker, part_of(&split, 0)->command);
+}
+
+void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *set,
+                         const struct gf_batch_span *span)
 {
     const union gf_batch_slot *slots = (const void *)set->slots.data;
     const union gf_batch_slot *slot = slots + span->first;
     struct gf_conn *conn = span->place->conn;
     struct gf_multi *multi = NULL;
-    struct read read;
+    struct split split;
 
-    gf_timing_turn(worker);
     for (; slot < slots + span->end; slot += gf_batch_slots_count(slot)) {
-        read_init(&read, set, slot);
+        split_init(&split, set, slot);
         if (!conn)
-            read_drop(worker, &read);
-        else if (multi || read.is_disturbed)
-            multi = retry(&read, span->place, multi);
+            split_drop(worker, &split);
+        else if (multi || split.is_disturbed)
+            multi = retry(&split, span->place, multi);
         else
-            read_answer(worker, &read, span->place);
+            split_answer(worker, &split, span->place);
     }
-    gf_timing_batch(worker);
     if (multi)
         gf_multi_go(worker, multi);
     else if (conn)

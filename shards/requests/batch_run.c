@@ -17,7 +17,7 @@
 #define RESULTS_SIZE (256u << 10)
 
 #define REPLY_SIZE_LIKELY 48u /* for each key */
-#define UNTIMED_WORDS_MAX 16u /* a part with more may be slow enough for SLOWLOG */
+#define UNTIMED_WORDS_MAX 32u /* a part with more may be slow enough for SLOWLOG */
 
 struct runner {
     struct gf_worker *worker;
@@ -136,11 +136,24 @@ static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_byte
 
 static bool part_may_run(const struct runner *runner, const struct gf_batched *batched)
 {
-    for (uint32_t i = 1; i < batched->words_count; i++) {
+    for (uint32_t i = 1; i < batched->words_count; i += (uint32_t)batched->command->key_step) {
         if (!may_read(runner->worker, batched->db, runner->run.words[i]))
             return false;
     }
     return !runner->is_late;
+}
+
+/* Nothing is held. But earlier commands of its client may wait for the locks to resume. */
+static void part_prepare(const struct runner *runner, const struct gf_batched *batched)
+{
+    struct gf_worker *worker = runner->worker;
+
+    GF_VERIFY(!runner->is_late);
+    GF_ASSERT(gf_locks_idle(&worker->locks) || worker->locks.is_suspended);
+    for (uint32_t i = 1; i < batched->words_count && !gf_list_empty(&worker->locks.waiting);
+         i += (uint32_t)batched->command->key_step)
+        gf_requests_hurry(worker, batched->client,
+                          gf_keyspace_hash(worker->server->hash_seed, runner->run.words[i]));
 }
 
 /* Returns whether the command has left. While a core loads, a write's reply waits for the disk. */
@@ -149,6 +162,10 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
 {
     struct gf_worker *worker = runner->worker;
 
+    if (batched->is_part && batched->is_latched) {
+        part_prepare(runner, batched);
+        return false;
+    }
     if (batched->is_part) {
         if (part_may_run(runner, batched))
             return false;
@@ -246,7 +263,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
 
     runner.worker = worker;
     runner.home = part->home;
-    runner.is_late = gf_core_now_ms(core) > part->multicast->wall_us / 1000;
+    runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(part->multicast);
     runner.index = 0;
     runner.results = (struct gf_buf){0};
     runner.run = (struct gf_run){.space = &worker->space.space, .reply = &runner.reply};

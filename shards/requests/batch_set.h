@@ -31,8 +31,9 @@ struct gf_batched {
     uint16_t partition;
     uint16_t words_count;
     uint8_t resp;
-    bool is_part; /* of a split read */
-    char words[]; /* each is its size as a uint16_t, and its bytes */
+    bool is_part;    /* of a split command ... */
+    bool is_latched; /* ... which runs in any case (latch.h) */
+    char words[];    /* each is its size as a uint16_t, and its bytes */
 };
 
 enum gf_batch_outcome {
@@ -56,7 +57,7 @@ struct gf_core_batch {
     struct gf_buf results; /* `count` of struct gf_batch_result, and then their bytes */
 };
 
-/* A split read has one `split` slot, one slot for each part, and then one byte for each key: the
+/* A split command has one `split` slot, one slot for each part, and then one byte for each key: the
  * index of its part. */
 union gf_batch_slot {
     struct {
@@ -75,19 +76,23 @@ struct gf_batch_span {
     struct gf_request *place; /* stands for the replies in gf_conn.requests; NULL: answered */
     uint32_t first, end;      /* the slots that are not answered yet */
     uint32_t awaited;         /* the batches of all slots before this one are back */
+    uint32_t held;            /* from this slot on, split reads lack the latch */
     uint32_t keys_count;
-    bool holds; /* it ends with split reads, which hold the connection */
+    bool holds; /* there are such reads, and they hold the connection */
 };
 
 struct gf_batch_set {
     struct gf_multicast multicast;
     struct gf_link posted_link;
-    struct gf_link link;             /* while some of its batches have just returned */
-    struct gf_buf spans;             /* struct gf_batch_span */
-    struct gf_buf slots;             /* union gf_batch_slot */
-    uint32_t away_count;             /* batches that are not back */
-    uint32_t keys_count;             /* of closed spans */
-    size_t requests_size;            /* bytes that the clients have sent */
+    struct gf_link link;  /* while some of its batches have just returned */
+    struct gf_buf spans;  /* struct gf_batch_span */
+    struct gf_buf slots;  /* union gf_batch_slot */
+    uint32_t away_count;  /* batches that are not back */
+    uint32_t keys_count;  /* of closed spans */
+    size_t requests_size; /* bytes that the clients have sent */
+    bool is_latched;
+    bool may_write;                  /* it takes split writes ... */
+    bool is_in_epoch;                /* ... and keeps their epoch open until all batches are back */
     struct gf_core_batch *batches[]; /* by core; owned; NULL: there is none */
 };
 
@@ -162,7 +167,11 @@ struct gf_chain *gf_batch_out(struct gf_request *place);
 /* gf_batch_insert - the next reply of a span is that of `request`. */
 void gf_batch_insert(struct gf_request *place, struct gf_request *request);
 
-/* gf_batch_merge - answers the split reads of a span, which are all that is left. Releases the
- * connection, now or when the disturbed ones have run again. */
+/* gf_batch_merge - the next reply of a span is that of a split command with the latch. */
 void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
-                    const struct gf_batch_span *span);
+                    const union gf_batch_slot *slot, struct gf_request *place);
+
+/* gf_batch_merge_held - answers the split reads without it, which are all that is left of a span.
+ * Releases the connection, now or when the disturbed ones have run again. */
+void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *set,
+                         const struct gf_batch_span *span);

@@ -4,6 +4,7 @@
 #include "core/reserve.h"
 #include "modules/registry.h"
 #include "shards/requests/batch_set.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/order.h"
 #include "shards/server.h"
@@ -68,16 +69,21 @@ static void set_open(struct gf_batching *batching)
 static void set_post(struct gf_op *op, int result)
 {
     struct gf_batching *batching = gf_container(op, struct gf_batching, post);
-    struct gf_multicast *multicast = &batching->set->multicast;
-    struct gf_link *first = gf_list_peek_front(&multicast->parts);
+    struct gf_worker *worker = batching->worker;
+    struct gf_batch_set *set = batching->set;
+    struct gf_link *first = gf_list_peek_front(&set->multicast.parts);
+    uint64_t number;
 
     (void)result; /* always GF_OK */
     GF_ASSERT(!batching->span.place);
-    GF_ASSERT(batching->worker->borrowing.taken_count == 0); /* they would not stay level */
+    GF_ASSERT(worker->borrowing.taken_count == 0); /* they would not stay level */
     batching->batch_size = gf_container(first, struct gf_core_batch, part.link)->commands.size;
-    gf_list_push_back(&batching->posted, &batching->set->posted_link);
+    gf_list_push_back(&batching->posted, &set->posted_link);
     batching->set = NULL;
-    gf_multicast_post(batching->worker->core, multicast);
+    number = gf_multicast_post(worker->core, &set->multicast);
+    if (set->is_latched)
+        gf_latch_leave(worker, number);
+    (void)gf_multicast_catch_up(worker->core);
 }
 
 void gf_batching_post_if_full(struct gf_worker *worker)
@@ -100,6 +106,8 @@ static __attribute__((noinline)) void span_open(struct gf_conn *conn)
 
     if (!batching->set)
         set_open(batching);
+    if (conn->batched_count == 0)
+        conn->order.long_partitions = 0;
     place->command = NULL;
     gf_list_push_back(&conn->requests, &place->link);
     conn->requests_count++;
@@ -129,9 +137,11 @@ void gf_batching_close(struct gf_conn *conn)
 
     if (!span->place)
         return;
+    span->end = slots_count(batching->set);
     if (span->holds)
         gf_conn_hold(conn);
-    span->end = slots_count(batching->set);
+    else
+        span->held = span->end;
     batching->set->keys_count += span->keys_count;
     gf_buf_add(&batching->set->spans,
                (struct gf_bytes){.data = (const char *)span, .size = sizeof(*span)});
@@ -231,6 +241,17 @@ static inline bool may_join(const struct gf_conn *conn, const struct gf_ahead *a
             gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first]));
 }
 
+/* SMEMBERS or LRANGE; not GET or SET, which seldom ask for slices. */
+static inline bool may_be_long(const struct gf_command *command)
+{
+    return (command->flags & (GF_SLICED | GF_FAST | GF_GROWS)) == GF_SLICED;
+}
+
+static inline uint64_t partition_bit(uint32_t partition)
+{
+    return UINT64_C(1) << partition % 64;
+}
+
 /* Returns how many of the first commands have one key, and are to join. */
 static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
@@ -272,6 +293,8 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         while (word < end)
             at = word_put(at, *word++);
         command_end(batch, at, 1);
+        if (GF_UNLIKELY(may_be_long(ahead->command)))
+            conn->order.long_partitions |= partition_bit(ahead->partition);
         local_count += core == home;
         other_cores |= core ^ first_core;
     }
@@ -283,11 +306,13 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         conn->away_count = 0;
 }
 
-/* ---- split reads ----------------------------------------------------------------------------- */
+/* ---- split commands -------------------------------------------------------------------------- */
 
-/* The keys of a split read, by core. */
+/* The keys of a split command, by core. */
 struct split {
+    uint32_t keys_count;
     uint32_t parts_count;
+    uint64_t partitions; /* partition_bit of each key */
     struct part {
         char *at; /* where its next word goes */
         uint16_t keys_count;
@@ -299,24 +324,72 @@ struct split {
 
 _Static_assert(GF_CORES_MAX <= UINT8_MAX + 1, "a byte names a part");
 
-static bool is_split_read(const struct gf_command *command)
+/* Its keys and what belongs to each are all of its words. */
+static bool is_split(const struct gf_ahead *ahead)
 {
-    return (command->merge == GF_MERGE_KEYS || command->merge == GF_MERGE_SUM) &&
-           (command->flags & (GF_READ | GF_SLICED | GF_BLOCKING)) == GF_READ &&
-           command->key_first == 1 && command->key_last == -1 && command->key_step == 1 &&
-           !command->find_keys;
+    const struct gf_command *command = ahead->command;
+    uint32_t count = ahead->parsed.words_count - 1;
+
+    return (command->merge == GF_MERGE_KEYS || command->merge == GF_MERGE_SUM ||
+            command->merge == GF_MERGE_OK) &&
+           !(command->flags & (GF_SLICED | GF_BLOCKING)) && command->key_first == 1 &&
+           command->key_last == -1 && !command->find_keys && !gf_command_is_strict(command) &&
+           count > 0 && count % (uint32_t)command->key_step == 0 &&
+           ahead->parsed.size <= (command->flags & GF_READ ? READ_SIZE_MAX : GF_REQUEST_LARGE);
+}
+
+/* The logs must have epochs, so that a crash keeps all parts or none. A client that tracks keys by
+ * broadcast gets those of one command in one message. */
+static bool may_split_writes(const struct gf_worker *worker)
+{
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        if (atomic_load(&worker->server->workers[core].audience.bcast_trackers) > 0)
+            return false;
+    }
+    return !worker->record.on || (gf_epochs_are_on(worker) && !gf_loading_is_on(worker));
+}
+
+/* With true, the set is open, and the command must join it. */
+static bool set_latch(struct gf_batching *batching, bool writes)
+{
+    struct gf_worker *worker = batching->worker;
+    const struct gf_batch_set *set = batching->set;
+    bool is_first_write = writes && !(set && set->may_write);
+    bool needs_epoch = is_first_write && worker->record.on;
+
+    if ((is_first_write && !may_split_writes(worker)) ||
+        (needs_epoch && gf_epoch_try_enter(worker) == 0))
+        return false;
+    if (!(set && set->is_latched) && !gf_latch_try_enter(worker)) {
+        if (needs_epoch)
+            gf_epoch_leave(worker);
+        return false;
+    }
+    if (!set)
+        set_open(batching);
+    batching->set->is_latched = true;
+    batching->set->may_write |= writes;
+    batching->set->is_in_epoch |= needs_epoch;
+    if (writes)
+        worker->latch.wait_end_turn = 0;
+    return true;
 }
 
 /* Returns false: one of the cores has no room. */
 static bool split_plan(struct split *split, const struct gf_worker *worker,
-                       const struct gf_bytes *keys, uint32_t count)
+                       const struct gf_ahead *ahead)
 {
+    const struct gf_bytes *keys = &worker->words.items[ahead->parsed.words_first + 1];
+    size_t step = (size_t)ahead->command->key_step;
+    uint32_t count = (ahead->parsed.words_count - 1) / (uint32_t)step;
     uint16_t numbers[GF_CORES_MAX]; /* by core: 1 + the index of its part; or 0 */
 
     memset(numbers, 0, worker->core->count * sizeof(*numbers));
+    split->keys_count = count;
     split->parts_count = 0;
+    split->partitions = 0;
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t partition = gf_router_partition(&worker->server->router, keys[i]);
+        uint32_t partition = gf_router_partition(&worker->server->router, keys[i * step]);
         uint16_t core = worker->homes[partition];
 
         if (numbers[core] == 0) {
@@ -326,63 +399,117 @@ static bool split_plan(struct split *split, const struct gf_worker *worker,
                 (struct part){.first_key = (uint16_t)i, .partition = (uint16_t)partition};
             numbers[core] = (uint16_t)split->parts_count;
         }
+        split->partitions |= partition_bit(partition);
         split->key_parts[i] = (uint8_t)(numbers[core] - 1);
         split->parts[numbers[core] - 1].keys_count++;
     }
     return true;
 }
 
-static bool split_read_add(struct gf_conn *conn, const struct gf_ahead *ahead)
+static void split_put(struct gf_conn *conn, const struct gf_ahead *ahead, struct split *split)
 {
     struct gf_worker *worker = conn->worker;
-    const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
-    const struct gf_bytes *keys = words + 1;
-    uint32_t count = ahead->parsed.words_count - 1;
-    union gf_batch_slot head = {.split = {.mark = GF_BATCH_SPLIT, .keys_count = count}};
-    union gf_batch_slot *slots;
-    struct split split;
+    struct gf_batching *batching = worker->batching;
+    const struct gf_bytes *word = &worker->words.items[ahead->parsed.words_first];
+    size_t step = (size_t)ahead->command->key_step;
+    union gf_batch_slot head = {.split = {.mark = GF_BATCH_SPLIT,
+                                          .parts_count = (uint16_t)split->parts_count,
+                                          .keys_count = split->keys_count}};
+    union gf_batch_slot *slots = slots_add(batching->set, gf_batch_slots_count(&head));
 
-    if (!may_join(conn, ahead) || !is_split_read(ahead->command) || count == 0 ||
-        ahead->parsed.size > READ_SIZE_MAX || !split_plan(&split, worker, keys, count))
-        return false;
-    span_grow(conn, count);
-    worker->batching->span.holds = true;
-    head.split.parts_count = (uint16_t)split.parts_count;
-    slots = slots_add(worker->batching->set, gf_batch_slots_count(&head));
     *slots++ = head;
-    memcpy(slots + split.parts_count, split.key_parts, count);
-    for (uint32_t i = 0; i < split.parts_count; i++) {
-        struct part *part = &split.parts[i];
-        struct gf_core_batch *batch = batch_of(worker->batching, worker->homes[part->partition]);
+    memcpy(slots + split->parts_count, split->key_parts, split->keys_count);
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        struct part *part = &split->parts[i];
+        struct gf_core_batch *batch = batch_of(batching, worker->homes[part->partition]);
         struct gf_batched *batched = command_begin(batch, conn, ahead, &slots[i]);
 
-        batched->key_hash = gf_keyspace_hash(worker->server->hash_seed, keys[part->first_key]);
+        batched->key_hash =
+            gf_keyspace_hash(worker->server->hash_seed, word[1 + part->first_key * step]);
         batched->partition = part->partition;
-        batched->words_count = 1 + part->keys_count;
+        batched->words_count = (uint16_t)(1 + part->keys_count * step);
         batched->is_part = true;
-        part->at = word_put(batched->words, words[0]);
+        batched->is_latched = !batching->span.holds;
+        part->at = word_put(batched->words, *word);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        struct part *part = &split.parts[split.key_parts[i]];
+    for (uint32_t i = 0; i < split->keys_count; i++) {
+        struct part *part = &split->parts[split->key_parts[i]];
 
         gf_batch_prefetch_to_write(part->at + WRITE_AHEAD);
-        part->at = word_put(part->at, keys[i]);
+        for (size_t k = 0; k < step; k++)
+            part->at = word_put(part->at, *++word);
     }
-    for (uint32_t i = 0; i < split.parts_count; i++)
-        command_end(worker->batching->set->batches[slots[i].core], split.parts[i].at,
-                    split.parts[i].keys_count);
+    for (uint32_t i = 0; i < split->parts_count; i++)
+        command_end(batching->set->batches[slots[i].core], split->parts[i].at,
+                    split->parts[i].keys_count);
+}
+
+/* No part may be refused, so the home core checks memory for all. It sees only its own data grow.
+ * Therefore a write to one core is left to that core if there is a limit. */
+static bool split_has_room(struct gf_worker *worker, const struct gf_ahead *ahead,
+                           const struct split *split)
+{
+    return !(ahead->command->flags & GF_GROWS) || worker->memory_ceiling == INT64_MAX ||
+           (split->parts_count > 1 && gf_worker_has_room(worker, 0));
+}
+
+/* A part cannot wait, so an earlier command on its key would have to run without slices. */
+static bool follows_long(const struct gf_conn *conn, const struct split *split)
+{
+    return conn->batched_count > 0 && (conn->order.long_partitions & split->partitions);
+}
+
+static bool split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_batch_span *span = &worker->batching->span;
+    struct split split;
+    bool writes, is_latched;
+
+    if (!may_join(conn, ahead) || !is_split(ahead) || !split_plan(&split, worker, ahead) ||
+        !split_has_room(worker, ahead, &split))
+        return false;
+    writes = !(ahead->command->flags & GF_READ);
+    is_latched = !span->holds && !follows_long(conn, &split) && set_latch(worker->batching, writes);
+    if (writes && !is_latched)
+        return false;
+    if (writes)
+        gf_order_note(conn, ahead);
+    span_grow(conn, split.keys_count);
+    if (!is_latched && !span->holds) {
+        span->holds = true;
+        span->held = slots_count(worker->batching->set);
+    }
+    split_put(conn, ahead, &split);
     return true;
 }
 
 /* ---- the interface --------------------------------------------------------------------------- */
 
 /* A reply would overtake the keyspace events of its command. */
-bool gf_batching_may_begin(const struct gf_conn *conn)
+static bool may_batch(const struct gf_conn *conn)
 {
-    return conn->worker->batching && conn->requests_count == 0 && !conn->order.waves &&
-           !conn->session.imports &&
+    return conn->worker->batching && !conn->order.waves && !conn->session.imports &&
            !((conn->worker->attention | conn->attention) & ~(uint32_t)GF_ATTENTION_USER) &&
            !conn->worker->audience.wants_events;
+}
+
+bool gf_batching_may_begin(const struct gf_conn *conn)
+{
+    return conn->requests_count == 0 && may_batch(conn);
+}
+
+bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    struct gf_worker *worker = conn->worker;
+
+    if (!may_batch(conn) || (ahead->command->flags & GF_READ) || !may_join(conn, ahead) ||
+        !is_split(ahead) || !may_split_writes(worker))
+        return false;
+    if (conn->requests_count == 0 || gf_latch_is_resting(worker))
+        return gf_epochs_are_closing(worker) || gf_latch_may_wait(worker);
+    gf_conn_drain(conn);
+    return true;
 }
 
 /* How many more keys the connection may have under way. */
@@ -406,19 +533,28 @@ static void conn_wait(struct gf_conn *conn)
     gf_conn_drain(conn);
 }
 
+/* Returns how many of the first commands have joined, all of one kind. */
+static uint32_t some_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
+{
+    uint32_t window = window_of(conn), joined = 0;
+
+    if (!conn->worker->batching->span.holds && conn->session.commands >= conn->batches_from)
+        joined = one_keys_admit(conn, ahead, count < window ? count : window);
+    if (joined == 0)
+        return window > 0 && split_add(conn, ahead);
+    one_keys_add(conn, ahead, joined);
+    return joined;
+}
+
 uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
     struct gf_batching *batching = conn->worker->batching;
-    uint32_t window = window_of(conn), joined = 0;
+    uint32_t joined = 0;
 
     if (conn->batched_count == 0 && !gf_batching_may_begin(conn))
         return 0;
-    if (!batching->span.holds && conn->session.commands >= conn->batches_from)
-        joined = one_keys_admit(conn, ahead, count < window ? count : window);
-    if (joined > 0)
-        one_keys_add(conn, ahead, joined);
-    while (joined < count && window_of(conn) > 0 && split_read_add(conn, &ahead[joined]))
-        joined++;
+    for (uint32_t more = 1; joined < count && more > 0; joined += more)
+        more = some_add(conn, ahead + joined, count - joined);
     if (joined > 0) {
         const struct gf_ahead *last = &ahead[joined - 1];
 
@@ -451,11 +587,13 @@ void gf_batching_init(struct gf_worker *worker)
     *worker->batching = (struct gf_batching){.worker = worker, .post.done = set_post};
     gf_list_init(&worker->batching->posted);
     worker->core->multicast_hooks = &hooks;
+    gf_latch_init(worker);
 }
 
 void gf_batching_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(!worker->batching || !worker->batching->set);
+    gf_latch_deinit(worker);
     worker->core->multicast_hooks = NULL;
     gf_free(GF_MEMORY_OTHER, worker->batching);
     worker->batching = NULL;

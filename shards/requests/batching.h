@@ -5,12 +5,15 @@
  * when it is full, or at the end of the turn. Each owner runs its batch, and appends the replies to
  * one buffer. So both sides read and write memory in order.
  *
- * A set takes effect at one moment. So a split read, such as MGET, is just one command in each of
- * several batches, and needs no lock.
+ * A set takes effect at one moment. So a split command, such as MGET or MSET, is just one command in
+ * each of several batches, and takes no lock. With the latch (latch.h) it meets none either.
  *
- * A command that meets a lock, asks for slices or has a long reply becomes a request at its owner
- * (request.h), and its batch goes on. A split read that meets a lock runs again with locks, and so
- * do those behind it. Therefore only split reads may follow one, and they hold their connection.
+ * A command on one key that meets a lock, asks for slices or has a long reply becomes a request at
+ * its owner (request.h), and its batch goes on.
+ *
+ * A split write joins only with the latch. A split read joins without it, too. If it then meets a
+ * lock, it runs again with locks, and so do those behind it. Therefore only split reads may follow
+ * such a one, and they hold their connection.
  *
  * Batches and requests may overtake each other. So a connection begins to batch only when it has no
  * request under way, and a command that cannot join waits for all earlier replies. A connection
@@ -43,8 +46,12 @@ bool gf_batching_may_begin(const struct gf_conn *conn);
  */
 uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count);
 
+/* gf_batching_wait - a command over several cores has not joined. Returns whether it is to come
+ * again, rather than take locks. */
+bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead);
+
 /* gf_batching_close - no more commands of the connection join for now. It is held if the last one
- * was a split read. Call it before the connection's dispatch ends, or does anything else. */
+ * lacks the latch. Call it before the connection's dispatch ends, or does anything else. */
 void gf_batching_close(struct gf_conn *conn);
 
 /* gf_batching_post_if_full - between two dispatches. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/core.h"
+#include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/loan.h"
 #include "shards/requests/plan.h"
@@ -226,7 +227,8 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
             }
         } else if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(borrow) &&
                    loans_begin(borrow)) {
-            worker->balance.stalls += (flags & GF_WRITE) != 0;
+            worker->balance.stalls +=
+                (flags & GF_WRITE) && plan->cores_count > 1 && !gf_command_is_sum(plan->command);
             result = GF_BORROW_DONE;
         } else {
             gf_borrow_give_back(worker);

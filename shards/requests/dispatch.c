@@ -154,7 +154,8 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
 
         ahead->keyspace = NULL;
         if (!ahead->located) {
-            worker->balance.stalls += ahead + 1 < worker->ahead + count && ahead[1].located;
+            worker->balance.stalls += ahead + 1 < worker->ahead + count && ahead[1].located &&
+                                      !(ahead->command && gf_command_is_sum(ahead->command));
             continue;
         }
         owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];

@@ -100,7 +100,6 @@ static void run_here(struct gf_conn *conn, const struct gf_ahead *ahead,
     gf_execute_here(conn, &located, words);
 }
 
-/* As a request, it would make requests of the rest of its pipeline, too. */
 static bool run_as_sleeper(struct gf_conn *conn, const struct gf_ahead *ahead,
                            const struct gf_bytes *words, struct gf_plan *plan)
 {
@@ -136,7 +135,8 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
         run_here(conn, ahead, words, plan);
         return true;
     }
-    if (run_as_sleeper(conn, ahead, words, plan))
+    /* As a request, it would make requests of the rest of its pipeline, too. */
+    if (run_as_sleeper(conn, ahead, words, plan) || gf_batching_add(conn, ahead, 1) == 1)
         return true;
     if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
         return false;
@@ -209,7 +209,7 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
         conn->borrow_since_ns = 0;
         return true;
     }
-    if (borrowed == GF_BORROW_LATER)
+    if (borrowed == GF_BORROW_LATER || gf_batching_wait(conn, ahead))
         return false;
     if (gf_hot_keys_meet(conn, plan))
         return start_hot(conn, ahead, words, plan);

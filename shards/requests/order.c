@@ -286,6 +286,11 @@ static void note(struct gf_conn_order *order, const struct gf_command *command, 
     order->is_awaited = true;
 }
 
+void gf_order_note(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    note(&conn->order, ahead->command, ahead->key_hash);
+}
+
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     struct gf_conn_order *order = &conn->order;

@@ -46,6 +46,9 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
  * A set takes effect at one moment, but an earlier write may leave it to wait for a lock. */
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
 
+/* gf_order_note - a split write has joined them. */
+void gf_order_note(struct gf_conn *conn, const struct gf_ahead *ahead);
+
 /* The rest is for a connection that has waves. */
 
 /* gf_waves_close - the dispatch ends, and with it a first wave. */

@@ -9,6 +9,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/map/detached.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/pipeline.h"
@@ -57,6 +58,15 @@ static bool request_do_errand(struct gf_worker *worker, struct gf_request *reque
     return true;
 }
 
+static void slices_granted(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    if (gf_slice_run(worker, request))
+        gf_request_ran(worker, request);
+}
+
 bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
 {
     request->state = GF_REQUEST_ARRIVED;
@@ -67,9 +77,14 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
             .count = request->partitions_count,
             .holds = true,
             .changes = request->hashes && request->errand, /* EXEC: several keys */
+            .is_first = true,
+            .granted = slices_granted,
         };
         request->holds = true;
-        gf_locks_take(&worker->locks, &request->claim);
+        if (gf_locks_may_hold(&worker->locks))
+            gf_locks_take(&worker->locks, &request->claim);
+        else if (!gf_locks_claim(&worker->locks, &request->claim))
+            return false;
     }
     return gf_slice_run(worker, request);
 }
@@ -221,6 +236,41 @@ static void request_granted(struct gf_claim *claim)
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     gf_detached_end(worker, &request->message);
     gf_request_run_here(worker, request);
+}
+
+/* The stand-in of a blocking command may outlive its answer. */
+static bool is_of_client(const struct gf_claim *claim, uint64_t client)
+{
+    const struct gf_request *request;
+
+    if (claim->granted != request_granted && claim->granted != slices_granted)
+        return false;
+    request = gf_container(claim, struct gf_request, claim);
+    return request->client == client && !request->waiter;
+}
+
+static void request_hurried(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_reply reply;
+    struct gf_run run;
+
+    GF_ASSERT(!request->errand); /* it has left a batch */
+    gf_request_make_run(worker, request, &reply, &run);
+    run.postponed = claim->granted == slices_granted;
+    gf_run_command(worker, &run);
+    request->duration_ns += run.duration_ns;
+    request->holds = false;
+    gf_request_ran(worker, request);
+}
+
+void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash)
+{
+    struct gf_claim *claim;
+
+    while ((claim = gf_locks_first_waiting(&worker->locks, key_hash, is_of_client, client)))
+        gf_locks_hurry(&worker->locks, claim, request_hurried);
 }
 
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,

@@ -177,6 +177,10 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
  * asked for slices. Its keys must be free. */
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
 
+/* gf_requests_hurry - while the locks are suspended: the client's requests that wait for this key
+ * run now, each in one step. */
+void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash);
+
 /* gf_request_make_run - what a run of its command needs, and the start of its reply. */
 void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
                          struct gf_reply *reply, struct gf_run *ret_run);

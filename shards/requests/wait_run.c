@@ -11,6 +11,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/figures/timing.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/words.h"
 #include "shards/requests/multi.h"
@@ -137,8 +138,12 @@ static bool command_run(struct gf_worker *worker, struct gf_request *request, st
     run.wait = wait;
     run.may_postpone = gf_command_may_postpone(request->command);
     gf_run_command(worker, &run);
-    if (run.postponed)
+    if (run.postponed && gf_locks_may_hold(&worker->locks))
         return false;
+    if (run.postponed) { /* while it waited for the lock, others could take what it has found */
+        run.may_postpone = false;
+        gf_run_command(worker, &run);
+    }
     request->duration_ns = run.duration_ns;
     gf_request_wait_for(request, run.position);
     if (!wait->waits)

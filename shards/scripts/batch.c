@@ -9,6 +9,7 @@
 #include "shards/scripts/job.h"
 #include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/worker.h"
 
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
@@ -134,6 +135,8 @@ enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch)
 {
     enum gf_txn_verdict verdict = gf_hold_want_token(&batch->hold);
 
+    while (!gf_locks_may_hold(&batch->hold.worker->locks)) /* batches need the earlier time */
+        gf_hold_yield(&batch->hold, 0);
     gf_core_read_clocks(batch->hold.worker->core); /* the last holder may be on another core */
     time_begin(batch);
     return verdict;

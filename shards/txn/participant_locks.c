@@ -3,6 +3,7 @@
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "shards/log/archive.h"
+#include "shards/map/lock_suspend.h"
 #include "shards/memory/background.h"
 #include "shards/txn/participant_parts.h"
 #include "shards/worker.h"
@@ -235,6 +236,8 @@ bool gf_participant_try(struct gf_worker *worker, struct gf_participant *p)
 {
     struct gf_claim claim;
 
+    if (!gf_locks_may_hold(&worker->locks))
+        return false;
     if (p->terms->lends && !p->terms->is_whole)
         return try_to_borrow(worker, p);
     claim = wanted_claim(p);
@@ -386,6 +389,8 @@ static bool claim_force(struct gf_worker *worker, struct gf_participant *p)
 {
     const struct gf_claim *claim = &p->claim;
 
+    if (!gf_locks_may_hold(&worker->locks))
+        return false;
     for (uint32_t i = 0; i < claim->count; i++) {
         uint16_t id = claim->partitions[i];
 

@@ -26,6 +26,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"waits", &kind->waits},
                  {"pushes", &kind->pushes},
                  {"counts", &kind->counts},
+                 {"splits", &kind->splits},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -112,6 +113,18 @@ static void users_settle(struct sim_kind *kind, struct gf_settings *settings)
     }
 }
 
+/* Nothing keeps batches off, and each BITCOUNT asks for slices. */
+static void splits_settle(struct sim_kind *kind, struct gf_settings *settings)
+{
+    kind->monitors = kind->listens = kind->operates = false;
+    kind->late = kind->late || kind->crashes || kind->rewrites || kind->keeps;
+    kind->slices = true;
+    if (settings->cores == 1) {
+        settings->cores = 2;
+        settings->partitions *= 2;
+    }
+}
+
 void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
 {
     static const uint64_t elements[] = {1, 2, 5, 30};
@@ -121,6 +134,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         tls_settle(&world->climate);
     if (kind->users)
         users_settle(kind, settings);
+    if (kind->splits)
+        splits_settle(kind, settings);
     if (kind->pushes || kind->counts) /* nothing may be refused or evicted, or keep batches off */
         kind->evicts = kind->evicts_all = kind->monitors = false;
     kind->rewrites = kind->rewrites || kind->pieces;
@@ -135,7 +150,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         kind->stops = kind->stops && !kind->crashes;     /* one way to end is enough */
         kind->monitors = kind->monitors && !kind->fills; /* they do not see what is refused */
     }
-    if (kind->rewrites || kind->scripts || kind->counts ||
+    if (kind->rewrites || kind->scripts || kind->counts || kind->splits ||
         kind->users) { /* steps go to commands, not to single bytes */
         world->climate.piece_max = 1500;
         world->climate.window_max = 16384;
@@ -168,7 +183,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -180,5 +195,6 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
              kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
-             kind->pushes ? " pushes" : "", kind->counts ? " counts" : "");
+             kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
+             kind->splits ? " splits" : "");
 }

@@ -19,6 +19,7 @@ static const struct sim_row rows[] = {
     {.name = "SETNX",    .shape = SIM_SHAPE_VALUE,   .weight = 3,  .writes = true, .apply = sim_apply_setnx},
     {.name = "APPEND",   .shape = SIM_SHAPE_VALUE,   .weight = 5,  .writes = true, .apply = sim_apply_append},
     {.name = "STRLEN",   .shape = SIM_SHAPE_KEY,     .weight = 3,  .apply = sim_apply_strlen},
+    {.name = "BITCOUNT", .shape = SIM_SHAPE_KEY,     .weight = 3,  .apply = sim_apply_bitcount},
     {.name = "INCRBY",   .shape = SIM_SHAPE_NUMBER,  .weight = 8,  .writes = true, .apply = sim_apply_incrby},
     {.name = "EXISTS",   .shape = SIM_SHAPE_KEYS,    .weight = 4,  .apply = sim_apply_count},
     {.name = "TOUCH",    .shape = SIM_SHAPE_KEYS,    .weight = 2,  .apply = sim_apply_count},
@@ -62,12 +63,21 @@ static bool row_fits(const struct sim_model *model, const struct sim_row *row)
     return true;
 }
 
+static bool row_joins_batches(const struct sim_row *row)
+{
+    return row->shape != SIM_SHAPE_NONE && row->shape != SIM_SHAPE_TWO &&
+           row->shape != SIM_SHAPE_REPLACE && row->shape != SIM_SHAPE_DBS &&
+           row->shape != SIM_SHAPE_SCAN && row->shape != SIM_SHAPE_HELLO &&
+           row->apply != sim_apply_msetnx;
+}
+
 static const struct sim_row *row_choose(const struct sim_model *model)
 {
     for (;;) {
         const struct sim_row *row = &rows[sim_below(model->world, GF_COUNT(rows))];
 
-        if (!row_fits(model, row))
+        if (!row_fits(model, row) || (model->world->kind.splits && !row_joins_batches(row) &&
+                                      !sim_one_in(model->world, SIM_SPLITS_PER_LOCK)))
             continue;
         if (sim_below(model->world, 14) < row->weight)
             return row;

@@ -111,6 +111,16 @@ bool sim_apply_strlen(struct sim_step *step, const struct sim_reply *reply)
     return sim_reply_is_integer(reply, (int64_t)sim_step_key(step, 0)->value.size);
 }
 
+bool sim_apply_bitcount(struct sim_step *step, const struct sim_reply *reply)
+{
+    const struct gf_buf *value = &sim_step_key(step, 0)->value;
+    int64_t count = 0;
+
+    for (size_t i = 0; i < value->size; i++)
+        count += __builtin_popcount((uint8_t)value->data[i]);
+    return sim_reply_is_integer(reply, count);
+}
+
 bool sim_apply_incrby(struct sim_step *step, const struct sim_reply *reply)
 {
     struct sim_model_key *key = sim_step_key(step, 0);

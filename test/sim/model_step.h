@@ -76,6 +76,7 @@ bool sim_apply_getdel(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_setnx(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_append(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_strlen(struct sim_step *step, const struct sim_reply *reply);
+bool sim_apply_bitcount(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_incrby(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_count(struct sim_step *step, const struct sim_reply *reply);
 bool sim_apply_del(struct sim_step *step, const struct sim_reply *reply);

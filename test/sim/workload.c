@@ -139,6 +139,8 @@ static void player_make_model(struct sim_player *player, bool one_core)
     model->value_max = sim_one_in(world, 6) ? 3 * world->climate.piece_max : 64;
     if (model->value_max > 10 * world->climate.window_max)
         model->value_max = 10 * world->climate.window_max;
+    if (world->kind.splits) /* GETSET of a long one asks for slices */
+        model->value_max = 2000;
     if (world->kind.evicts)
         model->value_max = 4096;
     if (world->kind.keeps)
@@ -395,6 +397,10 @@ static void player_init(struct sim_player *player, struct sim_workload *workload
         player->shared_percent = 100;
         player->pipeline_max = 4;
         player->pause_max_ns = 100 * SIM_US;
+    }
+    if (world->kind.splits && player->manner == SIM_POLITE) {
+        player->pipeline_max = 8;
+        player->pause_max_ns = 2 * SIM_MS;
     }
     player_think_later(player);
 }

@@ -474,6 +474,8 @@ void sim_shared_play(struct sim_shared *shared, struct sim_client *client)
         lot = DEALS_LOT;
     if (shared->world->kind.counts)
         lot = client->id % 2 ? 12 : 13;
+    if (shared->world->kind.splits && !sim_one_in(shared->world, SIM_SPLITS_PER_LOCK))
+        lot = sim_one_in(shared->world, 4) ? 12 + lot % 2 : 11;
     switch (lot) {
     case 0:
     case 1:

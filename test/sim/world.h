@@ -18,6 +18,7 @@
 
 #include "support/random.h"
 
+#define SIM_SPLITS_PER_LOCK 40 /* with sim_kind.splits, what locks is so many times rarer */
 #define SIM_US 1000ull
 #define SIM_MS 1000000ull
 #define SIM_S 1000000000ull
@@ -91,6 +92,7 @@ struct sim_kind {
     bool listens;          /* somebody is subscribed to what others publish               */
     bool waits;            /* many wait for keys, and for long                            */
     bool pushes;           /* pipelines store jobs, and push their numbers */
+    bool splits;           /* few commands take locks, so most sets of batches have the latch */
     bool counts;           /* clients only add to the counters, or only read them all */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */

@@ -246,6 +246,7 @@ void node_lock(struct node *node, struct node_lock *lock, const char *key)
         .granted = lock_granted,
     };
     lock->held = gf_locks_claim(&node_enter(node, lock->core)->locks, &lock->claim);
+    atomic_store(&node->server.latch.rest_until_ns, UINT64_MAX);
 }
 
 void node_unlock(struct node *node, struct node_lock *lock)

@@ -73,7 +73,8 @@ struct node_lock {
     bool held;
 };
 
-/* node_lock - claims the key; `held` is set now, or when it is granted. */
+/* node_lock - claims the key; `held` is set now, or when it is granted. From then on, split
+ * writes take locks without waiting for the latch. */
 void node_lock(struct node *node, struct node_lock *lock, const char *key);
 void node_unlock(struct node *node, struct node_lock *lock);
 

@@ -281,6 +281,26 @@ Test(durable, an_epoch_is_safe_when_all_disks_have_it)
     end();
 }
 
+/* Core 0 has logged its part. In a later epoch, a crash could take only the other one. */
+Test(durable, an_epoch_does_not_end_between_the_parts_of_a_batched_write)
+{
+    uint64_t epoch;
+
+    start(GF_DURABILITY_ASYNC);
+    node_turn_all(&node, ROUNDS);
+    node_client_format(&client, "MSET %s 1 %s 2\r\n", near, far);
+    while (gf_epochs_last(node_worker(&node, 0)) == 0)
+        node_turn(&node, 0);
+    epoch = gf_epochs_last(node_worker(&node, 0));
+    gf_epochs_close(node_enter(&node, 0));
+    for (uint32_t turn = 0; turn < ROUNDS; turn++)
+        node_turn(&node, 0);
+    node_client_expect(&client, "+OK\r\n");
+    cr_assert_eq(node_worker(&node, 1)->epoch.tied, epoch);
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+    end();
+}
+
 /* What is written anew has what was done in an epoch that may still be void. The file that tells so
  * may go; then what was written anew must. */
 Test(durable, what_is_written_anew_says_of_which_epoch_it_is)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/visit.h"
+#include "shards/map/lock_suspend.h"
 #include "support/node_fixture.h"
 
 static struct node three;
@@ -158,13 +159,114 @@ Test(batching, a_sleeping_core_is_not_taken_from_both_sides_of_a_set)
     gf_visits_close(node_enter(&three, 2)->core);
 }
 
-/* Its keys may have expired, while those of the other part have not. */
-Test(batching, a_core_that_has_used_a_later_time_disturbs_a_read)
+/* Otherwise the key of core 1 would have expired, and that of core 0 not. */
+Test(batching, all_parts_run_at_one_time)
 {
-    node_client_play(&clients[0], "MGET @0 @1\n");
-    gf_core_raise_clock(node_enter(&three, 1)->core, three.server.cores[0].wall_us + 5000);
-    node_client_expect(&clients[0], "*2\r\n$-1\r\n$-1\r\n");
-    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+    ask(0, "MSETEX 2 @0 x @1 x PX 5000\n", ":1\r\n");
+    node_client_play(&clients[0], "EXISTS @0 @1\n");
+    gf_clock_raise(gf_core_node_clock(&three.server.cores[0]), three.server.cores[0].now_ns,
+                   three.server.cores[0].wall_us + 10000000);
+    node_client_expect(&clients[0], ":2\r\n");
+    ask(0, "EXISTS @0 @1\n", ":0\r\n");
+}
+
+Test(batching, split_commands_neither_lock_nor_hold_their_pipeline)
+{
+    node_client_play(&clients[0], "MSET @0 a @1 b @2 c\nAPPEND @1 b\nMGET @2 @1\nDEL @0 @2 @0\n"
+                                  "MSET @1 x @1 y\nGET @1\nEXISTS @0 @1 @2\n");
+    cr_assert_eq(node_worker(&three, 0)->requests_live, 1);
+    cr_assert_not(clients[0].conn->held);
+    node_client_expect(&clients[0], "+OK\r\n:2\r\n*2\r\n$1\r\nc\r\n$2\r\nbb\r\n:2\r\n"
+                                    "+OK\r\n$1\r\ny\r\n:1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+}
+
+Test(batching, a_split_write_without_its_last_value_changes_nothing)
+{
+    ask(0, "SET @2 x\nMSET @0 a @1\nEXISTS @0 @1\n",
+        "+OK\r\n-ERR wrong number of arguments for 'mset' command\r\n:0\r\n");
+}
+
+/* Core 0 has run its part. Whoever held the key of core 1 now would see half of the write. */
+Test(batching, a_core_locks_nothing_before_it_has_run_the_sets_with_the_latch)
+{
+    struct node_lock lock;
+
+    node_client_play(&clients[0], "MSET @0 a @1 b\n");
+    node_lock(&three, &lock, keys[1]);
+    cr_assert_not(lock.held);
+    node_turn(&three, 1);
+    cr_assert(lock.held);
+    node_client_expect(&clients[0], "+OK\r\n");
+    node_unlock(&three, &lock);
+}
+
+Test(batching, a_split_write_takes_locks_while_a_core_has_some)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[1]);
+    node_client_play(&clients[0], "MSET @1 a @2 b\n");
+    node_turn_all(&three, 10);
+    ask(2, "GET @2\n", "$-1\r\n");
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], "+OK\r\n");
+}
+
+Test(batching, a_split_write_waits_for_the_latch_first)
+{
+    struct node_lock lock;
+
+    node_lock(&three, &lock, keys[1]);
+    atomic_store(&three.server.latch.rest_until_ns, 0);
+    node_client_play(&clients[0], "MSET @0 a @2 b\n");
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], "+OK\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+}
+
+/* LPOP asks for slices, and so waits for its lock when the parts behind it come. */
+Test(batching, a_part_runs_the_waiting_commands_of_its_client_first)
+{
+    ask(1, "CONFIG SET command-slice-elements 1\nRPUSH @1 a b c\n", "+OK\r\n:3\r\n");
+    ask(0, "LPOP @1 2\nRPUSH @1 d\nDEL @0 @1\nEXISTS @1 @2\n",
+        "*2\r\n$1\r\na\r\n$1\r\nb\r\n:2\r\n:1\r\n:0\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+}
+
+Test(batching, a_long_command_keeps_its_slices_before_a_split_write_of_its_key)
+{
+    ask(1, "CONFIG SET command-slice-elements 1\nSETBIT @1 1000000 1\n", "+OK\r\n:0\r\n");
+    node_client_play(&clients[0], "BITCOUNT @1\nDEL @0 @1\n");
+    node_turn(&three, 1);
+    cr_assert(gf_slices_anywhere(node_worker(&three, 1)));
+    node_client_expect(&clients[0], ":1\r\n:1\r\n");
+}
+
+/* The data of the home core does not grow, so only the owner can notice the limit in time. */
+Test(batching, a_write_to_one_other_core_obeys_maxmemory_there)
+{
+    ask(0, "CONFIG SET maxmemory 1gb\n", "+OK\r\n");
+    node_client_play(&clients[0], "MSET @1 a @1 b\n");
+    cr_assert_eq(clients[0].conn->batched_count, 0);
+    node_client_expect(&clients[0], "+OK\r\n");
+}
+
+/* Sets that come between the attempts must not take the latch each time. */
+Test(batching, whoever_has_found_the_locks_suspended_gets_them_in_the_next_turn)
+{
+    struct gf_locks *locks = &node_worker(&three, 1)->locks;
+
+    node_client_play(&clients[0], "MSET @0 a @1 b\n");
+    (void)node_enter(&three, 1);
+    cr_assert_not(gf_locks_may_hold(locks));
+    node_turn(&three, 1);
+    atomic_store(&three.server.latch.rest_until_ns, 0);
+    node_client_play(&clients[2], "EXISTS @1 @2\n");
+    (void)node_enter(&three, 1);
+    cr_assert(gf_locks_may_hold(locks));
+    node_client_expect(&clients[0], "+OK\r\n");
+    node_client_expect(&clients[2], ":1\r\n");
 }
 
 Test(batching, a_busy_core_holds_up_only_its_own_clients)

@@ -123,23 +123,23 @@ Test(borrow, does_not_pass_a_lock)
 /* It waits a moment for the other core to fall asleep, but not for ever. */
 Test(borrow, takes_locks_if_the_other_core_stays_awake)
 {
-    node_client_format(&client, "MSET %s a %s b\r\n", near, far);
+    node_client_format(&client, "MSETNX %s a %s b\r\n", near, far);
     while (client.in_size == 0) {
         node_turn_all(&node, 1);
         node_client_read(&client);
     }
-    node_client_expect(&client, "+OK\r\n");
+    node_client_expect(&client, ":1\r\n");
     cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
 }
 
 /* If this thread was stopped for long, the command has given up for another reason. */
 Test(borrow, is_usual_again_once_that_core_sleeps)
 {
-    node_client_format(&client, "MSET %s a %s b\r\n", near, far);
+    node_client_format(&client, "MSETNX %s a %s b\r\n", near, far);
     while (node_worker(&node, 0)->counters.lock_rounds == 0)
         node_turn_all(&node, 1);
     node_stop_clock(&node);
-    node_client_expect(&client, "+OK\r\n");
+    node_client_expect(&client, ":1\r\n");
     run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
     cr_assert(gf_borrow_is_usual(node_worker(&node, 0)) ||
               !node_worker(&node, 0)->borrowing.rests_for_core);
