@@ -1,9 +1,9 @@
 /* The first half of the hot path: parse a batch of requests, prefetch, and start each one.
  *
- * A plain command with a free key on this core goes straight to gf_execute_here. A broken request,
- * a session command, and any command in an unusual state (gf_attention) go to gf_session_run. A key
- * of another core is used at once if that core sleeps (borrow.h); otherwise the commands join
- * batches (batching.h). All others go to gf_route.
+ * A plain command with a free key goes straight to gf_execute, if the key's owner is this core or
+ * sleeps (borrow.h). Otherwise it joins a batch (batching.h). A broken request, a session command,
+ * and any command in an unusual state (gf_attention) go to gf_session_run. All others go to
+ * gf_route.
  */
 #include "shards/requests/dispatch.h"
 
@@ -197,43 +197,44 @@ static inline bool is_plain(const struct gf_conn *conn, const struct gf_ahead *a
            gf_admit_user(conn, ahead, words);
 }
 
-/* Returns false: nothing was done. */
-static inline bool run_without_request(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                       const struct gf_bytes *words, enum way way)
+static inline bool may_skip_request(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    struct gf_worker *worker = conn->worker;
-    struct gf_worker *owner;
-
-    if (!ahead->located || conn->requests_count > 0 || conn->session.imports)
-        return false;
-    if (GF_UNLIKELY(ahead->parsed.size > GF_CONN_IN_LARGE)) /* gf_route books its arrival */
-        return false;
-    owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
-    if (GF_UNLIKELY(!owner) && way == WAY_AT_HAND) /* an earlier command has given it back */
-        owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
-    if (way == WAY_BATCH || !owner || owner->attention != 0 ||
-        !gf_locks_free_key(&owner->locks, ahead->partition, ahead->key_hash) ||
-        gf_command_is_strict(ahead->command))
-        return gf_batching_add(conn, ahead, 1) == 1;
-    gf_execute_as(conn, owner, ahead, words);
-    return true;
+    return ahead->located && conn->requests_count == 0 && !conn->session.imports &&
+           ahead->parsed.size <= GF_CONN_IN_LARGE; /* gf_route books its arrival */
 }
 
-/* Runs one parsed request. false: not now; it must be tried again later. */
-static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
-                           const struct gf_bytes *words, enum way way)
+/* NULL: it is not at hand, or cannot run the command at once. */
+static inline struct gf_worker *owner_of(struct gf_worker *worker, const struct gf_ahead *ahead)
+{
+    /* An earlier command may have given it back. */
+    struct gf_worker *owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
+
+    if (!owner || owner->attention != 0 || gf_command_is_strict(ahead->command) ||
+        !gf_locks_free_key(&owner->locks, ahead->partition, ahead->key_hash))
+        return NULL;
+    return owner;
+}
+
+/* Starts the first of `count` parsed requests, and perhaps more. Returns how many; 0: not now. */
+static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count,
+                                enum way way)
 {
     struct gf_worker *worker = conn->worker;
+    const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
+    struct gf_worker *owner = NULL;
 
     if (GF_UNLIKELY(!is_plain(conn, ahead, words)))
         return run_checked(conn, ahead, words);
     conn->session.last_command = ahead->command;
-    if (way != WAY_EACH && run_without_request(conn, ahead, words, way))
-        return true;
-    if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {
-        gf_execute_here(conn, ahead, words);
-        return true;
+    if (way != WAY_EACH && may_skip_request(conn, ahead)) {
+        owner = way == WAY_AT_HAND ? owner_of(worker, ahead) : NULL;
+        if (!owner && gf_batching_add(conn, ahead, 1) == 1)
+            return 1;
     }
+    if (!owner && ahead->here && gf_locks_free(&worker->locks, ahead->partition))
+        owner = worker;
+    if (GF_LIKELY(owner != NULL))
+        return gf_execute(conn, owner, ahead, words, conn->order.waves ? 1 : count);
     return GF_UNLIKELY(worker->directory != NULL) ? run_routed(conn, ahead, words)
                                                   : gf_route(conn, ahead, words);
 }
@@ -267,6 +268,7 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
     for (i = 0; i < count; i++) {
         struct gf_ahead *ahead = &worker->ahead[i];
         const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
+        uint32_t ran;
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
@@ -292,10 +294,12 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
             if (verdict == GF_ORDER_LATER)
                 break;
         }
-        if (GF_UNLIKELY(!run_one(conn, ahead, words, way)))
+        ran = run_some(conn, ahead, count - i, way);
+        if (GF_UNLIKELY(ran == 0))
             break;
+        i += ran - 1;
         if (GF_UNLIKELY(is_under_way(conn)))
-            gf_order_started(conn, ahead);
+            gf_order_started(conn, &worker->ahead[i]);
     }
     return i;
 }

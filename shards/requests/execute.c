@@ -1,6 +1,6 @@
 /* Running one command on this core. See execute.h.
  *
- * This is the second half of the hot path. run_command is inlined into gf_execute_here, where the
+ * This is the second half of the hot path. run_command is inlined into gf_execute, where the
  * compiler removes the branches that a plain local command cannot take.
  */
 #include "shards/requests/execute.h"
@@ -17,6 +17,7 @@
 #include "shards/figures/usage.h"
 #include "shards/memory/background.h"
 #include "shards/placement/directory.h"
+#include "shards/requests/admission.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/request.h"
@@ -280,7 +281,7 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                         (unsigned long long)run->client, run->db, run->command->name);
 }
 
-/* Always inlined: in gf_execute_here, most fields of `run` are constants. */
+/* Always inlined: in gf_execute, most fields of `run` are constants. */
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
 {
@@ -405,13 +406,6 @@ static inline __attribute__((always_inline)) void execute(struct gf_conn *conn,
     gf_waiters_after(worker);
 }
 
-void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
-                     const struct gf_bytes *words)
-{
-    conn->worker->counters.commands_local++;
-    execute(conn, conn->worker, ahead, words);
-}
-
 static inline int64_t buffers_size(const struct gf_worker *worker)
 {
     return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_BUFFERS],
@@ -426,21 +420,54 @@ static __attribute__((noinline)) void reply_rebook(struct gf_worker *home, int64
     gf_memory_add(GF_MEMORY_BUFFERS, size);
 }
 
+/* NULL: dispatch must look at it. */
+static inline struct gf_worker *plain_owner_of(const struct gf_conn *conn,
+                                               const struct gf_ahead *ahead)
+{
+    const struct gf_worker *worker = conn->worker;
+    struct gf_worker *owner;
+
+    if (GF_UNLIKELY(conn->requests_count > 0 || conn->held || conn->state != GF_CONN_OPEN ||
+                    !ahead->located || worker->homes[ahead->partition] == GF_NOT_HERE))
+        return NULL;
+    owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
+    if (GF_UNLIKELY(!owner || !gf_locks_free(&owner->locks, ahead->partition) ||
+                    !gf_admit_may_skip(worker->attention | conn->attention | owner->attention,
+                                       ahead->command, ahead->parsed.words_count) ||
+                    gf_command_is_strict(ahead->command) || ahead->parsed.size > GF_CONN_IN_LARGE))
+        return NULL;
+    return owner;
+}
+
 /* It does the same for both kinds of owner: a branch would be mispredicted half of the time. */
-void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
-                   const struct gf_bytes *words)
+uint32_t gf_execute(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
-    const struct gf_chunk *last = conn->out.last;
-    int64_t buffers_before = buffers_size(owner);
+    const bool has_taken = worker->borrowing.taken_count > 0;
+    uint32_t ran = 0, remote_count = 0;
 
-    GF_VERIFY(conn->requests_count == 0);
-    worker->counters.commands_local += owner == worker;
-    worker->counters.commands_remote += owner != worker;
-    owner->core->wall_us = worker->core->wall_us; /* a later take may have raised it */
-    gf_core_enter(owner->core);
-    execute(conn, owner, ahead, words);
-    if (GF_UNLIKELY(conn->out.last != last))
-        reply_rebook(worker, buffers_size(owner) - buffers_before);
-    gf_core_enter(worker->core);
+    GF_VERIFY(owner == worker || conn->requests_count == 0);
+    for (;;) {
+        const struct gf_chunk *last = conn->out.last;
+        int64_t buffers_before = buffers_size(owner);
+
+        if (has_taken) {
+            owner->core->wall_us = worker->core->wall_us; /* a later take may have raised it */
+            gf_core_enter(owner->core);
+        }
+        execute(conn, owner, ahead, words);
+        if (GF_UNLIKELY(conn->out.last != last) && owner != worker)
+            reply_rebook(worker, buffers_size(owner) - buffers_before);
+        remote_count += owner != worker;
+        if (++ran == count || !(owner = plain_owner_of(conn, ++ahead)))
+            break;
+        words = &worker->words.items[ahead->parsed.words_first];
+        conn->session.last_command = ahead->command;
+    }
+    if (has_taken)
+        gf_core_enter(worker->core);
+    worker->counters.commands_local += ran - remote_count;
+    worker->counters.commands_remote += remote_count;
+    return ran;
 }

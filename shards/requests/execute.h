@@ -20,15 +20,17 @@ void gf_run_command(struct gf_worker *worker, struct gf_run *run);
  * times and counts (CLIENT NO-TOUCH). */
 void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bool untouched);
 
-/* gf_execute_here - run an admitted request on its connection's core, and answer in order. Its
- * partitions are on this core and free. Without `ahead->located`, gf_exec.keyspace is NULL. */
-void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
-                     const struct gf_bytes *words);
-
-/* gf_execute_as - the same for a free key of `owner`: the connection's core, or one that is taken
- * (borrow.h). The connection has no request under way, and the command is not strict. */
-void gf_execute_as(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
-                   const struct gf_bytes *words);
+/* gf_execute - runs an admitted request at once, and answers in order. The plain commands behind it
+ * follow, as long as their keys are free and at hand.
+ *
+ * owner      has its keys, and they are free: the connection's core, or one that is taken
+ *            (borrow.h). Then the connection has no request under way, and the command is not strict
+ * ahead      `count` requests; more than one only of gf_worker.ahead. Without `located`,
+ *            gf_exec.keyspace is NULL
+ * Returns    how many have run
+ */
+uint32_t gf_execute(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words, uint32_t count);
 
 /* gf_may_drop_indexes - it is a flush, and there are indexes. It must run as a job of scripts/,
  * which can wait until all cores and nodes have dropped them. */

@@ -97,7 +97,7 @@ static void run_here(struct gf_conn *conn, const struct gf_ahead *ahead,
 {
     struct gf_ahead located = located_of(ahead, plan);
 
-    gf_execute_here(conn, &located, words);
+    (void)gf_execute(conn, conn->worker, &located, words, 1);
 }
 
 static bool run_as_sleeper(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -117,7 +117,7 @@ static bool run_as_sleeper(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (!owner || owner->attention != 0 || !gf_locks_idle(&owner->locks))
         return false;
     conn->has_hopped = true;
-    gf_execute_as(conn, owner, &located, words);
+    (void)gf_execute(conn, owner, &located, words, 1);
     return true;
 }
 
@@ -305,7 +305,7 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         started = false;
     } else if (!has_keys) {
         /* No keys where its row looks for them: the command itself says what is wrong. */
-        gf_execute_here(conn, ahead, words);
+        (void)gf_execute(conn, worker, ahead, words, 1);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
     } else if (!gf_plan_needs_multi(&plan, ahead->command->flags)) {

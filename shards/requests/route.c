@@ -95,7 +95,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     struct gf_ahead one = *ahead;
 
     if (!gf_command_has_keys(one.command)) {
-        gf_execute_here(conn, &one, words);
+        (void)gf_execute(conn, worker, &one, words, 1);
         return true;
     }
     if (!gf_command_has_one_key(one.command))
@@ -103,7 +103,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     if (!one.located)
         locate(worker->server, &one, words);
     if (runs_here(worker, &one)) {
-        gf_execute_here(conn, &one, words);
+        (void)gf_execute(conn, worker, &one, words, 1);
         return true;
     }
     return run_elsewhere(conn, &one, words);
