@@ -10,6 +10,7 @@
 #include "shards/memory/background.h"
 #include "shards/scripts/batch.h"
 #include "shards/scripts/scripts.h"
+#include "shards/spread/quiescence.h"
 #include "sim/fill.h"
 #include "sim/kept.h"
 #include "sim/kind.h"
@@ -464,6 +465,19 @@ static bool workload_scripts_poll(const struct sim_workload *workload)
     return atomic_load(&server->holds.stuck) > 0 || atomic_load(&server->holds.token_wanted) > 0;
 }
 
+/* CLIENT PAUSE looks again and again whether earlier writes have ended, also once it is over. */
+static bool workload_pause_polls(const struct sim_workload *workload)
+{
+    const struct gf_server *server = &workload->node->server;
+    uint64_t soon_ns = workload->world->now_ns + GF_QUIESCENCE_REST_NS;
+
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (gf_timers_deadline(server->workers[core].core->timers) <= soon_ns)
+            return workload->shared.pauses_asked > 0;
+    }
+    return false;
+}
+
 /* Nothing is under way, no core has anything to do: whoever waits for an answer waits in vain. */
 static void workload_quiet(struct sim_world *world)
 {
@@ -471,7 +485,8 @@ static void workload_quiet(struct sim_world *world)
 
     if (sim_fill_was_full(world, world->now_ns))
         return; /* answers wait until the disk has what they speak of */
-    if (workload_log_rests(workload) || workload_scripts_poll(workload))
+    if (workload_log_rests(workload) || workload_scripts_poll(workload) ||
+        workload_pause_polls(workload))
         return;
     if (sim_node_is_paused(workload->node)) {
         if (workload->shared.pauses_asked == 0 &&
