@@ -310,6 +310,7 @@ gf_library(shards
   requests/batch_answer.c
   requests/batch_merge.c
   requests/batch_run.c
+  requests/batch_split.c
   requests/batching.c
   requests/borrow.c
   requests/dispatch.c

@@ -5,7 +5,7 @@
  * when it is full, or at the end of the turn. Each owner runs its batch, and appends the replies to
  * one buffer. So both sides read and write memory in order.
  *
- * A set takes effect at one moment. So a split command, such as MGET or MSET, is just one command in
+ * A set takes effect at one moment. So a split command, such as MGET or MSET, is one command in
  * each of several batches, and takes no lock. With the latch (latch.h) it meets none either.
  *
  * A command on one key that meets a lock, asks for slices or has a long reply becomes a request at

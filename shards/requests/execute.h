@@ -24,7 +24,7 @@ void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bo
  * follow, as long as their keys are free and at hand.
  *
  * owner      has its keys, and they are free: the connection's core, or one that is taken
- *            (borrow.h). Then the connection has no request under way, and the command is not strict
+ *            (borrow.h). Then no request is under way, and the command is not strict
  * ahead      `count` requests; more than one only of gf_worker.ahead. Without `located`,
  *            gf_exec.keyspace is NULL
  * Returns    how many have run
