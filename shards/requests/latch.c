@@ -6,8 +6,10 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define WAIT_NS 2000000u       /* locks that stay for longer are not those of split writes */
-#define REST_NS 100000000u     /* after such a wait */
+#define WAIT_NS 2000000u /* for other locks to end */
+#define DRAIN_NS                                                                                   \
+    20000000u /* for the next split transaction to end, which may take some long turns */
+#define REST_NS 100000000u     /* after a wait in vain */
 #define SHORT_REST_NS 4000000u /* after a suspension, which takes about 50 us */
 
 static struct gf_latch *latch_of(const struct gf_worker *worker)
@@ -60,18 +62,38 @@ void gf_latch_leave(struct gf_worker *worker, uint64_t number)
     atomic_fetch_sub(&latch->sets_count, 1);
 }
 
+bool gf_latch_split_begin(struct gf_worker *worker)
+{
+    if (!gf_latch_is_resting(worker))
+        return false;
+    atomic_fetch_add(&latch_of(worker)->splits_count, 1);
+    return true;
+}
+
+void gf_latch_split_end(struct gf_worker *worker)
+{
+    atomic_fetch_sub(&latch_of(worker)->splits_count, 1);
+}
+
+/* Outside a rest the count only falls, so the wait ends. */
 bool gf_latch_may_wait(struct gf_worker *worker)
 {
     uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
+    uint32_t splits_count = atomic_load(&latch_of(worker)->splits_count);
     uint64_t now_ns = gf_core_clock_ns(worker->core);
     struct gf_latch_core *here = &worker->latch;
 
     if (gf_latch_is_resting(worker))
         return false;
-    if (turn >= here->wait_end_turn)
+    if (gf_slices_anywhere(worker)) {
+        rest(worker, now_ns + SHORT_REST_NS);
+        return false;
+    }
+    if (turn >= here->wait_end_turn || splits_count != here->splits_count)
         here->wait_since_ns = now_ns;
     here->wait_end_turn = turn + 2;
-    if (now_ns - here->wait_since_ns < WAIT_NS)
+    here->splits_count = splits_count;
+    if (now_ns - here->wait_since_ns < (splits_count > 0 ? DRAIN_NS : WAIT_NS))
         return true;
     rest(worker, now_ns + REST_NS);
     return false;

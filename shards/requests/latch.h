@@ -12,8 +12,9 @@
  * more than the sets that had the latch before. Nobody waits while only one side is in use.
  *
  * Without the latch, split writes take locks, and so would keep it from each other for as long as
- * the load lasts. Therefore they wait for a moment first. If that is in vain, or if locks had to be
- * suspended, the latch *rests*: for a while, nobody asks for it.
+ * the load lasts. Therefore they wait first: while earlier ones are ending, and a moment longer. If
+ * that is in vain, or if locks had to be suspended, the latch *rests*: for a while, nobody asks for
+ * it. Nothing waits while a long command runs.
  */
 #pragma once
 
@@ -31,6 +32,7 @@ struct gf_latch {
     _Atomic uint64_t last_number; /* of those that have had it */
     char apart[GF_CACHE_LINE];
     _Atomic uint64_t rest_until_ns;
+    _Atomic uint32_t splits_count; /* split transactions that have begun in a rest */
     struct {
         char apart[GF_CACHE_LINE - sizeof(_Atomic bool)];
         _Atomic bool has_locks; /* or is about to */
@@ -42,6 +44,7 @@ struct gf_latch_core {
     struct gf_op look;      /* at the end of a turn in which locks were used */
     uint64_t wait_since_ns; /* of its split writes ... */
     uint64_t wait_end_turn; /* ... unless none has come again before this turn */
+    uint32_t splits_count;  /* of the node, when one last came */
 };
 
 void gf_latch_init(struct gf_worker *worker);
@@ -53,6 +56,11 @@ bool gf_latch_try_enter(struct gf_worker *worker);
 void gf_latch_leave(struct gf_worker *worker, uint64_t number);
 
 bool gf_latch_is_resting(const struct gf_worker *worker);
+
+/* gf_latch_split_begin - a split command becomes a transaction. With true, gf_latch_split_end must
+ * follow. */
+bool gf_latch_split_begin(struct gf_worker *worker);
+void gf_latch_split_end(struct gf_worker *worker);
 
 /* gf_latch_may_wait - a split write has not joined a set. Returns whether it is to try again in the
  * next turn. */

@@ -86,6 +86,7 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
     multi->txn.terms.lends = request->command->merge == GF_MERGE_NONE || request->waiter;
     member_init(worker, multi, &multi->first, request, plan);
     gf_hot_keys_enter(worker, &multi->hot, plan);
+    multi->lacks_latch = gf_command_is_sum(request->command) && gf_latch_split_begin(worker);
     return multi;
 }
 
@@ -228,6 +229,8 @@ void gf_multi_free(struct gf_worker *worker, struct gf_multi *multi)
             gf_free(GF_MEMORY_OTHER, member);
     }
     gf_hot_keys_leave(worker, &multi->hot);
+    if (multi->lacks_latch)
+        gf_latch_split_end(worker);
     gf_free(GF_MEMORY_OTHER, multi->txn.participants);
     gf_free(GF_MEMORY_OTHER, multi);
 }

@@ -27,6 +27,7 @@ struct gf_multi {
     uint32_t keys_count;     /* of all members                                         */
     size_t size;             /* bytes of their requests                                */
     struct gf_hot_note hot;  /* of the first member */
+    bool lacks_latch;        /* gf_latch_split_begin has counted it */
     bool finished;           /* all members have their answers                         */
     struct gf_sliced *slice; /* that waits until the participants are back; or NULL */
 };

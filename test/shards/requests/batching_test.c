@@ -225,6 +225,20 @@ Test(batching, a_split_write_waits_for_the_latch_first)
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
 }
 
+/* If it gave up, the transactions would refill, and keep the latch away for good. */
+Test(batching, a_split_write_waits_longer_while_earlier_ones_have_locks)
+{
+    atomic_store(&three.server.latch.rest_until_ns, UINT64_MAX);
+    node_client_play(&clients[0], "MSET @0 a @1 b\n");
+    atomic_store(&three.server.latch.rest_until_ns, 0);
+    node_client_play(&clients[2], "MSET @1 c @2 d\n");
+    node_worker(&three, 2)->latch.wait_since_ns -= 5000000;
+    node_turn(&three, 2);
+    node_client_expect(&clients[0], "+OK\r\n");
+    node_client_expect(&clients[2], "+OK\r\n");
+    cr_assert_eq(node_worker(&three, 2)->counters.lock_rounds, 0);
+}
+
 /* LPOP asks for slices, and so waits for its lock when the parts behind it come. */
 Test(batching, a_part_runs_the_waiting_commands_of_its_client_first)
 {
