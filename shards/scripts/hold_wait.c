@@ -26,11 +26,14 @@ static uint64_t look_delay_ns(const struct gf_hold *hold)
     return delay_ns < LOOK_MAX_NS ? delay_ns : LOOK_MAX_NS;
 }
 
-/* A script gets more patient with each restart, so that it does not always lose. */
+/* A script gets more patient with each restart, so that it does not always lose. There is no limit:
+ * a restart costs it its place in the key's queue, however long that takes to pass. */
 static bool should_restart(const struct gf_hold *hold, uint32_t others_stuck)
 {
-    return others_stuck > 0 &&
-           waited_ns(hold) >= LOOK_MIN_NS * (1 + hold->restarts % (GF_HOLD_RESTARTS_PATIENT + 1));
+    uint64_t restarts = hold->restarts;
+    uint64_t excess = restarts > GF_HOLD_RESTARTS_PATIENT ? restarts - GF_HOLD_RESTARTS_PATIENT : 0;
+
+    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + restarts + excess * excess);
 }
 
 /* ---- the token ----------------------------------------------------------------------------- */
