@@ -441,6 +441,9 @@ void sim_shared_operate(struct sim_shared *shared, struct sim_client *client)
     step->index = index;
     if (!shared->token_made)
         index = 1;
+    /* OpenSSL's memory differs by some bytes between runs, and with it the length of a ratio. */
+    if (shared->world->kind.tls && strcmp(lines[index][0], "MEMORY") == 0)
+        index = 1;
     step->value = index == 0;
     for (uint32_t i = 0; i < 3 && lines[index][i]; i++) {
         if (i == 2 && strcmp(lines[index][1], "PAUSE") == 0) {
