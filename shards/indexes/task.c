@@ -2,8 +2,8 @@
 #include "shards/indexes/task.h"
 
 #include "shards/indexes/indexes.h"
-#include "shards/server.h"
 #include "shards/map/lock_suspend.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define SPARE_STACKS 64u

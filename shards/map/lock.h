@@ -100,12 +100,12 @@ struct gf_lock_partition {
                                        who changes them; who reads                   */
 };
 
-/* All locks of one core. A release costs what it gives back, and what may go on because of it.
+/* All locks of one core. A release costs what it gives back and grants, however many wait.
  *
  * Invariants (gf_locks_check walks them):
  *   busy      == entries held + claims waiting + is_suspended
  *   of each partition and key: held and wanted are what the claims say
- *   every waiting claim overlaps with what is held or with an older one (unless `granting`)
+ *   every waiting claim is suspended, or overlaps a held or an older one (unless `granting`)
  */
 struct gf_locks {
     struct gf_list waiting; /* gf_claim.link, oldest first; borrowed      */

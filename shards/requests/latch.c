@@ -6,11 +6,10 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define WAIT_NS 2000000u /* for other locks to end */
-#define DRAIN_NS                                                                                   \
-    20000000u /* for the next split transaction to end, which may take some long turns */
+#define WAIT_NS 2000000u       /* for other locks to end */
+#define DRAIN_NS 20000000u     /* for the next split transaction to end: some long turns */
 #define REST_NS 100000000u     /* after a wait in vain */
-#define SHORT_REST_NS 4000000u /* after a suspension, which takes about 50 us */
+#define SHORT_REST_NS 4000000u /* after a suspension, or beside a long command */
 
 static struct gf_latch *latch_of(const struct gf_worker *worker)
 {

@@ -14,7 +14,7 @@
  * Without the latch, split writes take locks, and so would keep it from each other for as long as
  * the load lasts. Therefore they wait first: while earlier ones are ending, and a moment longer. If
  * that is in vain, or if locks had to be suspended, the latch *rests*: for a while, nobody asks for
- * it. Nothing waits while a long command runs.
+ * it. Beside a long command, they take locks at once.
  */
 #pragma once
 

@@ -170,6 +170,16 @@ Test(batching, all_parts_run_at_one_time)
     ask(0, "EXISTS @0 @1\n", ":0\r\n");
 }
 
+/* Its keys may have expired, while those of the other part have not. */
+Test(batching, a_core_that_has_used_a_later_time_disturbs_a_read_without_the_latch)
+{
+    atomic_store(&three.server.latch.rest_until_ns, UINT64_MAX);
+    node_client_play(&clients[0], "MGET @0 @1\n");
+    gf_core_raise_clock(node_enter(&three, 1)->core, three.server.cores[0].wall_us + 5000);
+    node_client_expect(&clients[0], "*2\r\n$-1\r\n$-1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+}
+
 Test(batching, split_commands_neither_lock_nor_hold_their_pipeline)
 {
     node_client_play(&clients[0], "MSET @0 a @1 b @2 c\nAPPEND @1 b\nMGET @2 @1\nDEL @0 @2 @0\n"
