@@ -34,8 +34,8 @@ static bool number_of(struct gf_bytes word, uint64_t max, uint64_t *ret_number)
     return gf_bytes_parse_u64(word, ret_number) && *ret_number <= max;
 }
 
-/* Reads are sent along with a @lock that may be refused. The partitions in a @lock are only its
- * sender's word. A hold may also have borrowed partitions whose logs take no entries. */
+/* An older node sends reads along with a @lock that may be refused. The partitions in a @lock are
+ * only its sender's word. A hold may also have borrowed partitions whose logs take no entries. */
 static bool is_held(const struct step *step, struct gf_bytes key)
 {
     const struct gf_hold *hold = &step->batch->hold;
