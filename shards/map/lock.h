@@ -48,6 +48,7 @@
 #include "protocol/messages.h"
 
 #define GF_LOCK_PASSES 64 /* claims on keys that come before names which came before them */
+#define GF_LOCK_ANY_KEY UINT64_MAX /* as a filter (gf_locks_back_off) */
 
 /* Why a waiting claim is turned away. */
 enum gf_claim_refusal {
@@ -73,7 +74,7 @@ struct gf_claim {
     bool is_split_read;                      /* `reads`, in one step that changes no live key */
     bool is_first;                           /* of a blocked client: it passes all that wait   */
     bool due;                                /* waits for taken partitions only; the lock's    */
-    bool holds_elsewhere;                    /* its owner holds other locks while it waits */
+    uint64_t held_elsewhere;                 /* filter of its owner's locks on other cores     */
     struct gf_lock_wait *wait;               /* while it waits; the lock's */
     void (*granted)(struct gf_claim *claim); /* called once, later, when it had to wait       */
     /* Called instead of `granted`, after the claim was withdrawn. NULL: it is never refused. */
@@ -217,9 +218,9 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim);
 /* gf_locks_cancel - withdraw a waiting claim without a callback, and grant those behind it. */
 void gf_locks_cancel(struct gf_locks *locks, struct gf_claim *claim);
 
-/* gf_locks_back_off - refuse, with GF_CLAIM_BACK_OFF, every claim that waits now and has
- * `holds_elsewhere`. */
-void gf_locks_back_off(struct gf_locks *locks);
+/* gf_locks_back_off - refuse, with GF_CLAIM_BACK_OFF, the waiting claims whose owners may hold a
+ * `wanted` key. A filter has bit `hash % 64` set for each of its keys. false: there was none. */
+bool gf_locks_back_off(struct gf_locks *locks, uint64_t wanted);
 
 /* gf_locks_refuse - refuse every claim that waits now and conflicts with `held`, a granted claim.
  * Claims that only wait behind those are not refused. `why` is not GF_CLAIM_BACK_OFF. */

@@ -20,21 +20,22 @@ void gf_locks_cancel(struct gf_locks *locks, struct gf_claim *claim)
     gf_lock_grant_ready(locks);
 }
 
-static void refuse_those(struct gf_locks *locks, bool (*is_meant)(const struct gf_claim *claim),
-                         enum gf_claim_refusal why)
+static bool refuse_marked(struct gf_locks *locks, enum gf_claim_refusal why)
 {
     struct gf_link *link, *next;
     struct gf_list refused;
+    bool any = false;
 
     gf_list_init(&refused);
     for (link = gf_list_peek_front(&locks->waiting); link; link = next) {
         struct gf_claim *claim = gf_container(link, struct gf_claim, link);
 
         next = gf_list_next(&locks->waiting, link);
-        if (!claim->refused || !is_meant(claim))
+        if (!claim->refused || !claim->wait->in_conflict)
             continue;
         gf_lock_wait_withdraw(locks, claim->wait);
         gf_list_push_back(&refused, link);
+        any = true;
     }
     gf_lock_grant_ready(locks);
     while ((link = gf_list_pop_front(&refused))) {
@@ -42,16 +43,18 @@ static void refuse_those(struct gf_locks *locks, bool (*is_meant)(const struct g
 
         claim->refused(claim, why);
     }
+    return any;
 }
 
-static bool holds_elsewhere(const struct gf_claim *claim)
+bool gf_locks_back_off(struct gf_locks *locks, uint64_t wanted)
 {
-    return claim->holds_elsewhere;
-}
+    for (struct gf_link *link = gf_list_peek_front(&locks->waiting); link;
+         link = gf_list_next(&locks->waiting, link)) {
+        const struct gf_claim *claim = gf_container(link, struct gf_claim, link);
 
-void gf_locks_back_off(struct gf_locks *locks)
-{
-    refuse_those(locks, holds_elsewhere, GF_CLAIM_BACK_OFF);
+        claim->wait->in_conflict = (claim->held_elsewhere & wanted) != 0;
+    }
+    return refuse_marked(locks, GF_CLAIM_BACK_OFF);
 }
 
 /* Whether `held` blocks a claim in the same partition, whichever keys the two name. */
@@ -87,11 +90,6 @@ static void mark_at_key(const struct gf_lock_key *key)
         gf_container(link, struct gf_lock_place, link)->wait->in_conflict = true;
 }
 
-static bool is_marked(const struct gf_claim *claim)
-{
-    return claim->wait->in_conflict;
-}
-
 void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held, enum gf_claim_refusal why)
 {
     bool is_held[GF_PARTITIONS_MAX] = {0};
@@ -104,7 +102,7 @@ void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held, enum g
             mark_at_key(gf_lock_key_find(locks, held->hashes[i]));
     }
     mark_at_partitions(locks, held, is_held);
-    refuse_those(locks, is_marked, why);
+    (void)refuse_marked(locks, why);
 }
 
 enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why)

@@ -36,7 +36,7 @@ struct gf_lock_wait {
     struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
     struct gf_lock_wait *sibling;  /* ... and the next of them                          */
     struct gf_lock_wait **from;    /* ... and the pointer that leads to this one */
-    bool in_conflict;              /* marked by gf_locks_refuse */
+    bool in_conflict;              /* it is to be refused (lock_refuse.c)               */
     bool listed;                   /* it is ready, or sleeps                            */
     uint32_t stuck;                /* index of the entry that it waits for              */
     struct gf_lock_place places[]; /* one for each entry of the claim                  */

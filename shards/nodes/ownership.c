@@ -217,7 +217,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     directory_renew(worker, order);
     gf_requests_begin_generation(worker, order->generation);
     if (order->is_swapping)
-        gf_locks_back_off(&worker->locks);
+        (void)gf_locks_back_off(&worker->locks, GF_LOCK_ANY_KEY);
     if (worker->nodes->copies) {
         gf_copies_look(worker, &copies_order, &report->copies);
         report->wish = report->copies.wish;

@@ -18,11 +18,20 @@ static uint64_t waited_ns(const struct gf_hold *hold)
     return hold->worker->core->now_ns - hold->stuck_since_ns;
 }
 
-/* The longer it waits, the less often it looks. */
-static uint64_t look_delay_ns(const struct gf_hold *hold)
+/* The longer nobody backs off, the less often it looks. Once somebody does, the next in the key's
+ * queue is likely to get in the way too, and so are all others before the hold. */
+static uint64_t look_delay_ns(struct gf_hold *hold)
 {
-    uint64_t delay_ns = LOOK_MIN_NS + waited_ns(hold) / 4;
+    uint64_t now_ns = hold->worker->core->now_ns;
+    uint64_t delay_ns;
 
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        const struct gf_participant *p = &hold->txn.participants[i];
+
+        if (!p->is_out && p->step == GF_STEP_BACK_OFF && p->has_refused)
+            hold->refused_ns = now_ns;
+    }
+    delay_ns = LOOK_MIN_NS + (now_ns - hold->refused_ns) / 4;
     return delay_ns < LOOK_MAX_NS ? delay_ns : LOOK_MAX_NS;
 }
 
@@ -167,8 +176,12 @@ static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
     atomic_store(&hold->txn.terms.give_up, GF_TXN_GO);
     if (!hold->may_restart)
         gf_hold_waiter_add(&waiter, hold, p, step);
+    hold->txn.terms.grabbed = step == GF_STEP_GRAB_ALL
+                                  ? GF_LOCK_ANY_KEY
+                                  : gf_participant_filter(p, p->keys_had, p->keys_count);
     hold->stuck_at = p;
     hold->stuck_since_ns = core->now_ns;
+    hold->refused_ns = core->now_ns;
     hold->timer.fired = stuck_fired;
     gf_timer_start(core, &hold->timer, LOOK_MIN_NS);
     p->next = step;

@@ -28,7 +28,7 @@ enum gf_txn_step {
     GF_STEP_TAKE,     /* take the partitions of its locks, as soon as they are here     */
     GF_STEP_RUN,      /* run its work, as soon as the partitions are here               */
     GF_STEP_PAUSE,    /* lock the keys that it has, and give the partitions back        */
-    GF_STEP_BACK_OFF, /* others who wait here give back what they hold elsewhere        */
+    GF_STEP_BACK_OFF, /* who waits here with a key that it grabs gives everything back  */
     GF_STEP_PREPARE,  /* log the staged changes, and wait for the disk                  */
     GF_STEP_RETRACT,  /* log that what it has prepared does not count; keep the keys    */
     GF_STEP_COMMIT,   /* log them unless it has prepared, and give back everything      */
@@ -63,6 +63,7 @@ struct gf_txn_terms {
     bool is_wide;    /* other cores lend all their free partitions when asked */
     bool may_restart;
     uint64_t since_ms;                   /* when it began to look at keys */
+    uint64_t grabbed;                    /* a filter of the keys that a GRAB waits for */
     _Atomic enum gf_txn_verdict busy;    /* GO; or the answer to those who wait for its keys */
     _Atomic enum gf_txn_verdict give_up; /* ends a GRAB */
     struct gf_joint joint;               /* what the logs are to hold */
@@ -87,10 +88,11 @@ struct gf_participant {
     const struct gf_txn_terms *terms;
     enum gf_txn_step step;
     enum gf_txn_verdict verdict;
-    bool holds_elsewhere; /* LOCK: others of the transaction have locks */
-    bool runs_at_once;    /* TRY, LOCK: all others have theirs, so RUN follows */
-    uint64_t since_turn;  /* READ: of its core, before the read began */
-    void *work;           /* for gf_txn_hooks.run */
+    bool runs_at_once;       /* TRY, LOCK: all others have theirs, so RUN follows */
+    bool has_refused;        /* BACK_OFF: somebody was in the way */
+    uint64_t held_elsewhere; /* LOCK: a filter of the keys that they have (gf_locks_back_off) */
+    uint64_t since_turn;     /* READ: of its core, before the read began */
+    void *work;              /* for gf_txn_hooks.run */
 
     uint64_t *hashes;
     uint16_t *key_partitions;
@@ -156,6 +158,10 @@ static inline bool gf_participant_wants(const struct gf_participant *participant
     return participant->terms->is_whole ? !participant->has_whole
                                         : participant->keys_had < participant->keys_count;
 }
+
+/* gf_participant_filter - of its keys with the indexes from `from` up to `to`. */
+uint64_t gf_participant_filter(const struct gf_participant *participant, uint32_t from,
+                               uint32_t to);
 
 /* GF_MESSAGE_PARTICIPANT: on its core, and back at the coordinator. */
 void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *participant);

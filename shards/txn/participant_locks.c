@@ -45,6 +45,15 @@ static struct gf_claim takes_claim(const uint16_t *partitions, uint32_t count)
         .partitions = partitions, .count = count, .holds = true, .takes = true};
 }
 
+uint64_t gf_participant_filter(const struct gf_participant *p, uint32_t from, uint32_t to)
+{
+    uint64_t filter = p->terms->is_whole ? GF_LOCK_ANY_KEY : 0;
+
+    for (uint32_t i = from; i < to && filter != GF_LOCK_ANY_KEY; i++)
+        filter |= UINT64_C(1) << p->hashes[i] % 64;
+    return filter;
+}
+
 /* ---- loans ----------------------------------------------------------------------------------- */
 
 /* The partitions from the index `from` on go to the coordinator. */
@@ -269,10 +278,10 @@ static void say_busy(struct gf_worker *worker, const struct gf_participant *p)
     gf_locks_refuse(&worker->locks, &held, refusals[busy]);
 }
 
-void gf_participant_back_off(struct gf_worker *worker, const struct gf_participant *p)
+void gf_participant_back_off(struct gf_worker *worker, struct gf_participant *p)
 {
     say_busy(worker, p);
-    gf_locks_back_off(&worker->locks);
+    p->has_refused = gf_locks_back_off(&worker->locks, p->terms->grabbed);
 }
 
 void gf_participant_unborrow(struct gf_worker *worker, struct gf_participant *p)
@@ -424,7 +433,7 @@ static void grab_fired(struct gf_timer *timer)
 static bool may_be_refused(const struct gf_participant *p)
 {
     if (p->step == GF_STEP_LOCK)
-        return p->holds_elsewhere || !p->terms->is_patient;
+        return p->held_elsewhere != 0 || !p->terms->is_patient;
     return p->step != GF_STEP_TAKE && p->terms->may_restart;
 }
 
@@ -441,7 +450,7 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
         p->claim = wanted_claim(p);
     p->claim.granted = claim_granted;
     p->claim.refused = may_be_refused(p) ? claim_refused : NULL;
-    p->claim.holds_elsewhere = p->step == GF_STEP_LOCK && p->holds_elsewhere;
+    p->claim.held_elsewhere = p->step == GF_STEP_LOCK ? p->held_elsewhere : 0;
     if (grabs && claim_force(worker, p))
         return true;
     if (gf_locks_claim(&worker->locks, &p->claim)) {

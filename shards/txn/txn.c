@@ -212,20 +212,22 @@ static void lock_next(struct gf_txn *txn)
 {
     struct gf_participant *p = txn->participants;
     struct gf_participant *end = p + txn->count;
-    bool holds = false;
+    uint64_t held = 0;
 
     if (txn->verdict != GF_TXN_GO) {
         gf_txn_abort(txn, txn->done);
         return;
     }
-    for (; p < end && !gf_participant_wants(p); p++)
-        holds |= gf_participant_holds(p);
+    for (; p < end && !gf_participant_wants(p); p++) {
+        if (gf_participant_holds(p) && held != GF_LOCK_ANY_KEY)
+            held |= gf_participant_filter(p, 0, p->keys_had);
+    }
     if (p == end) {
         all_locked(txn);
         return;
     }
     p->runs_at_once = !txn->terms.lends && p + 1 == end;
-    p->holds_elsewhere = holds;
+    p->held_elsewhere = held;
     p->next = GF_STEP_LOCK;
     gf_txn_send(txn, lock_next);
 }

@@ -367,7 +367,7 @@ void sim_node_back_off(struct sim_node *node)
         return;
     gf_core_enter(&node->server.cores[core]);
     node->world->running = &node->tasks[core]; /* who goes on may use the core's driver */
-    gf_locks_back_off(locks);
+    (void)gf_locks_back_off(locks, GF_LOCK_ANY_KEY);
     node->world->running = NULL;
     sim_task_wake(&node->tasks[core]);
     gf_core_enter(NULL);

@@ -265,7 +265,7 @@ static void party_try(struct party *party)
     party->claim.changes = what > 3 && party->claim.holds && test_random_below(&rng, 2);
     party->claim.reads = what > 3 && !party->claim.changes && test_random_below(&rng, 2);
     party->claim.refused = test_random_below(&rng, 2) ? claim_refused : NULL;
-    party->claim.holds_elsewhere = test_random_below(&rng, 2);
+    party->claim.held_elsewhere = test_random_below(&rng, 8);
     party->release_at_once = test_random_below(&rng, 2);
     party->claim_again = test_random_below(&rng, 8) == 0;
     party->arrived = ++clock_;
@@ -323,18 +323,20 @@ static void release_some(void)
     }
 }
 
-static bool is_refused_by(const struct party *party, const struct party *cause)
+static bool is_refused_by(const struct party *party, const struct party *cause, uint64_t wanted)
 {
     if (party->state != WAITING || !party->claim.refused)
         return false;
     if (cause->state == IDLE)
-        return party->claim.holds_elsewhere;
+        return (party->claim.held_elsewhere & wanted) != 0;
     return cause->take_state == HELD ? share_partition(party, cause) : overlap(party, cause);
 }
 
 /* A party that waits cancels. One that holds refuses others. An idle one makes others back off. */
 static void withdraw_some(struct party *party)
 {
+    uint64_t wanted = 1 + test_random_below(&rng, 7);
+
     if (party->take_state == WAITING) {
         party->take_state = IDLE;
         gf_locks_cancel(&locks, &party->take);
@@ -347,11 +349,11 @@ static void withdraw_some(struct party *party)
         return;
     }
     for (uint32_t i = 0; i < CLAIMS; i++) {
-        if (is_refused_by(&parties[i], party))
+        if (is_refused_by(&parties[i], party, wanted))
             parties[i].state = WITHDRAWN;
     }
     if (party->state == IDLE)
-        gf_locks_back_off(&locks);
+        (void)gf_locks_back_off(&locks, wanted);
     else
         gf_locks_refuse(&locks, party->take_state == HELD ? &party->take : &party->claim,
                         GF_CLAIM_BUSY_SCRIPT);

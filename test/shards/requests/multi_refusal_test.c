@@ -42,7 +42,7 @@ Test(multi_refusal, backing_off_frees_the_earlier_cores_and_changes_no_answer)
             node_turn_all(&node, TURNS);
             node_lock(&node, &second, near);
             cr_assert_not(second.held, "%s", examples[i].commands);
-            gf_locks_back_off(&node_enter(&node, 1)->locks);
+            (void)gf_locks_back_off(&node_enter(&node, 1)->locks, GF_LOCK_ANY_KEY);
             node_turn_all(&node, TURNS);
             node_unlock(&node, &second);
             node_unlock(&node, &first);
