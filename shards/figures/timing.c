@@ -44,6 +44,26 @@ void gf_timing_ran(struct gf_worker *worker, const struct gf_command *command)
     timing->commands[timing->count++] = command;
 }
 
+void gf_timing_ran_part(struct gf_worker *worker, const struct gf_command *command)
+{
+    gf_timing_ran(worker, command);
+    worker->timing.parts |= UINT64_C(1) << (worker->timing.count - 1);
+}
+
+static void parts_book(struct gf_worker *worker, uint64_t share_ns)
+{
+    struct gf_timing *timing = &worker->timing;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < timing->count; i++, timing->parts >>= 1) {
+        if (timing->parts & 1)
+            gf_worker_stats_of(worker, timing->commands[i])->duration_ns += share_ns;
+        else
+            timing->commands[kept++] = timing->commands[i];
+    }
+    timing->count = kept;
+}
+
 uint64_t gf_timing_batch(struct gf_worker *worker)
 {
     struct gf_timing *timing = &worker->timing;
@@ -54,6 +74,8 @@ uint64_t gf_timing_batch(struct gf_worker *worker)
         return 0;
     now_ns = gf_core_clock_ns(worker->core);
     share_ns = (now_ns - timing->since_ns) / timing->count;
+    if (timing->parts != 0)
+        parts_book(worker, share_ns);
     for (uint32_t first = 0, next; first < timing->count; first = next) {
         const struct gf_command *command = timing->commands[first];
 

@@ -21,6 +21,7 @@ struct gf_worker;
 /* Commands that ran since the last look at the clock. */
 struct gf_timing {
     uint64_t since_ns; /* end of the last batch or span */
+    uint64_t parts;    /* a bit for each of them that is only a part */
     uint32_t count;
     const struct gf_command *commands[GF_TIMING_BATCH];
 };
@@ -30,6 +31,9 @@ void gf_timing_turn(struct gf_worker *worker);
 
 /* gf_timing_ran - a quick command ran. */
 void gf_timing_ran(struct gf_worker *worker, const struct gf_command *command);
+
+/* gf_timing_ran_part - a quick part of a command ran. Its time counts, but it is no call. */
+void gf_timing_ran_part(struct gf_worker *worker, const struct gf_command *command);
 
 /* gf_timing_batch - look at the clock and book the batch: only now are its commands counted.
  * Returns each command's share in ns. */

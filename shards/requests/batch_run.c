@@ -208,6 +208,8 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
     runner->reply.resp = batched->resp;
     gf_run_command(worker, run);
     GF_VERIFY(run->position == 0);
+    if (batched->is_part && !run->is_untimed)
+        gf_worker_stats_of(worker, batched->command)->duration_ns += run->duration_ns;
     size = (uintptr_t)runner->chain.cursor - (uintptr_t)chunk->data - runner->chunk_size;
     if (GF_UNLIKELY(run->postponed)) {
         gf_request_slice(worker, request_make(runner, batched));

@@ -116,6 +116,7 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
     }
     if (run->is_untimed) {
         run->command->run(x);
+        gf_timing_ran_part(worker, run->command);
         return;
     }
     worker = timer_of(worker, run);

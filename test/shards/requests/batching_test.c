@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/visit.h"
+#include "modules/registry.h"
 #include "shards/map/lock_suspend.h"
 #include "support/node_fixture.h"
 
@@ -362,4 +363,32 @@ Test(batching, the_commands_of_a_closed_connection_still_run)
     node_turn_all(&three, 5);
     node_unlock(&three, &lock);
     ask(1, "GET @1\n", "$1\r\n1\r\n");
+}
+
+static const struct gf_command_stats *stats_of(uint16_t core, const char *name)
+{
+    struct gf_worker *worker = node_worker(&three, core);
+
+    return gf_worker_stats_of(worker,
+                              gf_registry_find(worker->plugins->registry, gf_bytes_of(name)));
+}
+
+/* The clock runs here. Core 1 has a short part of the MSET, and core 2 a long one of the MGET. */
+Test(batching_time, the_time_of_a_part_counts_for_its_command, .fini = teardown, .timeout = 60)
+{
+    const struct gf_command_stats *mset, *mget;
+
+    node_start(&three, 3, NULL);
+    for (uint16_t core = 0; core < 3; core++)
+        node_client_open(&clients[core], &three, core);
+    node_client_play(&clients[0],
+                     "MSET @0 a @1 b\nMGET @0 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2"
+                     " @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2 @2\n");
+    node_turn_all(&three, 4);
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+    mset = stats_of(1, "mset");
+    mget = stats_of(2, "mget");
+    cr_assert(mset->calls == 0 && mset->duration_ns > 0);
+    cr_assert(mget->calls == 0 && mget->duration_ns > 0);
+    cr_assert_eq(stats_of(0, "mset")->calls, 1);
 }
