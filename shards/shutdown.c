@@ -160,10 +160,11 @@ void gf_shutdown_poll(struct gf_worker *worker)
         gf_listeners_stop(worker);
         gf_loading_leave(worker);
     }
-    close_clients(worker, now_ms - shutdown->since_ms < GF_SHUTDOWN_GRACE_MS);
-    if (gf_list_empty(&worker->conns) || now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS)
+    shutdown->is_overdue = now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS;
+    close_clients(worker, !shutdown->is_overdue);
+    if (gf_list_empty(&worker->conns) || shutdown->is_overdue)
         gf_spread_leave(worker);
-    if (now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS)
+    if (shutdown->is_overdue)
         give_up_waiting(worker);
     if (!shutdown->quiet && gf_listeners_stopped(worker) && gf_shutdown_is_quiet(worker)) {
         shutdown->quiet = true;

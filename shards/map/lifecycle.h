@@ -13,6 +13,7 @@ struct gf_worker;
 struct gf_shutdown {
     uint64_t since_ms; /* of the core's clock; 0 = not stopping */
     bool has_left;     /* its cluster                           */
+    bool is_overdue;   /* its clients have had their time, and are closed */
     bool quiet;        /* this core has said that it is done    */
     bool written;      /* ... that its log is, as far as it can be */
 };

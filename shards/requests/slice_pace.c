@@ -44,11 +44,12 @@ void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns)
     worker->events.client = slice->inner->client;
 }
 
+/* Without clients, a pause would only delay the stop. */
 static void pace_pause(struct gf_pace *pace)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
-    if (gf_slice_is_over(worker->slicing.running))
+    if (gf_slice_is_over(worker->slicing.running) && !worker->shutdown.is_overdue)
         gf_slice_pause(worker->slicing.running, 0);
     gf_slice_wind(worker, pace);
 }
