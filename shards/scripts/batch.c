@@ -15,8 +15,9 @@
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
 #define BATCH_JOBS_MAX 256u
 #define PATIENCE_NS 2000000u
-#define RESTART_NS 500000u /* the longest pause before the first restart */
-#define STARTS_MAX 32u     /* batches in one turn */
+#define RESTART_NS 500000u      /* the longest pause before the first restart */
+#define TOKEN_FIRST_RESTARTS 4u /* then a job takes the token before its keys */
+#define STARTS_MAX 32u          /* batches in one turn */
 #define STACKS_KEPT 64u
 
 static struct gf_job *job_of(struct gf_link *link)
@@ -164,6 +165,20 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
     return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
 }
 
+/* A job that has often given way does so no more. Nor does it wait for the token with keys: the
+ * holder of the token would have to outwait each such job in the queue of a key. */
+static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job *job)
+{
+    struct gf_hold *hold = &batch->hold;
+    enum gf_txn_verdict verdict;
+
+    if (job->is_over_nodes || hold->restarts < TOKEN_FIRST_RESTARTS)
+        return gf_hold_lock(hold, job->keys, job->is_over_nodes ? 0 : job->keys_count);
+    hold->may_restart = true;
+    verdict = gf_batch_want_token(batch);
+    return verdict == GF_TXN_GO ? gf_hold_want(hold, job->keys, job->keys_count) : verdict;
+}
+
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
 static void jobs_run(struct gf_batch *batch)
 {
@@ -176,7 +191,7 @@ static void jobs_run(struct gf_batch *batch)
     hold->wide = job->shares && job->roams && !job->is_over_nodes &&
                  worker->scripts->queue_count + 1 >= worker->core->count;
     worker->counters.lock_rounds += job->is_hot;
-    verdict = gf_hold_lock(hold, job->keys, job->is_over_nodes ? 0 : job->keys_count);
+    verdict = job_lock(batch, job);
     for (uint32_t count = 1; job; count++) {
         uint32_t readied = worker->waiting.readied;
         bool goes_on;
@@ -196,6 +211,7 @@ static void jobs_run(struct gf_batch *batch)
         job_queue(worker, gf_job_ran(job));
         goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
                   !must_serve_waiters(worker, job, readied);
+        hold->restarts = 0;
         job = goes_on ? job_next(batch) : NULL;
         batch->job = job;
     }

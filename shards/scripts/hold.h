@@ -22,7 +22,7 @@
 #include "shards/scripts/touched.h"
 #include "shards/txn/txn.h"
 
-#define GF_HOLD_RESTARTS_PATIENT 63u /* after so many, a stuck hold's patience grows faster */
+#define GF_HOLD_RESTARTS_PATIENT 63u /* a stuck hold with so many outwaits all others */
 
 struct gf_hold_key {
     uint64_t hash;
@@ -40,10 +40,10 @@ struct gf_hold {
     /* Set by the code on the fiber. */
     bool may_restart; /* the running script has had no effect so far              */
     bool killed;
-    bool keeps_token; /* beyond the commit */
-    bool in_session;  /* it waits for a session command, which counts as running */
-    bool wide;        /* other cores lend all their free partitions when asked    */
-    uint32_t restarts;
+    bool keeps_token;      /* beyond the commit */
+    bool in_session;       /* it waits for a session command, which counts as running */
+    bool wide;             /* other cores lend all their free partitions when asked    */
+    uint32_t restarts;     /* of the running script */
     uint64_t stuck_ns_max; /* then it takes itself to be in a deadlock; 0: never */
 
     /* The fiber (hold.c). */

@@ -35,14 +35,10 @@ static uint64_t look_delay_ns(struct gf_hold *hold)
     return delay_ns < LOOK_MAX_NS ? delay_ns : LOOK_MAX_NS;
 }
 
-/* A script gets more patient with each restart, so that it does not always lose. There is no limit:
- * a restart costs it its place in the key's queue, however long that takes to pass. */
+/* A script gets more patient with each restart, so that it does not always lose. */
 static bool should_restart(const struct gf_hold *hold, uint32_t others_stuck)
 {
-    uint64_t restarts = hold->restarts;
-    uint64_t excess = restarts > GF_HOLD_RESTARTS_PATIENT ? restarts - GF_HOLD_RESTARTS_PATIENT : 0;
-
-    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + restarts + excess * excess);
+    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + (uint64_t)hold->restarts);
 }
 
 /* ---- the token ----------------------------------------------------------------------------- */
@@ -120,10 +116,13 @@ enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold)
 
 /* ---- stuck --------------------------------------------------------------------------------- */
 
-/* Another core may store DEADLOCK at any time, so this never stores GO. */
+/* The holder of the token gives way only to those who cannot. Another core may store DEADLOCK at
+ * any time, so this never stores GO. */
 static void stuck_consider_giving_up(struct gf_hold *hold)
 {
-    uint32_t others_stuck = atomic_load(&hold->worker->server->holds.stuck) - 1;
+    const struct gf_holds_shared *shared = &hold->worker->server->holds;
+    uint32_t others_stuck =
+        atomic_load(hold->has_token ? &shared->stuck_writers : &shared->stuck) - 1;
 
     if (hold->killed)
         atomic_store(&hold->txn.terms.give_up, GF_TXN_KILLED);
