@@ -44,13 +44,14 @@ void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns)
     worker->events.client = slice->inner->client;
 }
 
-/* Without clients, a pause would only delay the stop. */
+/* Without clients, a pause would only delay the stop. But a stop gives up on a script. */
 static void pace_pause(struct gf_pace *pace)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_slice *slice = worker->slicing.running;
 
-    if (gf_slice_is_over(worker->slicing.running) && !worker->shutdown.is_overdue)
-        gf_slice_pause(worker->slicing.running, 0);
+    if (gf_slice_is_over(slice) && (!worker->shutdown.is_overdue || slice->inner->in_script))
+        gf_slice_pause(slice, 0);
     gf_slice_wind(worker, pace);
 }
 

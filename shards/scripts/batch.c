@@ -15,9 +15,10 @@
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
 #define BATCH_JOBS_MAX 256u
 #define PATIENCE_NS 2000000u
-#define RESTART_NS 500000u      /* the longest pause before the first restart */
-#define TOKEN_FIRST_RESTARTS 4u /* then a job takes the token before its keys */
-#define STARTS_MAX 32u          /* batches in one turn */
+#define RESTART_NS 500000u        /* the longest pause before the first restart */
+#define TOKEN_LOSSES_MAX 3u       /* then a job takes the token before its keys ... */
+#define TOKEN_FIRST_NS 100000000u /* ... and waits so long for them */
+#define STARTS_MAX 32u            /* batches in one turn */
 #define STACKS_KEPT 64u
 
 static struct gf_job *job_of(struct gf_link *link)
@@ -165,18 +166,23 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
     return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
 }
 
-/* A job that has often given way does so no more. Nor does it wait for the token with keys: the
- * holder of the token would have to outwait each such job in the queue of a key. */
+/* A job that has often had to give up its keys while it waited for the token waits without them.
+ * Otherwise each holder of the token would have to outwait all such jobs in the queue of a key. */
 static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job *job)
 {
     struct gf_hold *hold = &batch->hold;
     enum gf_txn_verdict verdict;
 
-    if (job->is_over_nodes || hold->restarts < TOKEN_FIRST_RESTARTS)
+    if (job->is_over_nodes || hold->token_losses < TOKEN_LOSSES_MAX)
         return gf_hold_lock(hold, job->keys, job->is_over_nodes ? 0 : job->keys_count);
     hold->may_restart = true;
+    hold->token_losses = 0;
+    hold->stuck_ns_max = TOKEN_FIRST_NS;
     verdict = gf_batch_want_token(batch);
-    return verdict == GF_TXN_GO ? gf_hold_want(hold, job->keys, job->keys_count) : verdict;
+    if (verdict == GF_TXN_GO)
+        verdict = gf_hold_want(hold, job->keys, job->keys_count);
+    hold->stuck_ns_max = 0;
+    return verdict == GF_TXN_DEADLOCK ? GF_TXN_RESTART : verdict;
 }
 
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
@@ -212,6 +218,7 @@ static void jobs_run(struct gf_batch *batch)
         goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
                   !must_serve_waiters(worker, job, readied);
         hold->restarts = 0;
+        hold->token_losses = 0;
         job = goes_on ? job_next(batch) : NULL;
         batch->job = job;
     }

@@ -22,7 +22,7 @@
 #include "shards/scripts/touched.h"
 #include "shards/txn/txn.h"
 
-#define GF_HOLD_RESTARTS_PATIENT 63u /* a stuck hold with so many outwaits all others */
+#define GF_HOLD_RESTARTS_PATIENT 63u /* a stuck hold with so many waits 32 ms for a writer */
 
 struct gf_hold_key {
     uint64_t hash;
@@ -44,6 +44,7 @@ struct gf_hold {
     bool in_session;       /* it waits for a session command, which counts as running */
     bool wide;             /* other cores lend all their free partitions when asked    */
     uint32_t restarts;     /* of the running script */
+    uint32_t token_losses; /* ... that ended a wait for the token */
     uint64_t stuck_ns_max; /* then it takes itself to be in a deadlock; 0: never */
 
     /* The fiber (hold.c). */

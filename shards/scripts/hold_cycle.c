@@ -37,32 +37,50 @@ static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_
     return false;
 }
 
-static bool outranks(const struct gf_hold *hold, const struct gf_hold *other)
+/* Whoever has not written gives way first, and of those the one that has done so least often. */
+static uint64_t rank_of(const struct gf_hold *hold)
 {
-    return hold->acts_for_token || (hold->has_token && !other->acts_for_token);
+    uint64_t token = hold->acts_for_token ? 2 : hold->has_token;
+
+    return (uint64_t)!hold->may_restart << 34 | token << 32 | hold->restarts;
 }
 
-/* The newcomer is in every cycle, so it gives up. If it has the token, the hold before it in each
- * cycle does. Holds that are giving up already are in no cycle. */
-static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter *others)
+/* Returns the last hold of a cycle, from which `from` leads back to the newcomer; or NULL. Holds
+ * that are giving up already are in no cycle. */
+static struct gf_hold_waiter *cycle_find(struct gf_hold_waiter *newcomer,
+                                         struct gf_hold_waiter *others)
 {
     for (struct gf_hold_waiter *other = others; other; other = other->next)
         other->reached = atomic_load(&other->hold->txn.terms.give_up) != GF_TXN_GO;
+    newcomer->next_to_visit = NULL;
     for (struct gf_hold_waiter *at = newcomer; at; at = at->next_to_visit) {
         for (struct gf_hold_waiter *other = others; other; other = other->next) {
             if (other->reached || !waits_for(at, other))
                 continue;
             other->reached = true;
-            if (!waits_for(other, newcomer)) {
-                other->next_to_visit = at->next_to_visit;
-                at->next_to_visit = other;
-            } else if (outranks(newcomer->hold, other->hold)) {
-                atomic_store(&other->hold->txn.terms.give_up, GF_TXN_DEADLOCK);
-            } else {
-                atomic_store(&newcomer->hold->txn.terms.give_up, GF_TXN_DEADLOCK);
-                return;
-            }
+            other->from = at;
+            if (waits_for(other, newcomer))
+                return other;
+            other->next_to_visit = at->next_to_visit;
+            at->next_to_visit = other;
         }
+    }
+    return NULL;
+}
+
+/* The newcomer is in every cycle, so it gives up unless another has a lower rank. */
+static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter *others)
+{
+    struct gf_hold_waiter *at;
+    struct gf_hold *loser = NULL;
+
+    while (loser != newcomer->hold && (at = cycle_find(newcomer, others))) {
+        for (loser = newcomer->hold; at != newcomer; at = at->from) {
+            if (rank_of(at->hold) < rank_of(loser))
+                loser = at->hold;
+        }
+        atomic_store(&loser->txn.terms.give_up,
+                     loser->may_restart ? GF_TXN_RESTART : GF_TXN_DEADLOCK);
     }
 }
 

@@ -1,4 +1,4 @@
-/* Finds and breaks deadlocks among stuck holds that have written. Private to hold*.c.
+/* Finds and breaks deadlocks among stuck holds. Private to hold*.c.
  *
  * Such holds are on one list for the node. A listed hold is paused and gives up no key, so any core
  * can read what it has and what it wants. A cycle can only close when a hold joins the list. That
@@ -20,11 +20,13 @@ struct gf_hold_waiter {
     /* Under the lock of the list. */
     struct gf_hold_waiter *next;
     struct gf_hold_waiter *next_to_visit;
+    struct gf_hold_waiter *from; /* that waits for it */
     bool reached;
 };
 
 /* gf_hold_waiter_add - on the fiber, before `p` does a GRAB or GRAB_ALL. In each cycle that this
- * closes, one hold without the token gets DEADLOCK in its `give_up`. */
+ * closes, one hold gets RESTART in its `give_up`; or, if all have written, one without the token
+ * gets DEADLOCK. */
 void gf_hold_waiter_add(struct gf_hold_waiter *waiter, struct gf_hold *hold,
                         const struct gf_participant *p, enum gf_txn_step step);
 

@@ -35,10 +35,17 @@ static uint64_t look_delay_ns(struct gf_hold *hold)
     return delay_ns < LOOK_MAX_NS ? delay_ns : LOOK_MAX_NS;
 }
 
-/* A script gets more patient with each restart, so that it does not always lose. */
-static bool should_restart(const struct gf_hold *hold, uint32_t others_stuck)
+static bool is_writer(const struct gf_hold *hold)
 {
-    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + (uint64_t)hold->restarts);
+    return !hold->may_restart || hold->has_token;
+}
+
+/* A stuck writer may want its keys, and keeps the token from everybody meanwhile. A script gets more
+ * patient with each restart, so that it does not always lose. */
+static bool should_restart(const struct gf_hold *hold, uint32_t restarts)
+{
+    return !is_writer(hold) && atomic_load(&hold->worker->server->holds.stuck_writers) > 0 &&
+           waited_ns(hold) >= LOOK_MIN_NS * (1 + (uint64_t)restarts);
 }
 
 /* ---- the token ----------------------------------------------------------------------------- */
@@ -71,8 +78,7 @@ static enum gf_txn_verdict token_verdict(const struct gf_hold *hold)
     if (hold->killed)
         return GF_TXN_KILLED;
     if (has_keys && atomic_load(&shared->token_busy) == GF_TXN_GO &&
-        (should_restart(hold, atomic_load(&shared->stuck_writers)) ||
-         waited_ns(hold) >= patience_ns))
+        (should_restart(hold, hold->token_losses) || waited_ns(hold) >= patience_ns))
         return GF_TXN_RESTART;
     return atomic_load(&shared->token_busy);
 }
@@ -109,6 +115,7 @@ enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold)
     (void)gf_hold_call(hold, gf_txn_pause);
     hold->stuck_since_ns = hold->worker->core->now_ns;
     verdict = token_await(hold);
+    hold->token_losses += verdict == GF_TXN_RESTART;
     atomic_fetch_sub(&shared->token_wanted, 1);
     gf_hold_resume(hold);
     return verdict;
@@ -116,17 +123,12 @@ enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold)
 
 /* ---- stuck --------------------------------------------------------------------------------- */
 
-/* The holder of the token gives way only to those who cannot. Another core may store DEADLOCK at
- * any time, so this never stores GO. */
+/* Another core may store a verdict at any time, so this never stores GO. */
 static void stuck_consider_giving_up(struct gf_hold *hold)
 {
-    const struct gf_holds_shared *shared = &hold->worker->server->holds;
-    uint32_t others_stuck =
-        atomic_load(hold->has_token ? &shared->stuck_writers : &shared->stuck) - 1;
-
     if (hold->killed)
         atomic_store(&hold->txn.terms.give_up, GF_TXN_KILLED);
-    else if (hold->may_restart && should_restart(hold, others_stuck))
+    else if (should_restart(hold, hold->restarts))
         atomic_store(&hold->txn.terms.give_up, GF_TXN_RESTART);
     else if (hold->stuck_ns_max != 0 && waited_ns(hold) >= hold->stuck_ns_max)
         atomic_store(&hold->txn.terms.give_up, GF_TXN_DEADLOCK);
@@ -161,20 +163,14 @@ static void stuck_fired(struct gf_timer *timer)
     gf_txn_back_off(&hold->txn);
 }
 
-static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
-                                enum gf_txn_step step)
+static enum gf_txn_verdict grab_await(struct gf_hold *hold, struct gf_participant *p,
+                                      enum gf_txn_step step)
 {
     struct gf_holds_shared *shared = &hold->worker->server->holds;
     struct gf_core *core = hold->worker->core;
     enum gf_txn_verdict verdict;
-    struct gf_hold_waiter waiter;
-    bool is_writer = !hold->may_restart || hold->has_token;
 
-    atomic_fetch_add(&shared->stuck, 1);
-    atomic_fetch_add(&shared->stuck_writers, is_writer);
-    atomic_store(&hold->txn.terms.give_up, GF_TXN_GO);
-    if (!hold->may_restart)
-        gf_hold_waiter_add(&waiter, hold, p, step);
+    atomic_fetch_add(&shared->stuck_writers, is_writer(hold));
     hold->txn.terms.grabbed = step == GF_STEP_GRAB_ALL
                                   ? GF_LOCK_ANY_KEY
                                   : gf_participant_filter(p, p->keys_had, p->keys_count);
@@ -186,10 +182,22 @@ static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
     p->next = step;
     verdict = gf_hold_call(hold, gf_txn_round);
     gf_timer_stop(core, &hold->timer);
-    if (!hold->may_restart)
-        gf_hold_waiter_remove(&waiter);
-    atomic_fetch_sub(&shared->stuck_writers, is_writer);
-    atomic_fetch_sub(&shared->stuck, 1);
+    atomic_fetch_sub(&shared->stuck_writers, is_writer(hold));
+    return verdict;
+}
+
+static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
+                                enum gf_txn_step step)
+{
+    enum gf_txn_verdict verdict;
+    struct gf_hold_waiter waiter;
+
+    atomic_store(&hold->txn.terms.give_up, GF_TXN_GO);
+    gf_hold_waiter_add(&waiter, hold, p, step);
+    verdict = atomic_load(&hold->txn.terms.give_up);
+    if (verdict == GF_TXN_GO)
+        verdict = grab_await(hold, p, step);
+    gf_hold_waiter_remove(&waiter);
     return verdict;
 }
 

@@ -26,9 +26,8 @@ struct gf_holds_shared {
     _Atomic uint32_t token_overdue; /* ... and have done so for long */
     _Atomic uint32_t token_busy;    /* `busy` in the terms of its holder       */
     _Atomic uint32_t all_wanted;    /* holds that have all keys, or wait for them */
-    _Atomic uint32_t stuck;
-    _Atomic uint32_t stuck_writers; /* ... that have the token, or cannot begin again */
-    struct gf_hold_waiter *waiters; /* a list of those (hold_cycle.h); borrowed */
+    _Atomic uint32_t stuck_writers; /* stuck holds that have the token, or cannot begin again */
+    struct gf_hold_waiter *waiters; /* a list of all stuck ones (hold_cycle.h); borrowed */
     _Atomic bool waiters_locked;
 };
 

@@ -218,7 +218,7 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
         gf_participant_pause(worker, p);
         break;
     case GF_STEP_BACK_OFF:
-        gf_participant_back_off(worker, p);
+        p->has_refused = gf_participant_back_off(worker, p);
         break;
     case GF_STEP_ABORT:
         gf_participant_release(worker, p);

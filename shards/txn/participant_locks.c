@@ -278,10 +278,13 @@ static void say_busy(struct gf_worker *worker, const struct gf_participant *p)
     gf_locks_refuse(&worker->locks, &held, refusals[busy]);
 }
 
-void gf_participant_back_off(struct gf_worker *worker, struct gf_participant *p)
+/* A refusal may end the wait of `p`, and then its transaction. */
+bool gf_participant_back_off(struct gf_worker *worker, const struct gf_participant *p)
 {
+    uint64_t grabbed = p->terms->grabbed;
+
     say_busy(worker, p);
-    p->has_refused = gf_locks_back_off(&worker->locks, p->terms->grabbed);
+    return gf_locks_back_off(&worker->locks, grabbed);
 }
 
 void gf_participant_unborrow(struct gf_worker *worker, struct gf_participant *p)
@@ -426,7 +429,7 @@ static void grab_fired(struct gf_timer *timer)
         return;
     }
     gf_timer_start(worker->core, timer, GRAB_EVERY_NS);
-    gf_participant_back_off(worker, p);
+    (void)gf_participant_back_off(worker, p);
     worker->txn_hooks->stepped(worker);
 }
 

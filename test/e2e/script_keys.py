@@ -70,19 +70,34 @@ class Keys(Case):
         self.assertEqual([first.read(), second.read()], [number(1), number(2)])
         self.check(array(bulk("ab"), bulk("ab")), "MGET", "a", "b")
 
-    def test_a_line_of_writers_gives_way_to_a_reader_with_the_token(self):
-        """From its sixth run on, a writer could keep its key for four seconds. In all, that is minutes."""
-        def runs_count():
-            stats = self.client.call("INFO", "commandstats").value.partition(b"cmdstat_strlen:calls=")[2]
-            return int(stats.partition(b",")[0] or 0)
+    def runs_count(self):
+        """Of scripts that call STRLEN once."""
+        stats = self.client.call("INFO", "commandstats").value.partition(b"cmdstat_strlen:calls=")[2]
+        return int(stats.partition(b",")[0] or 0)
 
+    def test_readers_in_no_cycle_do_not_begin_again(self):
+        self.check(OK, "CONFIG", "RESETSTAT")
+        long, go_on = self.gated("redis.call('get', KEYS[1]) gate(ARGV[1]) return 0", ["wanted"])
+        text = "redis.call('strlen', ARGV[1]) return redis.call('exists', 'wanted')"
+        readers = [self.sent("EVAL_RO", text, 0, key) for key in KEYS]
+        self.assertTrue(eventually(lambda: self.runs_count() >= len(KEYS), 60))
+        for _ in range(100):
+            self.runs_count()
+        go_on()
+        self.assertEqual({client.read() for client in (long, *readers)}, {number(0)})
+        self.assertEqual(self.runs_count(), len(KEYS))
+
+    def test_a_line_of_writers_gives_way_to_a_reader_with_the_token(self):
+        """After its third run, a writer waits for the token without its key."""
         keys = [f"key:{i}" for i in range(100)]
         self.check(OK, "CONFIG", "RESETSTAT")
         reader, go_on = self.gated("redis.call('time') gate(ARGV[1]) "
                                    "for i = #ARGV, 2, -1 do redis.call('get', ARGV[i]) end return 0", (), *keys)
         text = "redis.call('strlen', KEYS[1]) return redis.call(ARGV[1], KEYS[1])"
         writers = [self.sent("EVAL", text, 1, key, "incr") for key in keys]
-        self.assertTrue(eventually(lambda: runs_count() >= 6 * len(keys), 60))
+        self.assertTrue(eventually(lambda: self.runs_count() >= 3 * len(keys), 60))
+        self.check(number(0), "EXISTS", *keys)
+        self.assertEqual(self.runs_count(), 3 * len(keys))
         go_on()
         self.assertEqual(reader.read(), number(0))
         self.assertEqual({writer.read() for writer in writers}, {number(1)})

@@ -462,7 +462,7 @@ static bool workload_scripts_poll(const struct sim_workload *workload)
             (has_scripts && gf_timers_deadline(server->workers[core].core->timers) <= soon_ns))
             return true;
     }
-    return atomic_load(&server->holds.stuck) > 0 || atomic_load(&server->holds.token_wanted) > 0;
+    return server->holds.waiters || atomic_load(&server->holds.token_wanted) > 0;
 }
 
 /* CLIENT PAUSE looks again and again whether earlier writes have ended, also once it is over. */
