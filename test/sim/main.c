@@ -235,6 +235,7 @@ static void run_to_stop(struct sim_world *world, struct sim_node *node,
     uint64_t limit_ns;
 
     world->quiet = NULL; /* who comes too late waits for nothing */
+    world->is_stopping = true;
     if (sim_one_in(world, 2))
         sim_workload_shutdown(workload);
     for (uint64_t steps = 0; steps < STEPS_TO_HEAR && !is_stopping(node); steps++)

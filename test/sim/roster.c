@@ -42,10 +42,11 @@ static void question_send(struct question *question, struct sim_client *client, 
     sim_command_deinit(&command);
 }
 
-/* The same connection, and nothing ends it. */
+/* The same connection, and nothing ends it. One that a stop has closed still sends its replies. */
 static bool other_is_whole(const struct question *question)
 {
-    return question->other->server_id == question->other_id && sim_client_is_whole(question->other);
+    return question->other->server_id == question->other_id &&
+           sim_client_is_whole(question->other) && !question->other->world->is_stopping;
 }
 
 static void id_answered(struct sim_request *request, const struct sim_reply *reply)

@@ -137,6 +137,7 @@ struct sim_world {
     void (*quiet)(
         struct sim_world *world); /* nothing is under way: what is owed is lost; or NULL */
     void *quiet_context;
+    bool is_stopping; /* the server may close any connection */
     bool squeezed; /* an operator left so little memory, since the last crash, that a command which
                       was not answered may have been refused */
     uint64_t full_ns;  /* when a disk last had no room for something; 0 = never: see fill.h */
