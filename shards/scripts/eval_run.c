@@ -44,7 +44,7 @@ static void run_watch_time(struct gf_eval_run *run)
 {
     struct gf_hold *hold = &run->batch->hold;
     const struct gf_program *program = run->script->program;
-    uint64_t ran_ms = (hold->worker->core->now_ns - run->since_ns) / 1000000u;
+    uint64_t ran_ms = (hold->worker->core->now_ns - run->since_ns - hold->waited_ns) / 1000000u;
     uint64_t threshold_ms = (uint64_t)hold->worker->settings.busy_reply_threshold;
 
     if (++run->pauses == QUICK_PAUSES) {
@@ -367,6 +367,7 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
     gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
     gf_call_reply_init(&call_reply, gf_catalog_lua(worker));
     batch->run = &run;
+    hold->waited_ns = 0;
     gf_program_run(worker, script->program, script->words + GF_EVAL_KEY_FIRST, script->keys_count,
                    script->words_count - GF_EVAL_KEY_FIRST, &run.host, &reply);
     batch->run = NULL;

@@ -69,6 +69,7 @@ struct gf_hold {
     bool acts_for_token; /* it is a participant of the transaction with a spread cluster's token */
     struct gf_participant *stuck_at;
     uint64_t stuck_since_ns;
+    uint64_t waited_ns;  /* by the running script, in all, while it could have begun again */
     uint64_t refused_ns; /* when it last made another back off, or else got stuck */
 };
 

@@ -115,6 +115,7 @@ enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold)
     (void)gf_hold_call(hold, gf_txn_pause);
     hold->stuck_since_ns = hold->worker->core->now_ns;
     verdict = token_await(hold);
+    hold->waited_ns += waited_ns(hold);
     hold->token_losses += verdict == GF_TXN_RESTART;
     atomic_fetch_sub(&shared->token_wanted, 1);
     gf_hold_resume(hold);
@@ -182,6 +183,8 @@ static enum gf_txn_verdict grab_await(struct gf_hold *hold, struct gf_participan
     p->next = step;
     verdict = gf_hold_call(hold, gf_txn_round);
     gf_timer_stop(core, &hold->timer);
+    if (hold->may_restart)
+        hold->waited_ns += waited_ns(hold);
     atomic_fetch_sub(&shared->stuck_writers, is_writer(hold));
     return verdict;
 }

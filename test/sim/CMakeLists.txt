@@ -52,7 +52,7 @@ sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 gf_add_test(sim_scripts_crowd BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim --seed 203857 --kind splits --kind scripts)
 gf_add_test(sim_scripts_queue BUILDS debug LIMIT 900 LABELS sim soak
-            COMMAND sim --seed 201951 --kind scripts)
+            COMMAND sim --seeds 201951,204476,204676 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
 sim_test(sim_tls           5..9     5..5     --kind tls --kind operates ${twice})

@@ -161,6 +161,9 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         return;
     settings->command_slice_elements = elements[sim_below(world, GF_COUNT(elements))];
     settings->set_max_listpack_entries = 4; /* sets of a few members are tables */
+    if (world->climate.stall_one_in > 0) /* a script's SORT takes thousands of turns, which stall */
+        settings->busy_reply_threshold +=
+            (int64_t)(2000 * world->climate.stall_max_ns / world->climate.stall_one_in / SIM_MS);
     if (!kind->pieces)
         return;
     kind->monitors = false; /* their check knows no transactions */
