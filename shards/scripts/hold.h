@@ -22,7 +22,7 @@
 #include "shards/scripts/touched.h"
 #include "shards/txn/txn.h"
 
-#define GF_HOLD_RESTARTS_PATIENT 63u /* a stuck hold with so many waits 32 ms for a writer */
+#define GF_HOLD_RESTARTS_PATIENT 63u /* after so many, a stuck hold's patience grows faster */
 
 struct gf_hold_key {
     uint64_t hash;

@@ -28,6 +28,23 @@ static void participant_resize(struct gf_participant *p, uint32_t capacity)
     GF_ASSERT(p->key_partitions != NULL);
 }
 
+/* One that is had at once goes before the wanted ones. If it were wanted too, as a command may name
+ * a key twice, the hold would wait for its own lock. */
+static void key_add(struct gf_participant *p, struct gf_hold_key key, bool is_had)
+{
+    uint32_t at = is_had ? p->keys_had++ : p->keys_count;
+
+    if (p->keys_count == p->keys_capacity)
+        participant_resize(p, p->keys_capacity > 0 ? 2 * p->keys_capacity : KEYS_FIRST);
+    if (at < p->keys_count) {
+        p->hashes[p->keys_count] = p->hashes[at];
+        p->key_partitions[p->keys_count] = p->key_partitions[at];
+    }
+    p->hashes[at] = key.hash;
+    p->key_partitions[at] = key.partition;
+    p->keys_count++;
+}
+
 /* Returns whether any key is new. Those in open partitions are had at once. */
 static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
 {
@@ -35,15 +52,10 @@ static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint3
     bool any = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        struct gf_participant *p = &hold->txn.participants[owners[keys[i].partition]];
-
         if (gf_touched_find(&hold->touched, keys[i].hash))
             continue;
-        if (p->keys_count == p->keys_capacity)
-            participant_resize(p, p->keys_capacity > 0 ? 2 * p->keys_capacity : KEYS_FIRST);
-        p->keys_had += p->keys_had == p->keys_count && hold->uses[keys[i].partition].is_open;
-        p->hashes[p->keys_count] = keys[i].hash;
-        p->key_partitions[p->keys_count++] = keys[i].partition;
+        key_add(&hold->txn.participants[owners[keys[i].partition]], keys[i],
+                hold->uses[keys[i].partition].is_open);
         any = true;
     }
     return any;

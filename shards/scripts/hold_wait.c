@@ -40,12 +40,14 @@ static bool is_writer(const struct gf_hold *hold)
     return !hold->may_restart || hold->has_token;
 }
 
-/* A stuck writer may want its keys, and keeps the token from everybody meanwhile. A script gets more
- * patient with each restart, so that it does not always lose. */
-static bool should_restart(const struct gf_hold *hold, uint32_t restarts)
+/* A stuck writer may want its keys, and cannot give way. A script gets more patient with each
+ * restart, without a limit: it loses its place in the key's queue, however long that is. */
+static bool should_restart(const struct gf_hold *hold, uint64_t restarts)
 {
+    uint64_t excess = restarts > GF_HOLD_RESTARTS_PATIENT ? restarts - GF_HOLD_RESTARTS_PATIENT : 0;
+
     return !is_writer(hold) && atomic_load(&hold->worker->server->holds.stuck_writers) > 0 &&
-           waited_ns(hold) >= LOOK_MIN_NS * (1 + (uint64_t)restarts);
+           waited_ns(hold) >= LOOK_MIN_NS * (1 + restarts + excess * excess);
 }
 
 /* ---- the token ----------------------------------------------------------------------------- */

@@ -42,7 +42,7 @@ enum gf_txn_verdict {
     GF_TXN_KILLED,
     GF_TXN_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold */
     GF_TXN_BUSY_FUNCTION,
-    GF_TXN_DEADLOCK, /* it is in a cycle of scripts that have written */
+    GF_TXN_DEADLOCK, /* it is in a cycle of scripts that have written, or out of time */
     /* Only over nodes (spread/): */
     GF_TXN_DOWN, /* a node that it needs cannot be reached */
     GF_TXN_LOST, /* ... and it has had effects, so it does not begin again */

@@ -9,6 +9,7 @@
 #include "shards/worker.h"
 
 #define GRAB_EVERY_NS 500000u
+#define GRAB_CROWD 64u /* claims; a look costs a step for each, so with more it is rarer */
 
 static struct gf_claim keys_claim(const struct gf_participant *p, uint32_t from, uint32_t to)
 {
@@ -421,6 +422,7 @@ static void grab_fired(struct gf_timer *timer)
 {
     struct gf_participant *p = gf_container(timer, struct gf_participant, timer);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
+    uint64_t crowds = worker->locks.busy / GRAB_CROWD;
 
     p->verdict = atomic_load(&p->terms->give_up);
     if (p->verdict != GF_TXN_GO || claim_force(worker, p)) {
@@ -428,7 +430,7 @@ static void grab_fired(struct gf_timer *timer)
         gf_participant_go_on(worker, p);
         return;
     }
-    gf_timer_start(worker->core, timer, GRAB_EVERY_NS);
+    gf_timer_start(worker->core, timer, GRAB_EVERY_NS * (crowds < 64 ? 1 + crowds : 64));
     (void)gf_participant_back_off(worker, p);
     worker->txn_hooks->stepped(worker);
 }

@@ -70,6 +70,12 @@ class Keys(Case):
         self.assertEqual([first.read(), second.read()], [number(1), number(2)])
         self.check(array(bulk("ab"), bulk("ab")), "MGET", "a", "b")
 
+    def test_a_script_that_names_a_key_twice_does_not_wait_for_itself(self):
+        long, go_on = self.gated("gate(ARGV[1]) return 0", KEYS)
+        script = self.sent("EVAL", "return redis.call('exists', unpack(ARGV))", 1, "{t}k", "{t}a", *KEYS, "{t}a")
+        go_on()
+        self.assertEqual([long.read(), script.read()], [number(0)] * 2)
+
     def runs_count(self):
         """Of scripts that call STRLEN once."""
         stats = self.client.call("INFO", "commandstats").value.partition(b"cmdstat_strlen:calls=")[2]
