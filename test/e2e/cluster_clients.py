@@ -133,7 +133,8 @@ class Failovers(unittest.TestCase):
         self.check_tls(tls, "yes", TLS_CERT=tls.client.path, TLS_KEY=tls.client.key)
 
     def test_cluster_clients_of_a_spread_cluster(self):
-        cluster = self.enterContext(Spread("--cluster-enabled", "yes", cores=(1, 2, 1)))
+        """node-redis must meet a leaving node within two election timeouts, also on a busy machine."""
+        cluster = self.enterContext(Spread("--cluster-enabled", "yes", cores=(1, 2, 1), election_ms=2500))
         cluster.wait_settled()
         self.start_all(cluster.nodes, "cluster")
 
