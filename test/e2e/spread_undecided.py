@@ -242,6 +242,7 @@ class LostMajority(unittest.TestCase):
         values = resp.plain(cluster[3].call("MGET", *keys))
         self.assertEqual(len(set(values)), 1)
         cluster[0].kill()
+        self.assertTrue(eventually(lambda: not cluster[4].call("MGET", *keys).is_error(), 60))
         self.assertEqual(resp.plain(cluster[4].call("MGET", *keys)), values)
 
 
