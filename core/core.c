@@ -86,7 +86,7 @@ void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
 }
 
 /* A multicast runs at the time of its number, so the core takes the new time only afterwards. */
-static void core_advance(struct gf_core *core)
+void gf_core_advance(struct gf_core *core)
 {
     uint64_t before_us = core->wall_us;
     uint64_t now_us;
@@ -107,7 +107,7 @@ static void core_awake(void *context)
     core->driver->awake = NULL; /* once per run */
     gf_visits_close(core);
     gf_mesh_awake(core);
-    core_advance(core);
+    gf_core_advance(core);
 }
 
 /* How long this turn may sleep. Deferred work, and messages that are not yet out or not yet in,
@@ -258,7 +258,7 @@ bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count)
     if (!gf_visit_begin(core, peer))
         return false;
     gf_core_enter(peer);
-    core_advance(peer);
+    gf_core_advance(peer);
     if (gf_mesh_poll_exactly(peer, core->id, count)) {
         (void)core_work(peer, &(uint32_t){0});
         core_count_turn(peer);

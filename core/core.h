@@ -80,11 +80,15 @@ static inline struct gf_clock *gf_core_node_clock(const struct gf_core *core)
     return &core->peers[0]->clock;
 }
 
-/* gf_core_read_clocks - set now_ns and wall_us. Each turn does it; call it before the first. */
-void gf_core_read_clocks(struct gf_core *core);
+/* gf_core_advance - catch up (multicast.h), and set now_ns and wall_us. Each turn begins so. */
+void gf_core_advance(struct gf_core *core);
 
-/* gf_core_raise_clock - the node's clock goes on from floor_us (Unix time), unless it shows more:
+/* The next two do not catch up. So no multicast may be under way that needs the earlier time.
+ *
+ * gf_core_read_clocks - set now_ns and wall_us; also before the first turn.
+ * gf_core_raise_clock - the node's clock goes on from floor_us (Unix time), unless it shows more:
  * on this core at once, on the others from their next turn. */
+void gf_core_read_clocks(struct gf_core *core);
 void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us);
 
 static inline uint64_t gf_core_now_ms(const struct gf_core *core)
@@ -96,6 +100,12 @@ static inline uint64_t gf_core_now_ms(const struct gf_core *core)
 static inline uint64_t gf_core_clock_ns(const struct gf_core *core)
 {
     return core->driver->ops->now_ns(core->driver);
+}
+
+/* gf_core_clock_ms - the node's Unix time, read now. No core has used a later one. */
+static inline uint64_t gf_core_clock_ms(const struct gf_core *core)
+{
+    return gf_clock_read_us(gf_core_node_clock(core), gf_core_clock_ns(core)) / 1000;
 }
 
 /* gf_core_here - the core whose turn this thread is making; NULL outside of any. */

@@ -8,6 +8,8 @@
 
 #define PARTS_MAX 64u /* of one core at another */
 
+#define TIME_SHIFT 16
+
 /* Values of gf_multicast.number that no counter reaches. */
 #define PUSHING UINT64_MAX
 #define PUSHED (UINT64_MAX - 1)
@@ -19,6 +21,7 @@ struct peer {
 
 struct gf_multicasts {
     _Alignas(GF_CACHE_LINE) _Atomic uint64_t counter; /* that of core 0 is the node's */
+    _Atomic uint64_t lead_ms;                         /* ... of its time over the clock */
     _Alignas(GF_CACHE_LINE) _Atomic bool has_news;    /* set by whoever pushes into a ring */
 
     _Alignas(GF_CACHE_LINE) uint64_t reached; /* all parts up to this number have run here */
@@ -65,13 +68,33 @@ static uint64_t number_of(const struct gf_core *core, struct gf_multicast *multi
     return atomic_compare_exchange_strong(&multicast->number, &number, drawn) ? drawn : number;
 }
 
+static _Atomic uint64_t *lead_of(const struct gf_core *core)
+{
+    return &core->peers[0]->multicasts->lead_ms;
+}
+
+uint64_t gf_multicast_time_ms(const struct gf_core *core, const struct gf_multicast *multicast)
+{
+    return (atomic_load(&multicast->number) >> TIME_SHIFT) - atomic_load(lead_of(core));
+}
+
+/* The clock is read last, so one that has not been lowered is not behind the counter. */
+void gf_multicast_forget_time(struct gf_core *core)
+{
+    uint64_t counter_ms = atomic_load(counter_of(core)) >> TIME_SHIFT;
+    uint64_t now_ms = gf_core_clock_ms(core);
+
+    if (counter_ms > now_ms + atomic_load(lead_of(core)))
+        atomic_store(lead_of(core), counter_ms - now_ms);
+}
+
 void gf_multicast_note_time(const struct gf_core *core)
 {
-    uint64_t floor = gf_core_now_ms(core) << GF_MULTICAST_TIME_SHIFT;
-    uint64_t number;
+    uint64_t floor, number;
 
     if (!core->multicast_hooks)
         return;
+    floor = (gf_core_now_ms(core) + atomic_load(lead_of(core))) << TIME_SHIFT;
     number = atomic_load(counter_of(core));
     while (number < floor && !atomic_compare_exchange_weak(counter_of(core), &number, floor))
         continue;
@@ -189,7 +212,7 @@ static void part_run(struct gf_core *core, struct gf_multicast_part *part, struc
 {
     uint16_t home = part->home;
     uint32_t weight = part->weight;
-    uint64_t time_us = gf_multicast_time_ms(part->multicast) * 1000;
+    uint64_t time_us = gf_multicast_time_ms(core, part->multicast) * 1000;
 
     if (time_us > core->wall_us)
         core->wall_us = time_us;

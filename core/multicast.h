@@ -11,8 +11,9 @@
  * A receiver reads the counter before its rings, so it has all parts with numbers up to that
  * reading. It draws a missing number itself, because the sender's thread may have lost its CPU.
  *
- * The high bits of the counter are the latest millisecond that a core has read. So a number is also
- * the time at which all parts run, and no core that has caught up is ahead of a later one.
+ * The high bits of the counter are the latest millisecond that a core has read, plus all by which
+ * the clock was ever lowered. So a number also gives the time at which all parts run, and no core
+ * that has caught up is ahead of a later one.
  *
  * Source: the timestamps of Wei et al., "Constant-Time Snapshots with Applications to Concurrent
  * Data Structures", PPoPP 2021.
@@ -27,8 +28,6 @@
 
 struct gf_core;
 struct gf_multicasts;
-
-#define GF_MULTICAST_TIME_SHIFT 16
 
 /* Its sender owns it, and keeps it until all parts have returned. */
 struct gf_multicast {
@@ -64,10 +63,11 @@ void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
 uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
 
 /* gf_multicast_time_ms - Unix time, of one that has a number. */
-static inline uint64_t gf_multicast_time_ms(const struct gf_multicast *multicast)
-{
-    return atomic_load(&multicast->number) >> GF_MULTICAST_TIME_SHIFT;
-}
+uint64_t gf_multicast_time_ms(const struct gf_core *core, const struct gf_multicast *multicast);
+
+/* gf_multicast_forget_time - the node's clock may have been lowered, and later multicasts are to
+ * have its time. None may be under way, and every core must have read the clock since. */
+void gf_multicast_forget_time(struct gf_core *core);
 
 /* gf_multicast_catch_up - runs this core's parts of all that has been posted, and takes back those
  * that have returned. Returns how many of both. */

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/log.h"
+#include "core/multicast.h"
 #include "shards/cluster/conversion.h"
 #include "shards/cluster/node.h"
 #include "shards/cluster/outlook.h"
@@ -251,6 +252,7 @@ static enum gf_order depose(struct gf_office *office, const char *reason)
 
 static enum gf_order after_taking(struct gf_office *office)
 {
+    gf_multicast_forget_time(office->worker->core); /* the clock is not lowered any more */
     return enter_as(office, LEADING, GF_ROLE_LEADER);
 }
 

@@ -17,7 +17,7 @@ static void promise_make(struct gf_worker *worker)
     struct gf_promise *promise = &worker->durable.promise;
 
     promise->until_ms =
-        gf_core_now_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
+        gf_core_clock_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
     for (uint32_t i = 0; i < (worker->durable.serving ? worker->owned_count : 1); i++) {
         if (gf_serving_has(worker->durable.serving, worker->owned[i]))
             clock_log(worker, worker->owned[i], promise->until_ms);
@@ -28,8 +28,7 @@ static void promise_make(struct gf_worker *worker)
 void gf_promise_renew(struct gf_worker *worker)
 {
     /* Another core may have read a borrowed key in a turn that began after this one. */
-    gf_core_read_clocks(worker->core);
-    if (worker->record.on && gf_core_now_ms(worker->core) > worker->durable.promise.until_ms)
+    if (worker->record.on && gf_core_clock_ms(worker->core) > worker->durable.promise.until_ms)
         promise_make(worker);
 }
 

@@ -285,9 +285,9 @@ static void slice_run(struct gf_timer *timer)
 {
     struct gf_scrub *scrub = gf_container(timer, struct gf_scrub, rest);
 
+    gf_core_advance(scrub->worker->core); /* a borrower may have seen a later time */
     if (!may_log(scrub->worker))
         return;
-    gf_core_read_clocks(scrub->worker->core); /* a borrower may have seen a later time */
     for (uint64_t cost = 0; cost < GF_DIGEST_COST_MAX && scrub->left > 0;)
         cost += scrub_step(scrub);
     scrub->slices_left -= scrub->slices_left > 0;

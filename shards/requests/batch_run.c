@@ -265,7 +265,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
 
     runner.worker = worker;
     runner.home = part->home;
-    runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(part->multicast);
+    runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(core, part->multicast);
     runner.index = 0;
     runner.results = (struct gf_buf){0};
     runner.run = (struct gf_run){.space = &worker->space.space, .reply = &runner.reply};
