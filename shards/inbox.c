@@ -12,6 +12,7 @@
 #include "shards/map/message.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/publish.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/draft_send.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/partition_task.h"
@@ -85,6 +86,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
     [GF_MESSAGE_DRAFT] = {.arrive = draft_batch_arrive, .home = draft_batch_home},
     [GF_MESSAGE_SEARCH] = {.arrive = search_part_arrive, .home = search_part_home},
+    [GF_MESSAGE_BATCH] = {.home = gf_batching_settled},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},
 };

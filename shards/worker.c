@@ -33,6 +33,7 @@
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
+#include "shards/peers/identity.h"
 #include "shards/requests/batching.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
@@ -347,7 +348,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_source_init(worker);
     gf_balance_init(worker);
     gf_borrow_init(worker);
-    gf_batching_init(worker);
+    if (!gf_identity_is_spread(server))
+        gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
     gf_indexes_init(worker);

@@ -14,6 +14,7 @@ enum gf_message_kind {
     GF_MESSAGE_WAIT,           /* a step of a waiter          */
     GF_MESSAGE_DRAFT,          /* struct gf_draft_batch       */
     GF_MESSAGE_SEARCH,         /* struct gf_search_part */
+    GF_MESSAGE_BATCH,          /* struct gf_core_batch, only on its way home */
     GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
     GF_MESSAGE_REATTACH,       /* struct gf_reattach              */
     GF_MESSAGE_KINDS_COUNT

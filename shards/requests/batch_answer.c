@@ -1,9 +1,10 @@
 /* Hands the replies of returned batches to their connections. See batching.h.
  *
  * A connection waits only for the batches that have its own commands, so a busy core does not hold
- * up the clients of the others.
+ * up the clients of the others. Likewise, it waits for a disk only if its own results await the log.
  */
 #include "shards/requests/batch_set.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/pipeline.h"
 #include "shards/worker.h"
 
@@ -119,6 +120,14 @@ static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set
     gf_conn_complete(conn, place);
 }
 
+static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot)
+{
+    const struct gf_core_batch *batch = set->batches[slot->core];
+
+    return batch->is_back &&
+           !(batch->awaits_log && gf_batch_results(batch)[slot->index].awaits_log);
+}
+
 static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *span)
 {
     const union gf_batch_slot *slots = (const void *)set->slots.data;
@@ -129,7 +138,7 @@ static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *s
         uint32_t count = slot->core == GF_BATCH_SPLIT ? slot++->split.parts_count : 1;
 
         for (uint32_t i = 0; i < count; i++) {
-            if (!set->batches[slot[i].core]->is_back)
+            if (!slot_is_back(set, &slot[i]))
                 return false;
         }
     }
@@ -181,6 +190,24 @@ void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *
     (void)gf_timing_batch(worker);
 }
 
+static struct gf_batch_set *set_of(const struct gf_core_batch *batch)
+{
+    return gf_container(batch->part.multicast, struct gf_batch_set, multicast);
+}
+
+void gf_batching_settled(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_core_batch *batch = gf_container(message, struct gf_core_batch, message);
+
+    GF_ASSERT(batch->is_back); /* a core catches up before it takes a message */
+    GF_ASSERT(batch->awaits_log);
+    batch->awaits_log = false;
+    set_of(batch)->away_count--;
+    gf_timing_turn(worker);
+    set_answer(worker, set_of(batch));
+    (void)gf_timing_batch(worker);
+}
+
 void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
 {
     struct gf_worker *worker = gf_worker_of(core);
@@ -190,12 +217,11 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
     gf_list_init(&sets);
     while ((link = gf_list_pop_front(parts))) {
         struct gf_core_batch *batch = gf_container(link, struct gf_core_batch, part.link);
-        struct gf_batch_set *set =
-            gf_container(batch->part.multicast, struct gf_batch_set, multicast);
+        struct gf_batch_set *set = set_of(batch);
 
         GF_ASSERT(!batch->is_back);
         batch->is_back = true;
-        set->away_count--;
+        set->away_count -= !batch->awaits_log;
         if (gf_link_is_free(&set->link))
             gf_list_push_back(&sets, &set->link);
     }

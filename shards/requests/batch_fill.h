@@ -34,8 +34,8 @@ void gf_batch_span_grow(struct gf_conn *conn, uint32_t keys_count);
 /* gf_batch_split_add - returns false: it is no split command, or cannot join now. */
 bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_batch_is_split_write - it could join a set that has the latch. */
-bool gf_batch_is_split_write(struct gf_conn *conn, const struct gf_ahead *ahead);
+/* gf_batch_could_split - it is a split command that could join a set with the latch. */
+bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead);
 
 /* Returns where the next bytes go. */
 static inline void *gf_batch_room(struct gf_buf *buf, size_t size)
@@ -83,6 +83,7 @@ gf_batched_begin(struct gf_core_batch *batch, const struct gf_conn *conn,
     batched->client = conn->session.id;
     batched->db = conn->session.db;
     batched->resp = conn->session.resp;
+    batched->hasty = conn->session.hasty;
     return batched;
 }
 

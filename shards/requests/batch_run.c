@@ -3,8 +3,10 @@
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/slow_event.h"
+#include "shards/map/detached.h"
 #include "shards/map/lock_key.h"
 #include "shards/requests/batch_set.h"
+#include "shards/requests/batching.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/prefetch.h"
 #include "shards/requests/waiter.h"
@@ -24,6 +26,7 @@ struct runner {
     uint16_t home;
     bool is_late;   /* this core has used a later time than the set's, so keys may have expired */
     uint32_t index; /* of the command that runs */
+    uint64_t position; /* of the log, that some results await; or 0 */
     struct gf_buf results;
     struct gf_run run;
     struct gf_reply reply;
@@ -53,7 +56,17 @@ static inline void result_add(struct runner *runner, enum gf_batch_outcome outco
 
     gf_batch_prefetch_to_write(runner->results.data + offset);
     table[runner->index++] = (struct gf_batch_result){
-        .offset = (uint32_t)offset, .size = (uint16_t)size, .outcome = (uint16_t)outcome};
+        .offset = (uint32_t)offset, .size = (uint16_t)size, .outcome = (uint8_t)outcome};
+}
+
+/* The last result must not reach its client before the disk has the log up to `position`. */
+static void result_await(struct runner *runner, uint64_t position)
+{
+    struct gf_batch_result *table = (void *)runner->results.data;
+
+    table[runner->index - 1].awaits_log = true;
+    if (position > runner->position)
+        runner->position = position;
 }
 
 static void chunk_save(struct runner *runner)
@@ -78,7 +91,10 @@ static void chunk_renew(struct runner *runner)
 static struct gf_request *request_make(struct runner *runner, const struct gf_batched *batched)
 {
     struct gf_worker *worker = runner->worker;
-    struct gf_caller caller = {.client = batched->client, .db = batched->db, .resp = batched->resp};
+    struct gf_caller caller = {.client = batched->client,
+                               .db = batched->db,
+                               .resp = batched->resp,
+                               .hasty = batched->hasty};
     struct gf_request *request = gf_request_acquire_for(worker, &caller);
     size_t earlier_size = runner->chunk_size;
 
@@ -156,7 +172,7 @@ static void part_prepare(const struct runner *runner, const struct gf_batched *b
                           gf_keyspace_hash(worker->server->hash_seed, runner->run.words[i]));
 }
 
-/* Returns whether the command has left. While a core loads, a write's reply waits for the disk. */
+/* Returns whether the command has left. */
 static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
                                                         const struct gf_batched *batched)
 {
@@ -172,8 +188,7 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
         result_add(runner, GF_BATCH_DISTURBED, 0);
         return true;
     }
-    if (!(worker->attention & GF_ATTENTION_LOADING) &&
-        gf_locks_free_key(&worker->locks, batched->partition, batched->key_hash))
+    if (gf_locks_free_key(&worker->locks, batched->partition, batched->key_hash))
         return false;
     gf_request_arrive(worker, request_make(runner, batched));
     return true;
@@ -191,7 +206,7 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
 
     run->words = words;
     run->words_count = batched->words_count;
-    if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || worker->attention != 0 || runner->is_late) &&
+    if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->is_late) &&
         leave_if_hindered(runner, batched))
         return;
     if (run->client != batched->client || runner->chunk_size > chunk->capacity / 4)
@@ -205,9 +220,9 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
     run->is_untimed = batched->is_part && batched->words_count <= UNTIMED_WORDS_MAX;
     run->may_postpone = gf_command_may_postpone(batched->command);
     run->postponed = false;
+    run->position = 0;
     runner->reply.resp = batched->resp;
     gf_run_command(worker, run);
-    GF_VERIFY(run->position == 0);
     if (batched->is_part && !run->is_untimed)
         gf_worker_stats_of(worker, batched->command)->duration_ns += run->duration_ns;
     size = (uintptr_t)runner->chain.cursor - (uintptr_t)chunk->data - runner->chunk_size;
@@ -221,6 +236,8 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
         result_add(runner, GF_BATCH_REPLY, size);
         runner->chunk_size += size;
     }
+    if (run->position > worker->durable.settled && !batched->hasty && !run->postponed)
+        result_await(runner, run->position);
     gf_waiters_after(worker);
 }
 
@@ -254,6 +271,23 @@ static size_t window_fill(struct window *window, const struct gf_worker *worker,
     return offset;
 }
 
+static void batch_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_core_batch *batch = gf_container(settle, struct gf_core_batch, settle);
+
+    if (batch->part.home == worker->core->id)
+        gf_batching_settled(worker, &batch->message);
+    else
+        gf_detached_return(worker, &batch->message, GF_MESSAGE_BATCH);
+}
+
+static void batch_await(struct gf_worker *worker, struct gf_core_batch *batch, uint64_t position)
+{
+    batch->message = (struct gf_message){.home = batch->part.home, .kind = GF_MESSAGE_DETACHED};
+    batch->settle = (struct gf_settle){.position = position, .done = batch_settled};
+    batch->awaits_log = gf_durable_wait(worker, &batch->settle);
+}
+
 void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
 {
     struct gf_core_batch *batch = gf_container(part, struct gf_core_batch, part);
@@ -267,6 +301,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     runner.home = part->home;
     runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(core, part->multicast);
     runner.index = 0;
+    runner.position = 0;
     runner.results = (struct gf_buf){0};
     runner.run = (struct gf_run){.space = &worker->space.space, .reply = &runner.reply};
     if (gf_buf_reserve(&runner.results, table_size + part->weight * REPLY_SIZE_LIKELY) != GF_OK)
@@ -288,4 +323,6 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     GF_ASSERT(runner.index == batch->count);
     chunk_save(&runner);
     batch->results = runner.results;
+    if (runner.position != 0)
+        batch_await(worker, batch, runner.position);
 }

@@ -12,7 +12,9 @@
 #include <string.h>
 
 #include "core/buf.h"
+#include "core/mesh.h"
 #include "core/multicast.h"
+#include "shards/log/durable.h"
 
 struct gf_command;
 struct gf_conn;
@@ -31,6 +33,7 @@ struct gf_batched {
     uint16_t partition;
     uint16_t words_count;
     uint8_t resp;
+    bool hasty;      /* as in struct gf_request */
     bool is_part;    /* of a split command ... */
     bool is_latched; /* ... which runs in any case (latch.h) */
     char words[];    /* each is its size as a uint16_t, and its bytes */
@@ -45,14 +48,19 @@ enum gf_batch_outcome {
 struct gf_batch_result {
     uint32_t offset; /* of its bytes, in gf_core_batch.results */
     uint16_t size;
-    uint16_t outcome; /* enum gf_batch_outcome */
+    uint8_t outcome; /* enum gf_batch_outcome */
+    bool awaits_log; /* it speaks of a change that is not on the disk yet */
 };
 
-/* The commands for one owner. */
+/* The commands for one owner. If some of its results await the log, it comes home twice: at once
+ * for the others, and as a message when the disk has all that they speak of. */
 struct gf_core_batch {
+    struct gf_message message;     /* first */
     struct gf_multicast_part part; /* its weight is the number of keys */
     uint32_t count;
-    bool is_back; /* the home core's */
+    bool is_back;            /* the home core's */
+    bool awaits_log;         /* set by the owner, and cleared at home */
+    struct gf_settle settle; /* the owner's */
     struct gf_buf commands;
     struct gf_buf results; /* `count` of struct gf_batch_result, and then their bytes */
 };
@@ -75,7 +83,7 @@ union gf_batch_slot {
 struct gf_batch_span {
     struct gf_request *place; /* stands for the replies in gf_conn.requests; NULL: answered */
     uint32_t first, end;      /* the slots that are not answered yet */
-    uint32_t awaited;         /* the batches of all slots before this one are back */
+    uint32_t awaited;         /* the results of all slots before this one may be used */
     uint32_t held;            /* from this slot on, split reads lack the latch */
     uint32_t keys_count;
     bool holds; /* there are such reads, and they hold the connection */
@@ -87,7 +95,7 @@ struct gf_batch_set {
     struct gf_link link;  /* while some of its batches have just returned */
     struct gf_buf spans;  /* struct gf_batch_span */
     struct gf_buf slots;  /* union gf_batch_slot */
-    uint32_t away_count;  /* batches that are not back */
+    uint32_t away_count;  /* batches that are not back, or await the log */
     uint32_t keys_count;  /* of closed spans */
     size_t requests_size; /* bytes that the clients have sent */
     bool is_latched;
@@ -130,16 +138,21 @@ static inline struct gf_bytes gf_batch_word_next(const char **at)
     return (struct gf_bytes){.data = *at - size, .size = size};
 }
 
+static inline struct gf_batch_result *gf_batch_results(const struct gf_core_batch *batch)
+{
+    return (void *)batch->results.data;
+}
+
 /* gf_batch_result_of - of a slot whose batch is back. */
 static inline enum gf_batch_outcome gf_batch_result_of(const struct gf_batch_set *set,
                                                        const union gf_batch_slot *slot,
                                                        struct gf_bytes *ret_bytes)
 {
-    const char *results = set->batches[slot->core]->results.data;
-    struct gf_batch_result result;
+    const struct gf_core_batch *batch = set->batches[slot->core];
+    struct gf_batch_result result = gf_batch_results(batch)[slot->index];
 
-    memcpy(&result, results + slot->index * sizeof(result), sizeof(result));
-    *ret_bytes = (struct gf_bytes){.data = results + result.offset, .size = result.size};
+    *ret_bytes =
+        (struct gf_bytes){.data = batch->results.data + result.offset, .size = result.size};
     return (enum gf_batch_outcome)result.outcome;
 }
 

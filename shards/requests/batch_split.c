@@ -186,8 +186,8 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
     return true;
 }
 
-bool gf_batch_is_split_write(struct gf_conn *conn, const struct gf_ahead *ahead)
+bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    return !(ahead->command->flags & GF_READ) && gf_batch_admits(conn, ahead) && is_split(ahead) &&
-           may_split_writes(conn->worker);
+    return gf_batch_admits(conn, ahead) && is_split(ahead) &&
+           ((ahead->command->flags & GF_READ) || may_split_writes(conn->worker));
 }

@@ -13,7 +13,8 @@
 #define SET_KEYS_PER_CORE 128u
 #define SET_SIZE (128u << 10)
 
-/* A round trip for so few keys does not pay. The connection's next commands travel as requests. */
+/* A round trip for so few keys does not pay, nor any that includes the disk. The connection's next
+ * commands travel as requests. */
 #define SPAN_KEYS_MIN 8u
 #define REST_COMMANDS 1024u
 
@@ -222,10 +223,14 @@ bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     struct gf_worker *worker = conn->worker;
 
-    if (!may_batch(conn) || !gf_batch_is_split_write(conn, ahead))
+    if (!may_batch(conn) || !gf_batch_could_split(conn, ahead))
         return false;
-    if (conn->requests_count == 0 || gf_latch_is_resting(worker))
+    if (ahead->command->flags & GF_READ) {
+        if (conn->requests_count == 0 || worker->durable.sync) /* locks are quicker than a disk */
+            return false;
+    } else if (conn->requests_count == 0 || gf_latch_is_resting(worker)) {
         return gf_epochs_are_closing(worker) || gf_latch_may_wait(worker);
+    }
     gf_conn_drain(conn);
     return true;
 }
@@ -246,9 +251,21 @@ static void conn_wait(struct gf_conn *conn)
     gf_batching_close(conn);
     if (conn->held)
         return;
-    if (conn->batched_count < SPAN_KEYS_MIN && !gf_borrow_is_usual(conn->worker))
+    if (conn->worker->durable.sync && window_of(conn) == 0) {
+        conn->full = true; /* until any span is answered, so that the disk stays at work */
+        gf_conn_hold(conn);
+        return;
+    }
+    if (conn->worker->durable.sync ||
+        (conn->batched_count < SPAN_KEYS_MIN && !gf_borrow_is_usual(conn->worker)))
         conn->batches_from = conn->session.commands + REST_COMMANDS;
     gf_conn_drain(conn);
+}
+
+/* Without `sync`, a split command ends the rest: it is worth a round trip. */
+static bool is_resting(const struct gf_conn *conn)
+{
+    return conn->session.commands < conn->batches_from && conn->batched_count == 0;
 }
 
 /* Returns how many of the first commands have joined, all of one kind. */
@@ -256,7 +273,9 @@ static uint32_t some_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
 {
     uint32_t window = window_of(conn), joined = 0;
 
-    if (!conn->worker->batching->span.holds && conn->session.commands >= conn->batches_from)
+    if (is_resting(conn) && conn->worker->durable.sync)
+        return 0;
+    if (!conn->worker->batching->span.holds && !is_resting(conn))
         joined = one_keys_admit(conn, ahead, count < window ? count : window);
     if (joined == 0)
         return window > 0 && gf_batch_split_add(conn, ahead);
@@ -298,8 +317,7 @@ void gf_batching_init(struct gf_worker *worker)
     static const struct gf_multicast_hooks hooks = {.run = gf_batch_run,
                                                     .returned = gf_batch_returned};
 
-    if (worker->core->count == 1 || worker->settings.peers[0] != '\0' ||
-        worker->settings.durability == GF_DURABILITY_SYNC)
+    if (worker->core->count == 1)
         return;
     worker->batching = gf_alloc(GF_MEMORY_OTHER, sizeof(*worker->batching));
     *worker->batching = (struct gf_batching){.worker = worker, .post.done = set_post};

@@ -11,9 +11,12 @@
  * A command on one key that meets a lock, asks for slices or has a long reply becomes a request at
  * its owner (request.h), and its batch goes on.
  *
- * A split write joins only with the latch. A split read joins without it, too. If it then meets a
- * lock, it runs again with locks, and so do those behind it. Therefore only split reads may follow
- * such a one, and they hold their connection.
+ * With `sync`, a reply waits at home until the owner's log has the changes that it speaks of
+ * (log/durable.h). One position of the log holds for all such replies of a batch.
+ *
+ * A split write joins only with the latch, and only if the logs have epochs. A split read joins
+ * without it, too. If it then meets a lock, it runs again with locks, and so do those behind it.
+ * Therefore only split reads may follow such a one, and they hold their connection.
  *
  * Batches and requests may overtake each other. So a connection begins to batch only when it has no
  * request under way, and a command that cannot join waits for all earlier replies. A connection
@@ -28,10 +31,11 @@
 
 struct gf_ahead;
 struct gf_conn;
+struct gf_message;
 struct gf_worker;
 
-/* gf_batching_init - sets gf_worker.batching, unless there is one core, or replies wait for a disk
- * or for other nodes. */
+/* gf_batching_init - sets gf_worker.batching, unless there is one core. Not for a node of a spread
+ * cluster: a batch does not know that partitions come and go. */
 void gf_batching_init(struct gf_worker *worker);
 void gf_batching_deinit(struct gf_worker *worker);
 
@@ -56,6 +60,9 @@ void gf_batching_close(struct gf_conn *conn);
 
 /* gf_batching_post_if_full - between two dispatches. */
 void gf_batching_post_if_full(struct gf_worker *worker);
+
+/* gf_batching_settled - GF_MESSAGE_BATCH: the disk has what the replies of a batch speak of. */
+void gf_batching_settled(struct gf_worker *worker, struct gf_message *message);
 
 /* gf_batching_tick - a core that is busy for long must not keep back a pipeline's earlier
  * replies. */

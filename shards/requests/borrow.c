@@ -54,9 +54,14 @@ void gf_borrow_give_back(struct gf_worker *worker)
     }
 }
 
+bool gf_borrow_is_on(const struct gf_worker *worker)
+{
+    return gf_balance_is_gathered(&worker->balance) && !worker->durable.sync;
+}
+
 bool gf_borrow_is_usual(const struct gf_worker *worker)
 {
-    return gf_balance_is_gathered(&worker->balance) && worker->core->id == 0 &&
+    return gf_borrow_is_on(worker) && worker->core->id == 0 &&
            worker->core->now_ns >= worker->borrowing.rest_until_ns && !gf_slices_anywhere(worker);
 }
 

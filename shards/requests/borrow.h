@@ -10,7 +10,7 @@
  * a command waits for that to pass. If it took locks or joined a batch instead, it would keep them
  * awake for the next command, and so on for as long as the load lasts.
  *
- * Where an answer or a lock must wait for a disk, the command takes the way of multi.h.
+ * Where an answer or a lock must wait for a disk, nothing is borrowed.
  */
 #pragma once
 
@@ -62,6 +62,10 @@ void gf_borrow_init(struct gf_worker *worker);
  * may keep this core for long. */
 struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id);
 void gf_borrow_give_back(struct gf_worker *worker);
+
+/* gf_borrow_is_on - commands may run as the owners of their keys: the connections are gathered, and
+ * no answer waits for another core's disk. */
+bool gf_borrow_is_on(const struct gf_worker *worker);
 
 /* gf_borrow_is_usual - the other cores sleep, or are expected to in a moment. */
 bool gf_borrow_is_usual(const struct gf_worker *worker);

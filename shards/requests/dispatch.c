@@ -69,7 +69,7 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
         return;
     key = words[command->key_first];
     ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
-    if (GF_UNLIKELY(worker->peers != NULL) && !gf_command_has_one_key(command))
+    if (GF_UNLIKELY(worker->directory != NULL) && !gf_command_has_one_key(command))
         return;
     ahead->partition = gf_router_partition(&server->router, key);
     ahead->here = worker->homes[ahead->partition] == worker->core->id;
@@ -160,7 +160,7 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
         }
         owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
         if (GF_UNLIKELY(!owner)) {
-            if (gf_balance_is_gathered(&worker->balance))
+            if (gf_borrow_is_on(worker))
                 owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
             if (!owner)
                 return count == GF_CONN_AHEAD && gf_borrow_may_wait(conn) ? WAY_LATER : WAY_BATCH;

@@ -87,7 +87,7 @@ void gf_multi_take(struct gf_multi *multi)
     gf_txn_resume(&multi->txn, resumed);
 }
 
-/* ---- with locks ------------------------------------------------------------------------------ */
+/* ---- locking --------------------------------------------------------------------------------- */
 
 static void refused(struct gf_worker *worker, struct gf_multi *multi)
 {
@@ -119,38 +119,4 @@ void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi)
     worker->counters.lock_rounds++;
     gf_multi_enlist(multi);
     gf_txn_lock(&multi->txn, locked);
-}
-
-/* ---- without locks --------------------------------------------------------------------------- */
-
-static void read_done(struct gf_txn *txn)
-{
-    struct gf_multi *multi = multi_of(txn);
-
-    if (txn->verdict == GF_TXN_GO) {
-        gf_multi_end(txn->worker, multi);
-        return;
-    }
-    for (struct gf_member *member = &multi->first; member; member = member->next) {
-        for (uint32_t i = 0; i < member->parts_count; i++)
-            gf_chain_clear(&member->parts[i].reply);
-    }
-    gf_multi_go(txn->worker, multi);
-}
-
-/* A read may run twice, and must not announce a missing key twice. */
-void gf_multi_read(struct gf_worker *worker, struct gf_multi *multi)
-{
-    bool may_read = worker->view.role == GF_ROLE_LEADER && !worker->audience.wants_events;
-
-    /* Few reads come this way then, and each would make all writes stamp their keys for a while. */
-    may_read &= !worker->batching || !gf_balance_is_gathered(&worker->balance);
-    for (const struct gf_member *member = &multi->first; member; member = member->next)
-        may_read &= member->reads && member->keys_count > 0;
-    if (!may_read) {
-        gf_multi_go(worker, multi);
-        return;
-    }
-    gf_multi_enlist(multi);
-    gf_txn_read(&multi->txn, read_done);
 }

@@ -72,32 +72,6 @@ static uint64_t parts_run(struct gf_worker *worker, struct gf_participant *parti
     return last;
 }
 
-static bool key_has_expired(struct gf_worker *worker, const struct gf_part *part, uint32_t index,
-                            uint64_t since_ms)
-{
-    const struct gf_command *command = part->request->command;
-    struct gf_bytes key = part->words[command->key_first + (int)index * command->key_step];
-    const struct gf_keyspace *keyspace =
-        worker->partitions[part->key_partitions[index]]->databases[part->request->db];
-    uint64_t hash = part->key_hashes[index];
-
-    if (!keyspace || gf_keyspace_volatile_count(keyspace) + gf_keyspace_going_count(keyspace) == 0)
-        return false;
-    return !gf_keyspace_peek(keyspace, hash, key, gf_core_now_ms(worker->core)) &&
-           gf_keyspace_peek(keyspace, hash, key, since_ms);
-}
-
-static bool parts_have_expired(struct gf_worker *worker, const struct gf_participant *participant)
-{
-    for (const struct gf_part *part = participant->work; part; part = part->behind) {
-        for (uint32_t i = 0; i < part->keys_count; i++) {
-            if (key_has_expired(worker, part, i, participant->terms->since_ms))
-                return true;
-        }
-    }
-    return false;
-}
-
 static void waiters_serve(struct gf_worker *worker)
 {
     gf_waiters_after(worker);
@@ -105,7 +79,6 @@ static void waiters_serve(struct gf_worker *worker)
 
 const struct gf_txn_hooks gf_multi_txn_hooks = {
     .run = parts_run,
-    .has_expired = parts_have_expired,
     .lend = gf_loan_begin,
     .take_back = gf_loan_end,
     .stepped = waiters_serve,

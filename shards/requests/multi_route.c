@@ -111,7 +111,7 @@ static bool run_as_sleeper(struct gf_conn *conn, const struct gf_ahead *ahead,
         ahead->parsed.size > GF_REQUEST_LARGE ||
         (ahead->command->flags & (GF_SLICED | GF_BLOCKING)) ||
         gf_command_is_strict(ahead->command) || !gf_batching_may_begin(conn) ||
-        !gf_balance_is_gathered(&worker->balance))
+        !gf_borrow_is_on(worker))
         return false;
     owner = gf_borrow_take(worker, plan->core);
     if (!owner || owner->attention != 0 || !gf_locks_idle(&owner->locks))
@@ -262,7 +262,7 @@ void gf_multi_depart(struct gf_conn *conn)
     conn->gathered = NULL;
     if (!conn->held)
         gf_conn_hold(conn);
-    gf_multi_read(conn->worker, multi);
+    gf_multi_go(conn->worker, multi);
 }
 
 /* A command that lists keys may pass who waits for one: not those of its own connection. Behind a

@@ -45,10 +45,6 @@ void gf_multi_join(struct gf_worker *worker, struct gf_multi *multi, struct gf_r
 /* gf_multi_enlist - the transaction gets terms and participants for all members. */
 void gf_multi_enlist(struct gf_multi *multi);
 
-/* gf_multi_read - try it without locks, if it is made of split reads. Otherwise, and after a read
- * that was disturbed, gf_multi_go follows. */
-void gf_multi_read(struct gf_worker *worker, struct gf_multi *multi);
-
 /* gf_multi_go - begin to lock. Also after it has backed off. */
 void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi);
 

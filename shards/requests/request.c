@@ -261,6 +261,7 @@ static void request_hurried(struct gf_claim *claim)
     run.postponed = claim->granted == slices_granted;
     gf_run_command(worker, &run);
     request->duration_ns += run.duration_ns;
+    gf_request_wait_for(request, run.position);
     request->holds = false;
     gf_request_ran(worker, request);
 }

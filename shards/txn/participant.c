@@ -78,25 +78,6 @@ static bool run_if_last(struct gf_worker *worker, struct gf_participant *p)
     return !p->runs_at_once || p->verdict != GF_TXN_GO || run(worker, p);
 }
 
-/* The coordinator's own core reads at the very moment that the others are compared with. */
-static bool is_unchanged(struct gf_worker *worker, const struct gf_participant *p)
-{
-    if (!gf_participant_is_remote(p))
-        return true;
-    return gf_stamps_are_before(worker, p->key_partitions, p->hashes, p->keys_count,
-                                p->since_turn) &&
-           (gf_core_now_ms(worker->core) <= p->terms->since_ms ||
-            !worker->txn_hooks->has_expired(worker, p));
-}
-
-static bool read_unlocked(struct gf_worker *worker, struct gf_participant *p)
-{
-    if (gf_participant_is_free(worker, p) && is_unchanged(worker, p))
-        return run(worker, p);
-    p->verdict = GF_TXN_RESTART;
-    return true;
-}
-
 /* ---- the log --------------------------------------------------------------------------------- */
 
 /* Returns the position to wait for. */
@@ -195,8 +176,6 @@ void gf_participant_go_on(struct gf_worker *worker, struct gf_participant *p)
 static bool step_do(struct gf_worker *worker, struct gf_participant *p)
 {
     switch (p->step) {
-    case GF_STEP_READ:
-        return read_unlocked(worker, p);
     case GF_STEP_TRY:
         return !gf_participant_try(worker, p) || run_if_last(worker, p);
     case GF_STEP_LOCK:

@@ -20,7 +20,6 @@ struct gf_worker;
 
 enum gf_txn_step {
     GF_STEP_NONE,
-    GF_STEP_READ,     /* run without a lock, unless a key has changed (stamps.h)        */
     GF_STEP_TRY,      /* get what it wants if that is free now                          */
     GF_STEP_LOCK,     /* lock what it wants, waiting in line                            */
     GF_STEP_GRAB,     /* the same, but pass those who only wait: they may wait for it   */
@@ -38,7 +37,7 @@ enum gf_txn_step {
 /* How a step ended. */
 enum gf_txn_verdict {
     GF_TXN_GO,
-    GF_TXN_RESTART, /* it may be in a script's way, or its read was disturbed: begin again */
+    GF_TXN_RESTART, /* it may be in a script's way: begin again */
     GF_TXN_KILLED,
     GF_TXN_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold */
     GF_TXN_BUSY_FUNCTION,
@@ -91,7 +90,6 @@ struct gf_participant {
     bool runs_at_once;       /* TRY, LOCK: all others have theirs, so RUN follows */
     bool has_refused;        /* BACK_OFF: somebody was in the way */
     uint64_t held_elsewhere; /* LOCK: a filter of the keys that they have (gf_locks_back_off) */
-    uint64_t since_turn;     /* READ: of its core, before the read began */
     void *work;              /* for gf_txn_hooks.run */
 
     uint64_t *hashes;
@@ -131,8 +129,6 @@ struct gf_participant {
 struct gf_txn_hooks {
     /* Runs `work` on free partitions. Returns the position of the log that its answers wait for. */
     uint64_t (*run)(struct gf_worker *worker, struct gf_participant *participant);
-    /* A key of `work` has reached its expiry after terms->since_ms. */
-    bool (*has_expired)(struct gf_worker *worker, const struct gf_participant *participant);
     /* Partitions go to another core; they are back. */
     void (*lend)(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
                  uint16_t borrower);

@@ -8,7 +8,6 @@
 
 #define KEY_STAMPS 8192u /* a power of two */
 #define IDLE_NS 1000000000u
-#define TURN_SHIFT 8 /* more advances in one turn only make stamps too new for a while */
 
 /* A place knows which of its keys has changed last. So a false alarm needs changes of two other
  * keys there, and a hot key raises none for its neighbours. */
@@ -17,13 +16,6 @@ struct gf_key_stamp {
     uint32_t tag; /* the high half of that key's hash */
     uint32_t gap; /* the stamps of all other keys are lower by at least so much */
 };
-
-static uint64_t stamp_now(const struct gf_worker *worker)
-{
-    uint64_t stamp = atomic_load_explicit(&worker->core->turns, memory_order_relaxed) << TURN_SHIFT;
-
-    return stamp > worker->stamps.advanced ? stamp : worker->stamps.advanced;
-}
 
 static uint64_t stamp_of(const struct gf_stamps *stamps, uint64_t hash)
 {
@@ -42,7 +34,7 @@ void gf_stamps_note_partition(struct gf_worker *worker, uint16_t partition)
     struct gf_stamps *stamps = &worker->stamps;
 
     if (stamps->keys && !stamps->knows_keys)
-        stamps->partitions[partition] = stamps->last = stamp_now(worker);
+        stamps->partitions[partition] = stamps->last = stamps->advanced;
 }
 
 void gf_stamps_note_keys(struct gf_worker *worker, const uint64_t *hashes, uint32_t count)
@@ -52,7 +44,7 @@ void gf_stamps_note_keys(struct gf_worker *worker, const uint64_t *hashes, uint3
     for (uint32_t i = 0; i < count && stamps->keys; i++) {
         struct gf_key_stamp *place = &stamps->keys[hashes[i] % KEY_STAMPS];
         uint32_t tag = (uint32_t)(hashes[i] >> 32);
-        uint64_t now = stamps->last = stamp_now(worker);
+        uint64_t now = stamps->last = stamps->advanced;
         uint64_t gap = now - place->stamp + (place->tag == tag ? place->gap : 0);
 
         *place = (struct gf_key_stamp){now, tag, gap < UINT32_MAX ? (uint32_t)gap : UINT32_MAX};
@@ -93,7 +85,7 @@ static void stamps_use(struct gf_worker *worker)
     stamps->keys = gf_alloc_zero(GF_MEMORY_OTHER, KEY_STAMPS * sizeof(*stamps->keys));
     stamps->partitions =
         gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(uint64_t));
-    stamps->first = stamps->last = stamp_now(worker);
+    stamps->first = stamps->last = stamps->advanced;
     gf_events_add(&worker->events, &stamps->sink);
     gf_events_want(&worker->events, &stamps->sink, GF_EVENT_CHANGED);
 }
@@ -101,7 +93,7 @@ static void stamps_use(struct gf_worker *worker)
 uint64_t gf_stamps_advance(struct gf_worker *worker)
 {
     stamps_use(worker);
-    return worker->stamps.advanced = stamp_now(worker) + 1;
+    return ++worker->stamps.advanced;
 }
 
 /* A follower applies its leader's changes without events. */
@@ -118,12 +110,6 @@ bool gf_stamps_are_below(struct gf_worker *worker, const uint16_t *partitions,
             return false;
     }
     return stamps->first < stamp;
-}
-
-bool gf_stamps_are_before(struct gf_worker *worker, const uint16_t *partitions,
-                          const uint64_t *hashes, uint32_t count, uint64_t turn)
-{
-    return gf_stamps_are_below(worker, partitions, hashes, count, turn << TURN_SHIFT);
 }
 
 void gf_stamps_tick(struct gf_worker *worker)

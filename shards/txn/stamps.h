@@ -1,8 +1,8 @@
-/* When each key of a core last changed. That lets a read over several cores or nodes do without
- * locks (README.md).
+/* When each key of a core last changed. That lets a read over nodes do without locks
+ * (spread/README.md).
  *
- * A stamp is a reading of the core's logical clock, which rises with each turn and with each
- * gf_stamps_advance. Keys share their places by hash, so a stamp may be too new, and never too old.
+ * A stamp is a reading of the core's logical clock, which only gf_stamps_advance raises. Keys share
+ * their places by hash, so a stamp may be too new, and never too old.
  * A core keeps stamps only while such reads reach it; otherwise its writes pay nothing.
  */
 #pragma once
@@ -21,14 +21,10 @@ struct gf_stamps {
     uint64_t *partitions;      /* by id; owned */
     uint64_t first;            /* since when they are kept */
     uint64_t last;             /* the newest of all */
-    uint64_t advanced;         /* the last result of gf_stamps_advance */
+    uint64_t advanced;         /* the clock */
     uint64_t used_ns;          /* when a read last looked at them */
     bool knows_keys;           /* of the loan that is ending, so its partitions get no stamps */
 };
-
-/* gf_stamps_are_before - none of these keys has changed in or after `turn`. */
-bool gf_stamps_are_before(struct gf_worker *worker, const uint16_t *partitions,
-                          const uint64_t *hashes, uint32_t count, uint64_t turn);
 
 /* gf_stamps_advance - a stamp that is above all changes so far, and not above any later one.
  * gf_stamps_are_below - none of these keys has changed since that call. */

@@ -3,7 +3,6 @@
 
 #include "core/assert.h"
 #include "core/core.h"
-#include "core/multicast.h"
 #include "shards/map/message.h"
 #include "shards/txn/participant_parts.h"
 #include "shards/txn/txn_parts.h"
@@ -46,8 +45,7 @@ static void participant_send(struct gf_txn *txn, struct gf_participant *p)
     }
     txn->has_travelled = true;
     /* TRY may use the ring's reserve: the others of its round hold keys out of order meanwhile. */
-    p->outgoing.locks =
-        p->step == GF_STEP_READ || (p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE);
+    p->outgoing.locks = p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE;
     p->outgoing.takes = p->step == GF_STEP_TAKE;
     gf_outbox_post(txn->worker, &p->outgoing);
 }
@@ -129,25 +127,6 @@ void gf_txn_pause(struct gf_txn *txn, gf_txn_done *done)
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done)
 {
     gf_txn_send_holders(txn, GF_STEP_ABORT, done);
-}
-
-/* ---- without locks --------------------------------------------------------------------------- */
-
-void gf_txn_read(struct gf_txn *txn, gf_txn_done *done)
-{
-    const struct gf_core *core = txn->worker->core;
-
-    txn->terms.since_ms = gf_core_now_ms(core);
-    for (uint32_t i = 0; i < txn->count; i++) {
-        struct gf_participant *p = &txn->participants[i];
-
-        p->since_turn = atomic_load(&core->peers[p->outgoing.to]->turns);
-        p->next = GF_STEP_READ;
-    }
-    /* The others may have run a multicast that this core has not. No stamp is before turn 0. */
-    for (uint32_t i = gf_multicast_is_idle(core) ? txn->count : 0; i < txn->count; i++)
-        txn->participants[i].since_turn = 0;
-    gf_txn_round(txn, done);
 }
 
 /* ---- with all locks -------------------------------------------------------------------------- */

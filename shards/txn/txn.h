@@ -33,10 +33,6 @@ struct gf_txn {
 /* gf_txn_enlist - a zeroed participant becomes the transaction's on `core`. */
 void gf_txn_enlist(struct gf_txn *txn, struct gf_participant *participant, uint16_t core);
 
-/* gf_txn_read - the participants run their work in one round, without locks. With RESTART, some of
- * them may have run, but what they have read is of no use. */
-void gf_txn_read(struct gf_txn *txn, gf_txn_done *done);
-
 /* gf_txn_lock - get the first keys or partitions: all cores at once, or in order after a refusal.
  * Then the partitions are here, or the participants have run. With any verdict but GO, nothing has
  * run, and nothing is held. */

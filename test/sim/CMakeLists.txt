@@ -67,6 +67,7 @@ set(sim_program sim_cluster)
 sim_test(sim_cluster_fixed   1..15    1..3     ${twice})
 sim_test(sim_cluster_seeds   101..200,3240 101..108)
 sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
+sim_test(sim_cluster_batches 221..240 221..222 --episode topple --batches)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
@@ -176,7 +177,6 @@ sim_plant(plants/open_keys.c 31..90 "torn|which cannot be|an odd member|has cras
 sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
-sim_plant(plants/blind_read.c 200 "no snapshot" --kind keeps --kind counts)
 sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
 sim_plant(plants/unsorted_parts.c 200 "no snapshot" --kind counts)
 sim_plant(plants/deaf_latch.c 100 "is_suspended|torn|which cannot be" --kind splits)
@@ -201,6 +201,8 @@ sim_plant(plants/deaf_watch.c 200 "EXEC did not see")
 sim_plant(plants/sleepy_lines.c 40 "line_is_neglected" --kind waits)
 sim_plant(plants/forgetful_waiter.c 200 "line_is_neglected" --kind waits)
 sim_plant(plants/hasty_answers.c 60 "after a crash|had seen more|twice|linearizable|which cannot be"
+          --kind crashes)
+sim_plant(plants/hasty_batch.c 60 "after a crash|had seen more|twice|linearizable|which cannot be"
           --kind crashes)
 sim_plant(plants/hasty_joint.c 60 "after a crash|torn" --kind crashes --kind late)
 sim_plant(plants/hasty_epoch.c 100 "after a crash|torn" --kind crashes --kind late)

@@ -58,7 +58,7 @@ struct gf_worker *node_enter(struct node *node, uint16_t core);
  * time goes on. */
 void node_stop_clock(struct node *node);
 
-/* node_stop_batching - commands travel as requests, as with `sync` and in a cluster. */
+/* node_stop_batching - commands travel as requests, as in a spread cluster. */
 void node_stop_batching(struct node *node);
 
 /* node_key - the index-th key of `core`: "k<number>". */

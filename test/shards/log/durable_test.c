@@ -10,6 +10,7 @@
 #include "core/core.h"
 #include "core/error.h"
 #include "shards/memory/background.h"
+#include "shards/requests/batching.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
 
@@ -145,6 +146,81 @@ Test(durable, haste_is_nobody_elses)
     end();
 }
 
+/* All four clients have their commands in one batch. */
+Test(durable, only_the_replies_that_speak_of_a_write_wait_with_their_batch)
+{
+    struct node_client others[3];
+    char clean[16];
+
+    start(GF_DURABILITY_SYNC);
+    node_key(&node, 1, 1, clean);
+    for (size_t i = 0; i < GF_COUNT(others); i++)
+        node_client_open(&others[i], &node, 0);
+    node_turn_all(&node, ROUNDS);
+    holds_back = true;
+    node_client_format(&client, "INCR %s\r\nINCR %s\r\nGET %s\r\n", far, far, clean);
+    node_client_format(&others[0], "GET %s\r\n", clean);
+    node_client_format(&others[1], "GET %s\r\n", far);
+    node_client_format(&others[2], "MGET %s %s\r\n", near, far);
+    node_turn_all(&node, ROUNDS);
+    cr_assert_eq(node_worker(&node, 0)->requests_live, 3, "one for each client that waits");
+    node_client_expect(&others[0], "$-1\r\n");
+    node_client_read(&client);
+    node_client_read(&others[1]);
+    node_client_read(&others[2]);
+    cr_assert_eq(client.in_size + others[1].in_size + others[2].in_size, 0);
+    node_client_close(&others[1]);
+    node_turn_all(&node, ROUNDS);
+    disk_go_on();
+    node_client_expect(&client, ":1\r\n:2\r\n$-1\r\n");
+    node_client_expect(&others[2], "*2\r\n$-1\r\n$1\r\n2\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+    node_client_close(&others[0]);
+    node_client_close(&others[2]);
+    end();
+}
+
+/* LPOP waits for its lock when the part behind it comes, and so runs outside of its batch. */
+Test(durable, a_write_that_is_hurried_by_a_split_read_waits_for_the_disk)
+{
+    start(GF_DURABILITY_SYNC);
+    node_client_format(&client, "CONFIG SET command-slice-elements 1\r\nRPUSH %s a b c\r\n", far);
+    node_client_expect(&client, "+OK\r\n:3\r\n");
+    node_turn_all(&node, ROUNDS);
+    node_stop_clock(&node);
+    atomic_store(&node.server.latch.rest_until_ns, 0);
+    holds_back = true;
+    node_client_format(&client, "LPOP %s 2\r\nEXISTS %s %s\r\n", far, near, far);
+    node_turn_all(&node, ROUNDS);
+    gf_batching_tick(node_enter(&node, 0));
+    node_client_read(&client);
+    cr_assert_eq(client.in_size + gf_conn_output_size(client.conn), 0);
+    disk_go_on();
+    node_client_expect(&client, "*2\r\n$1\r\na\r\n$1\r\nb\r\n:1\r\n");
+    end();
+}
+
+/* A batch before each push would cost a write to the disk for each job. */
+Test(durable, a_pipeline_of_large_jobs_waits_for_the_disk_only_three_times)
+{
+    uint64_t before;
+
+    start(GF_DURABILITY_SYNC);
+    node_turn_all(&node, ROUNDS);
+    before = gf_durable_written(node_worker(&node, 1));
+    for (uint32_t job = 0; job < 10; job++) {
+        for (uint32_t i = 0; i < 20; i++)
+            node_client_format(&client, "SET %s %u\r\n", far, i);
+        node_client_format(&client, "ZADD %s XX 1 job\r\n", near);
+    }
+    for (uint32_t job = 0; job < 10; job++) {
+        node_client_expect_times(&client, "+OK\r\n", 20);
+        node_client_expect(&client, ":0\r\n");
+    }
+    cr_assert_leq(gf_durable_written(node_worker(&node, 1)) - before, 3);
+    end();
+}
+
 /* Counts and aborts tell of a write, too. */
 Test(durable, no_answer_tells_of_a_write_that_the_disk_lacks)
 {
@@ -191,7 +267,7 @@ Test(durable, no_answer_tells_of_a_write_that_the_disk_lacks)
     end();
 }
 
-/* Or each command for its keys would leave its batch, as one must while the core loads. */
+/* Or the answer to each write of its keys would wait for the disk. */
 Test(durable, a_core_without_clients_notices_the_end_of_loading)
 {
     start(GF_DURABILITY_ASYNC);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/multicast.h"
 #include "core/visit.h"
 #include "modules/registry.h"
 #include "shards/map/lock_suspend.h"
@@ -113,6 +114,27 @@ Test(batching, the_reads_behind_a_disturbed_one_run_again_too)
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
 }
 
+Test(batching, a_read_that_runs_twice_counts_its_hits_once)
+{
+    struct node_lock lock;
+
+    ask(0, "SET @0 x\n", "+OK\r\n");
+    node_lock(&three, &lock, keys[1]);
+    node_client_play(&clients[0], "EXISTS @0 @1\n");
+    node_turn_all(&three, 10);
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], ":1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+    cr_assert_eq(node_worker(&three, 0)->key_counts.lookups.hits, 1);
+}
+
+/* OBJECT ENCODING travels as a request. */
+Test(batching, a_split_read_waits_for_earlier_requests_rather_than_lock)
+{
+    ask(0, "OBJECT ENCODING @1\nEXISTS @0 @1\n", "$-1\r\n:0\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
+}
+
 /* The first read holds the key of core 0, and waits for that of core 2. */
 Test(batching, a_split_read_passes_the_locks_of_another)
 {
@@ -169,6 +191,20 @@ Test(batching, all_parts_run_at_one_time)
                    three.server.cores[0].wall_us + 10000000);
     node_client_expect(&clients[0], ":2\r\n");
     ask(0, "EXISTS @0 @1\n", ":0\r\n");
+}
+
+/* A node of a cluster lowers a clock that was wrong. */
+Test(batching, a_set_does_not_run_at_a_time_that_was_taken_back)
+{
+    struct gf_core *core = node_enter(&three, 0)->core;
+    uint64_t right_us = core->wall_us;
+
+    ask(0, "SET @1 x PX 1000000\n", "+OK\r\n");
+    gf_core_raise_clock(node_enter(&three, 0)->core, right_us + UINT64_C(3600000000));
+    gf_clock_lower(gf_core_node_clock(core), core->now_ns, right_us);
+    node_turn_all(&three, 1);
+    gf_multicast_forget_time(node_enter(&three, 0)->core);
+    ask(0, "EXISTS @0 @1\n", ":1\r\n");
 }
 
 /* Its keys may have expired, while those of the other part have not. */

@@ -118,7 +118,7 @@ Test(txn, takes_no_more_rounds_with_more_cores, .timeout = 120)
         for (const struct shape *shape = shapes; shape < shapes + GF_COUNT(shapes); shape++) {
             struct cost second;
 
-            (void)cost_of(shape, cores); /* the first loads the script, or starts the stamps */
+            (void)cost_of(shape, cores); /* the first loads the script */
             second = cost_of(shape, cores);
             cr_log_info("%2u cores, %-6s: %u rounds, %3u messages, %3u wake-ups", cores,
                         shape->name, second.rounds, second.messages, second.wakes);

@@ -88,11 +88,12 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
                  "cluster-secret-file /secret\npeers %s{0..%u}\nnode-name %s%u\n", prefix,
                  member->peers - 1, prefix, member->seat);
     snprintf(text, sizeof(text),
-             "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
+             "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events %s\n"
              "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
              "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s%s%s",
-             peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
-             cluster->is_async ? "async" : "sync", cluster->maxmemory_mb,
+             peers, cluster->has_batches ? "\"\"" : "E$", (unsigned)(cluster->timeout_ns / SIM_MS),
+             member->cores, cluster->partitions, cluster->is_async ? "async" : "sync",
+             cluster->maxmemory_mb,
              cluster->founders > 0 && !member->is_outsider ? spread_options : "",
              cluster->compares ? "cluster-compare-interval 1\n" : "",
              member->options ? member->options : "");

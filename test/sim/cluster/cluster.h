@@ -55,6 +55,7 @@ struct sim_cluster {
     bool is_async;
     bool trusts_scripts; /* script-trust-tags */
     bool has_names;
+    bool has_batches; /* because keyspace events are off */
     /* What faults have done: */
     bool compares;          /* the copies, each second */
     bool may_fail_entries;  /* the memory of followers was tampered with */

@@ -288,6 +288,7 @@ static const struct episode {
     {.name = "stale-core", .scene = sim_scene_stale_core, .one_in = 30},
     {.name = "late-answer", .scene = sim_scene_late_answer, .one_in = 30},
     {.name = "clocks-back", .scene = sim_scene_clocks_back, .one_in = 30},
+    {.name = "wrong-clock", .scene = sim_scene_wrong_clock, .one_in = 30},
     {.name = "amnesia", .scene = sim_scene_amnesia, .one_in = 30},
     {.name = "quiet-crash", .scene = sim_scene_quiet_crash, .one_in = 30},
     {.name = "slow-votes", .scene = sim_scene_slow_votes, .one_in = 30},

@@ -23,6 +23,7 @@ struct options {
     bool copies;  /* likewise */
     bool tls;     /* likewise */
     bool compare; /* likewise */
+    bool batches; /* likewise */
     bool keep_going;
 };
 
@@ -46,6 +47,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     cluster.has_copies = options->copies;
     cluster.is_encrypted = options->tls;
     cluster.compares = options->compare;
+    cluster.has_batches = options->batches || (!options->episode && seed % 3 != 1);
     answers_count = sim_episodes_play(&cluster, options->episode);
     sim_cluster_deinit(&cluster);
     sim_world_deinit(&world);
@@ -68,10 +70,11 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
         return;
     while (fgets(line, sizeof(line), errors))
         printf("%s", line);
-    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s%s%s --log\n", options->program, seed,
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s%s%s%s --log\n", options->program, seed,
            options->episode ? " --episode " : "", options->episode ? options->episode : "",
            options->witness ? " --witness" : "", options->copies ? " --copies" : "",
-           options->tls ? " --tls" : "", options->compare ? " --compare" : "");
+           options->tls ? " --tls" : "", options->compare ? " --compare" : "",
+           options->batches ? " --batches" : "");
 }
 
 /* In a process of its own, because what crashed nodes have allocated would change the next run.
@@ -133,6 +136,8 @@ static bool options_parse(struct options *options, char **words)
             options->tls = true;
         else if (strcmp(*words, "--compare") == 0)
             options->compare = true;
+        else if (strcmp(*words, "--batches") == 0)
+            options->batches = true;
         else if (strcmp(*words, "--keep-going") == 0)
             options->keep_going = true;
         else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
@@ -155,7 +160,7 @@ int main(int argc, char **argv)
     if (argc < 1 || !options_parse(&options, argv + 1)) {
         fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
                         "[--log] [--trace] [--episode NAME] [--witness] [--copies] [--tls] "
-                        "[--compare]\n");
+                        "[--compare] [--batches]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

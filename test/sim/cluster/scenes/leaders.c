@@ -1,4 +1,5 @@
 /* Scenes about who may lead, and what a leader may answer. */
+#include "shards/cluster/office.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"
@@ -10,7 +11,7 @@
 
 static bool is_in_office(const struct sim_member *member)
 {
-    return sim_member_view(member)->role == GF_ROLE_LEADER;
+    return sim_member_view(member) && sim_member_view(member)->role == GF_ROLE_LEADER;
 }
 
 /* The leader sleeps through another's time in office. Then one of its cores is elected again, while
@@ -97,6 +98,30 @@ void sim_scene_clocks_back(struct sim_member *leader)
     clocks_move(cluster, -jump_ms);
     if (sim_ask(cluster, "EXISTS %s", key.name))
         sim_cluster_fail(cluster, "an expired key is back");
+}
+
+/* A follower starts with a clock that is a day ahead, sets it back, and then leads. */
+void sim_scene_wrong_clock(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *heir = &cluster->members[cluster->bad_clock];
+    struct sim_key key = sim_stage_key(leader);
+
+    if (cluster->is_async || heir == leader)
+        return;
+    sim_ask(cluster, "SET %s 1 EX 3600", key.name);
+    heir->node.machine.wall_offset_us = INT64_C(86400000000);
+    sim_member_crash(heir, false, 0);
+    for (uint32_t i = 0; i < SIM_STAGE_PATIENCE && !is_in_office(heir); i++) {
+        sim_cluster_run(cluster, cluster->timeout_ns);
+        if (is_in_office(leader))
+            (void)gf_office_hand_over(sim_member_enter(leader, 0), heir->seat);
+        gf_core_enter(NULL);
+    }
+    for (uint32_t i = 0; i < 8; i++) { /* some connection will be on another core than the key */
+        if (sim_ask(cluster, "EXISTS %s", key.name) != 1)
+            sim_cluster_fail(cluster, "keys expire early");
+    }
 }
 
 /* A bare majority has a write. One of them loses its disk, and the others are away. */

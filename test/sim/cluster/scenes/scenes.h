@@ -22,6 +22,7 @@ void sim_scene_cut_rewrite(struct sim_member *leader);
 void sim_scene_stale_core(struct sim_member *leader);
 void sim_scene_late_answer(struct sim_member *leader);
 void sim_scene_clocks_back(struct sim_member *leader);
+void sim_scene_wrong_clock(struct sim_member *leader);
 void sim_scene_amnesia(struct sim_member *leader);
 void sim_scene_quiet_crash(struct sim_member *leader);
 void sim_scene_slow_votes(struct sim_member *leader);
