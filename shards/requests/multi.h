@@ -60,12 +60,12 @@ struct gf_part {
 /* What a participant does with parts, loans and blocked clients. */
 extern const struct gf_txn_hooks gf_multi_txn_hooks;
 
-/* gf_multi_dispatch - run a command that has several keys, all keys, or a cursor.
+/* gf_multi_dispatch - run a command for which gf_plan_needs_multi holds.
  *
  * Returns    false: not now; it must come again
  */
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
-                       const struct gf_bytes *words);
+                       const struct gf_bytes *words, struct gf_plan *plan);
 
 /* gf_multi_gather - offer the next request of the pipeline to conn->gathered. false: it cannot
  * join, and must be tried again when the gathered commands were answered.

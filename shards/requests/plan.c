@@ -1,4 +1,4 @@
-/* Planning a command with several keys. */
+/* Finds the partitions and cores of a command. See plan.h. */
 #include "shards/requests/plan.h"
 
 #include <string.h>
@@ -80,6 +80,14 @@ void gf_plan_add_key(struct gf_plan *plan, uint16_t partition, uint64_t hash)
     GF_ASSERT(plan->hashed);
     plan->hashes[plan->keys_count++] = hash;
     plan_add(plan, partition);
+}
+
+void gf_plan_only_key(struct gf_plan *plan, uint16_t partition, uint64_t hash)
+{
+    gf_plan_reserve_keys(plan, 1);
+    gf_plan_add_key(plan, partition, hash);
+    plan->first_partition = partition;
+    plan->first_hash = hash;
 }
 
 /* One core's client: the partitions of this core. */

@@ -1,4 +1,4 @@
-/* Which partitions and cores a command with several keys needs.
+/* Which partitions and cores a command needs.
  *
  * Made and dropped while the command is dispatched; it borrows the words.
  */
@@ -46,6 +46,9 @@ void gf_plan_deinit(struct gf_plan *plan);
 /* gf_plan_keys - find the keys and their partitions. false: the request is malformed. It has no
  * keys where the row expects them, or it is a split command with an incomplete pair. */
 bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t count);
+
+/* gf_plan_only_key - in its place, for a command with one key. */
+void gf_plan_only_key(struct gf_plan *plan, uint16_t partition, uint64_t hash);
 
 /* gf_plan_reserve - room for `count` partitions, before the first is added.
  * gf_plan_add_once - one partition more, unless its bit is set in `seen` (of GF_PARTITIONS_MAX). */

@@ -169,7 +169,7 @@ static bool must_drain(const struct gf_conn *conn, const struct gf_command *comm
         return conn->session.from_peer; /* it may be about the session */
     if (command->traits & GF_RUNS_SCRIPT)
         return false;
-    if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key; see gf_multi_dispatch */
+    if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key; see gf_route */
         return (command->flags & GF_HOME) || !gf_command_has_keys(command) ||
                gf_command_has_one_key(command);
     if (command->traits & GF_PUBLISHES)
