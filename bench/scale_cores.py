@@ -14,6 +14,7 @@ TWO_CPUS = CPUS[:2]
 MIXED = "get,set,get,mget:3,exists,get,mset:2,get"
 SKEWED = " --zipf 99 --writes 5"
 LOG = "--durability async"
+SYNC = "--durability sync"
 EPOLL = "--durability none --io-driver epoll"
 
 
@@ -37,6 +38,9 @@ ROWS = {
     "mget_10_skewed": Row("mget:10" + SKEWED, 32, 8),
     "set_log": Row("set", 32, 64, LOG),
     "mset_10_log": Row("mset:10", 32, 8, LOG),
+    "get_deep_sync": Row("get", 64, 512, SYNC),
+    "mget_10_sync": Row("mget:10", 32, 8, SYNC),
+    "set_sync": Row("set", 32, 64, SYNC),
     "get_epoll": Row("get", 32, 64, EPOLL),
 }
 
@@ -51,7 +55,10 @@ RATIOS = [("two", "one"), ("both", "one"), ("apart", "one"), ("two", "apart")]
 
 
 def aims(name: str, rates: Figures) -> Aims:
-    """A deep row may reach 1.35 times one core, in place of its share of two servers."""
+    """A deep row may reach 1.35 times one core, in place of its share of two servers. With
+    `sync`, the disk sets the rate."""
+    if ROWS[name].settings == SYNC:
+        return {}
     is_enough = name.endswith("_deep") and "one" in rates and rates.get("two", 0) >= 1.35 * rates["one"]
     return {("two", "one"): Aim(least=0.95), ("two", "apart"): Aim(least=0 if is_enough else 0.75)}
 

@@ -21,7 +21,7 @@ struct peer {
 
 struct gf_multicasts {
     _Alignas(GF_CACHE_LINE) _Atomic uint64_t counter; /* that of core 0 is the node's */
-    _Atomic uint64_t lead_ms;                         /* ... of its time over the clock */
+    _Atomic uint64_t lead_ms;                         /* the counter is so far ahead of the clock */
     _Alignas(GF_CACHE_LINE) _Atomic bool has_news;    /* set by whoever pushes into a ring */
 
     _Alignas(GF_CACHE_LINE) uint64_t reached; /* all parts up to this number have run here */

@@ -11,9 +11,9 @@
  * A receiver reads the counter before its rings, so it has all parts with numbers up to that
  * reading. It draws a missing number itself, because the sender's thread may have lost its CPU.
  *
- * The high bits of the counter are the latest millisecond that a core has read, plus all by which
- * the clock was ever lowered. So a number also gives the time at which all parts run, and no core
- * that has caught up is ahead of a later one.
+ * The high bits of the counter are the latest millisecond that a core has read. So a number also
+ * gives the time at which all parts run, and no core that has caught up is ahead of a later one.
+ * If the clock is lowered, the counter stays ahead of it by a constant.
  *
  * Source: the timestamps of Wei et al., "Constant-Time Snapshots with Applications to Concurrent
  * Data Structures", PPoPP 2021.

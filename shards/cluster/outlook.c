@@ -206,6 +206,7 @@ void gf_outlook_set_clock(struct gf_worker *worker, const struct gf_round_report
                     "goes on from there, and runs 1 %% slower until they agree",
                     (double)(logged_us - time_us) / 1e6);
     gf_clock_raise(gf_core_node_clock(core), core->now_ns, follows_log ? floor_us : time_us);
-    if (may_lower) /* otherwise from the next turn: a batch may still need the earlier time */
+    /* A core that serves reads the clock in its next turn: a batch may need the earlier time. */
+    if (may_lower)
         gf_core_raise_clock(core, 0);
 }

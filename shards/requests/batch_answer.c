@@ -1,7 +1,7 @@
 /* Hands the replies of returned batches to their connections. See batching.h.
  *
  * A connection waits only for the batches that have its own commands, so a busy core does not hold
- * up the clients of the others. Likewise, it waits for a disk only if its own results await the log.
+ * up the clients of the others. It waits for a disk only if its own results await the log.
  */
 #include "shards/requests/batch_set.h"
 #include "shards/requests/batching.h"

@@ -201,8 +201,10 @@ static void split_answer(struct gf_worker *worker, struct split *split, struct g
         merge_plain(split, gf_batch_out(place));
     else
         merge_long(worker, split, place);
-    if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0) && split->is_plain)
-        gf_client_memory_fit_window(place->conn, split->size / split->keys_count);
+    if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0) && split->is_plain) {
+        for (uint32_t i = 0; i < split->keys_count; i++) /* the window counts keys */
+            gf_client_memory_fit_window(place->conn, split->size / split->keys_count);
+    }
     gf_timing_ran(worker, part_of(split, 0)->command);
     worker->counters.commands_multi++;
 }

@@ -13,8 +13,8 @@
 #define SET_KEYS_PER_CORE 128u
 #define SET_SIZE (128u << 10)
 
-/* A round trip for so few keys does not pay, nor any that includes the disk. The connection's next
- * commands travel as requests. */
+/* A command that cannot join costs a round trip. That does not pay behind so few keys, and never
+ * with `sync`. The connection then *rests*: its next commands travel as requests. */
 #define SPAN_KEYS_MIN 8u
 #define REST_COMMANDS 1024u
 
@@ -251,7 +251,8 @@ static void conn_wait(struct gf_conn *conn)
     gf_batching_close(conn);
     if (conn->held)
         return;
-    if (conn->worker->durable.sync && window_of(conn) == 0) {
+    if (conn->worker->durable.sync && window_of(conn) == 0 &&
+        conn->worker->settings.pipeline_order != GF_PIPELINE_STRICT) {
         conn->full = true; /* until any span is answered, so that the disk stays at work */
         gf_conn_hold(conn);
         return;

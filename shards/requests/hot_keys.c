@@ -38,7 +38,7 @@ bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan)
     return false;
 }
 
-/* Split reads are in nobody's way: as a rule they take no locks. */
+/* Split reads are in nobody's way: they keep no lock while a disk works. */
 void gf_hot_keys_enter(struct gf_worker *worker, struct gf_hot_note *ret_note, struct gf_plan *plan)
 {
     const uint64_t *hashes = gf_plan_hashes(plan);

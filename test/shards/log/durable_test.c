@@ -221,6 +221,22 @@ Test(durable, a_pipeline_of_large_jobs_waits_for_the_disk_only_three_times)
     end();
 }
 
+Test(durable, strict_order_lets_the_writes_of_one_key_share_the_disk)
+{
+    uint64_t before;
+
+    start(GF_DURABILITY_SYNC);
+    node_client_send(&client, "CONFIG SET pipeline-order strict\r\n");
+    node_client_expect(&client, "+OK\r\n");
+    node_turn_all(&node, ROUNDS);
+    before = gf_durable_written(node_worker(&node, 1));
+    for (uint32_t i = 0; i < 10; i++)
+        node_client_format(&client, "SET %s %u\r\n", far, i);
+    node_client_expect_times(&client, "+OK\r\n", 10);
+    cr_assert_leq(gf_durable_written(node_worker(&node, 1)) - before, 2);
+    end();
+}
+
 /* Counts and aborts tell of a write, too. */
 Test(durable, no_answer_tells_of_a_write_that_the_disk_lacks)
 {

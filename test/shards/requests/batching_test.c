@@ -386,6 +386,13 @@ Test(batching, maxmemory_clients_lets_few_commands_go_at_first)
     node_client_expect_times(&clients[0], "$-1\r\n", 1000);
 }
 
+Test(batching, that_window_grows_with_each_key_of_a_split_read)
+{
+    ask(0, "CONFIG SET maxmemory-clients 64mb\n", "+OK\r\n");
+    ask(0, "EXISTS @0 @1 @2 @0 @1 @2 @0 @1 @2 @0\n", ":0\r\n");
+    cr_assert_geq(clients[0].conn->requests_max, 16 + 10);
+}
+
 /* The teardown finds whatever is left behind. */
 Test(batching, the_commands_of_a_closed_connection_still_run)
 {
