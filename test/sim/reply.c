@@ -197,4 +197,6 @@ void sim_reply_format(const struct sim_reply *reply, char *text, size_t size)
         snprintf(text, size, "%s %zu \"%.*s\"", kinds[reply->kind], reply->text.size,
                  reply->text.size < 60 ? (int)reply->text.size : 60,
                  reply->text.size ? reply->text.data : "");
+    while ((text = strpbrk(text, "\r\n"))) /* a failure is one line */
+        *text = ' ';
 }

@@ -92,7 +92,8 @@ static void list_answered(struct sim_request *request, const struct sim_reply *r
         if (reply->kind != SIM_REPLY_BULK || count > 1)
             sim_fail(question->other->world, "CLIENT LIST has client %d %u times",
                      question->other->id, count);
-        if (count == 0 && other_is_whole(question))
+        /* One that was killed is not listed, though its socket may stay open for a while. */
+        if (count == 0 && other_is_whole(question) && question->other->accused == 0)
             sim_fail(question->other->world, "CLIENT LIST misses client %d, id %" PRIu64,
                      question->other->id, question->other_id);
     }
