@@ -263,7 +263,7 @@ static void conn_wait(struct gf_conn *conn)
     gf_conn_drain(conn);
 }
 
-/* Without `sync`, a split command ends the rest: it is worth a round trip. */
+/* Without `sync`, a split command begins a batch even in a rest, and others may then join it. */
 static bool is_resting(const struct gf_conn *conn)
 {
     return conn->session.commands < conn->batches_from && conn->batched_count == 0;

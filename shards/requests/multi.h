@@ -4,7 +4,7 @@
  * is a *part*. It runs in one of two ways:
  *
  *   split   MSET, DEL: the command treats each key on its own, so each core runs its part. The
- *           row's `merge` says how the answers are combined. As a rule, batching.h comes first.
+ *           row's `merge` says how the answers are combined. It comes here if no batch takes it.
  *   lend    All other commands. The cores lend their partitions to the home core, which runs the
  *           command once. A command in slices (slice.h) gives them back after each slice, and
  *           keeps its keys.
