@@ -8,11 +8,13 @@
 #include "shards/worker.h"
 
 #define BUSY_PERMILLE 800u   /* of a core: requests begin to queue */
+#define RISE_PERMILLE 150u   /* ... from one tick to the next: a burst may have begun */
 #define LIGHT_PERMILLE 500u  /* of all cores: one would not be busy */
 #define IDLE_PERMILLE 450u   /* of the machine: batches cost about a third more than one core */
 #define STALL_US 40u         /* of CPU time, on all cores together */
 #define KEPT_PERCENT 95u     /* of the commands before a trial */
-#define HOPELESS_PERCENT 50u /* ... and with fewer, it ends after half of its ticks */
+#define HOPELESS_PERCENT 50u /* ... and with fewer, it may end after half of its ticks */
+#define CLEAR_PERCENT 110u   /* ... as with at least these */
 #define TRIAL_TICKS 4u       /* connections move, and every core measures a whole tick */
 #define LIGHT_TICKS 10u
 #define SLOW_PERMILLE 4000u /* of all cores: with more, one core cannot be the better choice */
@@ -28,14 +30,34 @@
 
 /* ---- the policy ------------------------------------------------------------------------------ */
 
-static void trial_end(struct gf_balance_policy *policy, const struct gf_balance_load *load)
+/* Whether the node runs at least so many percent of the commands before the trial. */
+static bool reaches(const struct gf_balance_policy *policy, const struct gf_balance_load *load,
+                    uint32_t percent)
 {
-    if (load->commands_per_s * 100 >= policy->commands_per_s * KEPT_PERCENT) {
+    return load->commands_per_s * 100 >= policy->commands_per_s * percent;
+}
+
+static void trial_tick(struct gf_balance_policy *policy, const struct gf_balance_load *load)
+{
+    bool is_last = ++policy->ticks == TRIAL_TICKS;
+
+    GF_ASSERT(policy->ticks <= TRIAL_TICKS);
+    if (policy->ticks < TRIAL_TICKS / 2)
+        return;
+    if (reaches(policy, load, is_last ? KEPT_PERCENT : CLEAR_PERCENT)) {
         *policy = (struct gf_balance_policy){.state = GF_BALANCE_SPREAD,
                                              .commands_per_s = policy->commands_per_s};
-        return;
+    } else if (is_last || !reaches(policy, load, HOPELESS_PERCENT)) {
+        policy->state = GF_BALANCE_GATHERED;
     }
-    policy->state = GF_BALANCE_GATHERED;
+}
+
+/* One tick after a failed trial. If the load has ended, that is why it failed. */
+static void rest_begin(struct gf_balance_policy *policy, const struct gf_balance_load *load)
+{
+    policy->ticks = 0;
+    if (load->total_permille < LIGHT_PERMILLE)
+        return;
     policy->rest_ticks = REST_TICKS << policy->failures;
     policy->failures += policy->failures < DOUBLINGS_MAX;
 }
@@ -45,28 +67,25 @@ static bool may_suit_one_core(const struct gf_balance_policy *policy,
                               const struct gf_balance_load *load)
 {
     return load->total_permille < LIGHT_PERMILLE ||
-           (load->total_permille < SLOW_PERMILLE &&
-            load->commands_per_s * 100 < policy->commands_per_s * KEPT_PERCENT);
+           (load->total_permille < SLOW_PERMILLE && !reaches(policy, load, KEPT_PERCENT));
 }
 
 void gf_balance_decide(struct gf_balance_policy *policy, const struct gf_balance_load *load)
 {
     switch (policy->state) {
     case GF_BALANCE_GATHERED:
-        if (policy->rest_ticks > 0) {
+        if (policy->ticks > 0) {
+            rest_begin(policy, load);
+        } else if (policy->rest_ticks > 0) {
             policy->rest_ticks--;
         } else if (load->busiest_permille >= BUSY_PERMILLE &&
                    load->idle_permille >= IDLE_PERMILLE + load->stalls_per_s * STALL_US / 1000) {
             policy->state = GF_BALANCE_TRIAL;
-            policy->ticks = 0;
             policy->commands_per_s = load->commands_per_s;
         }
         break;
     case GF_BALANCE_TRIAL:
-        if (++policy->ticks == TRIAL_TICKS ||
-            (policy->ticks >= TRIAL_TICKS / 2 &&
-             load->commands_per_s * 100 < policy->commands_per_s * HOPELESS_PERCENT))
-            trial_end(policy, load);
+        trial_tick(policy, load);
         break;
     case GF_BALANCE_SPREAD:
         policy->ticks = may_suit_one_core(policy, load) ? policy->ticks + 1 : 0;
@@ -122,6 +141,7 @@ static struct gf_balance_load node_measure(struct gf_worker *worker, uint64_t sp
     const struct gf_balance_policy *policy = &worker->balance.policy;
     struct gf_balance_load load = {.stalls_per_s =
                                        worker->balance.stalls * 1000000 / (span_ns / 1000)};
+    bool is_rising;
 
     worker->balance.stalls = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
@@ -132,10 +152,13 @@ static struct gf_balance_load node_measure(struct gf_worker *worker, uint64_t sp
         load.total_permille += permille;
         load.commands_per_s += atomic_load_explicit(&other->commands_per_s, memory_order_relaxed);
     }
+    /* It takes two answers to know the idle time. So a rising load asks one tick early. */
+    is_rising = load.busiest_permille >= worker->balance.busiest_permille + RISE_PERMILLE;
+    worker->balance.busiest_permille = load.busiest_permille;
     load.idle_permille =
         idle_measure(worker,
                      policy->state == GF_BALANCE_GATHERED && policy->rest_ticks == 0 &&
-                         load.busiest_permille >= BUSY_PERMILLE,
+                         (is_rising || load.busiest_permille >= BUSY_PERMILLE),
                      span_ns);
     return load;
 }

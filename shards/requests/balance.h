@@ -6,7 +6,8 @@
  *
  *   GATHERED -> TRIAL     a core is nearly always busy, and idle CPUs would pay for the stalls
  *   TRIAL    -> SPREAD    the node runs about as many commands as before, or more
- *   TRIAL    -> GATHERED  it runs fewer; the next trial comes later each time
+ *   TRIAL    -> GATHERED  it runs fewer; the next trial comes later each time, unless the load
+ *                         has ended
  *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU,
  *                         or a few CPUs for fewer commands than before the trial
  *
@@ -39,9 +40,9 @@ struct gf_balance_load {
 /* Zeroed: gathered. */
 struct gf_balance_policy {
     enum gf_balance_state state;
-    uint32_t ticks;          /* in the trial; or since the spread load became light or slow */
-    uint32_t rest_ticks;     /* until the next trial may begin */
-    uint32_t failures;       /* trials in a row that have failed */
+    uint32_t ticks;      /* of the trial, until a rest begins; or since the load is light or slow */
+    uint32_t rest_ticks; /* until the next trial may begin */
+    uint32_t failures;   /* trials in a row that have failed */
     uint64_t commands_per_s; /* before the trial */
 };
 
@@ -56,7 +57,8 @@ struct gf_balance {
     _Atomic uint64_t commands_per_s;
     /* Of the first core: */
     struct gf_balance_policy policy;
-    uint64_t idle_ns; /* of the machine at the last tick; 0: it was not asked */
+    uint64_t idle_ns;          /* of the machine at the last tick; 0: it was not asked */
+    uint32_t busiest_permille; /* at the last tick */
     uint32_t ticks;
     _Atomic uint32_t order; /* twice the round, plus 1 to spread; all cores read it */
 };

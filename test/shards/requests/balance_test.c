@@ -110,6 +110,29 @@ Test(balance, tries_less_and_less_often_where_spreading_is_slower)
     }
 }
 
+/* Otherwise each burst would put off the next trial for twice as long. */
+Test(balance, does_not_rest_after_a_trial_whose_load_has_ended)
+{
+    struct gf_balance_load none = {0};
+
+    cr_assert_eq(ticks_until_change(busy), 1);
+    cr_assert_gt(ticks_until_change(none), 0);
+    cr_assert_eq(policy.state, GF_BALANCE_GATHERED);
+    gf_balance_decide(&policy, &none);
+    cr_expect_eq(ticks_until_change(busy), 1);
+}
+
+/* One slow tick at its end must not undo it. */
+Test(balance, cuts_a_clearly_good_trial_short)
+{
+    struct gf_balance_load faster = busy;
+
+    faster.commands_per_s += faster.commands_per_s / 4;
+    cr_assert_eq(ticks_until_change(busy), 1);
+    cr_assert_eq(ticks_until_change(faster), 2);
+    cr_assert_eq(policy.state, GF_BALANCE_SPREAD);
+}
+
 static void gather(struct gf_settings *settings)
 {
     settings->gather_load = true;
