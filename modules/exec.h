@@ -18,6 +18,7 @@
 
 struct gf_keyspace;
 struct gf_exec;
+struct gf_located;
 struct gf_scan_trip;
 struct gf_strict;
 
@@ -81,14 +82,16 @@ struct gf_exec {
                                    * GF_SEEDED in his row */
     uint64_t key_hash;            /* gf_keyspace_hash of the first key; valid with `keyspace` */
     uint32_t db;                  /* selected database */
+    bool is_located;              /* the union below is `located` */
     struct gf_space *space;       /* the other keys */
     const struct gf_command *command;   /* the row being run */
     const struct gf_limits *limits;     /* options that commands obey */
     const struct gf_registry *registry; /* every command's row, for COMMAND */
     struct gf_lookups *lookups;         /* counts what is found and what is not; or NULL */
     union {
-        struct gf_scan_trip *trip; /* SCAN over several cores (arguments/scan.h); or NULL */
-        struct gf_strict *strict;  /* a strict command (strict.h) */
+        struct gf_scan_trip *trip;        /* SCAN over several cores (arguments/scan.h); or NULL */
+        struct gf_strict *strict;         /* a strict command (strict.h) */
+        const struct gf_located *located; /* each of its keys (key_batch.h) */
     };
     struct gf_events *events; /* who listens to changes */
     struct gf_wait *wait;     /* a blocking command may wait; NULL: it may not (EXEC) */

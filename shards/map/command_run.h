@@ -35,6 +35,7 @@ struct gf_run {
     struct gf_worker *visitor; /* that has taken this core, and counts the command; or NULL */
     struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not                 */
     struct gf_scan_trip *trip; /* of SCAN over several cores; NULL otherwise               */
+    const struct gf_located *located; /* each of its keys (modules/key_batch.h); or NULL */
     struct gf_staged_entry **staged; /* takes its changes instead of the logs; or NULL */
     bool own_log;               /* ... all that is there goes to this core's log in the end   */
     uint64_t position;          /* set: of the log, that its answer waits for; 0 = it waits not */

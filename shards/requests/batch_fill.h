@@ -71,11 +71,10 @@ gf_batched_begin(struct gf_core_batch *batch, const struct gf_conn *conn,
                  const struct gf_command *command, const struct gf_parsed *parsed,
                  union gf_batch_slot *ret_slot)
 {
-    struct gf_batched *batched =
-        gf_batch_room(&batch->commands,
-                      sizeof(*batched) + 8 + parsed->size + sizeof(uint16_t) * parsed->words_count);
+    size_t words_size = parsed->size + 2 * sizeof(uint16_t) * parsed->words_count;
+    struct gf_batched *batched = gf_batch_room(&batch->commands, sizeof(*batched) + 8 + words_size);
 
-    gf_batch_prefetch_to_write(batched->words + GF_BATCH_WRITE_AHEAD);
+    gf_batch_prefetch_to_write((char *)batched + GF_BATCH_WRITE_AHEAD);
     *ret_slot = (union gf_batch_slot){.core = batch->part.to,
                                       .index = (uint16_t)batch->count++,
                                       .offset = (uint32_t)batch->commands.size};

@@ -114,7 +114,7 @@ static struct gf_request *request_make(const struct split *split, struct gf_requ
     const char *next[GF_CORES_MAX];
 
     for (uint32_t i = 0; i < split->parts_count; i++) {
-        next[i] = part_of(split, i)->words;
+        next[i] = gf_batched_words(part_of(split, i));
         words[0] = gf_batch_word_next(&next[i]);
     }
     for (uint32_t i = 0; i < split->keys_count * step; i++)

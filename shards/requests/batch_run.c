@@ -1,5 +1,6 @@
 /* Runs a batch on the core that owns its keys. See batching.h. */
 #include "core/reserve.h"
+#include "modules/key_batch.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/slow_event.h"
@@ -20,6 +21,7 @@
 
 #define REPLY_SIZE_LIKELY 48u /* for each key */
 #define UNTIMED_WORDS_MAX 32u /* a part with more may be slow enough for SLOWLOG */
+#define WINDOW_KEYS 24u       /* of parts; then a window is full, so that it stays in the cache */
 
 struct runner {
     struct gf_worker *worker;
@@ -41,6 +43,8 @@ struct window {
     const struct gf_batched *commands[GF_CONN_AHEAD];
     struct gf_ahead ahead[GF_CONN_AHEAD];
     struct gf_bytes words[GF_BATCH_WORDS_MAX];
+    uint32_t keys_count;
+    struct gf_located keys[GF_BATCH_WORDS_MAX]; /* of its parts */
 };
 
 static inline struct gf_chunk *chunk_of(struct runner *runner)
@@ -108,7 +112,7 @@ static struct gf_request *request_make(struct runner *runner, const struct gf_ba
     request->message = (struct gf_message){.home = runner->home, .kind = GF_MESSAGE_DETACHED};
     request->is_in_batch = true;
     request->command = batched->command;
-    gf_request_set_key(request, batched->partition, batched->key_hash);
+    gf_request_set_key(request, batched->partitions[0], batched->key_hash);
     gf_request_set_words(request, runner->run.words, batched->words_count);
     result_add(runner, GF_BATCH_REQUEST, sizeof(struct gf_request *));
     gf_buf_add(&runner->results,
@@ -188,7 +192,7 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
         result_add(runner, GF_BATCH_DISTURBED, 0);
         return true;
     }
-    if (gf_locks_free_key(&worker->locks, batched->partition, batched->key_hash))
+    if (gf_locks_free_key(&worker->locks, batched->partitions[0], batched->key_hash))
         return false;
     gf_request_arrive(worker, request_make(runner, batched));
     return true;
@@ -196,8 +200,23 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static inline __attribute__((always_inline)) void
-command_run(struct runner *runner, const struct gf_batched *batched, const struct gf_bytes *words)
+/* The prefetch has left out locked partitions, and databases that did not exist yet. */
+static inline void part_locate(struct gf_worker *worker, const struct gf_batched *part,
+                               struct gf_located *keys)
+{
+    for (uint32_t i = 0; i < part->keys_count; i++) {
+        struct gf_partition *partition = worker->partitions[part->partitions[i]];
+
+        GF_ASSERT(partition->owner == worker->space.core);
+        keys[i].keyspace = gf_partition_keyspace(partition, part->db);
+    }
+}
+
+/* keys       of a part; otherwise NULL */
+static inline __attribute__((always_inline)) void command_run(struct runner *runner,
+                                                              const struct gf_batched *batched,
+                                                              const struct gf_bytes *words,
+                                                              struct gf_located *keys)
 {
     struct gf_worker *worker = runner->worker;
     struct gf_chunk *chunk = chunk_of(runner);
@@ -211,9 +230,12 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
         return;
     if (run->client != batched->client || runner->chunk_size > chunk->capacity / 4)
         chunk_renew(runner);
+    if (keys)
+        part_locate(worker, batched, keys);
+    run->located = keys;
     run->command = batched->command;
     run->db = batched->db;
-    run->partition = batched->partition;
+    run->partition = batched->partitions[0];
     run->key_hash = batched->key_hash;
     run->client = batched->client;
     run->part = batched->is_part;
@@ -241,16 +263,40 @@ command_run(struct runner *runner, const struct gf_batched *batched, const struc
     gf_waiters_after(worker);
 }
 
+static void window_add_keys(struct window *window, const struct gf_worker *worker,
+                            const struct gf_batched *part, const struct gf_bytes *words)
+{
+    struct gf_located *keys = &window->keys[window->keys_count];
+    size_t step = (size_t)part->command->key_step;
+    bool is_logged = worker->record.on && (part->command->flags & GF_WRITE);
+
+    for (uint32_t i = 0; i < part->keys_count; i++) {
+        uint16_t partition = part->partitions[i];
+
+        keys[i].hash = i == 0 ? part->key_hash
+                              : gf_keyspace_hash(worker->server->hash_seed, words[1 + i * step]);
+        keys[i].keyspace = gf_prefetch_keyspace(worker, partition, part->db);
+        if (!keys[i].keyspace)
+            continue;
+        gf_keyspace_prefetch_bucket(keys[i].keyspace, keys[i].hash);
+        if (is_logged)
+            gf_record_prefetch(worker, partition);
+    }
+    window->keys_count += part->keys_count;
+}
+
 /* Takes the commands from `offset` on. Returns the offset behind them. */
 static size_t window_fill(struct window *window, const struct gf_worker *worker,
                           struct gf_bytes commands, size_t offset)
 {
     uint32_t words_count = 0, count = 0;
 
-    for (; count < GF_CONN_AHEAD && offset < commands.size; count++) {
+    window->keys_count = 0;
+    for (; count < GF_CONN_AHEAD && window->keys_count < WINDOW_KEYS && offset < commands.size;
+         count++) {
         const struct gf_batched *batched = (const void *)(commands.data + offset);
         struct gf_ahead *ahead = &window->ahead[count];
-        const char *at = batched->words;
+        const char *at = gf_batched_words(batched);
         uint32_t end = words_count + batched->words_count;
 
         if (end > GF_BATCH_WORDS_MAX)
@@ -259,16 +305,39 @@ static size_t window_fill(struct window *window, const struct gf_worker *worker,
         window->commands[count] = batched;
         ahead->command = batched->command;
         ahead->key_hash = batched->key_hash;
-        ahead->partition = batched->partition;
-        ahead->keyspace = gf_prefetch_keyspace(worker, batched->partition, batched->db);
+        ahead->partition = batched->partitions[0];
         ahead->parsed.words_first = words_count;
         ahead->parsed.words_count = batched->words_count;
         while (words_count < end)
             window->words[words_count++] = gf_batch_word_next(&at);
+        ahead->keyspace = NULL;
+        if (batched->is_part)
+            window_add_keys(window, worker, batched, &window->words[ahead->parsed.words_first]);
+        else
+            ahead->keyspace = gf_prefetch_keyspace(worker, ahead->partition, batched->db);
         offset = gf_batch_align((size_t)(at - commands.data));
     }
     window->count = count;
     return offset;
+}
+
+static inline void window_run(struct window *window, struct runner *runner)
+{
+    struct gf_located *keys = window->keys;
+
+    gf_prefetch_commands(runner->worker, window->ahead, window->count, window->words);
+    for (uint32_t i = 0; i < window->keys_count; i++) {
+        if (keys[i].keyspace)
+            gf_keyspace_prefetch_object(keys[i].keyspace, keys[i].hash);
+    }
+    for (uint32_t i = 0; i < window->count; i++) {
+        const struct gf_batched *batched = window->commands[i];
+
+        command_run(runner, batched, &window->words[window->ahead[i].parsed.words_first],
+                    batched->is_part ? keys : NULL);
+        if (batched->is_part)
+            keys += batched->keys_count;
+    }
 }
 
 static void batch_settled(struct gf_worker *worker, struct gf_settle *settle)
@@ -314,10 +383,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     gf_timing_begin(worker, &(struct gf_timing_span){0});
     for (size_t offset = 0; offset < commands.size;) {
         offset = window_fill(&window, worker, commands, offset);
-        gf_prefetch_commands(worker, window.ahead, window.count, window.words);
-        for (uint32_t i = 0; i < window.count; i++)
-            command_run(&runner, window.commands[i],
-                        &window.words[window.ahead[i].parsed.words_first]);
+        window_run(&window, &runner);
     }
     gf_timing_batch(worker);
     GF_ASSERT(runner.index == batch->count);

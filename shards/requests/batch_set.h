@@ -30,13 +30,13 @@ struct gf_batched {
     uint64_t key_hash; /* of its first key */
     uint64_t client;
     uint32_t db;
-    uint16_t partition;
+    uint16_t keys_count;
     uint16_t words_count;
     uint8_t resp;
-    bool hasty;      /* as in struct gf_request */
-    bool is_part;    /* of a split command ... */
-    bool is_latched; /* ... which runs in any case (latch.h) */
-    char words[];    /* each is its size as a uint16_t, and its bytes */
+    bool hasty;            /* as in struct gf_request */
+    bool is_part;          /* of a split command ... */
+    bool is_latched;       /* ... which runs in any case (latch.h) */
+    uint16_t partitions[]; /* of each key; the words follow */
 };
 
 enum gf_batch_outcome {
@@ -126,6 +126,12 @@ static inline uint32_t gf_batch_slots_count(const union gf_batch_slot *slot)
     if (slot->core != GF_BATCH_SPLIT)
         return 1;
     return 1 + slot->split.parts_count + (uint32_t)gf_batch_align(slot->split.keys_count) / 8;
+}
+
+/* gf_batched_words - each is its size as a uint16_t, and its bytes. */
+static inline char *gf_batched_words(const struct gf_batched *batched)
+{
+    return (char *)&batched->partitions[batched->keys_count];
 }
 
 /* gf_batch_word_next - the word at `*at`, which moves behind it. */

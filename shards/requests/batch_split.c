@@ -15,11 +15,14 @@ struct split {
     uint32_t parts_count;
     uint64_t partitions; /* gf_batch_partition_bit of each key */
     struct part {
-        char *at; /* where its next word goes */
+        uint16_t core;
         uint16_t keys_count;
         uint16_t first_key;
-        uint16_t partition; /* of that key */
     } parts[GF_CORES_MAX];
+    struct key {
+        uint16_t partition;
+        uint16_t next; /* of the same part */
+    } keys[GF_BATCH_WORDS_MAX];
     uint8_t key_parts[GF_BATCH_WORDS_MAX];
 };
 
@@ -89,61 +92,65 @@ static bool split_plan(struct split *split, const struct gf_worker *worker,
     split->keys_count = count;
     split->parts_count = 0;
     split->partitions = 0;
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = count; i-- > 0;) {
         uint32_t partition = gf_router_partition(&worker->server->router, keys[i * step]);
         uint16_t core = worker->homes[partition];
+        struct part *part;
 
         if (numbers[core] == 0) {
             if (!gf_batch_fits_at(worker, core))
                 return false;
-            split->parts[split->parts_count++] =
-                (struct part){.first_key = (uint16_t)i, .partition = (uint16_t)partition};
+            split->parts[split->parts_count++] = (struct part){.core = core};
             numbers[core] = (uint16_t)split->parts_count;
         }
+        part = &split->parts[numbers[core] - 1];
         split->partitions |= gf_batch_partition_bit(partition);
+        split->keys[i] = (struct key){.partition = (uint16_t)partition, .next = part->first_key};
         split->key_parts[i] = (uint8_t)(numbers[core] - 1);
-        split->parts[numbers[core] - 1].keys_count++;
+        part->first_key = (uint16_t)i;
+        part->keys_count++;
     }
     return true;
 }
 
-static void split_put(struct gf_conn *conn, const struct gf_ahead *ahead, struct split *split)
+static void part_put(struct gf_conn *conn, const struct gf_ahead *ahead, const struct split *split,
+                     const struct part *part, union gf_batch_slot *ret_slot)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_batching *batching = worker->batching;
-    const struct gf_bytes *word = &worker->words.items[ahead->parsed.words_first];
-    size_t step = (size_t)ahead->command->key_step;
+    const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
+    size_t step = (size_t)ahead->command->key_step, key = part->first_key;
+    struct gf_core_batch *batch = gf_batch_of(worker->batching, part->core);
+    struct gf_batched *batched =
+        gf_batched_begin(batch, conn, ahead->command, &ahead->parsed, ret_slot);
+    char *at;
+
+    batched->key_hash = gf_keyspace_hash(worker->server->hash_seed, words[1 + key * step]);
+    batched->keys_count = part->keys_count;
+    batched->words_count = (uint16_t)(1 + part->keys_count * step);
+    batched->is_part = true;
+    batched->is_latched = !worker->batching->span.holds;
+    at = gf_batch_word_put(gf_batched_words(batched), words[0]);
+    for (uint32_t i = 0; i < part->keys_count; i++, key = split->keys[key].next) {
+        gf_batch_prefetch_to_write(at + GF_BATCH_WRITE_AHEAD);
+        batched->partitions[i] = split->keys[key].partition;
+        for (size_t k = 1; k <= step; k++)
+            at = gf_batch_word_put(at, words[key * step + k]);
+    }
+    gf_batched_end(batch, at, part->keys_count);
+}
+
+static void split_put(struct gf_conn *conn, const struct gf_ahead *ahead, const struct split *split)
+{
     union gf_batch_slot head = {.split = {.mark = GF_BATCH_SPLIT,
                                           .parts_count = (uint16_t)split->parts_count,
                                           .keys_count = split->keys_count}};
-    union gf_batch_slot *slots = gf_batch_add_slots(batching->set, gf_batch_slots_count(&head));
+    union gf_batch_slot *slots =
+        gf_batch_add_slots(conn->worker->batching->set, gf_batch_slots_count(&head));
 
     *slots++ = head;
     memcpy(slots + split->parts_count, split->key_parts, split->keys_count);
-    for (uint32_t i = 0; i < split->parts_count; i++) {
-        struct part *part = &split->parts[i];
-        struct gf_core_batch *batch = gf_batch_of(batching, worker->homes[part->partition]);
-        struct gf_batched *batched =
-            gf_batched_begin(batch, conn, ahead->command, &ahead->parsed, &slots[i]);
-
-        batched->key_hash =
-            gf_keyspace_hash(worker->server->hash_seed, word[1 + part->first_key * step]);
-        batched->partition = part->partition;
-        batched->words_count = (uint16_t)(1 + part->keys_count * step);
-        batched->is_part = true;
-        batched->is_latched = !batching->span.holds;
-        part->at = gf_batch_word_put(batched->words, *word);
-    }
-    for (uint32_t i = 0; i < split->keys_count; i++) {
-        struct part *part = &split->parts[split->key_parts[i]];
-
-        gf_batch_prefetch_to_write(part->at + GF_BATCH_WRITE_AHEAD);
-        for (size_t k = 0; k < step; k++)
-            part->at = gf_batch_word_put(part->at, *++word);
-    }
     for (uint32_t i = 0; i < split->parts_count; i++)
-        gf_batched_end(batching->set->batches[slots[i].core], split->parts[i].at,
-                       split->parts[i].keys_count);
+        part_put(conn, ahead, split, &split->parts[i], &slots[i]);
 }
 
 /* No part may be refused, so the home core checks memory for all. It sees only its own data grow.

@@ -182,12 +182,14 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         struct gf_core_batch *batch = gf_batch_of(batching, core);
         struct gf_batched *batched =
             gf_batched_begin(batch, conn, ahead->command, &ahead->parsed, &slots[i]);
-        char *at = batched->words;
+        char *at;
 
         batched->key_hash = ahead->key_hash;
-        batched->partition = (uint16_t)ahead->partition;
+        batched->keys_count = 1;
+        batched->partitions[0] = (uint16_t)ahead->partition;
         batched->words_count = (uint16_t)ahead->parsed.words_count;
         batched->is_part = false;
+        at = gf_batched_words(batched);
         while (word < end)
             at = gf_batch_word_put(at, *word++);
         gf_batched_end(batch, at, 1);

@@ -259,6 +259,9 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     x->registry = worker->plugins->registry;
     x->lookups = run->postponed ? NULL : &worker->key_counts.lookups; /* they were counted */
     x->trip = run->trip;
+    x->is_located = run->located != NULL;
+    if (x->is_located)
+        x->located = run->located;
     x->events = &worker->events.events;
     x->wait = run->wait;
     x->pace = (struct gf_pace){0};

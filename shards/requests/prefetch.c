@@ -23,8 +23,8 @@ struct elements {
     uint32_t count;
 };
 
-const struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
-                                               uint32_t db)
+struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
+                                         uint32_t db)
 {
     return gf_locks_free(&owner->locks, partition) ? owner->partitions[partition]->databases[db]
                                                    : NULL;

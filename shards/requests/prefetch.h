@@ -17,8 +17,8 @@ struct gf_message;
 struct gf_worker;
 
 /* gf_prefetch_keyspace - for gf_ahead.keyspace; `owner` is this core, or one that is taken. */
-const struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
-                                               uint32_t db);
+struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
+                                         uint32_t db);
 
 /* gf_prefetch_commands - for those that have a keyspace; at most GF_CONN_AHEAD.
  *
