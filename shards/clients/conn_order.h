@@ -10,4 +10,5 @@ struct gf_conn_order {
     const struct gf_command *command; /* of all of them; NULL: they differ */
     uint64_t key_hash;                /* of their only key; or 0 */
     uint64_t long_partitions; /* by id modulo 64: a command in its batches may run in slices */
+    bool was_split;           /* its last split command went into the batches of several cores */
 };

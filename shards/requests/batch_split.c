@@ -190,6 +190,7 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
         span->held = gf_batch_next_slot(worker->batching->set);
     }
     split_put(conn, ahead, &split);
+    conn->order.was_split = split.parts_count > 1;
     return true;
 }
 

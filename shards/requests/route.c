@@ -1,5 +1,5 @@
-/* Chooses where a command runs. One whose keys are all on one core runs there, at once or as a
- * request. multi_route.c takes the others. */
+/* Chooses where a command runs. One whose keys are all on one core runs there: at once, in a
+ * batch or as a request. multi_route.c takes the others. */
 #include "shards/requests/route.h"
 
 #include "core/alloc.h"
@@ -221,6 +221,19 @@ static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool ha
            !gf_hot_keys_meet(conn, plan);
 }
 
+/* The keys are likely to be on several cores again, and a plan would locate them only to find that
+ * out. Nor is a core with connections of its own worth borrowing: it is about to wake, and has the
+ * keys in its CPU's cache. */
+static bool joins_without_plan(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    if (!conn->order.was_split || ahead->located || !gf_command_is_sum(ahead->command) ||
+        gf_balance_is_gathered(&conn->worker->balance) || !gf_batching_may_begin(conn))
+        return false;
+    conn->order.was_split = false;
+    conn->borrow_since_ns = 0;
+    return gf_batching_add(conn, ahead, 1) == 1;
+}
+
 bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
@@ -233,6 +246,8 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     }
     if (GF_UNLIKELY(gf_may_drop_indexes(worker, ahead->command)) && !worker->directory)
         return start_as_job(conn, ahead, words);
+    if (joins_without_plan(conn, ahead))
+        return true;
     has_keys = plan_make(&plan, conn, ahead, words);
     if (must_drain(conn, &plan, has_keys)) {
         gf_conn_drain(conn);
