@@ -20,8 +20,8 @@
  *            SAME     only the default is taken, by CONFIG SET, too
  *            FIXED    only the default is taken, and only at start
  *
- * shards/settings/settings.c composes the lists into `struct gf_settings` and a table of gf_option
- * rows.
+ * shards/base/settings/settings.c composes the lists into `struct gf_settings` and a table of
+ * gf_option rows.
  */
 #pragma once
 

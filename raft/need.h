@@ -1,7 +1,7 @@
 /* What a node of a spread cluster lacks, as it tells the leaders of its groups.
  *
  * A follower takes every entry, so only its leaders can keep it within its memory and its disk.
- * The content of a need is the server's (shards/memory/shortage.h).
+ * The content of a need is the server's (shards/storage/memory/shortage.h).
  */
 #pragma once
 

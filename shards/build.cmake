@@ -17,7 +17,7 @@ endif()
 string(SHA1 id "${commit} ${dirty} ${TOOLCHAIN}")
 string(SUBSTRING ${id} 0 16 id)
 file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[
-#include "shards/figures/build.h"
+#include "shards/base/stats/build.h"
 
 const struct gf_build gf_build = {.commit = "@commit@", .is_dirty = @dirty@, .id = "@id@"};
 ]])

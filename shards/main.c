@@ -15,13 +15,13 @@
 #include "core/log.h"
 #include "core/pages.h"
 #include "core/thread.h"
-#include "shards/figures/build.h"
-#include "shards/log/replay_fault.h"
-#include "shards/map/plugin.h"
-#include "shards/peers/identity.h"
+#include "shards/base/partitions/plugin.h"
+#include "shards/base/settings/help.h"
+#include "shards/base/stats/build.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/probe.h"
 #include "shards/server.h"
-#include "shards/settings/help.h"
+#include "shards/storage/log/replay_fault.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
 #define PIDFILE_MODE 0644   /* monitors of other users read it */

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "core/driver_ask.h"
-#include "shards/peers/host.h"
-#include "shards/peers/peer_list.h"
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
+#include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/peer_list.h"
 
 #define TRIES_MAX 10u
 

@@ -15,18 +15,18 @@
 #include "core/thread.h"
 #include "modules/keyspace/heap.h"
 #include "modules/registry.h"
-#include "shards/figures/slowlog.h"
-#include "shards/clients/file_budget.h"
-#include "shards/clients/ports.h"
-#include "shards/log/charter.h"
-#include "shards/log/datadir.h"
-#include "shards/log/epoch.h"
-#include "shards/log/move.h"
-#include "shards/map/plugin.h"
-#include "shards/map/router.h"
-#include "shards/scripts/scripts.h"
-#include "shards/settings/settings.h"
-#include "shards/users/baseline.h"
+#include "shards/base/partitions/plugin.h"
+#include "shards/base/partitions/router.h"
+#include "shards/base/settings/settings.h"
+#include "shards/base/stats/slowlog.h"
+#include "shards/base/users/baseline.h"
+#include "shards/execution/clients/file_budget.h"
+#include "shards/execution/clients/ports.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/storage/log/charter.h"
+#include "shards/storage/log/datadir.h"
+#include "shards/storage/log/epoch.h"
+#include "shards/storage/log/move.h"
 #include "shards/worker.h"
 
 #define GF_RUN_ID_SIZE 40 /* hex digits, as Redis's run_id and node ids */
@@ -113,7 +113,7 @@ struct gf_server {
     _Atomic uint64_t saving_ms;            /* Unix time when the first of them began           */
     _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
     _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
-    _Atomic bool is_adopting;              /* shared commands run (nodes/adoption.h)           */
+    _Atomic bool is_adopting;              /* shared commands run (ownership/adoption.h) */
     _Atomic uint64_t adopted_version;      /* of the last one that has run */
     _Atomic bool has_hasty;                /* a client has asked not to wait for the disk      */
     _Atomic bool is_leaving;               /* after SIGTERM, with sigterm-keeps-majority */

@@ -1,7 +1,7 @@
 /* Ending the node in order, on SIGTERM, SIGINT or SHUTDOWN.
  *
  *   0  with sigterm-keeps-majority, a signal waits until the cluster can spare the node
- *   1  stopping is set; a node of a cluster hands over and leaves (cluster/office.h)
+ *   1  stopping is set; a node of a cluster hands over and leaves (one_leader/office.h)
  *   2  no new clients; what clients asked is finished and answered, then they are closed; after
  *      GF_SHUTDOWN_GRACE_MS they are closed as they are
  *   3  a core with nothing left says so; when all have, they leave their loops

@@ -1,4 +1,4 @@
-/* Reads the logs of all partitions from cut to cut (shards/log/archive.h).
+/* Reads the logs of all partitions from cut to cut (shards/storage/log/archive.h).
  *
  *     for (;;) {
  *         unless they are open: find the nodes, and open a reader on each;
@@ -17,7 +17,7 @@
 #include <time.h>
 
 #include "core/alloc.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
 #include "tools/backup_chunks.h"
 #include "tools/backup_nodes.h"
 #include "tools/progress.h"

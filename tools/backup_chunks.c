@@ -5,8 +5,8 @@
 #include "core/error.h"
 #include "raft/group.h"
 #include "raft/members.h"
-#include "shards/log/hooks.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/storage/log/hooks.h"
 
 struct backup_partition {
     struct gf_buf entry; /* its fragments so far */
@@ -69,7 +69,7 @@ static bool is_unwanted_setting(const struct backup_chunks *chunks)
            gf_bytes_is(name, "CLIENT-PAUSE-STATUS");
 }
 
-/* Of the command that was read last, in the partition of shards/log/hooks.h.
+/* Of the command that was read last, in the partition of shards/storage/log/hooks.h.
  *
  * is_outdated  it is from before CLUSTER SPREAD
  */
@@ -200,8 +200,8 @@ static bool partition_finish(struct backup_chunks *chunks, uint16_t id)
 }
 
 /* A cut may lie within an epoch, which counts all the same. A run that begins without a VOID says
- * so (shards/log/replay.c). That makes earlier epochs count in all partitions of the core, so it
- * comes behind their last entries: these may hold the VOID for a crash. */
+ * so (shards/storage/log/replay.c). That makes earlier epochs count in all partitions of the core,
+ * so it comes behind their last entries: these may hold the VOID for a crash. */
 static bool epoch_finish(struct backup_chunks *chunks, uint16_t id)
 {
     term_begin(chunks, id);
@@ -209,7 +209,7 @@ static bool epoch_finish(struct backup_chunks *chunks, uint16_t id)
     return entry_end(chunks, id);
 }
 
-/* These words mark the partition's trees as rewound (shards/log/replay_command.c). */
+/* These words mark the partition's trees as rewound (shards/storage/log/replay_command.c). */
 static bool trees_mark(struct backup_chunks *chunks, uint16_t id)
 {
     const struct gf_bytes words[] = {GF_BYTES("SWAPDB"), GF_BYTES("0"), GF_BYTES("0")};

@@ -6,10 +6,10 @@
 #pragma once
 
 #include "raft/record.h"
-#include "shards/log/archive_format.h"
-#include "shards/log/entry.h"
+#include "shards/storage/log/archive_format.h"
+#include "shards/storage/log/entry.h"
 
-/* A chunk's first byte. The rest is as in shards/log/archive_format.h. */
+/* A chunk's first byte. The rest is as in shards/storage/log/archive_format.h. */
 enum backup_chunk_kind {
     BACKUP_CHUNK_ORIGIN = 1,  /* the first chunk */
     BACKUP_CHUNK_LOG,         /* fragments */

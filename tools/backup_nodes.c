@@ -7,9 +7,9 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
-#include "shards/placement/cluster_map.h"
-#include "shards/placement/wire_format.h"
-#include "shards/relay/resp.h"
+#include "shards/base/placement/cluster_map.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/transport/resp.h"
 
 #define WORDS_SIZE_MAX 64
 

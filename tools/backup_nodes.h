@@ -1,12 +1,12 @@
-/* The nodes that a backup talks to, with ARCHIVE (shards/commands/archive_command.c).
+/* The nodes that a backup talks to, with ARCHIVE (shards/admin/commands/archive_command.c).
  *
  * A function that fails returns false, and backup_nodes.why tells the user. A node is connected
  * when it is first asked, and again after a failure.
  */
 #pragma once
 
-#include "shards/log/archive_format.h"
-#include "shards/map/view.h"
+#include "shards/base/partitions/view.h"
+#include "shards/storage/log/archive_format.h"
 #include "tools/backup_capture.h"
 
 struct backup_node {

@@ -14,8 +14,8 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "core/thread.h"
-#include "shards/log/archive_format.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/storage/log/archive_format.h"
 #include "tools/backup_file.h"
 #include "tools/backup_target.h"
 

@@ -8,9 +8,9 @@
 #include "core/error.h"
 #include "raft/segment.h"
 #include "raft/wal.h"
-#include "shards/log/datadir.h"
-#include "shards/map/router.h"
-#include "shards/settings/settings.h"
+#include "shards/base/partitions/router.h"
+#include "shards/base/settings/settings.h"
+#include "shards/storage/log/datadir.h"
 #include "tools/backup_chunks.h"
 #include "tools/client.h"
 

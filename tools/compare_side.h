@@ -4,7 +4,7 @@
 #pragma once
 
 #include "protocol/rdb/requests.h"
-#include "shards/map/slot.h"
+#include "shards/base/partitions/slot.h"
 #include "tools/client.h"
 
 struct side_node {

@@ -9,7 +9,7 @@
 #include "raft/group.h"
 #include "raft/history.h"
 #include "raft/survey.h"
-#include "shards/log/datadir.h"
+#include "shards/storage/log/datadir.h"
 
 #define GROUPS_COUNT (UINT16_MAX + 1u)
 

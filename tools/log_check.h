@@ -10,7 +10,7 @@
 
 #include "core/driver.h"
 #include "raft/recover.h"
-#include "shards/log/entry.h"
+#include "shards/storage/log/entry.h"
 
 struct gf_datadir;
 struct gf_group;

@@ -9,8 +9,8 @@
 #include "modules/keyspace/uses.h"
 #include "protocol/json/writer.h"
 #include "raft/group.h"
-#include "shards/settings/secret.h"
-#include "shards/settings/settings.h"
+#include "shards/base/settings/secret.h"
+#include "shards/base/settings/settings.h"
 #include "tools/print.h"
 
 /* ---- for people ---------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "raft/record.h"
-#include "shards/log/entry.h"
+#include "shards/storage/log/entry.h"
 
 struct gf_type;
 

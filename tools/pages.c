@@ -15,8 +15,8 @@
 #include "modules/builtin/builtin.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
+#include "shards/base/settings/settings.h"
 #include "shards/modules.h"
-#include "shards/settings/settings.h"
 
 #define GROUPS_MAX 32
 #define COMMANDS_MAX 1024

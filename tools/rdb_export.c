@@ -342,7 +342,7 @@ static void databases_write(struct export *export)
     }
 }
 
-/* See shards/export/counts.h. Returns -1 from an earlier release, and for a user without
+/* See shards/services/to_redis/counts.h. Returns -1 from an earlier release, and for a user without
  * REPLCONF. */
 static int64_t count_ask(struct export *export, const char *subject)
 {

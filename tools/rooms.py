@@ -1,6 +1,8 @@
 """The rooms of shards/ and modules/, and the rule that a room uses only rooms below it.
 
-This is a part of tools/tidy. A room is a subfolder; the files of the folder itself are the room "".
+This is a part of tools/tidy. A room is a subfolder, which in shards/ lies in a wing. The files of
+the folder itself are the room "".
+
 A use is a mention of a function, a function-like macro or a constant object. Such a name belongs to
 the room that defines it, wherever it is declared. A pointer that a higher room hands down is no use.
 
@@ -18,33 +20,32 @@ from typing import NamedTuple, Protocol
 ROOMS = {
     "shards": {
         "": "puts the server together",
-        "http": "the HTTP port: health, metrics, REST and the console",
-        "console": "the metrics for Prometheus, and the console's page",
-        "commands": "commands about the server, its connections and its figures",
-        "search": "a query's way over all cores and nodes",
-        "indexes": "which indexes there are, and keeping them up to date",
-        "export": "SYNC and PSYNC: a Redis or Valkey follows this server",
-        "source": "REPLICAOF: following a Redis or Valkey",
-        "caller": "the server as a client of itself, and of other servers",
-        "spread": "a request's way in a spread cluster; transactions over nodes",
-        "nodes": "the map's leader, leases, and moves of partitions between nodes",
-        "relay": "many streams of requests on one connection between two nodes",
-        "cluster": "which node leads; taking office, and leaving it",
-        "forward": "clients of a node that does not lead",
-        "peers": "connections to the other nodes; forming a cluster",
-        "scripts": "EVAL and FCALL: the keys and slices of a script",
-        "catalog": "which scripts and function libraries there are",
-        "messages": "Pub/Sub, keyspace notifications, client-side caching, MONITOR",
-        "requests": "a command's way, on one core or several",
-        "txn": "transactions: locks, loans and commits over several cores",
-        "clients": "listeners and connections",
-        "log": "what is kept on disk, and how it is read back",
-        "memory": "maxmemory, expiry, work in the background",
-        "figures": "counters, timings, the slow log",
-        "users": "users, and what they may do",
-        "placement": "which node of a spread cluster owns which partition",
-        "map": "which key is on which core, and who holds it",
-        "settings": "options",
+        "admin/http": "the HTTP port: health, metrics, REST and the console",
+        "admin/console": "the metrics for Prometheus, and the console's page",
+        "admin/commands": "commands about the server, its connections and its figures",
+        "services/search": "a query's way over all cores and nodes",
+        "services/indexes": "which indexes there are, and keeping them up to date",
+        "services/to_redis": "SYNC and PSYNC: a Redis or Valkey follows this server",
+        "services/from_redis": "REPLICAOF: following a Redis or Valkey",
+        "services/outbound": "the server as a client of itself, and of other servers",
+        "cluster/routing": "a request's way in a spread cluster; transactions over nodes",
+        "cluster/ownership": "the map's leader, leases, and moves of partitions between nodes",
+        "cluster/transport": "many streams of requests on one connection between two nodes",
+        "cluster/one_leader": "which node leads; taking office, and leaving it; clients of the others",
+        "cluster/peers": "connections to the other nodes; forming a cluster",
+        "execution/scripts": "EVAL and FCALL: the keys and slices of a script",
+        "execution/script_store": "which scripts and function libraries there are",
+        "execution/pubsub": "Pub/Sub, keyspace notifications, client-side caching, MONITOR",
+        "execution/requests": "a command's way, on one core or several",
+        "execution/txn": "transactions: locks, loans and commits over several cores",
+        "execution/clients": "listeners and connections",
+        "storage/log": "what is kept on disk, and how it is read back",
+        "storage/memory": "maxmemory, expiry, work in the background",
+        "base/stats": "counters, timings, the slow log",
+        "base/users": "users, and what they may do",
+        "base/placement": "which node of a spread cluster owns which partition",
+        "base/partitions": "which key is on which core, and who holds it",
+        "base/settings": "options",
     },
     "modules": {
         "builtin": "the list of built-in modules",
@@ -118,8 +119,9 @@ Finding = tuple[str, int, str]  # path, line, message
 
 
 def room_of(path: str) -> str:
-    parts = path.split("/")
-    return parts[1] if len(parts) > 2 else ""
+    folder, *subfolders, _ = path.split("/")
+    has_wings = any("/" in room for room in ROOMS[folder])
+    return "/".join(subfolders[:2 if has_wings else 1])
 
 
 def fields_used(code: str, holders: set[str],
@@ -145,6 +147,7 @@ class Folder:
         self.name = name
         self.readme = f"{name}/README.md"
         self.rooms = ROOMS[name]
+        self.label_width = max(len(self._label(room)) for room in self.rooms) + 1
         self.depth = {room: depth for depth, room in enumerate(self.rooms)}
         self.files = {path: file for path, file in tree.items() if path.startswith(name + "/")}
         self.sources = {path: file for path, file in self.files.items()
@@ -194,7 +197,7 @@ class Folder:
 
     def picture(self) -> str:
         """The rooms as the floors of a house, with the markers that surround them in the README."""
-        rows = [f"{self._label(room):11} {about}" for room, about in self.rooms.items()]
+        rows = [f"{self._label(room):{self.label_width}} {about}" for room, about in self.rooms.items()]
         width = max(map(len, rows))
         wall = f"+-{'-' * width}-+"
         arrow = ["calls", *["  |"] * (len(rows) - 2), "  v"]
@@ -210,10 +213,11 @@ class Folder:
         names = {(room_of(use.path), room_of(use.home), use.name) for use in self.calls}
         counts = Counter((user, home) for user, home, _ in names)
         lines = [f"{self.name}/: how many names of the column's room the row's room uses",
-                 " " * 14 + "".join(f"{depth:4}" for depth in self.depth.values())]
+                 " " * (3 + self.label_width) + "".join(f"{depth:4}" for depth in self.depth.values())]
         for user, depth in self.depth.items():
             cells = ["\\" if home == user else counts[user, home] or "." for home in self.rooms]
-            lines.append(f"{depth:2} {self._label(user):11}" + "".join(f"{cell:>4}" for cell in cells))
+            label = f"{depth:2} {self._label(user):{self.label_width}}"
+            lines.append(label + "".join(f"{cell:>4}" for cell in cells))
         lines.append(f"upward: {len(self.upward)}")
         lines += [f"  {use.path}:{use.line}: {use.name} ({use.home})" for use in sorted(self.upward)]
         return "\n".join(lines)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "core/text.h"
-#include "shards/clients/conn.h"
-#include "shards/clients/listener.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/listener.h"
 #include "shards/worker.h"
 
 #define PIECE_SIZE 16384       /* as the server's receive buffers */

@@ -8,9 +8,9 @@
  *
  * `position` is the upper 32 of the 48 bits of gf_keyspace_scan's cursor. So a cursor has at most
  * 14 digits, and survives in a double and in the text that Lua makes of a number. `place` is the
- * partition's in the order of the scan (shards/map/router.h: core by core). A finished partition
- * leads to position 0 of the next one, and only the last one leads to 0. Nobody keeps state for a
- * scan: the number is all of it, so any core can go on with it.
+ * partition's in the order of the scan (shards/base/partitions/router.h: core by core). A finished
+ * partition leads to position 0 of the next one, and only the last one leads to 0. Nobody keeps
+ * state for a scan: the number is all of it, so any core can go on with it.
  */
 #pragma once
 
@@ -61,7 +61,7 @@ static inline bool gf_scan_is_long(struct gf_exec *x, uint64_t wanted, uint64_t 
 }
 
 /* One call of SCAN that may go on later, or at another core: what it has done so far. Whoever sends
- * it around (shards/requests/scan_relay.h) zeroes it, and puts the answers of all cores
+ * it around (shards/execution/requests/scan_relay.h) zeroes it, and puts the answers of all cores
  * together. */
 struct gf_scan_trip {
     bool begun;       /* this is not the first core: `cursor` says where, not word 1             */

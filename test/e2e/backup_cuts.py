@@ -40,7 +40,7 @@ FEW = ("--partitions", 8)
 NO_REWRITES = ("--durability-segment-size", "64mb")
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 42 end)"
 TRANSFER = "redis.call('DECRBY', KEYS[1], 7) redis.call('INCRBY', KEYS[2], 7)"
-START = bytes(5)            # of partition 0, as a place of shards/log/archive_format.h
+START = bytes(5)            # of partition 0, as a place of shards/storage/log/archive_format.h
 BROKEN, GONE = b"\4", b"\5"   # enum gf_tail_state
 in_long_runs = unittest.skipUnless(IS_LONG, "GF_BACKUP_SECONDS is not set")
 

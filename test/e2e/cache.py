@@ -154,7 +154,7 @@ class Cache(unittest.TestCase):
         self.assertGreater(self.keys(), 500)
 
     def test_code_counts_in_full_under_a_modest_limit(self):
-        """If the program outgrows this, measure CODE_SIZE of shards/memory/footprint.c again."""
+        """If the program outgrows this, measure CODE_SIZE of shards/storage/memory/footprint.c again."""
         self.start(limit=28 * MB)
         self.set_keys("key", 40000)
         self.assertTrue(eventually(lambda: self.server.rss_bytes() < 1.02 * 28 * MB, PATIENT_SECONDS))

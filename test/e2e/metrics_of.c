@@ -1,7 +1,7 @@
 /* Prints the metrics for the text of INFO in its argument. monitoring.py uses it. */
 #include <stdio.h>
 
-#include "shards/console/metrics.h"
+#include "shards/admin/console/metrics.h"
 
 int main(int argc, char **argv)
 {

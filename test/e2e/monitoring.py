@@ -23,7 +23,7 @@ from support.server import PATIENCE, ROOT, _die_with_parent, free_port
 FILES = Path(ROOT, "tools/monitoring")
 LIMIT_S = 60
 TABLE = set(re.findall(r'(?:GAUGE\(|COUNTER\(|\.name = )"(\w+)"',
-                       Path(ROOT, "shards/console/metric_table.c").read_text()))
+                       Path(ROOT, "shards/admin/console/metric_table.c").read_text()))
 # What the exporter's own dashboard shows.
 DASHBOARD = {f"redis_{name}" for name in """up uptime_in_seconds connected_clients blocked_clients
     memory_used_bytes memory_max_bytes commands_total commands_duration_seconds_total keyspace_hits_total
@@ -171,7 +171,7 @@ class Text(unittest.TestCase):
 class Port(unittest.TestCase):
     def test_the_files_of_the_console_are_in_the_program(self):
         port = free_port()
-        files = {f"/console/{it.name}": it.read_text() for it in Path(ROOT, "shards/console/page").iterdir()}
+        files = {f"/console/{it.name}": it.read_text() for it in Path(ROOT, "shards/admin/console/page").iterdir()}
         files["/"] = files.pop("/console/index.html")
         with start_server("--http-port", port, "--http-metrics", "no"):
             self.assertEqual({path: get(port, path) for path in files}, files)

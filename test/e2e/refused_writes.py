@@ -37,7 +37,7 @@ class Refusals(unittest.TestCase):
     def console(self, node, more_info=""):
         info, status = (plain(node.call(*words)).decode() for words in (("INFO", "everything"), ("CLUSTER", "STATUS")))
         with tempfile.TemporaryDirectory() as folder:
-            shutil.copytree(Path(ROOT, "shards/console/page"), folder, dirs_exist_ok=True)
+            shutil.copytree(Path(ROOT, "shards/admin/console/page"), folder, dirs_exist_ok=True)
             Path(folder, "package.json").write_text('{"type": "module"}')
             Path(folder, "test.js").write_text(JUDGE)
             code, said, errors = shell(["node", f"{folder}/test.js"], 60, json.dumps([info + more_info, status]).encode())

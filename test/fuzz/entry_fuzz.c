@@ -2,7 +2,7 @@
  *
  * The input is entries, separated by '|'. Each is given to both partitions of a node.
  * Its steps are separated by ';'. A step that begins with a letter is a command, split at spaces.
- * Any other is taken as it is (shards/log/entry.h).
+ * Any other is taken as it is (shards/storage/log/entry.h).
  */
 #include "fuzz/fuzz.h"
 

@@ -5,8 +5,8 @@
 #include <endian.h>
 #include <stdio.h>
 
-#include "shards/peers/identity.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/peers/identity.h"
 
 #define READ_SIZE 65536
 #define PRINTED_MAX 100

@@ -6,9 +6,9 @@
  */
 #pragma once
 
-#include "shards/peers/greeting.h"
-#include "shards/relay/resp.h"
-#include "shards/relay/state.h"
+#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/cluster/transport/state.h"
 #include "sim/node.h"
 
 #define FAKE_IP "10.0.0.2"

@@ -8,8 +8,8 @@
 #include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "raft/group.h"
-#include "shards/log/datadir.h"
 #include "shards/modules.h"
+#include "shards/storage/log/datadir.h"
 #include "sim/driver_sim.h"
 #include "support/wal_fixture.h"
 #include "tools/log_records.h"
@@ -19,7 +19,7 @@
 #define SET "\5\3\3SET\1k\1v"
 #define JOINT "\10abcdefgh" /* its number */
 
-/* See shards/log/entry.h. */
+/* See shards/storage/log/entry.h. */
 const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\1" TIME "\2\1\4abcdefgh" SET),
     GF_BYTES("\1" TIME "\6\0\1k\3\0vv" /* a value */ "\7\5\1k\3\1vv"),

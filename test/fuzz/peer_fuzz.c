@@ -1,7 +1,7 @@
 /* What a peer sends outside of lanes, and the option `peers`. The input is tried as each of them.
  * Whatever is accepted must be written and read back unchanged. */
 #include "fuzz/fuzz.h"
-#include "shards/peers/frame.h"
+#include "shards/cluster/peers/frame.h"
 
 #define SEED(literal)                                                                              \
     {                                                                                              \

@@ -8,9 +8,9 @@
 
 #include "core/text.h"
 #include "modules/builtin/builtin.h"
-#include "shards/settings/settings.h"
-#include "shards/users/edit.h"
-#include "shards/users/rights.h"
+#include "shards/base/settings/settings.h"
+#include "shards/base/users/edit.h"
+#include "shards/base/users/rights.h"
 
 #define WORDS_MAX 32
 

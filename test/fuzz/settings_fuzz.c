@@ -13,8 +13,8 @@
 #include "core/driver.h"
 #include "core/error.h"
 #include "core/text.h"
-#include "shards/indexes/definition.h"
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
+#include "shards/services/indexes/definition.h"
 
 #define INPUT_MAX 4096
 #define WORDS_MAX 64

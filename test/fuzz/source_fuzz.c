@@ -13,10 +13,10 @@
 #include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "protocol/parser.h"
-#include "shards/source/group.h"
-#include "shards/source/primaries.h"
-#include "shards/source/snapshot.h"
-#include "shards/source/translate.h"
+#include "shards/services/from_redis/group.h"
+#include "shards/services/from_redis/primaries.h"
+#include "shards/services/from_redis/snapshot.h"
+#include "shards/services/from_redis/translate.h"
 
 const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\372\016repl-stream-db\300\003\376\001\374\237\206\001\0\0\0\0\0\0\001k\001v"),

@@ -5,14 +5,14 @@
  */
 #include "fuzz/fuzz.h"
 
-#include "shards/map/router.h"
-#include "shards/nodes/beat.h"
-#include "shards/nodes/parcel.h"
-#include "shards/peers/greeting.h"
-#include "shards/placement/planner.h"
-#include "shards/placement/shared.h"
-#include "shards/placement/wire_format.h"
-#include "shards/relay/resp.h"
+#include "shards/base/partitions/router.h"
+#include "shards/base/placement/planner.h"
+#include "shards/base/placement/shared.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/beat.h"
+#include "shards/cluster/ownership/parcel.h"
+#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/transport/resp.h"
 #include "support/exec_fixture.h"
 
 #define INPUT_MAX 1500

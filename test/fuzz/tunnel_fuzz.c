@@ -7,9 +7,9 @@
 
 #include "core/assert.h"
 #include "fuzz/fuzz.h"
-#include "shards/clients/conn.h"
-#include "shards/clients/envelope.h"
-#include "shards/clients/session_record.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/envelope.h"
+#include "shards/execution/clients/session_record.h"
 
 #define SENT 100
 #define DATABASES 16

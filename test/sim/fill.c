@@ -6,7 +6,7 @@
 
 #define SEGMENTS_MAX 3 /* that there is still room for */
 #define PHASE_MAX_NS (200 * SIM_MS)
-#define RESERVE_PART 8u           /* of a segment: see shards/log/durable.c */
+#define RESERVE_PART 8u           /* of a segment: see shards/storage/log/durable.c */
 #define NOTICED_NS (400 * SIM_MS) /* until the server has seen it, stalls of its cores apart */
 #define SEEN_NS (100 * SIM_MS)    /* ... and clients have */
 

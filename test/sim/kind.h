@@ -1,7 +1,7 @@
 /* What kind of run a seed is: the server's settings, and what happens that does not always. */
 #pragma once
 
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
 #include "sim/world.h"
 
 /* sim_kind_add - one thing more, by its name in sim_kind_format. Returns false if unknown. */

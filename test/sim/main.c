@@ -24,7 +24,7 @@
 #include "core/assert.h"
 #include "core/extent.h"
 #include "core/thread.h"
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
 #include "shards/shutdown.h"
 #include "sim/clock.h"
 #include "sim/fill.h"

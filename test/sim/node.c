@@ -9,9 +9,9 @@
 #include "core/hash.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
-#include "shards/map/partition.h"
-#include "shards/memory/background.h"
+#include "shards/base/partitions/partition.h"
 #include "shards/shutdown.h"
+#include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 #include "sim/driver_sim.h"
 

@@ -14,7 +14,7 @@
  */
 #pragma once
 
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
 #include "sim/node.h"
 #include "sim/workload.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "shards/requests/handover.h"
+#include "shards/execution/requests/handover.h"
 
 #define TRIES_MIN 200
 #define CHANGES_ONE_IN 6 /* actions of an administrator */

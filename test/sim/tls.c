@@ -10,7 +10,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/tls_session.h"
-#include "shards/settings/settings.h"
+#include "shards/base/settings/settings.h"
 
 #define PEM_PATH "/tls.pem"
 

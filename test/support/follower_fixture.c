@@ -31,7 +31,7 @@ static bool list_next(struct gf_play *ret_play)
 #define gf_apply_is_whole copy_is_whole
 #define gf_apply_pause copy_pause
 #define gf_apply_resume copy_resume
-#include "shards/log/apply.c" /* NOLINT(bugprone-suspicious-include) */
+#include "shards/storage/log/apply.c" /* NOLINT(bugprone-suspicious-include) */
 
 void follower_start(struct follower *follower, struct gf_worker *worker)
 {

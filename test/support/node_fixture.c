@@ -13,9 +13,9 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
-#include "shards/indexes/indexes.h"
-#include "shards/messages/pubsub.h"
-#include "shards/requests/batching.h"
+#include "shards/execution/pubsub/pubsub.h"
+#include "shards/execution/requests/batching.h"
+#include "shards/services/indexes/indexes.h"
 #include "shards/shutdown.h"
 
 #define TURNS_MAX 2000 /* rounds until a test gives up waiting, where no disk is waited for */

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "shards/clients/conn.h"
+#include "shards/execution/clients/conn.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "shards/peers/welcome.h"
-#include "shards/peers/wire.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/peers/welcome.h"
+#include "shards/cluster/peers/wire.h"
 
 struct relay_fixture relays;
 

@@ -5,9 +5,9 @@
  */
 #pragma once
 
-#include "shards/peers/greeting.h"
-#include "shards/peers/state.h"
-#include "shards/relay/state.h"
+#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/peers/state.h"
+#include "shards/cluster/transport/state.h"
 #include "support/node_fixture.h"
 
 #define RELAY_CLUSTER 77

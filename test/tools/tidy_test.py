@@ -63,27 +63,28 @@ def function(body):
     return thing("\nuint32_t other(void);\nuint32_t other(void)\n{\n" + body + "}\n")
 
 
-# Two rooms: log/ is above map/, and calls it. Only the picture is missing, which --fix draws.
+# Two rooms: log/ is above partitions/, and calls it. Only the picture is missing, which --fix draws.
 HOUSE = {
-    "shards/CMakeLists.txt": "gf_library(shards log/high.c map/low.c)\n",
+    "shards/CMakeLists.txt": "gf_library(shards storage/log/high.c base/partitions/low.c)\n",
     "shards/README.md": "`worker.h`\n<!-- rooms -->\n<!-- /rooms -->\n",
-    "shards/worker.h": '#pragma once\n#include "shards/log/high.h"\n#include "shards/map/low.h"\n'
+    "shards/worker.h": '#pragma once\n#include "shards/storage/log/high.h"\n'
+                       '#include "shards/base/partitions/low.h"\n'
                        "struct gf_worker {\n    struct gf_high high;\n    struct gf_high *far;\n"
                        "    int plain;\n};\n"
                        "static inline struct gf_worker *gf_worker_of(void)\n{\n}\n"
                        "static inline void gf_worker_stop(void)\n{\n}\n",
-    "shards/log/README.md": "`high`\n",
-    "shards/log/high.h": "#define GF_HIGH(x) (x)\nstruct gf_high {\n    int count;\n};\n",
-    "shards/log/high.c": '#include "shards/log/high.h"\nconst int gf_highs[2] = {1, 2};\n'
-                         "char *gf_high(int a,\n    void (*b)(int))\n{\n    gf_low();\n}\n",
-    "shards/map/README.md": "`low.h` `low.c`\n",
-    "shards/map/low.h": "struct gf_high; /* gf_high() */\n",
-    "shards/map/low.c": '#include "shards/worker.h"\nvoid gf_low(void)\n{\n    gf_worker_of();\n}\n',
+    "shards/storage/log/README.md": "`high`\n",
+    "shards/storage/log/high.h": "#define GF_HIGH(x) (x)\nstruct gf_high {\n    int count;\n};\n",
+    "shards/storage/log/high.c": '#include "shards/storage/log/high.h"\nconst int gf_highs[2] = {1, 2};\n'
+                                 "char *gf_high(int a,\n    void (*b)(int))\n{\n    gf_low();\n}\n",
+    "shards/base/partitions/README.md": "`low.h` `low.c`\n",
+    "shards/base/partitions/low.h": "struct gf_high; /* gf_high() */\n",
+    "shards/base/partitions/low.c": '#include "shards/worker.h"\nvoid gf_low(void)\n{\n    gf_worker_of();\n}\n',
 }
 
 
 def low(old, new):
-    return {"shards/map/low.c": HOUSE["shards/map/low.c"].replace(old, new)}
+    return {"shards/base/partitions/low.c": HOUSE["shards/base/partitions/low.c"].replace(old, new)}
 
 
 def low_does(statement):
@@ -96,11 +97,12 @@ BAD_ROOMS = {
     "low.c:4: error: GF_HIGH:": low("gf_worker_of", "GF_HIGH"),
     "low.c:4: error: gf_highs:": low("of()", "of(gf_highs)"),
     "low.c:4: error: gf_worker_stop:": low("gf_worker_of", "gf_worker_stop"),
-    "low.c:2: error: #include": low("void gf", '#include "shards/log/high.h"\nvoid gf'),
-    "low.h:1: error: #include": {"shards/map/low.h": '#include "shards/worker.h"\n'},
-    "does not name `low.c`": {"shards/map/README.md": "`low.h`\n"},
-    "there is no shards/map/README.md": {"shards/map/README.md": None},
+    "low.c:2: error: #include": low("void gf", '#include "shards/storage/log/high.h"\nvoid gf'),
+    "low.h:1: error: #include": {"shards/base/partitions/low.h": '#include "shards/worker.h"\n'},
+    "does not name `low.c`": {"shards/base/partitions/README.md": "`low.h`\n"},
+    "there is no shards/base/partitions/README.md": {"shards/base/partitions/README.md": None},
     "attic/ is not in the table": {"shards/attic/README.md": "An attic.\n"},
+    "base/ is not in the table": {"shards/base/README.md": "A wing has no files.\n"},
     "no current picture": {"shards/README.md": "`worker.h`\n"},
 }
 
@@ -244,7 +246,7 @@ class TidyTest(unittest.TestCase):
             with self.subTest(statement=statement):
                 code, output = tidy({**HOUSE, **low_does(statement)}, "--rooms")
                 self.assertEqual(code, 1)
-                self.assertIn(f"upward: 1\n  shards/map/low.c:4: gf_worker.{field} (", output)
+                self.assertIn(f"upward: 1\n  shards/base/partitions/low.c:4: gf_worker.{field} (", output)
         fine = "if (it->far) it->plain = !it->far || it->far != NULL; other->high.count++"
         self.assertEqual(tidy({**HOUSE, **low_does(fine)}, "--fix"), (0, ""))
 
@@ -254,7 +256,7 @@ class TidyTest(unittest.TestCase):
         self.assertRegex(output, r"(?s)log/[ .]+\\[ .]+1[ .]*\n.*upward: 0")
         code, output = tidy({**HOUSE, **low("gf_worker_of", "gf_high")}, "--rooms")
         self.assertEqual(code, 1)
-        self.assertIn("upward: 1\n  shards/map/low.c:4: gf_high (shards/log/high.c)", output)
+        self.assertIn("upward: 1\n  shards/base/partitions/low.c:4: gf_high (shards/storage/log/high.c)", output)
 
     def test_a_closed_pipe_gives_no_traceback(self):
         reader, writer = os.pipe()

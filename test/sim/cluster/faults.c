@@ -2,7 +2,7 @@
 #include "sim/cluster/faults.h"
 
 #include "raft/replicas.h"
-#include "shards/cluster/office.h"
+#include "shards/cluster/one_leader/office.h"
 
 #define LONG_TIMEOUTS 6 /* a fault that ends by itself lasts at most so long */
 #define LASTING_NS (3600 * SIM_S)

@@ -6,7 +6,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "raft/journal.h"
-#include "shards/map/partition.h"
+#include "shards/base/partitions/partition.h"
 #include "sim/clock.h"
 
 #define CLOCK_ERROR_MAX_MS 3000

@@ -2,7 +2,7 @@
 #include "sim/outside/capture.h"
 
 #include "core/text.h"
-#include "shards/placement/wire_format.h"
+#include "shards/base/placement/wire_format.h"
 #include "sim/outside/restore.h"
 
 #define READS_MAX 200 /* for one cut; then the reader is opened again */

@@ -1,7 +1,7 @@
 /* A client that takes backups with ARCHIVE, as tools/backup_capture.c does. */
 #pragma once
 
-#include "shards/log/archive_format.h"
+#include "shards/storage/log/archive_format.h"
 #include "sim/outside/load.h"
 
 struct sim_cut {

@@ -1,4 +1,5 @@
-/* In the place of shards/source/primaries.c: it reads a go-fish's INFO as that of a Redis.
+/* In the place of shards/services/from_redis/primaries.c: it reads a go-fish's INFO as that of a
+ * Redis.
  *
  * REPLICAOF refuses a go-fish, whose INFO does not tell where the stream of one replica ends. Each
  * question still crosses the network, and only the text of its answer is replaced.
@@ -6,8 +7,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "shards/export/roster.h"
-#include "shards/source/copy.h"
+#include "shards/services/from_redis/copy.h"
+#include "shards/services/to_redis/roster.h"
 #include "shards/worker.h"
 #include "sim/outside/outside.h"
 
@@ -15,7 +16,7 @@ static struct gf_bytes disguised_reply(struct gf_dialog *dialog);
 
 #define gf_dialog_reply disguised_reply
 /* NOLINTNEXTLINE(bugprone-suspicious-include): this file takes its place */
-#include "shards/source/primaries.c"
+#include "shards/services/from_redis/primaries.c"
 #undef gf_dialog_reply
 
 /* An address ends with its seat. */

@@ -1,7 +1,7 @@
 /* A planted fault: a script that has to wait for an undeclared key releases the keys that it has.
- * In the place of shards/scripts/hold_wait.c. */
+ * In the place of shards/execution/scripts/hold_wait.c. */
 #define gf_hold_want hold_want_honest
-#include "shards/scripts/hold_wait.c"
+#include "shards/execution/scripts/hold_wait.c"
 #undef gf_hold_want
 
 enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,

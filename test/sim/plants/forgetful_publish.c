@@ -1,7 +1,7 @@
 /* A planted fault: of fifty messages from other cores one is not delivered. In the place of
- * shards/messages/publish_deliver.c. */
+ * shards/execution/pubsub/publish_deliver.c. */
 #define gf_publish_leg_arrive leg_arrive_honest
-#include "shards/messages/publish_deliver.c"
+#include "shards/execution/pubsub/publish_deliver.c"
 #undef gf_publish_leg_arrive
 
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);

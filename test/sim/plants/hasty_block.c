@@ -1,7 +1,7 @@
 /* A planted fault: what follows compressed keys in an entry is not read. In the place of
- * shards/log/entry.c. */
+ * shards/storage/log/entry.c. */
 #define gf_entry_next entry_next_honest
-#include "shards/log/entry.c"
+#include "shards/storage/log/entry.c"
 #undef gf_entry_next
 
 enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader);

@@ -1,7 +1,7 @@
 /* A planted fault: an epoch is said to be safe while it lasts. In the place of
- * shards/log/epoch.c. */
+ * shards/storage/log/epoch.c. */
 #define gf_epoch_tie epoch_tie_honest
-#include "shards/log/epoch.c"
+#include "shards/storage/log/epoch.c"
 #undef gf_epoch_tie
 
 uint64_t gf_epoch_tie(struct gf_worker *worker);

@@ -1,10 +1,10 @@
 /* A planted fault: who claims keys holds nothing (split commands over several cores, commands in
- * slices). In the place of shards/map/lock.c. */
+ * slices). In the place of shards/base/partitions/lock.c. */
 #define gf_locks_claim locks_claim_honest
 #define gf_locks_take locks_take_honest
 #define gf_locks_release locks_release_honest
 #define gf_locks_keep_keys locks_keep_keys_honest
-#include "shards/map/lock.c"
+#include "shards/base/partitions/lock.c"
 #undef gf_locks_claim
 #undef gf_locks_take
 #undef gf_locks_release

@@ -1,8 +1,8 @@
 /* A planted fault: a key that a command in slices holds is free for everybody else, as long as its
- * partition is here. In the place of shards/map/lock.c. */
+ * partition is here. In the place of shards/base/partitions/lock.c. */
 #define gf_locks_claim locks_claim_honest
 #define gf_locks_free_key locks_free_key_honest
-#include "shards/map/lock.c"
+#include "shards/base/partitions/lock.c"
 #undef gf_locks_claim
 #undef gf_locks_free_key
 

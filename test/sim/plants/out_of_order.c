@@ -1,7 +1,7 @@
 /* A planted fault: answers leave as they come back from other cores. In the place of
- * shards/requests/pipeline.c. */
+ * shards/execution/requests/pipeline.c. */
 #define gf_conn_complete conn_complete_honest
-#include "shards/requests/pipeline.c"
+#include "shards/execution/requests/pipeline.c"
 #undef gf_conn_complete
 
 void gf_conn_complete(struct gf_conn *conn, struct gf_request *request);

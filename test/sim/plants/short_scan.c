@@ -1,7 +1,7 @@
 /* A planted fault: SCAN leaves out the partition behind the one it begins at. In the place of
- * shards/map/scan_space.c. */
+ * shards/base/partitions/scan_space.c. */
 #define gf_worker_space_from worker_space_from_honest
-#include "shards/map/scan_space.c"
+#include "shards/base/partitions/scan_space.c"
 #undef gf_worker_space_from
 
 void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,

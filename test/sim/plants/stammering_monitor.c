@@ -1,7 +1,7 @@
 /* A planted fault: one command of a hundred is shown twice. In the place of
- * shards/messages/monitor.c. */
+ * shards/execution/pubsub/monitor.c. */
 #define gf_monitor_feed monitor_feed_honest
-#include "shards/messages/monitor.c"
+#include "shards/execution/pubsub/monitor.c"
 #undef gf_monitor_feed
 
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);

@@ -1,7 +1,7 @@
 /* A planted fault: a disk that was full once is full for good. In the place of
- * shards/log/durable.c. */
+ * shards/storage/log/durable.c. */
 #define gf_durable_admits durable_admits_honest
-#include "shards/log/durable.c"
+#include "shards/storage/log/durable.c"
 #undef gf_durable_admits
 
 enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags);

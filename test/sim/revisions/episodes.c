@@ -7,8 +7,8 @@
 
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
-#include "shards/map/partition.h"
-#include "shards/placement/directory.h"
+#include "shards/base/partitions/partition.h"
+#include "shards/base/placement/directory.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/stage.h"

@@ -228,7 +228,7 @@ static void deleter_send(struct sim_actor *actor)
 /* ---- ordinary writes ------------------------------------------------------------------------- */
 
 /* Ties the log of the tree or of a counter to another one. After a crash, a partition loses all
- * that follows a write of an unsafe epoch (shards/log/epoch.h). */
+ * that follows a write of an unsafe epoch (shards/storage/log/epoch.h). */
 static void noise_send(struct sim_actor *actor)
 {
     const char *tag = sim_one_in(actor->world, 3) ? sim_counter_keys[0][0] : actor->cast->tree;

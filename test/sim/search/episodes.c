@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "shards/placement/directory.h"
+#include "shards/base/placement/directory.h"
 #include "sim/cluster/scenes/stage.h"
 #include "sim/search/documents.h"
 

@@ -6,8 +6,8 @@
 #include "core/hash.h"
 #include "modules/registry.h"
 #include "raft/spread.h"
-#include "shards/log/serving.h"
-#include "shards/placement/planner.h"
+#include "shards/base/placement/planner.h"
+#include "shards/storage/log/serving.h"
 #include "sim/spread/course.h"
 
 #define VOTERS_MAX (GF_COPIES_MAX + 1) /* during a change */

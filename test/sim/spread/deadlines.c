@@ -5,7 +5,7 @@
 #include "sim/spread/trials.h"
 
 #define ROUNDS 60
-#define SKEW_US_MAX 40000      /* within what spread/time.h evens out */
+#define SKEW_US_MAX 40000      /* within what routing/time.h evens out */
 #define FIRST_LEAD_US 10000000 /* beyond any clock so far */
 #define WORDS_TEXT_MAX 64
 

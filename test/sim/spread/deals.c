@@ -4,8 +4,8 @@
  */
 #include <stdio.h>
 
-#include "shards/log/joint_commit.h"
-#include "shards/log/replay_joint.h"
+#include "shards/storage/log/joint_commit.h"
+#include "shards/storage/log/replay_joint.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/course.h"
 #include "sim/spread/trials.h"

@@ -1,9 +1,9 @@
 /* The episodes of a spread cluster. Each begins and ends with a rest. See cluster/episodes.h. */
 #include "sim/cluster/episodes.h"
 
-#include "shards/log/open_joints.h"
-#include "shards/nodes/state.h"
-#include "shards/spread/state.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/cluster/routing/state.h"
+#include "shards/storage/log/open_joints.h"
 #include "sim/cluster/faults.h"
 #include "sim/rights.h"
 #include "sim/spread/census.h"

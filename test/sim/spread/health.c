@@ -4,11 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "shards/nodes/state.h"
-#include "shards/peers/identity.h"
-#include "shards/peers/peers.h"
-#include "shards/placement/planner.h"
-#include "shards/spread/state.h"
+#include "shards/base/placement/planner.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/peers/peers.h"
+#include "shards/cluster/routing/state.h"
 #include "sim/spread/copies.h"
 
 /* Steps between two looks ... */

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "shards/placement/directory.h"
+#include "shards/base/placement/directory.h"
 #include "sim/spread/users.h"
 
 #define SIM_PARTITIONS_MAX 256

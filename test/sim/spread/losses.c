@@ -1,7 +1,7 @@
 /* See losses.h. */
 #include "sim/spread/losses.h"
 
-#include "shards/nodes/state.h"
+#include "shards/cluster/ownership/state.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
 

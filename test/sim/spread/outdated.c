@@ -1,9 +1,9 @@
 /* Nodes act by an old map, a wrong clock or an old release. See trials.h. */
 #include <stdio.h>
 
-#include "shards/log/open_joints.h"
-#include "shards/map/release.h"
-#include "shards/peers/identity.h"
+#include "shards/base/partitions/release.h"
+#include "shards/cluster/peers/identity.h"
+#include "shards/storage/log/open_joints.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/course.h"
 #include "sim/spread/pushes.h"

@@ -1,6 +1,6 @@
 /* A rolling update to a release of the future, which calls one write command new. */
-#include "shards/map/release.h"
-#include "shards/peers/identity.h"
+#include "shards/base/partitions/release.h"
+#include "shards/cluster/peers/identity.h"
 #include "sim/spread/course.h"
 #include "sim/spread/trials.h"
 

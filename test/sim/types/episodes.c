@@ -5,9 +5,9 @@
 
 #include "modules/keyspace/type.h"
 #include "modules/registry.h"
-#include "shards/export/roster.h"
-#include "shards/log/joint_commit.h"
-#include "shards/log/replay_joint.h"
+#include "shards/services/to_redis/roster.h"
+#include "shards/storage/log/joint_commit.h"
+#include "shards/storage/log/replay_joint.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/scenes/stage.h"
 #include "sim/outside/capture.h"

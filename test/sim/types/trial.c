@@ -5,7 +5,7 @@
 
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
-#include "shards/placement/directory.h"
+#include "shards/base/placement/directory.h"
 #include "sim/cluster/scenes/stage.h"
 #include "sim/types/samples.h"
 

@@ -1,5 +1,5 @@
 /* Scenes with followers that differ from their leader, or have missed something. */
-#include "shards/map/partition.h"
+#include "shards/base/partitions/partition.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"

@@ -1,5 +1,5 @@
 /* Scenes about who may lead, and what a leader may answer. */
-#include "shards/cluster/office.h"
+#include "shards/cluster/one_leader/office.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "shards/peers/wire.h"
+#include "shards/cluster/peers/wire.h"
 
 #define LASTING_NS (3600 * SIM_S)
 #define SILENCE_TIMEOUTS 4

@@ -1,7 +1,7 @@
 /* A rolling update to a release of the future, which has one more write command. */
 #include "modules/registry.h"
-#include "shards/map/release.h"
-#include "shards/peers/identity.h"
+#include "shards/base/partitions/release.h"
+#include "shards/cluster/peers/identity.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"

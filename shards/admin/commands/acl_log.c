@@ -1,0 +1,146 @@
+/* ACL LOG: the denials of all cores, merged into one list. */
+#include "core/alloc.h"
+#include "shards/admin/commands/acl_command.h"
+#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/requests/session.h"
+#include "shards/worker.h"
+
+#define SHOWN_COUNT 10 /* when nothing else is asked for */
+
+struct log_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint64_t count;
+};
+
+/* A copy of one core's entries, the latest first. */
+struct log_slot {
+    struct gf_denial_entry *entries; /* owned */
+    uint64_t count;
+};
+
+static void log_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct log_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
+    const struct gf_list *list = &worker->denials.entries;
+
+    slot->entries = gf_alloc(GF_MEMORY_OTHER, worker->denials.count * sizeof(*slot->entries));
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link))
+        slot->entries[slot->count++] = *gf_container(link, struct gf_denial_entry, link);
+}
+
+static const struct gf_denial_entry *oldest_pop(struct gf_fanout_command *fanout)
+{
+    struct log_slot *best = NULL;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct log_slot *slot = gf_fanout_command_slot(fanout, core);
+
+        if (slot->count > 0 && (!best || slot->entries[slot->count - 1].updated_us <
+                                             best->entries[best->count - 1].updated_us))
+            best = slot;
+    }
+    return best ? &best->entries[--best->count] : NULL;
+}
+
+static void reply_text(struct gf_reply *reply, const char *name, const char *text)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_bulk_text(reply, text);
+}
+
+static void reply_number(struct gf_reply *reply, const char *name, uint64_t number)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_int(reply, (int64_t)number);
+}
+
+static void reply_entry(struct gf_reply *reply, const struct gf_denial_entry *entry,
+                        uint64_t now_us)
+{
+    static const char *const reasons[] = {
+        [GF_DENIED_DATABASE] = "database",
+        [GF_DENIED_COMMAND] = "command",
+        [GF_DENIED_KEY] = "key",
+        [GF_DENIED_CHANNEL] = "channel",
+        [GF_DENIED_PATTERN] = "key",
+        [GF_DENIED_AUTH] = "auth",
+        [GF_DENIED_CERTIFICATE] = "tls-cert",
+    };
+    uint64_t age_ms = now_us > entry->updated_us ? (now_us - entry->updated_us) / 1000 : 0;
+
+    gf_reply_map(reply, 10);
+    reply_number(reply, "count", entry->count);
+    reply_text(reply, "reason", reasons[entry->reason]);
+    reply_text(reply, "context", entry->context);
+    reply_text(reply, "object", entry->object);
+    reply_text(reply, "username", entry->user);
+    gf_reply_bulk_text(reply, "age-seconds");
+    gf_reply_double(reply, (double)age_ms / 1000);
+    reply_text(reply, "client-info", entry->client);
+    reply_number(reply, "entry-id", entry->id);
+    reply_number(reply, "timestamp-created", entry->created_us / 1000);
+    reply_number(reply, "timestamp-last-updated", entry->updated_us / 1000);
+}
+
+static void log_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const struct gf_denial_entry *entry;
+    struct gf_denials all;
+
+    gf_denials_init(&all);
+    while ((entry = oldest_pop(fanout)))
+        (void)gf_denials_add(&all, entry); /* it has its id */
+    gf_denials_trim(&all, fanout->worker->settings.acllog_max_len);
+    gf_denials_trim(&all, gf_container(fanout, struct log_fanout, fanout)->count);
+    gf_reply_array(reply, all.count);
+    for (struct gf_link *link = gf_list_peek_front(&all.entries); link;
+         link = gf_list_next(&all.entries, link))
+        reply_entry(reply, gf_container(link, struct gf_denial_entry, link),
+                    fanout->worker->core->wall_us);
+    gf_denials_trim(&all, 0);
+}
+
+static void log_deinit(struct gf_fanout_command *fanout)
+{
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        gf_free(GF_MEMORY_OTHER,
+                ((struct log_slot *)gf_fanout_command_slot(fanout, core))->entries);
+}
+
+static const struct gf_fanout_command_kind log_kind = {
+    .size = sizeof(struct log_fanout),
+    .slot_size = sizeof(struct log_slot),
+    .on_core = log_on_core,
+    .answer = log_answer,
+    .deinit = log_deinit,
+};
+
+static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    (void)fanout;
+    gf_denials_trim(&worker->denials, 0);
+}
+
+static const struct gf_fanout_command_kind reset_kind = {
+    .size = sizeof(struct gf_fanout_command),
+    .on_core = reset_on_core,
+};
+
+void gf_acl_log(struct gf_exec *x)
+{
+    const struct gf_bytes *words = x->args->words;
+    int64_t count = SHOWN_COUNT;
+
+    if (x->args->count > 3) {
+        gf_reply_error_format(x->reply, GF_MSG_SUBCOMMAND_WORDS, words[1], GF_BYTES("ACL"));
+    } else if (x->args->count == 3 && gf_bytes_is(words[2], "RESET")) {
+        gf_fanout_command_start(gf_fanout_command_create(x, &reset_kind));
+    } else if (x->args->count == 3 && !gf_bytes_parse_i64(words[2], &count)) {
+        gf_reply_error(x->reply, GF_MSG_NOT_INTEGER);
+    } else {
+        struct gf_fanout_command *fanout = gf_fanout_command_create(x, &log_kind);
+
+        gf_container(fanout, struct log_fanout, fanout)->count = count > 0 ? (uint64_t)count : 0;
+        gf_fanout_command_start(fanout);
+    }
+}

@@ -1,0 +1,263 @@
+/* Writes and replays the records of config_log.h. */
+#include "shards/admin/commands/config_log.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/error.h"
+#include "core/log.h"
+#include "core/text.h"
+#include "shards/admin/commands/config_apply.h"
+#include "shards/base/settings/replicaof.h"
+#include "shards/base/settings/scope.h"
+#include "shards/base/settings/splice.h"
+#include "shards/execution/script_store/change.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define RECORD_WORDS 4u
+
+/* Of the keeper. */
+struct gf_config_log {
+    struct gf_settings settings; /* those of the start, changed by all records */
+    bool has_record[];           /* by row */
+};
+
+static struct gf_config_log *log_of(struct gf_worker *keeper)
+{
+    if (!keeper->config_log) {
+        keeper->config_log = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*keeper->config_log) +
+                                                                gf_settings_count() * sizeof(bool));
+        gf_settings_copy(&keeper->config_log->settings, &keeper->server->settings);
+    }
+    return keeper->config_log;
+}
+
+static void setting_copy(struct gf_settings *to, const struct gf_settings *from,
+                         const struct gf_option *row)
+{
+    char number[GF_SETTINGS_VALUE_SIZE];
+    char why[512];
+    int error = gf_settings_set(to, row, gf_settings_value(from, row, number), why, sizeof(why));
+
+    GF_ASSERT(error == GF_OK);
+}
+
+static void log_remember(struct gf_config_log *log, const struct gf_settings *from,
+                         const struct gf_option *row)
+{
+    size_t count;
+
+    setting_copy(&log->settings, from, row);
+    log->has_record[row - gf_settings_rows(&count)] = true;
+}
+
+static void record_write(struct gf_worker *keeper, const struct gf_option *row,
+                         struct gf_bytes text, bool is_splice)
+{
+    struct gf_buf *entry =
+        gf_record_command(keeper, GF_LIBRARIES_PARTITION, RECORD_WORDS + is_splice);
+    char name[64];
+
+    gf_entry_add_word(entry, GF_BYTES("CONFIG"));
+    gf_entry_add_word(entry, GF_BYTES("SET"));
+    gf_entry_add_word(entry, gf_bytes_of(gf_option_public_name(row, name)));
+    gf_entry_add_word(entry, text);
+    if (is_splice)
+        gf_entry_add_word(entry, GF_BYTES("SPLICE"));
+}
+
+static bool is_list(const struct gf_option *row)
+{
+    return gf_settings_is_users(row) || gf_settings_is_indexes(row);
+}
+
+/* An empty value may have no record that a splice could change: see is_needless. */
+static void change_write(struct gf_worker *keeper, const struct gf_option *row)
+{
+    const struct gf_settings *logged = gf_config_log_find(keeper, row);
+    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_bytes value = gf_settings_value(&keeper->settings, row, number);
+    struct gf_buf splice = {0};
+
+    if (!logged || !is_list(row) || value.size < GF_SPLICE_TEXT_MIN ||
+        gf_settings_value(logged, row, number).size == 0 ||
+        !gf_view_has_version(&keeper->view, 3)) {
+        record_write(keeper, row, value, false);
+        return;
+    }
+    gf_splice_write(&splice, gf_settings_value(logged, row, number), value);
+    record_write(keeper, row, gf_buf_bytes(&splice), true);
+    gf_buf_deinit(&splice);
+}
+
+static bool is_logged_alone(const struct gf_option *row)
+{
+    return is_list(row) || gf_settings_is_of_source(row);
+}
+
+static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
+{
+    if (gf_view_is_cluster(&worker->view))
+        return gf_settings_is_shared(row);
+    return is_logged_alone(row) && !worker->server->identity;
+}
+
+void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
+{
+    if (!worker->record.on || !is_logged(worker, row))
+        return;
+    gf_access_note(worker, row, true);
+    if (worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
+        return;
+    gf_record_tie(worker, GF_LIBRARIES_PARTITION);
+    change_write(worker, row);
+    log_remember(log_of(worker), &worker->settings, row);
+    gf_access_store(worker);
+    gf_durable_watch(worker);
+}
+
+const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
+                                             const struct gf_option *row)
+{
+    const struct gf_config_log *log = keeper->config_log;
+    size_t count;
+
+    return log && log->has_record[row - gf_settings_rows(&count)] ? &log->settings : NULL;
+}
+
+/* Once all indexes are dropped, a rewrite gives a log that a release without indexes can read. */
+static bool is_needless(const struct gf_worker *keeper, const struct gf_option *row)
+{
+    return gf_settings_is_indexes(row) && !keeper->config_log->settings.search_indexes[0] &&
+           !keeper->server->settings.search_indexes[0];
+}
+
+void gf_config_log_rewrite(struct gf_worker *keeper)
+{
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct gf_settings *logged = gf_config_log_find(keeper, &rows[i]);
+        char number[GF_SETTINGS_VALUE_SIZE];
+
+        if (logged && !is_needless(keeper, &rows[i]))
+            record_write(keeper, &rows[i], gf_settings_value(logged, &rows[i], number), false);
+    }
+}
+
+/* Without an earlier record, the log's front is cut off, and a rewrite brings the whole value. */
+static bool splice_replay(struct gf_worker *keeper, const struct gf_option *row,
+                          struct gf_bytes splice)
+{
+    struct gf_settings *logged = &log_of(keeper)->settings;
+    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_buf value = {0};
+    char why[512];
+    bool is_valid;
+
+    if (!gf_config_log_find(keeper, row))
+        return true;
+    is_valid = gf_splice_apply(splice, gf_settings_value(logged, row, number), &value) &&
+               gf_settings_set(logged, row, gf_buf_bytes(&value), why, sizeof(why)) == GF_OK;
+    gf_buf_deinit(&value);
+    return is_valid;
+}
+
+bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_option *row;
+    struct gf_settings trial;
+    char why[512];
+    bool is_valid;
+
+    if (count < RECORD_WORDS || !gf_bytes_is(words[0], "CONFIG") ||
+        !gf_config_set_is_shared(words, RECORD_WORDS))
+        return false;
+    row = gf_settings_find(words[2]);
+    if (count > RECORD_WORDS)
+        return count == RECORD_WORDS + 1 && gf_bytes_is(words[4], "SPLICE") && is_list(row) &&
+               splice_replay(keeper, row, words[3]);
+    gf_settings_copy(&trial, &log_of(keeper)->settings);
+    is_valid = gf_settings_set(&trial, row, words[3], why, sizeof(why)) == GF_OK &&
+               gf_settings_check(&trial, why, sizeof(why)) == GF_OK;
+    if (is_valid)
+        log_remember(keeper->config_log, &trial, row);
+    gf_settings_deinit(&trial);
+    return is_valid;
+}
+
+void gf_config_log_forget(struct gf_worker *keeper)
+{
+    if (!keeper->config_log)
+        return;
+    gf_settings_deinit(&keeper->config_log->settings);
+    gf_free(GF_MEMORY_OTHER, keeper->config_log);
+    keeper->config_log = NULL;
+}
+
+static void rows_adopt(struct gf_worker *worker, const struct gf_worker *keeper,
+                       bool (*is_wanted)(const struct gf_option *row))
+{
+    const struct gf_settings *wanted =
+        keeper->config_log ? &keeper->config_log->settings : &worker->server->settings;
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+    bool has_changed = false;
+    char name[64];
+
+    for (const struct gf_option *row = rows; row < rows + count; row++) {
+        bool differs = gf_settings_differ(&worker->settings, wanted, row);
+
+        if (!is_wanted(row))
+            continue;
+        if (differs)
+            setting_copy(&worker->settings, wanted, row);
+        gf_access_note(worker, row, gf_config_log_find(keeper, row) != NULL);
+        has_changed |= differs;
+        if (differs && worker == keeper && gf_view_is_cluster(&worker->view))
+            gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
+                        gf_option_public_name(row, name));
+    }
+    if (worker == keeper)
+        gf_access_store(worker);
+    if (!has_changed)
+        return;
+    gf_access_drop_replaced(worker);
+    gf_worker_apply_settings(worker);
+    gf_access_review(worker);
+}
+
+/* This also takes back a CONFIG SET that a deposed leader could not commit. */
+void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+{
+    rows_adopt(worker, keeper, gf_settings_is_shared);
+}
+
+static void share_apply(struct gf_worker *worker, const struct gf_change *change)
+{
+    rows_adopt(worker, change->round.home, is_logged_alone);
+}
+
+static void share_done(struct gf_worker *keeper, struct gf_change *change)
+{
+    keeper->loading.shares--;
+    gf_free(GF_MEMORY_OTHER, change);
+}
+
+/* The file `access` may be lost, or have a change that a crash has kept from the log. */
+void gf_config_log_share(struct gf_worker *keeper)
+{
+    struct gf_change *change;
+
+    if (keeper->server->identity || (!keeper->config_log && keeper->access.logged == 0))
+        return;
+    rows_adopt(keeper, keeper, is_logged_alone);
+    change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
+    *change =
+        (struct gf_change){.decide = gf_change_spread, .apply = share_apply, .done = share_done};
+    keeper->loading.shares++;
+    gf_change_start(keeper, change);
+}

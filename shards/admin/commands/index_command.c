@@ -1,0 +1,315 @@
+/* The commands that change and list indexes and aliases.
+ *
+ * Each change replaces the setting `search-indexes`, like a change of users (acl_change.c):
+ * one core decides them in turn, and in a spread cluster it only proposes the new value.
+ */
+#include "core/text.h"
+#include "modules/trait.h"
+#include "shards/admin/commands/config_apply.h"
+#include "shards/execution/clients/permit.h"
+#include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/requests/words.h"
+#include "shards/execution/script_store/change.h"
+#include "shards/server.h"
+#include "shards/services/indexes/edit.h"
+#include "shards/services/indexes/indexes.h"
+#include "shards/storage/log/upkeep.h"
+
+#define OPTION_NAME "search-indexes"
+
+struct indexes_change {
+    struct gf_fanout_command fanout; /* first */
+    struct gf_change change;
+    void (*run)(struct gf_indexes_edit *edit);
+    struct gf_bytes *words; /* of the request; owned */
+    struct gf_indexes_edit edit;
+    uint64_t version; /* of the settings; 0: nothing changes */
+};
+
+static void change_apply(struct gf_worker *worker, const struct gf_change *base)
+{
+    const struct indexes_change *it = gf_container((uintptr_t)base, struct indexes_change, change);
+
+    if (it->version == 0)
+        return;
+    gf_worker_set_option(worker, gf_settings_find(GF_BYTES(OPTION_NAME)),
+                         gf_buf_bytes(&it->edit.setting), it->version);
+    gf_indexes_apply_settings(worker);
+}
+
+static void change_decide(struct gf_worker *keeper, struct gf_change *base)
+{
+    struct indexes_change *it = gf_container(base, struct indexes_change, change);
+
+    it->edit.worker = keeper;
+    if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
+        gf_indexes_edit_fail(&it->edit, "ERR only the leader can change the cluster's indexes");
+    else
+        it->run(&it->edit);
+    if (!it->edit.error[0] && !keeper->directory)
+        it->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
+    base->awaits_commit = !keeper->directory; /* "already exists" is a promise, too */
+    change_apply(keeper, base);
+    gf_change_spread(keeper, base);
+}
+
+static void change_done(struct gf_worker *home, struct gf_change *base)
+{
+    (void)home;
+    gf_fanout_command_finish(&gf_container(base, struct indexes_change, change)->fanout);
+}
+
+static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn,
+                        struct gf_reply *reply)
+{
+    if (edit->is_denied && gf_conn_is_open(conn))
+        gf_permit_log(&(struct gf_permit_refusal){
+            .denial = {.reason = GF_DENIED_KEY, .word = 1},
+            .request =
+                gf_permit_request_of(conn, edit->command, edit->words - 1, edit->words_count + 1),
+            .user = gf_bytes_of(gf_permit_user_name(conn)),
+            .conn = conn,
+        });
+    gf_reply_error_text(reply, edit->error);
+}
+
+static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const struct indexes_change *it = gf_container(fanout, struct indexes_change, fanout);
+
+    if (it->edit.error[0]) {
+        edit_refuse(&it->edit, fanout->conn, reply);
+        return;
+    }
+    if (fanout->worker->directory) {
+        gf_reply_array(reply, 3);
+        gf_reply_bulk_text(reply, OPTION_NAME);
+        gf_reply_bulk(reply, gf_buf_bytes(&it->edit.setting));
+    }
+    gf_reply_ok(reply);
+}
+
+static void change_deinit(struct gf_fanout_command *fanout)
+{
+    struct indexes_change *it = gf_container(fanout, struct indexes_change, fanout);
+
+    gf_buf_deinit(&it->edit.setting);
+    gf_free(GF_MEMORY_BUFFERS, it->words);
+}
+
+static const struct gf_fanout_command_kind change_kind = {
+    .size = sizeof(struct indexes_change),
+    .answer = change_answer,
+    .deinit = change_deinit,
+};
+
+static struct gf_indexes_edit edit_of(struct gf_exec *x, const struct gf_bytes *words)
+{
+    return (struct gf_indexes_edit){
+        .worker = gf_session_of(x)->worker,
+        .user = gf_session_of(x)->conn->session.user,
+        .command = x->command,
+        .words = words + 1,
+        .words_count = x->args->count - 1,
+    };
+}
+
+static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *edit))
+{
+    struct gf_worker *worker = gf_session_of(x)->worker;
+    struct indexes_change *it;
+
+    if (x->args->count > GF_SCHEMA_WORDS_MAX ||
+        gf_words_size(x->args->words, x->args->count) > GF_SCHEMA_SIZE_MAX) {
+        gf_reply_error_text(x->reply, "ERR a definition has at most 16384 words, and 256 KB");
+        return;
+    }
+    if ((x->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
+        gf_reply_error(x->reply, GF_MSG_OOM);
+        return;
+    }
+    it = gf_container(gf_fanout_command_create(x, &change_kind), struct indexes_change, fanout);
+    it->run = run;
+    it->words = gf_words_copy(x->args->words, x->args->count);
+    it->edit = edit_of(x, it->words);
+    it->change =
+        (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
+    gf_change_start_for(&it->fanout, &it->change);
+}
+
+/* ---- the commands ---------------------------------------------------------------------------- */
+
+static void ft_create(struct gf_exec *x)
+{
+    if (x->db == 0)
+        change_start(x, gf_indexes_edit_create);
+    else
+        gf_reply_error_text(x->reply, "Cannot create index on db != 0");
+}
+
+static void ft_alter(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_alter);
+}
+
+/* No document is deleted for a user who could not drop the index afterwards. */
+static void documents_drop(struct gf_exec *x)
+{
+    struct gf_indexes_edit edit = edit_of(x, x->args->words);
+
+    if (gf_indexes_edit_permit(&edit, edit.words[0]))
+        edit.worker->indexes->drop_documents(x);
+    else
+        edit_refuse(&edit, gf_session_of(x)->conn, x->reply);
+}
+
+/* redis-py sends an empty word in the place of the option. */
+static void drop(struct gf_exec *x, const char *option, bool option_deletes)
+{
+    bool has_option = x->args->count > 2 && x->args->words[2].size > 0;
+
+    if (x->args->count > 3 || (has_option && !gf_bytes_is(x->args->words[2], option)))
+        gf_reply_error_text(x->reply, "Unknown argument");
+    else if (has_option == option_deletes)
+        documents_drop(x);
+    else
+        change_start(x, gf_indexes_edit_drop);
+}
+
+static void ft_dropindex(struct gf_exec *x)
+{
+    drop(x, "DD", true);
+}
+
+static void ft_drop(struct gf_exec *x)
+{
+    drop(x, "KEEPDOCS", false);
+}
+
+static void ft_dropall(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_drop_all);
+}
+
+static void ft_aliasadd(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_add_alias);
+}
+
+static void ft_aliasupdate(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_update_alias);
+}
+
+static void ft_aliasdel(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_remove_alias);
+}
+
+/* Returns how many there are. `reply` may be NULL. */
+static uint64_t names_list(const struct gf_list *instances, struct gf_reply *reply)
+{
+    uint64_t count = 0;
+
+    for (struct gf_link *link = gf_list_peek_front(instances); link;
+         link = gf_list_next(instances, link)) {
+        const struct gf_instance *instance = gf_container(link, struct gf_instance, link);
+
+        count += !instance->is_dropped;
+        if (reply && !instance->is_dropped)
+            gf_reply_bulk(reply, instance->schema->name);
+    }
+    return count;
+}
+
+static void ft_list(struct gf_exec *x)
+{
+    const struct gf_list *instances = &gf_session_of(x)->worker->indexes->instances;
+
+    gf_reply_set(x->reply, names_list(instances, NULL));
+    (void)names_list(instances, x->reply);
+}
+
+/* clang-format off */
+#define EDIT_FLAGS (GF_HOME | GF_WRITE | GF_NOSCRIPT)
+#define WORD(text) {.name = (text), .type = GF_ARG_STRING}
+#define OPTION(text, word) \
+    {.name = (text), .type = GF_ARG_TOKEN, .token = (word), .flags = GF_ARG_OPTIONAL}
+#define FIELDS(word) \
+    {.name = "fields", .type = GF_ARG_BLOCK, .token = (word), .flags = GF_ARG_MULTIPLE, \
+     GF_ARGS(WORD("field"), WORD("type"), \
+             {.name = "option", .type = GF_ARG_STRING, .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE})}
+
+static const struct gf_command commands[] = {
+    {
+        .name = "FT.CREATE", .run = ft_create, .flags = EDIT_FLAGS | GF_GROWS, .arity = -5,
+        .traits = GF_MAKES_INDEX,
+        .since = "8.0.0", .group = "search", .complexity = "O(N) in the background, N = keys",
+        .summary = "Defines an index over hashes or JSON documents.",
+        GF_ARGS(WORD("index"),
+                {.name = "type", .type = GF_ARG_STRING, .token = "ON", .flags = GF_ARG_OPTIONAL},
+                {.name = "prefixes", .type = GF_ARG_BLOCK, .token = "PREFIX",
+                 .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "count", .type = GF_ARG_INTEGER},
+                         {.name = "prefix", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE})},
+                FIELDS("SCHEMA")),
+    },
+    {
+        .name = "FT.ALTER", .run = ft_alter, .flags = EDIT_FLAGS | GF_GROWS, .arity = -6,
+        .since = "8.0.0", .group = "search", .complexity = "O(N) in the background, N = keys",
+        .summary = "Adds fields to an index, and builds it anew.",
+        GF_ARGS(WORD("index"), {.name = "schema", .type = GF_ARG_TOKEN, .token = "SCHEMA"},
+                FIELDS("ADD")),
+    },
+    {
+        .name = "FT.DROPINDEX", .run = ft_dropindex, .flags = EDIT_FLAGS | GF_DANGEROUS,
+        .arity = -2, .since = "8.0.0", .group = "search", .complexity = "O(N), N = documents",
+        .summary = "Removes an index and its aliases; with DD, its documents too.",
+        GF_ARGS(WORD("index"), OPTION("dd", "DD")),
+    },
+    {
+        .name = "FT.DROP", .run = ft_drop, .flags = EDIT_FLAGS | GF_DANGEROUS, .arity = -2,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = documents",
+        .summary = "Removes an index; without KEEPDOCS, its documents too.",
+        .deprecated_since = "8.0.0", .replaced_by = "`FT.DROPINDEX`",
+        GF_ARGS(WORD("index"), OPTION("keepdocs", "KEEPDOCS")),
+    },
+    {
+        .name = "FT._DROPALL", .run = ft_dropall, .flags = EDIT_FLAGS | GF_DANGEROUS, .arity = 1,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .summary = "Removes all indexes and aliases, as FLUSHALL does, but keeps the documents.",
+    },
+    {
+        .name = "FT.ALIASADD", .run = ft_aliasadd, .flags = EDIT_FLAGS, .arity = 3,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .summary = "Gives an index a further name.",
+        GF_ARGS(WORD("alias"), WORD("index")),
+    },
+    {
+        .name = "FT.ALIASUPDATE", .run = ft_aliasupdate, .flags = EDIT_FLAGS, .arity = 3,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .summary = "Gives an index a further name, which another index may have had.",
+        GF_ARGS(WORD("alias"), WORD("index")),
+    },
+    {
+        .name = "FT.ALIASDEL", .run = ft_aliasdel, .flags = EDIT_FLAGS, .arity = 2,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .summary = "Removes an alias.",
+        GF_ARGS(WORD("alias")),
+    },
+    {
+        .name = "FT._LIST", .run = ft_list, .flags = GF_HOME | GF_READ | GF_NOSCRIPT, .arity = 1,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .summary = "The names of all indexes.",
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_index_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "indexes",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,86 @@
+/* One step through the keys of a partition. See key_walk.h. */
+#include "shards/admin/commands/key_walk.h"
+
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/keyspace.h"
+#include "shards/execution/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define MISSES_MAX 200u
+#define PATIENCE_NS UINT64_C(10000000000) /* long commands on one key may follow without end */
+#define STEP_KEYS 1024                    /* their slots take about 50 microseconds */
+
+struct gf_key_walk gf_key_walk_of(struct gf_exec *x, uint32_t partition)
+{
+    return (struct gf_key_walk){
+        .partition = partition,
+        .db = x->db,
+        .caller = gf_scripts_caller(gf_session_of(x)->conn),
+        .queued = gf_session_of(x)->queued,
+    };
+}
+
+struct step {
+    const struct gf_worker *worker;
+    struct gf_key_walk *walk;
+    void (*visit)(void *context, struct gf_object *object);
+    void *context;
+    bool has_stopped; /* at walk->cursor */
+};
+
+/* A command that pauses has pinned the heap, and may be in the middle of a value that it locks. */
+static bool key_visit(void *context, struct gf_object *object)
+{
+    struct step *step = context;
+    const struct gf_worker *worker = step->worker;
+
+    if (!step->has_stopped && step->walk->reads_values && worker->heap->pinned > 0 &&
+        (object->flags & GF_OBJECT_POINTER) && !step->walk->caller.has_all_keys) {
+        uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object));
+
+        step->has_stopped = gf_locks_has_holder(&worker->locks, hash);
+        step->walk->cursor = gf_cursor_of(hash);
+    }
+    if (step->has_stopped)
+        return false;
+    step->walk->stopped_ns = 0;
+    step->visit(step->context, object);
+    return true;
+}
+
+/* A transaction or script must not wait long: the key's holder may be waiting for its locks. */
+static bool walk_gives_up(const struct gf_worker *worker, struct gf_key_walk *walk)
+{
+    if (walk->stopped_ns == 0)
+        walk->stopped_ns = worker->core->now_ns;
+    walk->gave_up = walk->queued ? ++walk->misses == MISSES_MAX
+                                 : worker->core->now_ns - walk->stopped_ns > PATIENCE_NS;
+    return walk->gave_up;
+}
+
+bool gf_key_walk_step(struct gf_worker *worker, struct gf_key_walk *walk,
+                      void (*visit)(void *context, struct gf_object *object), void *context)
+{
+    const struct gf_partition *partition = worker->partitions[walk->partition];
+    uint64_t now_ms =
+        walk->caller.has_all_keys ? walk->caller.now_us / 1000 : gf_core_now_ms(worker->core);
+    struct gf_keyspace *keyspace;
+    struct step step = {.worker = worker, .walk = walk, .visit = visit, .context = context};
+    uint64_t next = 0;
+
+    if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition) &&
+        !(walk->queued && partition->owner == worker->core->id)) {
+        /* A later round finds it back, unless the transaction that asks has borrowed it. */
+        walk->gave_up = walk->queued && ++walk->misses == MISSES_MAX;
+        return walk->gave_up;
+    }
+    keyspace = partition->databases[walk->db];
+    if (keyspace)
+        next = gf_keyspace_scan_while(keyspace, walk->cursor, STEP_KEYS, now_ms, key_visit, &step);
+    if (step.has_stopped)
+        return walk_gives_up(worker, walk);
+    walk->cursor = next;
+    return next == 0;
+}

@@ -1,0 +1,198 @@
+/* The MEMORY subcommands about the whole node: STATS, DOCTOR, MALLOC-STATS, PURGE. USAGE and HELP
+ * are in modules/keys/object_command.c. */
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/buf.h"
+#include "modules/command/command.h"
+#include "shards/admin/commands/report.h"
+#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define MB (1024.0 * 1024.0)
+#define SMALL_SIZE (5u << 20) /* below, ratios mean nothing */
+#define FRAGMENTED_RATIO 1.4  /* resident to accounted memory */
+
+static void reply_pair(struct gf_reply *reply, const char *name, int64_t value)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_int(reply, value);
+}
+
+static void reply_ratio(struct gf_reply *reply, const char *name, int64_t part, int64_t whole)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_double(reply, gf_report_ratio(part, whole));
+}
+
+static uint32_t databases_with_keys(const struct gf_report *report)
+{
+    uint32_t count = 0;
+
+    for (uint32_t db = 0; db < report->settings->databases; db++)
+        count += report->sum.databases[db].keys > 0;
+    return count;
+}
+
+/* A database has one kind of table: an expiry is stored with its key, and slots have no index. */
+static void reply_databases(const struct gf_report *report, struct gf_reply *reply)
+{
+    for (uint32_t db = 0; db < report->settings->databases; db++) {
+        char name[16];
+
+        if (report->sum.databases[db].keys == 0)
+            continue;
+        snprintf(name, sizeof(name), "db.%u", db);
+        gf_reply_bulk_text(reply, name);
+        gf_reply_map(reply, 3);
+        reply_pair(reply, "overhead.hashtable.main", (int64_t)report->sum.databases[db].table_size);
+        reply_pair(reply, "overhead.hashtable.expires", 0);
+        reply_pair(reply, "overhead.hashtable.slot-to-keys", 0);
+    }
+}
+
+static void stats_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+{
+    struct gf_report_memory memory = gf_report_memory(report);
+    int64_t keys = (int64_t)gf_report_keys(report, &report->sum);
+
+    (void)options;
+    gf_reply_map(reply, 27 + databases_with_keys(report));
+    reply_pair(reply, "peak.allocated", memory.peak);
+    reply_pair(reply, "total.allocated", memory.used);
+    reply_pair(reply, "startup.allocated", (int64_t)report->sum.used_memory_startup);
+    reply_pair(reply, "replication.backlog", 0);
+    reply_pair(reply, "clients.slaves", 0);
+    reply_pair(reply, "clients.normal", report->sum.memory[GF_MEMORY_BUFFERS]);
+    reply_pair(reply, "cluster.links", 0);
+    reply_pair(reply, "aof.buffer", report->sum.memory[GF_MEMORY_LOG]);
+    reply_pair(reply, "lua.caches", (int64_t)report->sum.used_memory_scripts_eval);
+    reply_pair(reply, "functions.caches", (int64_t)report->sum.used_memory_functions);
+    reply_databases(report, reply);
+    reply_pair(reply, "overhead.total", memory.used - memory.dataset);
+    reply_pair(reply, "keys.count", keys);
+    reply_pair(reply, "keys.bytes-per-key", keys > 0 ? memory.dataset / keys : 0);
+    reply_pair(reply, "dataset.bytes", memory.dataset);
+    reply_ratio(reply, "dataset.percentage", 100 * memory.dataset, memory.used);
+    reply_ratio(reply, "peak.percentage", 100 * memory.used, memory.peak);
+    reply_pair(reply, "allocator.allocated", memory.used);
+    reply_pair(reply, "allocator.active", memory.active);
+    reply_pair(reply, "allocator.resident", memory.held);
+    reply_ratio(reply, "allocator-fragmentation.ratio", memory.active, memory.used);
+    reply_pair(reply, "allocator-fragmentation.bytes", memory.active - memory.used);
+    reply_ratio(reply, "allocator-rss.ratio", memory.held, memory.active);
+    reply_pair(reply, "allocator-rss.bytes", memory.held - memory.active);
+    reply_ratio(reply, "rss-overhead.ratio", memory.resident, memory.held);
+    reply_pair(reply, "rss-overhead.bytes", memory.resident - memory.held);
+    reply_ratio(reply, "fragmentation", memory.resident, memory.used);
+    reply_pair(reply, "fragmentation.bytes", memory.resident - memory.used);
+}
+
+static void memory_stats(struct gf_exec *x)
+{
+    gf_report_gather(x, 0, stats_write);
+}
+
+static void doctor_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+{
+    struct gf_report_memory memory = gf_report_memory(report);
+    uint64_t limit = report->settings->maxmemory;
+    struct gf_buf text = {0};
+    char line[256];
+
+    (void)options;
+    if (memory.dataset < SMALL_SIZE) {
+        gf_buf_add_text(&text, "There is too little data to say anything about it.\n");
+    } else if ((double)memory.resident > FRAGMENTED_RATIO * (double)memory.used) {
+        snprintf(line, sizeof(line),
+                 "The process holds %.1f MB, %.1f MB more than it uses: freed memory that was not "
+                 "given back yet. MEMORY PURGE asks for it.\n",
+                 (double)memory.resident / MB,
+                 ((double)memory.resident - (double)memory.used) / MB);
+        gf_buf_add_text(&text, line);
+    }
+    if (limit > 0 && (uint64_t)memory.used > limit - limit / 10)
+        gf_buf_add_text(&text, "More than nine tenths of maxmemory are in use.\n");
+    if (report->sum.client_recent_max_output_buffer > SMALL_SIZE)
+        gf_buf_add_text(&text, "A client reads its answers slowly; see CLIENT LIST, field omem.\n");
+    if (text.size == 0)
+        gf_buf_add_text(&text, "Nothing is wrong with the memory.\n");
+    gf_reply_verbatim(reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
+    gf_buf_deinit(&text);
+}
+
+static void memory_doctor(struct gf_exec *x)
+{
+    gf_report_gather(x, 0, doctor_write);
+}
+
+static void memory_malloc_stats(struct gf_exec *x)
+{
+    gf_reply_bulk_text(x->reply, "The allocator is mimalloc. It keeps no statistics in this build; "
+                                 "INFO memory and INFO cores show what every core accounts.");
+}
+
+static void purge_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    (void)worker;
+    (void)fanout;
+    gf_memory_purge();
+}
+
+static const struct gf_fanout_command_kind purge_kind = {
+    .size = sizeof(struct gf_fanout_command),
+    .on_core = purge_on_core,
+};
+
+static void memory_purge(struct gf_exec *x)
+{
+    gf_fanout_command_start(gf_fanout_command_create(x, &purge_kind));
+}
+
+/* clang-format off */
+static const struct gf_command subcommands[] = {
+    {
+        .name = "DOCTOR", .run = memory_doctor, .flags = GF_HOME, .arity = 2,
+        .since = "4.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "What is wrong with the memory, in words.",
+        .tips = "nondeterministic_output|request_policy:all_shards|response_policy:special",
+    },
+    {
+        .name = "MALLOC-STATS", .run = memory_malloc_stats, .flags = GF_HOME, .arity = 2,
+        .since = "4.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "What the allocator says about itself.",
+        .tips = "nondeterministic_output|request_policy:all_shards|response_policy:special",
+    },
+    {
+        .name = "PURGE", .run = memory_purge, .flags = GF_HOME, .arity = 2,
+        .since = "4.0.0", .group = "server", .complexity = "O(N), N pages",
+        .summary = "Gives freed memory back to the system.",
+        .tips = "request_policy:all_shards|response_policy:all_succeeded",
+    },
+    {
+        .name = "STATS", .run = memory_stats, .flags = GF_HOME, .arity = 2,
+        .since = "4.0.0", .group = "server", .complexity = "O(P), P = partitions",
+        .summary = "Who holds how much memory, in numbers.",
+        .tips = "nondeterministic_output|request_policy:all_shards|response_policy:special",
+    },
+};
+
+static const struct gf_command commands[] = {
+    {
+        .name = "MEMORY", .arity = -2,
+        .since = "4.0.0", .group = "server", .complexity = "As the subcommand's.",
+        .summary = "Who holds how much memory.",
+        .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_node_memory_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "node-memory",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,358 @@
+/* Gathering the figures of all cores. */
+#include "shards/admin/commands/report.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "core/extent.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/keyspace.h"
+#include "modules/registry.h"
+#include "shards/cluster/ownership/copies.h"
+#include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/move_out.h"
+#include "shards/cluster/routing/blocked.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/pubsub/pubsub.h"
+#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/requests/plan.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/script_store/catalog.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/server.h"
+#include "shards/services/from_redis/source.h"
+#include "shards/storage/log/scrub.h"
+#include "shards/worker.h"
+
+#define ROUNDS_MAX 200u /* a partition that is on loan in all of them is not counted */
+
+struct report_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint64_t options;
+    uint32_t rounds_left;
+    bool has_all_keys; /* a script asks: struct gf_script_caller */
+    void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
+};
+
+/* Partitions that are on loan are left for a later round, unless the caller has them. */
+static void count_keys(const struct gf_worker *worker, struct gf_report_core *core,
+                       bool has_all_keys)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if ((partition->owner != worker->core->id && !has_all_keys) ||
+            !gf_partition_is_new(core->counted, partition->id))
+            continue;
+        core->uncounted--;
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
+            const struct gf_keyspace *keyspace = partition->databases[db];
+            struct gf_report_db *sum = &core->databases[db];
+
+            if (!keyspace)
+                continue;
+            sum->keys += gf_keyspace_count(keyspace);
+            sum->expires += gf_keyspace_volatile_count(keyspace);
+            sum->going += gf_keyspace_going_count(keyspace);
+            sum->table_size += gf_table_memory(gf_keyspace_table(keyspace));
+            sum->stale += worker->stats.stale_share * (double)gf_keyspace_volatile_count(keyspace);
+            sum->ttl_sum_ms += (double)gf_keyspace_average_ttl_ms(keyspace, now_ms) *
+                               (double)gf_keyspace_volatile_count(keyspace);
+        }
+    }
+}
+
+static uint64_t thread_cpu_ns(const struct gf_worker *worker, bool system)
+{
+    return worker->core->driver->ops->thread_cpu_ns(worker->core->driver, system);
+}
+
+/* Another core may be allocating in the heap, for a partition that it has on loan. */
+static uint64_t heap_free_size(const struct gf_worker *worker)
+{
+    uint64_t size;
+
+    gf_slab_enter(&worker->heap->slab);
+    size = gf_heap_free_size(worker->heap);
+    gf_slab_leave(&worker->heap->slab);
+    return size;
+}
+
+static void gauge_sum(uint64_t *gauge, uint64_t value)
+{
+    *gauge += value;
+}
+
+static void gauge_max(uint64_t *gauge, uint64_t value)
+{
+    if (value > *gauge)
+        *gauge = value;
+}
+
+static void read_gauges(const struct gf_worker *worker, struct gf_report_core *core)
+{
+#define GAUGE_READ(name, section, how, value) gauge_##how(&core->name, (value));
+    core->source = gf_source_progress(worker);
+    GF_CORE_GAUGES(GAUGE_READ)
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
+        const struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        GF_CONN_GAUGES(GAUGE_READ)
+    }
+    if (worker->durable.open) {
+        const struct gf_journal *journal = worker->durable.journal;
+
+        GF_LOG_GAUGES(GAUGE_READ)
+    }
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (partition->owner != worker->core->id)
+            continue;
+        GF_PARTITION_GAUGES(GAUGE_READ)
+    }
+#undef GAUGE_READ
+}
+
+/* The same channel may be known to several cores: which ones there are is told by their hashes. */
+static void count_channels(const struct gf_worker *worker, struct gf_report_core *core)
+{
+    const struct gf_pubsub *pubsub = worker->pubsub;
+
+    for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++) {
+        const struct gf_list *list = &pubsub->channels[kind];
+        uint64_t count = 0;
+        uint64_t *hashes =
+            gf_alloc(GF_MEMORY_OTHER, (pubsub->channels_count[kind] + 1) * sizeof(*hashes));
+
+        for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link))
+            hashes[count++] = gf_container(link, struct gf_channel, link)->named.hash;
+        core->channels[kind] = count;
+        core->channel_hashes[kind] = hashes;
+    }
+}
+
+static int hash_compare(const void *a, const void *b)
+{
+    const uint64_t *left = a;
+    const uint64_t *right = b;
+
+    return (*left > *right) - (*left < *right);
+}
+
+/* How many different channels of a kind all cores know. */
+static uint64_t channels_of_all(const struct gf_report *report, int kind)
+{
+    uint64_t count = 0;
+    uint64_t different = 0;
+    uint64_t *hashes;
+
+    for (uint32_t core = 0; core < report->cores_count; core++)
+        count += report->cores[core]->channels[kind];
+    hashes = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*hashes));
+    count = 0;
+    for (uint32_t core = 0; core < report->cores_count; core++) {
+        const struct gf_report_core *one = report->cores[core];
+
+        memcpy(hashes + count, one->channel_hashes[kind], one->channels[kind] * sizeof(*hashes));
+        count += one->channels[kind];
+    }
+    qsort(hashes, count, sizeof(*hashes), hash_compare);
+    for (uint64_t i = 0; i < count; i++)
+        different += i == 0 || hashes[i] != hashes[i - 1];
+    gf_free(GF_MEMORY_OTHER, hashes);
+    return different;
+}
+
+static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    struct gf_report_core *core = gf_fanout_command_slot(fanout, worker->core->id);
+    size_t commands_size =
+        gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
+
+    if (core->databases) {
+        count_keys(worker, core, asked->has_all_keys);
+        return;
+    }
+    core->uncounted = worker->owned_count;
+    gf_timing_batch(worker); /* counts what ran just now */
+    core->counters = worker->counters;
+    core->counters.fields_expired += worker->key_counts.lookups.fields_expired;
+    for (int rate = 0; rate < GF_RATES_COUNT; rate++)
+        core->rates[rate] = gf_stats_rate(&worker->rates, (enum gf_rate)rate);
+    core->busy_share = worker->rates.busy_share;
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        core->memory[kind] =
+            atomic_load_explicit(&worker->core->memory.bytes[kind], memory_order_relaxed);
+    memcpy(core->errors, worker->errors, sizeof(core->errors));
+    if (worker->stats.script_errors)
+        core->script_errors = *worker->stats.script_errors;
+    core->databases =
+        gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*core->databases));
+    core->commands =
+        memcpy(gf_alloc(GF_MEMORY_OTHER, commands_size), worker->commands, commands_size);
+    read_gauges(worker, core);
+    count_channels(worker, core);
+    count_keys(worker, core, asked->has_all_keys);
+}
+
+static bool report_again(struct gf_fanout_command *fanout)
+{
+    struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    uint32_t uncounted = 0;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        uncounted += ((struct gf_report_core *)gf_fanout_command_slot(fanout, core))->uncounted;
+    return uncounted > 0 && asked->rounds_left-- > 0;
+}
+
+/* Both structs hold nothing but uint64_t. */
+static void add_counters(uint64_t *sum, const uint64_t *more, size_t size)
+{
+    for (size_t i = 0; i < size / sizeof(*sum); i++)
+        sum[i] += more[i];
+}
+
+static void add_commands(struct gf_command_stats *sum, const struct gf_command_stats *more,
+                         uint32_t rows)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        sum[row].calls += more[row].calls;
+        sum[row].duration_ns += more[row].duration_ns;
+        sum[row].rejected += more[row].rejected;
+        sum[row].failed += more[row].failed;
+    }
+}
+
+static void add_core(const struct gf_report *report, struct gf_report_core *sum,
+                     const struct gf_report_core *core)
+{
+    add_counters((uint64_t *)&sum->counters, (const uint64_t *)&core->counters,
+                 sizeof(sum->counters));
+#define GAUGE_ADD(name, section, how, value) gauge_##how(&sum->name, core->name);
+    GF_GAUGES(GAUGE_ADD)
+#undef GAUGE_ADD
+    add_counters(sum->rates, core->rates, sizeof(sum->rates));
+    add_counters(sum->errors, core->errors, sizeof(sum->errors));
+    sum->busy_share += core->busy_share;
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        sum->memory[kind] += core->memory[kind];
+    for (uint64_t db = 0; db < report->settings->databases; db++) {
+        sum->databases[db].keys += core->databases[db].keys;
+        sum->databases[db].expires += core->databases[db].expires;
+        sum->databases[db].going += core->databases[db].going;
+        sum->databases[db].table_size += core->databases[db].table_size;
+        sum->databases[db].stale += core->databases[db].stale;
+        sum->databases[db].ttl_sum_ms += core->databases[db].ttl_sum_ms;
+    }
+    add_commands(sum->commands, core->commands,
+                 gf_registry_rows(report->worker->plugins->registry));
+}
+
+static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    struct gf_worker *worker = fanout->worker;
+    struct gf_report_core *cores[GF_CORES_MAX];
+    struct gf_report report = {
+        .worker = worker,
+        .settings = &worker->settings,
+        .conn = fanout->conn,
+        .now_ms = gf_core_now_ms(worker->core),
+        .cores_count = fanout->cores_count,
+        .cores = cores,
+    };
+    struct gf_report_core *sum = &report.sum;
+
+    sum->databases =
+        gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*sum->databases));
+    sum->commands = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(worker->plugins->registry) *
+                                                       sizeof(*sum->commands));
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        cores[core] = gf_fanout_command_slot(fanout, core);
+        add_core(&report, sum, cores[core]);
+    }
+    for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
+        sum->channels[kind] = channels_of_all(&report, kind);
+    report.shown = gf_conn_sees_one_core(fanout->conn) ? cores[worker->core->id] : sum;
+    asked->write(&report, asked->options, reply);
+    gf_free(GF_MEMORY_OTHER, sum->databases);
+    gf_free(GF_MEMORY_OTHER, sum->commands);
+}
+
+static void report_deinit(struct gf_fanout_command *fanout)
+{
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct gf_report_core *slot = gf_fanout_command_slot(fanout, core);
+
+        gf_free(GF_MEMORY_OTHER, slot->databases);
+        gf_free(GF_MEMORY_OTHER, slot->commands);
+        for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
+            gf_free(GF_MEMORY_OTHER, slot->channel_hashes[kind]);
+    }
+}
+
+static const struct gf_fanout_command_kind report_kind = {
+    .size = sizeof(struct report_fanout),
+    .slot_size = sizeof(struct gf_report_core),
+    .on_core = report_on_core,
+    .again = report_again,
+    .answer = report_answer,
+    .deinit = report_deinit,
+};
+
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+                                           void (*write)(const struct gf_report *report,
+                                                         uint64_t options, struct gf_reply *reply))
+{
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &report_kind);
+    struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+
+    asked->options = options;
+    asked->rounds_left = gf_session_of(x)->queued ? 0 : ROUNDS_MAX; /* the loan may be its own */
+    asked->has_all_keys = gf_scripts_caller(fanout->conn).has_all_keys;
+    asked->write = write;
+    gf_fanout_command_start(fanout);
+    return fanout;
+}
+
+static int64_t at_least(int64_t size, int64_t limit)
+{
+    return size > limit ? size : limit;
+}
+
+/* The cores were asked at different moments, so a sum or a difference may come out below zero. */
+struct gf_report_memory gf_report_memory(const struct gf_report *report)
+{
+    struct gf_server *server = report->worker->server;
+    struct gf_driver *driver = report->worker->core->driver;
+    int64_t pages_free_size =
+        (int64_t)gf_pages_held_size(server->pages) - (int64_t)gf_pages_used_size(server->pages);
+    struct gf_report_memory memory = {
+        .dataset = at_least(report->sum.memory[GF_MEMORY_DATA], 0),
+        .resident = (int64_t)driver->ops->resident_size(driver),
+    };
+
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        memory.used += report->sum.memory[kind];
+    memory.used = at_least(memory.used, memory.dataset);
+    memory.peak = at_least((int64_t)atomic_load(&server->memory_peak), memory.used);
+    memory.active = memory.used + (int64_t)report->sum.heap_free_size;
+    memory.held = memory.active + at_least(pages_free_size, 0) + (int64_t)gf_extent_free_size();
+    return memory;
+}
+
+uint64_t gf_report_keys(const struct gf_report *report, const struct gf_report_core *core)
+{
+    uint64_t keys = 0;
+
+    for (uint64_t db = 0; db < report->settings->databases; db++)
+        keys += core->databases[db].keys;
+    return keys;
+}

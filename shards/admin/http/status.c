@@ -1,0 +1,17 @@
+/* See status.h. */
+#include "shards/admin/http/status.h"
+
+#include "shards/admin/http/result.h"
+
+void gf_http_status_answer_alive(struct gf_http_call *call, struct gf_bytes replies)
+{
+    (void)replies; /* there are none */
+    gf_http_result_answer_one(call, GF_BYTES("+OK\r\n"));
+}
+
+void gf_http_status_answer_ready(struct gf_http_call *call, struct gf_bytes replies)
+{
+    gf_http_result_answer_one(call, replies);
+    if (gf_http_response_has_failed(&call->response))
+        call->response.status = 503;
+}

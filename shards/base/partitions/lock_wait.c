@@ -1,0 +1,295 @@
+/* The queues of waiting claims. See lock_wait.h. */
+#include "shards/base/partitions/lock_wait.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "shards/base/partitions/lock_key.h"
+
+/* ---- oldest first: pairing heaps ----------------------------------------------------------- */
+
+static void heap_link(struct gf_lock_wait **from, struct gf_lock_wait *wait)
+{
+    *from = wait;
+    if (wait)
+        wait->from = from;
+}
+
+static struct gf_lock_wait *heap_join(struct gf_lock_wait *a, struct gf_lock_wait *b)
+{
+    struct gf_lock_wait *older = a, *later = b;
+
+    if (!a || !b)
+        return a ? a : b;
+    if (b->order < a->order) {
+        older = b;
+        later = a;
+    }
+    heap_link(&later->sibling, older->child);
+    heap_link(&older->child, later);
+    return older;
+}
+
+static void heap_push(struct gf_lock_wait **heap, struct gf_lock_wait *wait)
+{
+    GF_ASSERT(!wait->child);
+    GF_ASSERT(!wait->sibling);
+    heap_link(heap, heap_join(*heap, wait));
+}
+
+/* Joins siblings in pairs, and then the pairs. That keeps the heap shallow. */
+static struct gf_lock_wait *heap_join_all(struct gf_lock_wait *rest)
+{
+    struct gf_lock_wait *pairs = NULL, *all = NULL;
+
+    while (rest) {
+        struct gf_lock_wait *one = rest, *other = rest->sibling;
+
+        rest = other ? other->sibling : NULL;
+        one->sibling = NULL;
+        if (other)
+            other->sibling = NULL;
+        one = heap_join(one, other);
+        one->sibling = pairs;
+        pairs = one;
+    }
+    while (pairs) {
+        struct gf_lock_wait *pair = pairs;
+
+        pairs = pair->sibling;
+        pair->sibling = NULL;
+        all = heap_join(all, pair);
+    }
+    return all;
+}
+
+/* The oldest of its children takes its place. */
+static void heap_remove(struct gf_lock_wait *wait)
+{
+    struct gf_lock_wait *heir = heap_join_all(wait->child);
+
+    if (heir)
+        heap_link(&heir->sibling, wait->sibling);
+    heap_link(wait->from, heir ? heir : wait->sibling);
+    wait->child = NULL;
+    wait->sibling = NULL;
+}
+
+static struct gf_lock_wait *heap_pop(struct gf_lock_wait **heap)
+{
+    struct gf_lock_wait *oldest = *heap;
+
+    heap_remove(oldest);
+    return oldest;
+}
+
+/* ---- who is looked at ---------------------------------------------------------------------- */
+
+/* Something has changed for the first of a queue. */
+static void look_at(struct gf_locks *locks, struct gf_lock_wait *first)
+{
+    if (!first || first->listed)
+        return;
+    first->listed = true;
+    heap_push(&locks->ready, first);
+}
+
+/* Something has changed for those who want keys there: but not while nobody gets at any, or only
+ * who reads, nor for who is behind a claim on all of them. */
+static void partition_wake(struct gf_locks *locks, struct gf_lock_partition *partition)
+{
+    const struct gf_lock_wait *whole = gf_lock_first(&partition->whole);
+
+    if (partition->held_names > 0 || partition->held_whole > partition->held_takes)
+        return;
+    for (uint32_t reads = partition->held_reads; reads <= 1; reads++) {
+        struct gf_lock_wait **asleep = &partition->asleep[reads];
+
+        while (*asleep && (!whole || (*asleep)->order < whole->order))
+            heap_push(&locks->ready, heap_pop(asleep));
+    }
+}
+
+void gf_lock_left(struct gf_locks *locks, struct gf_lock_partition *partition,
+                  const struct gf_claim *claim)
+{
+    if (gf_list_empty(&locks->waiting))
+        return;
+    if (partition->held == 0)
+        look_at(locks, gf_lock_first(&partition->whole));
+    if (claim->hashes && !claim->changes)
+        return;
+    look_at(locks, gf_lock_first(&partition->names));
+    if (claim->hashes)
+        return;
+    look_at(locks, gf_lock_first_due(partition));
+    partition_wake(locks, partition);
+}
+
+void gf_lock_left_key(struct gf_locks *locks, struct gf_lock_key *key)
+{
+    if (key->held > 0)
+        return;
+    if (gf_list_empty(&key->queue))
+        gf_lock_key_forget(locks, key);
+    else
+        look_at(locks, gf_lock_first(&key->queue));
+}
+
+struct gf_lock_wait *gf_lock_wait_next(struct gf_locks *locks)
+{
+    if (!locks->ready)
+        return NULL;
+    locks->looks++;
+    return heap_pop(&locks->ready);
+}
+
+/* ---- due ----------------------------------------------------------------------------------- */
+
+/* Behind who came before; nearly always that is everybody. */
+static void due_push(struct gf_lock_partition *partition, struct gf_lock_place *place)
+{
+    struct gf_link *behind = partition->due.head.prev;
+
+    while (behind != &partition->due.head &&
+           gf_container(behind, struct gf_lock_place, due_link)->wait->order > place->wait->order)
+        behind = behind->prev;
+    gf_list_insert_before(behind->next, &place->due_link);
+}
+
+static void wait_set_due(struct gf_locks *locks, struct gf_lock_wait *wait, bool due)
+{
+    struct gf_claim *claim = wait->claim;
+
+    if (claim->due == due)
+        return;
+    claim->due = due;
+    for (uint32_t i = 0; i < claim->count; i++) {
+        struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
+
+        if (due) {
+            due_push(partition, &wait->places[i]);
+            continue;
+        }
+        gf_list_remove(&wait->places[i].due_link);
+        look_at(locks, gf_lock_first_due(partition));
+        if (claim->names)
+            partition_wake(locks, partition); /* changes let due names go first */
+    }
+}
+
+/* ---- waiting ------------------------------------------------------------------------------- */
+
+/* Where an entry waits; NULL: it takes the partition, and is in no queue but `due`. */
+static struct gf_list *entry_queue(struct gf_locks *locks, const struct gf_claim *claim, uint32_t i)
+{
+    struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
+
+    if (claim->hashes)
+        return &gf_lock_key_use(locks, claim->hashes[i])->queue;
+    if (claim->names)
+        return &partition->names;
+    return claim->takes ? NULL : &partition->whole;
+}
+
+static void queue_join(struct gf_list *queue, struct gf_link *link, const struct gf_claim *claim)
+{
+    if (claim->is_first)
+        gf_list_push_front(queue, link);
+    else
+        gf_list_push_back(queue, link);
+}
+
+static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
+{
+    const struct gf_claim *claim = wait->claim;
+
+    for (uint32_t i = 0; i < claim->count; i++)
+        wait->places[i].wait = wait;
+    for (uint32_t i = 0; i < claim->count && !claim->takes; i++) {
+        struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
+
+        queue_join(entry_queue(locks, claim, i), &wait->places[i].link, claim);
+        queue_join(&partition->wants, &wait->places[i].want_link, claim);
+        partition->wanted++;
+        partition->wanted_names += claim->names;
+    }
+}
+
+static void wait_dequeue(struct gf_locks *locks, struct gf_lock_wait *wait)
+{
+    const struct gf_claim *claim = wait->claim;
+
+    for (uint32_t i = 0; i < claim->count && !claim->takes; i++) {
+        struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
+
+        GF_ASSERT(partition->wanted > 0);
+        gf_list_remove(&wait->places[i].link);
+        gf_list_remove(&wait->places[i].want_link);
+        partition->wanted--;
+        partition->wanted_names -= claim->names;
+        if (claim->hashes)
+            gf_lock_left_key(locks, gf_lock_key_find(locks, claim->hashes[i]));
+        gf_lock_left(locks, partition, claim);
+    }
+}
+
+/* The first in the queue of a key that nobody holds waits for something else in the partition. */
+static bool wait_sleeps(const struct gf_locks *locks, const struct gf_lock_wait *wait)
+{
+    const struct gf_claim *claim = wait->claim;
+    const struct gf_lock_key *key =
+        claim->hashes ? gf_lock_key_find(locks, claim->hashes[wait->stuck]) : NULL;
+
+    return key && key->held == 0 && gf_lock_first(&key->queue) == wait;
+}
+
+void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool due)
+{
+    const struct gf_claim *claim = wait->claim;
+
+    wait_set_due(locks, wait, due);
+    wait->listed = wait_sleeps(locks, wait);
+    if (wait->listed)
+        heap_push(&locks->partitions[claim->partitions[wait->stuck]].asleep[claim->reads], wait);
+}
+
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t stuck, bool due)
+{
+    struct gf_lock_wait *wait =
+        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*wait) + claim->count * sizeof(wait->places[0]));
+
+    wait->claim = claim;
+    locks->arrivals++;
+    wait->order = claim->is_first ? -locks->arrivals : locks->arrivals;
+    wait->stuck = stuck;
+    claim->wait = wait;
+    claim->due = false;
+    wait_enqueue(locks, wait);
+    queue_join(&locks->waiting, &claim->link, claim);
+    locks->busy++;
+    gf_lock_wait_more(locks, wait, due);
+}
+
+void gf_lock_wait_end(struct gf_locks *locks, struct gf_lock_wait *wait)
+{
+    struct gf_claim *claim = wait->claim;
+
+    GF_ASSERT(locks->busy > 0);
+    GF_ASSERT(wait->listed); /* so nobody looks at it now */
+    wait_set_due(locks, wait, false);
+    wait_dequeue(locks, wait);
+    if (claim->names)
+        locks->passes = 0;
+    gf_list_remove(&claim->link);
+    claim->wait = NULL;
+    locks->busy--;
+    gf_free(GF_MEMORY_OTHER, wait);
+}
+
+void gf_lock_wait_withdraw(struct gf_locks *locks, struct gf_lock_wait *wait)
+{
+    if (wait->listed)
+        heap_remove(wait);
+    wait->listed = true;
+    gf_lock_wait_end(locks, wait);
+}

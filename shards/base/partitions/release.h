@@ -1,0 +1,59 @@
+/* The versions of a cluster that this release speaks, and the commands that need a later one.
+ *
+ * A node must be able to apply whatever its leader logs, and to read whatever a peer sends. So a
+ * release that adds a write command, an option of one, a shared setting, a step of an entry or a
+ * format of values raises `newest` in release.c, and holds the new thing back:
+ *
+ *   a command or an option   gets a row in release.c. Clients get an error until it may run.
+ *   anything else            is written only if gf_view_has_version says so.
+ *
+ * peers/version.h tells how a cluster's version rises, and ownership/releases.h how a spread one's
+ * does.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+#include "protocol/messages.h"
+
+struct gf_command;
+struct gf_settings;
+struct gf_worker;
+
+struct gf_novelty {
+    /* As in COMMAND LIST: "set", "config|set". With a final dot: all writes that begin so. */
+    const char *name;
+    uint8_t version;
+    bool is_loaded; /* the command is a module's, by which the simulator plays a later release */
+    /* Whether these words use what is new. NULL: the whole command is. */
+    bool (*applies)(const struct gf_bytes *words, uint32_t count);
+};
+
+struct gf_release {
+    uint8_t oldest; /* it can keep to what a release of this version understands */
+    uint8_t newest;
+    const struct gf_novelty *novelties; /* up to a row without a name */
+};
+
+const struct gf_release *gf_release_of(const struct gf_settings *settings);
+
+static inline bool gf_release_speaks(const struct gf_release *release, uint8_t version)
+{
+    return release->oldest <= version && version <= release->newest;
+}
+
+/* gf_release_set_limits - those of worker->limits that an older release does not know: the
+ * settings, or 0 while it must be able to apply the log. Returns whether that has switched. */
+bool gf_release_set_limits(struct gf_worker *worker);
+
+/* gf_release_follow_view - after a change of worker->view: sets GF_ATTENTION_VERSION. */
+void gf_release_follow_view(struct gf_worker *worker);
+
+/* gf_release_holds_back - why other nodes could not apply this request, whose arity is right: the
+ * cluster's version is too low, or most nodes lack its module. Or GF_MSG_NONE, as always without
+ * GF_ATTENTION_VERSION. */
+enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
+                                         const struct gf_command *command,
+                                         const struct gf_bytes *words, uint32_t count);

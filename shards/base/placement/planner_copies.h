@@ -1,0 +1,28 @@
+/* The half of the planner with copies that chooses the nodes which keep each partition's log.
+ *
+ * In this order:
+ *   1. Repairs. Copies on drained and given-up nodes are replaced, and missing ones are added.
+ *   2. Copies beyond the wanted number are removed.
+ *   3. A copy moves to a zone that has fewer copies of its partition.
+ *   4. A copy moves to a node that has at least two fewer, unless the zones would suffer.
+ *   5. A node with a crowded core swaps a copy with another node, on the same condition.
+ *
+ * Steps 2 to 5 wait while a node with copies restarts, and each waits for the steps before it.
+ * Step 3 lowers the number of pairs of copies that share a zone. Step 4 lowers the sum of the
+ * squares of the nodes' loads, and step 5 that of the cores. No step undoes the gain of an earlier
+ * one. So the changes end, however uneven the zones are.
+ *
+ * Where it has a choice, it keeps a partition within a team (planner_teams.h).
+ *
+ * A copy counts at its node as soon as it is wished for. The copy of an owner, or of a move's
+ * target, is never taken out.
+ */
+#pragma once
+
+#include "shards/base/placement/cluster_map.h"
+
+struct gf_router;
+
+/* gf_planner_copies_run - one pass; as gf_planner_run. It also frees the places of nodes that are
+ * gone for good. */
+bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers);

@@ -1,0 +1,251 @@
+/* What a core does on the office's orders. See round.h. */
+#include "shards/cluster/one_leader/round.h"
+
+#include "shards/base/partitions/release.h"
+#include "shards/cluster/one_leader/conversion.h"
+#include "shards/cluster/one_leader/gate.h"
+#include "shards/cluster/one_leader/node.h"
+#include "shards/cluster/one_leader/sentinel_events.h"
+#include "shards/cluster/peers/peers.h"
+#include "shards/execution/script_store/script_record.h"
+#include "shards/server.h"
+#include "shards/storage/log/ahead.h"
+#include "shards/storage/log/promise.h"
+#include "shards/storage/log/repair.h"
+#include "shards/storage/log/replay_pieces.h"
+#include "shards/storage/log/salvage.h"
+#include "shards/storage/log/verdicts.h"
+#include "shards/worker.h"
+
+#define STUCK_TIMEOUTS 40u
+
+static bool is_steady(const struct gf_worker *worker, const struct gf_round_core *core)
+{
+    return worker->durable.open &&
+           gf_replicas_standing(worker->durable.replicas).tenure == core->tenure;
+}
+
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+static void serve(struct gf_worker *worker, struct gf_round_core *core)
+{
+    GF_ASSERT(!worker->settings.cluster_witness);
+    core->serves = true;
+    gf_core_raise_clock(worker->core, 0); /* this turn may have begun before core 0 raised it */
+    gf_apply_pause(worker);
+    gf_journal_serve(worker->durable.journal);
+    worker->durable.sync = worker->view.serves_sync;
+    worker->durable.promise = (struct gf_promise){0};
+    gf_ahead_begin(worker);
+    gf_record_start(worker);
+    gf_replay_discard_drafts(worker);
+    gf_salvage_conclude(worker);
+    gf_heat_tick(worker);
+    gf_compact_start(worker);
+}
+
+static void abandon(struct gf_worker *worker, struct gf_round_core *core)
+{
+    if (!core->is_abandoned)
+        core->promised_ms = worker->durable.promise.committed_ms;
+    core->is_abandoned = true;
+    gf_journal_abandon(worker->durable.journal);
+}
+
+static void writing_stop(struct gf_worker *worker)
+{
+    gf_heat_tick(worker);
+    gf_script_record_catch_up(worker);
+    gf_promise_end(worker);
+    gf_durable_end(worker);
+    worker->durable.sync = false;
+    gf_journal_flush(worker->durable.journal);
+}
+
+static void resign(struct gf_worker *worker, struct gf_round_core *core)
+{
+    gf_journal_resign(worker->durable.journal);
+    gf_apply_resume(worker);
+    if (core->is_abandoned)
+        gf_ahead_rewind_expired(worker, core->promised_ms);
+    core->serves = false;
+    core->is_abandoned = false;
+}
+
+static bool order_applies(const struct gf_worker *worker, const struct gf_round_core *core,
+                          enum gf_order order)
+{
+    if (order >= GF_ORDER_CONFIRM && order <= GF_ORDER_SERVE)
+        return is_steady(worker, core);
+    if (order == GF_ORDER_CLOSE)
+        return worker->record.on;
+    return core->serves || order < GF_ORDER_FREEZE;
+}
+
+static void order_run(struct gf_worker *worker, struct gf_round *round, struct gf_round_core *core)
+{
+    switch (round->order) {
+    case GF_ORDER_REPORT:
+        break;
+    case GF_ORDER_CONNECT:
+        gf_peers_open_lanes(worker);
+        break;
+    case GF_ORDER_CONFIRM:
+        gf_replicas_confirm(worker->durable.replicas);
+        break;
+    case GF_ORDER_LIST:
+        gf_verdicts_list(worker, round->verdicts);
+        break;
+    case GF_ORDER_TESTIFY:
+        gf_verdicts_testify(worker, round->verdicts);
+        break;
+    case GF_ORDER_PROPOSE:
+        gf_verdicts_propose(worker, round->verdicts);
+        break;
+    case GF_ORDER_SPREAD:
+        gf_conversion_propose(worker);
+        break;
+    case GF_ORDER_SERVE:
+        serve(worker, core);
+        break;
+    case GF_ORDER_FREEZE:
+        gf_journal_freeze(worker->durable.journal);
+        break;
+    case GF_ORDER_ABANDON:
+        abandon(worker, core);
+        break;
+    case GF_ORDER_CLOSE:
+        writing_stop(worker);
+        break;
+    case GF_ORDER_RESIGN:
+        resign(worker, core);
+        break;
+    case GF_ORDER_LEAVE:
+        gf_node_leave(worker);
+        break;
+    }
+}
+
+/* ---- reports --------------------------------------------------------------------------------- */
+
+static bool is_stuck(const struct gf_worker *worker, struct gf_round_core *core)
+{
+    uint64_t limit_ns = STUCK_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
+
+    if (core->report.is_settled || worker->durable.settled != core->settled)
+        core->settled_ns = worker->core->now_ns;
+    core->settled = worker->durable.settled;
+    return worker->core->now_ns - core->settled_ns > limit_ns;
+}
+
+static void report_log(const struct gf_worker *worker, struct gf_round_core *core)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    struct gf_round_report *report = &core->report;
+
+    report->is_open = true;
+    report->standing = gf_replicas_standing(worker->durable.replicas);
+    report->is_steady = report->standing.tenure == core->tenure;
+    report->is_settled = gf_journal_settled(journal) == gf_journal_position(journal);
+    report->flags = gf_health_of_core(worker, &core->disk);
+    report->is_stuck = is_stuck(worker, core);
+    if (core->serves) {
+        report->flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
+        if (gf_obstacle_recent(worker) != GF_OBSTACLE_NONE)
+            report->flags |= GF_NODE_REFUSES;
+        return;
+    }
+    report->clock_ms = gf_promise_logged_ms(worker);
+    report->is_applied = report->standing.has_played && gf_apply_is_idle(worker) &&
+                         gf_apply_is_whole(worker) && !worker->apply.is_broken &&
+                         !gf_repair_bars_any(worker) && !worker->settings.cluster_witness;
+    report->is_decided = report->is_applied && !gf_verdicts_are_needed(worker);
+    if (report->standing.is_loading || !gf_apply_is_whole(worker))
+        report->flags |= GF_NODE_LOADING;
+    if (report->standing.is_incomplete)
+        report->flags |= GF_NODE_INCOMPLETE;
+}
+
+static void view_take(struct gf_worker *worker, const struct gf_view *view)
+{
+    worker->view = *view;
+    if (gf_release_set_limits(worker))
+        worker->record.limits++; /* the logs have to say so */
+    gf_release_follow_view(worker);
+}
+
+void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct gf_round *round = gf_container(fanout, struct gf_round, fanout);
+    struct gf_round_core *core = &round->cores[worker->core->id];
+    struct gf_course course = round->course;
+    enum gf_role role = round->view.role;
+    struct gf_sentinel_picture before = gf_sentinel_picture_of(&worker->view);
+
+    view_take(worker, &round->view);
+    gf_sentinel_events_publish(worker, before);
+    if (order_applies(worker, core, round->order))
+        order_run(worker, round, core);
+    gf_gate_look(worker);
+    core->report = (struct gf_round_report){
+        .standing.first_leader = GF_NO_SEAT,
+        .flags = GF_NODE_LOADING | GF_NODE_INCOMPLETE,
+        .is_drained =
+            role != GF_ROLE_LEADER && role != GF_ROLE_FOLLOWER && gf_gate_is_drained(worker),
+        .may_stop = atomic_load(&worker->server->stopping) != 0 && gf_gate_may_stop(worker),
+    };
+    if (!worker->durable.open)
+        return;
+    course.tail_size = worker->durable.waiting_max;
+    gf_replicas_steer(worker->durable.replicas, &course);
+    report_log(worker, core);
+}
+
+static void standing_add(struct gf_standing *sum, const struct gf_standing *core)
+{
+    sum->leads_any |= core->leads_any;
+    sum->leads_all &= core->leads_all;
+    sum->lacks_quorum |= core->lacks_quorum;
+    sum->is_current &= core->is_current;
+    sum->is_voter &= core->is_voter;
+    sum->has_quorum &= core->has_quorum;
+    sum->is_stale |= core->is_stale;
+    sum->lag_ms = core->lag_ms > sum->lag_ms ? core->lag_ms : sum->lag_ms;
+    sum->offset += core->offset;
+    sum->unplayed += core->unplayed;
+    sum->backlog += core->backlog;
+    sum->loading_count += core->loading_count;
+    sum->voters &= core->voters;
+    sum->heirs &= core->heirs;
+}
+
+struct gf_round_report gf_round_sum(const struct gf_round *round)
+{
+    uint16_t first = round->fanout.home->server->router.owners[0]; /* it reports on group 0 */
+    struct gf_round_report sum = round->cores[first].report;
+
+    for (uint16_t i = 0; i < round->cores_count; i++) {
+        const struct gf_round_report *core = &round->cores[i].report;
+
+        if (i == first)
+            continue;
+        standing_add(&sum.standing, &core->standing);
+        sum.flags |= core->flags;
+        sum.clock_ms = core->clock_ms > sum.clock_ms ? core->clock_ms : sum.clock_ms;
+        sum.is_stuck |= core->is_stuck;
+        sum.is_open &= core->is_open;
+        sum.is_applied &= core->is_applied;
+        sum.is_decided &= core->is_decided;
+        sum.is_steady &= core->is_steady;
+        sum.is_drained &= core->is_drained;
+        sum.is_settled &= core->is_settled;
+        sum.may_stop &= core->may_stop;
+    }
+    return sum;
+}
+
+void gf_round_pin(struct gf_round *round)
+{
+    for (uint16_t i = 0; i < round->cores_count; i++)
+        round->cores[i].tenure = round->cores[i].report.standing.tenure;
+}

@@ -1,0 +1,70 @@
+/* One round of the office: every core carries out the same order, and reports. */
+#pragma once
+
+#include "raft/replicas.h"
+#include "shards/base/partitions/view.h"
+#include "shards/cluster/one_leader/health.h"
+#include "shards/storage/log/fanout.h"
+
+enum gf_order {
+    GF_ORDER_REPORT,
+    GF_ORDER_CONNECT,
+    GF_ORDER_LEAVE,
+    /* These six are skipped on a core whose groups have changed hands since gf_round_pin. */
+    GF_ORDER_CONFIRM,
+    GF_ORDER_LIST,
+    GF_ORDER_TESTIFY,
+    GF_ORDER_PROPOSE,
+    GF_ORDER_SPREAD,
+    GF_ORDER_SERVE,
+    /* These are skipped on a core that does not serve. */
+    GF_ORDER_FREEZE,
+    GF_ORDER_ABANDON,
+    GF_ORDER_CLOSE,
+    GF_ORDER_RESIGN,
+};
+
+/* Of one core, or the sum of all. */
+struct gf_round_report {
+    struct gf_standing standing;
+    uint32_t flags;    /* enum gf_node_flag, as far as one core is enough for them */
+    uint64_t clock_ms; /* no answer has depended on a later time */
+    bool is_stuck;     /* a batch has waited for seconds */
+    /* On all cores: */
+    bool is_open;    /* the log */
+    bool is_applied; /* all of it, and the data is whole; never on a witness */
+    bool is_decided; /* no joint commit is open */
+    bool is_steady;  /* no group has changed hands since gf_round_pin */
+    bool is_drained;
+    bool is_settled;
+    bool may_stop;
+};
+
+/* A core's own during a round, and core 0's between two. */
+struct gf_round_core {
+    struct gf_round_report report;
+    uint64_t tenure; /* as pinned */
+    bool serves;
+    bool is_abandoned;
+    uint64_t promised_ms; /* ... and what it had committed of its promise by then */
+    struct gf_disk_watch disk;
+    uint64_t settled;    /* batches on a majority's disks */
+    uint64_t settled_ns; /* when that last grew, or nothing was waiting */
+};
+
+struct gf_round {
+    struct gf_fanout fanout;
+    enum gf_order order;
+    struct gf_view view;
+    struct gf_course course;
+    struct gf_verdicts *verdicts; /* from LIST to PROPOSE; owned */
+    struct gf_round_core *cores;  /* owned */
+    uint16_t cores_count;
+};
+
+/* gf_round_on_core - the `on_core` of its fanout. */
+void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout);
+
+/* Between two rounds: */
+struct gf_round_report gf_round_sum(const struct gf_round *round);
+void gf_round_pin(struct gf_round *round);

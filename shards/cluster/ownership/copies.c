@@ -1,0 +1,371 @@
+/* The groups of one core follow the directory. See copies.h. */
+#include "shards/cluster/ownership/copies.h"
+
+#include "core/alloc.h"
+#include "raft/spread.h"
+#include "shards/base/placement/directory.h"
+#include "shards/base/placement/majority.h"
+#include "shards/cluster/ownership/inheritance.h"
+#include "shards/cluster/ownership/lanes.h"
+#include "shards/cluster/ownership/ownership.h"
+#include "shards/cluster/ownership/registrar.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/cluster/peers/identity.h"
+#include "shards/execution/clients/conn_log.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/server.h"
+#include "shards/storage/log/ahead.h"
+#include "shards/storage/log/replay_joint.h"
+#include "shards/storage/memory/shortage.h"
+#include "shards/worker.h"
+
+/* In election timeouts: */
+#define ALONE_TIMEOUTS 2u  /* for which a served group may lack its majority */
+#define STUCK_TIMEOUTS 40u /* for which a batch may wait */
+
+struct gf_copies {
+    const char *loss;
+    uint64_t quorum_ns;  /* when all served groups last had a majority */
+    uint64_t settled;    /* the journal's position ... */
+    uint64_t settled_ns; /* ... when that last grew, or nothing was waiting */
+    uint64_t deposed_version;
+    uint64_t wishes_count;
+    uint64_t rest_end_ns; /* no pause begins before; what has bounced off the last gets its turn */
+    uint64_t move;        /* that `wish` is for */
+    struct gf_pause_wish wish;
+    struct gf_wave_core wave;
+};
+
+/* ---- wishes ---------------------------------------------------------------------------------- */
+
+static uint64_t id_of(const struct gf_cluster_map *map, uint16_t node)
+{
+    return node != GF_NO_NODE ? map->nodes[node].id : 0;
+}
+
+static void wishes_pass_on(struct gf_worker *worker)
+{
+    const struct gf_cluster_map *map = &worker->directory->map;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_map_partition *it = &map->partitions[worker->owned[i]];
+        struct gf_group_wish wish = {
+            .leader = id_of(map, it->owner),
+            .heir = id_of(map, it->target),
+            .members_count = it->copies.count,
+            .change = it->copies.change,
+            .agreed_index = it->copies.change == 0 ? it->copies.agreed_index : 0,
+            .agreed_term = it->copies.agreed_term,
+        };
+
+        for (uint32_t k = 0; k < it->copies.count; k++)
+            wish.members[k] = id_of(map, it->copies.nodes[k]);
+        if (it->copies.count == 1 && it->copies.lacking == 0 &&
+            it->copies.nodes[0] == worker->directory->self)
+            wish.recoveries = it->copies.recoveries;
+        gf_group_wish(worker->durable.replicas, worker->owned[i], &wish);
+    }
+}
+
+/* ---- handing over ---------------------------------------------------------------------------- */
+
+static void hand_over_begin(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_copies *copies = worker->nodes->copies;
+
+    copies->move = worker->directory->map.partitions[id].move;
+    copies->wish = (struct gf_pause_wish){
+        .number = ++copies->wishes_count * GF_CORES_MAX + worker->core->id, .partition = id};
+}
+
+/* A partition that began to serve now might lock the keys of inherited parts. The hand-over would
+ * close it, and then wait for those locks. */
+bool gf_copies_may_begin(struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_pause_wish *wish = &worker->nodes->copies->wish;
+
+    return (wish->number == 0 || wish->partition != partition) &&
+           gf_inheritance_may_begin(worker, partition);
+}
+
+/* The map names the heir only when the partition's last entry is committed. */
+static void hand_over_look(struct gf_worker *worker, const struct gf_pause_news *news)
+{
+    struct gf_copies *copies = worker->nodes->copies;
+    struct gf_pause_wish *wish = &copies->wish;
+    enum gf_serving_state state = worker->durable.serving->partitions[wish->partition].state;
+
+    if (wish->number == 0)
+        return;
+    if (news->refused == wish->number)
+        copies->rest_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1) / 10;
+    if (worker->directory->map.partitions[wish->partition].move != copies->move ||
+        news->refused == wish->number) {
+        *wish = (struct gf_pause_wish){0};
+        return;
+    }
+    if (wish->yields != 0 && state == GF_SERVING_FOLLOWED)
+        wish->handed = copies->move;
+    if (news->quiet == wish->number)
+        wish->yields = copies->move;
+}
+
+/* ---- a deposed node -------------------------------------------------------------------------- */
+
+/* What it waits for may be lost, or it has something here that the next leader will not know of. */
+static bool is_involved(const struct gf_conn *conn)
+{
+    if (conn->session.is_circuit)
+        return !gf_registrar_has_caller(conn);
+    return conn->requests_count > 0 || conn->pins > 0 || conn->order.waves ||
+           !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link) || conn->blocked ||
+           !gf_list_empty(&conn->watches) || conn->tracking || conn->session.monitor;
+}
+
+static void freeze(struct gf_worker *worker)
+{
+    gf_serving_freeze(worker);
+    worker->nodes->copies->deposed_version = worker->directory->map.version;
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
+            continue;
+        if (is_involved(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "this node has lost a partition");
+        conn->position = 0;
+    }
+}
+
+static void tenure_follow(struct gf_worker *worker, enum gf_tenure tenure,
+                          struct gf_copies_report *report)
+{
+    if (tenure == GF_TENURE_SERVING && !worker->nodes->lanes)
+        gf_lanes_start(worker);
+    if (tenure == GF_TENURE_FREEZING)
+        freeze(worker);
+    if (tenure == GF_TENURE_ABANDONING) {
+        gf_serving_abandon(worker);
+        gf_scripts_abort(worker);
+    }
+    if (tenure == GF_TENURE_RESUMING) {
+        report->has_resumed = gf_serving_resume(worker);
+        worker->nodes->copies->loss = NULL;
+    }
+}
+
+static const char *loss_find(struct gf_worker *worker, bool lacks_quorum)
+{
+    struct gf_copies *copies = worker->nodes->copies;
+    uint64_t now_ns = worker->core->now_ns;
+    uint64_t settled = worker->durable.settled;
+
+    if (!lacks_quorum)
+        copies->quorum_ns = now_ns;
+    if (settled != copies->settled || settled == gf_durable_written(worker))
+        copies->settled_ns = now_ns;
+    copies->settled = settled;
+    if (!gf_groups_are_steady(worker->durable.replicas))
+        return "another node leads one of its partitions";
+    if (now_ns > copies->quorum_ns + gf_directory_timeouts_ns(worker, ALONE_TIMEOUTS))
+        return "one of its partitions has lost its majority";
+    if (now_ns > copies->settled_ns + gf_directory_timeouts_ns(worker, STUCK_TIMEOUTS))
+        return "no majority of disks takes its writes";
+    return copies->loss;
+}
+
+void gf_copies_depose(struct gf_worker *worker, const char *why)
+{
+    worker->nodes->copies->loss = why;
+    gf_ownership_poke(worker);
+}
+
+uint64_t gf_copies_deposed_version(const struct gf_worker *worker)
+{
+    return worker->nodes->copies->deposed_version;
+}
+
+uint64_t gf_copies_loss_version(const struct gf_worker *worker)
+{
+    uint64_t known = worker->directory->map.loss_version;
+    uint64_t deposed = worker->nodes->copies->deposed_version;
+
+    return deposed != 0 && deposed >= known ? deposed + 1 : known;
+}
+
+/* ---- each round ------------------------------------------------------------------------------ */
+
+/* A new copy does not count while the one that it replaces still runs. Without a majority, a copy
+ * cannot catch up. */
+static bool is_behind(const struct gf_directory *directory, uint16_t id, bool is_current)
+{
+    const struct gf_map_copies *copies = &directory->map.partitions[id].copies;
+    uint32_t place = gf_map_copies_find(copies, directory->self);
+
+    if (place == copies->count || gf_majority_is_lost(&directory->map, id))
+        return false;
+    return copies->lacking >> place & 1 ? gf_majority_is_short(&directory->map, id) : !is_current;
+}
+
+static void agreement_report(struct gf_copies_report *report, uint16_t id,
+                             const struct gf_map_copies *copies,
+                             const struct gf_group_standing *standing)
+{
+    if (report->agreements_count == GF_AGREEMENTS_MAX)
+        return;
+    if (copies->change != 0 && standing->agrees)
+        report->agreements[report->agreements_count++] = (struct gf_agreement){
+            id, copies->change, standing->commit_index, standing->commit_term};
+    else if (standing->is_contradicted)
+        report->agreements[report->agreements_count++] =
+            (struct gf_agreement){id, 0, copies->agreed_index, copies->agreed_term};
+}
+
+/* Returns whether the partition is served, and lacks its majority. */
+static bool partition_look(struct gf_worker *worker, uint16_t id,
+                           const struct gf_copies_order *order, struct gf_copies_report *report)
+{
+    const struct gf_directory *directory = worker->directory;
+    const struct gf_map_partition *it = &directory->map.partitions[id];
+    struct gf_group_standing standing = gf_group_standing(worker->durable.replicas, id);
+    enum gf_serving_state state = worker->durable.serving->partitions[id].state;
+    bool is_owner = it->owner != GF_NO_NODE && it->owner == directory->self;
+    bool has_locks = state == GF_SERVING_SERVED && gf_replay_first_aside(&worker->replay, id);
+
+    order->may_begin[id] = is_owner && gf_copies_may_begin(worker, id);
+    if (is_owner)
+        gf_inheritance_look(worker, id);
+    if (has_locks && order->gives_up)
+        worker->nodes->copies->loss = "it stops, and has an undecided write";
+    if (is_owner && it->move != 0 && !has_locks && worker->nodes->copies->wish.number == 0 &&
+        worker->core->now_ns >= worker->nodes->copies->rest_end_ns &&
+        (standing.has_heir || state == GF_SERVING_FOLLOWED))
+        hand_over_begin(worker, id);
+    agreement_report(report, id, &it->copies, &standing);
+    order->holdings[id].end = gf_majority_is_lost(&directory->map, id)
+                                  ? gf_recovery_end(worker->durable.replicas, id)
+                                  : (struct gf_log_end){0};
+    report->is_behind |= is_behind(directory, id, standing.is_current);
+    report->is_pending |=
+        is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
+    return state != GF_SERVING_FOLLOWED && standing.lacks_quorum;
+}
+
+void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *order,
+                    struct gf_copies_report *report)
+{
+    struct gf_copies *copies = worker->nodes->copies;
+    bool had_lanes = worker->nodes->lanes != NULL;
+    bool lacks_quorum = false;
+
+    report->is_open = worker->durable.open;
+    report->is_behind = order->tenure == GF_TENURE_OPENING || worker->directory->self == GF_NO_NODE;
+    report->is_pending = order->tenure != GF_TENURE_SERVING;
+    if (order->tenure == GF_TENURE_OPENING)
+        return;
+    tenure_follow(worker, order->tenure, report);
+    gf_replicas_steer(worker->durable.replicas,
+                      &(struct gf_course){.tail_size = worker->durable.waiting_max});
+    report->is_ending = gf_serving_look(worker);
+    if (order->has_new_map || !had_lanes) {
+        gf_lanes_follow(worker);
+        wishes_pass_on(worker);
+    }
+    gf_compact_look(worker);
+    hand_over_look(worker, &order->news);
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        lacks_quorum |= partition_look(worker, worker->owned[i], order, report);
+    gf_inheritance_tidy(worker);
+    report->loss = loss_find(worker, lacks_quorum);
+    report->is_stale = gf_groups_are_stale(worker->durable.replicas);
+    report->wish = copies->wish;
+    report->wave = gf_wave_look(worker, &copies->wave, order->wave);
+}
+
+void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *core)
+{
+    sum->loss = sum->loss ? sum->loss : core->loss;
+    sum->is_open &= core->is_open;
+    sum->has_resumed &= core->has_resumed;
+    sum->is_stale |= core->is_stale;
+    sum->is_ending |= core->is_ending;
+    sum->is_behind |= core->is_behind;
+    sum->is_pending |= core->is_pending;
+    sum->wave.has_outcomes |= core->wave.has_outcomes;
+    if (core->wave.number != sum->wave.number || core->wave.version != sum->wave.version)
+        sum->wave.number = 0;
+    for (uint32_t i = 0; i < core->agreements_count && sum->agreements_count < GF_AGREEMENTS_MAX;
+         i++)
+        sum->agreements[sum->agreements_count++] = core->agreements[i];
+}
+
+struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker)
+{
+    struct gf_copies_figures figures = {0};
+
+    if (!worker->durable.serving || !worker->durable.open)
+        return figures;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_directory *directory = worker->directory;
+        uint16_t id = worker->owned[i];
+        struct gf_group_standing standing = gf_group_standing(worker->durable.replicas, id);
+        const struct gf_map_copies *copies =
+            directory->self != GF_NO_NODE ? &directory->map.partitions[id].copies : NULL;
+        bool is_wanted = copies && gf_map_copies_have(copies, directory->self);
+
+        figures.held_count +=
+            standing.is_held || is_wanted || (copies && copies->leaver == directory->self);
+        if (is_wanted && (copies->lacking >> gf_map_copies_find(copies, directory->self) & 1)) {
+            figures.entries_count += standing.entries_count;
+            figures.entries_goal += standing.entries_goal;
+        } else if (is_wanted) {
+            figures.terms_sum += standing.term;
+            figures.backlog += standing.backlog;
+            figures.lag_ms = standing.lag_ms > figures.lag_ms ? standing.lag_ms : figures.lag_ms;
+        }
+    }
+    return figures;
+}
+
+/* ---- start and end --------------------------------------------------------------------------- */
+
+static void log_opened(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    struct gf_worker *worker = gf_container(owner, struct gf_worker, durable.owner);
+
+    if (gf_loading_member_opened(worker, error, reason) && !worker->nodes->has_left) {
+        gf_serving_open(worker);
+        gf_shortage_start(worker, worker->durable.replicas);
+    }
+}
+
+void gf_copies_start(struct gf_worker *worker)
+{
+    worker->nodes->copies = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_copies));
+    gf_durable_init(worker);
+    gf_apply_start(worker);
+    gf_serving_start(worker);
+    worker->durable.owner.opened = log_opened;
+    gf_loading_open_member(worker, &worker->server->identity->membership.charter, NULL);
+}
+
+/* In an orderly stop it serves nothing any more. */
+void gf_copies_leave(struct gf_worker *worker)
+{
+    gf_lanes_stop(worker);
+    gf_shortage_stop(worker);
+    gf_apply_leave(worker);
+    if (worker->record.on) {
+        gf_serving_freeze(worker);
+        gf_serving_abandon(worker);
+    }
+    gf_inheritance_tidy(worker);
+}
+
+void gf_copies_stop(struct gf_worker *worker)
+{
+    gf_serving_stop(worker);
+    gf_apply_stop(worker);
+    gf_free(GF_MEMORY_OTHER, worker->nodes->copies);
+}

@@ -1,0 +1,395 @@
+/* Follows, leads and hands over the map's group. See map_group.h. */
+#include "shards/cluster/ownership/map_group.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "raft/journal.h"
+#include "raft/recovery.h"
+#include "raft/replicas.h"
+#include "shards/base/placement/directory.h"
+#include "shards/base/placement/shared.h"
+#include "shards/cluster/one_leader/health.h"
+#include "shards/cluster/one_leader/policy.h"
+#include "shards/cluster/ownership/legacy.h"
+#include "shards/cluster/ownership/map_state.h"
+#include "shards/cluster/ownership/registrar.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/peers/peers.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SEGMENT_SIZE (1u << 20)
+#define TAIL_SIZE (1u << 20)
+#define TICKS_PER_TIMEOUT 10u
+
+static const uint16_t groups[] = {GF_MAP_GROUP};
+
+struct gf_map_group {
+    struct gf_worker *worker;
+    struct gf_journal_owner owner;
+    struct gf_journal *journal; /* NULL on a blank node; owned */
+    struct gf_replicas *replicas;
+    bool is_told; /* `opened` has come */
+    bool is_open;
+    bool has_left;
+    bool resigns;              /* its last batch has not been abandoned yet */
+    uint64_t tenure;           /* in which it serves */
+    struct gf_map_state state; /* after the last entry that it has played or appended */
+    struct gf_legacy legacy;
+    struct gf_view view;
+    uint32_t heir;         /* seat; or GF_NO_SEAT */
+    uint32_t yield_seats;  /* to which it hands over ... */
+    uint64_t yield_end_ns; /* ... until then */
+    struct gf_timer tick;
+    struct gf_op look;
+};
+
+static struct gf_map_group *group_of(struct gf_journal_owner *owner)
+{
+    return gf_container(owner, struct gf_map_group, owner);
+}
+
+/* ---- leading --------------------------------------------------------------------------------- */
+
+/* The first map would lack the settings and libraries of the former cluster. */
+static bool cannot_found(const struct gf_map_group *group)
+{
+    return group->legacy.is_lacking && gf_map_state_is_empty(&group->state);
+}
+
+static void serve(struct gf_map_group *group, const struct gf_standing *standing)
+{
+    struct gf_bytes map = gf_buf_bytes(&group->state.map);
+    struct gf_bytes shared = gf_buf_bytes(&group->state.shared);
+
+    if (gf_map_state_is_empty(&group->state))
+        shared = gf_buf_bytes(&group->legacy.shared);
+    group->tenure = standing->tenure;
+    gf_journal_serve(group->journal);
+    if (group->state.is_damaged ||
+        !gf_registrar_start(group->worker, map, shared, standing->first_term))
+        gf_durable_give_up(group->worker, "cluster: the map in the log cannot be read");
+    gf_log_line(GF_LOG_NOTICE, "cluster: this node keeps the map, in term %" PRIu64,
+                standing->first_term);
+}
+
+/* An entry in flight may or may not be committed, so the log is played again. */
+static void resign_finish(struct gf_map_group *group)
+{
+    if (!group->resigns ||
+        gf_journal_settled(group->journal) != gf_journal_position(group->journal))
+        return;
+    group->resigns = false;
+    gf_journal_resign(group->journal);
+    gf_replicas_rewind(group->replicas);
+}
+
+/* A batch that is still open leaves the journal only at the end of a turn. */
+static void resign(struct gf_map_group *group)
+{
+    group->resigns = true;
+    gf_registrar_stop(group->worker);
+    gf_journal_freeze(group->journal);
+    gf_journal_abandon(group->journal);
+    resign_finish(group);
+}
+
+uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared)
+{
+    struct gf_map_group *group = worker->nodes->group;
+    struct gf_buf entry = {0};
+    bool is_whole = gf_map_state_advance(&group->state, map, shared,
+                                         gf_view_has_version(&worker->view, 3), &entry);
+
+    if (is_whole)
+        (void)gf_journal_begin_anew(group->journal, groups[0]);
+    gf_buf_add(gf_journal_begin(group->journal, groups[0]), gf_buf_bytes(&entry));
+    if (is_whole)
+        gf_journal_end_anew(group->journal, groups[0]);
+    gf_buf_deinit(&entry);
+    gf_journal_flush(group->journal);
+    return gf_journal_position(group->journal);
+}
+
+uint64_t gf_map_group_ask(struct gf_worker *worker)
+{
+    uint64_t position = gf_journal_ask(worker->nodes->group->journal);
+
+    gf_journal_flush(worker->nodes->group->journal);
+    return position;
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void view_renew(struct gf_map_group *group, const struct gf_standing *standing)
+{
+    struct gf_worker *worker = group->worker;
+    struct gf_node_status status = {.first_leader = standing->first_leader,
+                                    .term = standing->first_term};
+
+    if (!group->is_open)
+        status.flags |= GF_NODE_LOADING | GF_NODE_INCOMPLETE;
+    if (cannot_found(group))
+        status.flags |= GF_NODE_LOADING;
+    if (standing->is_voter)
+        status.flags |= GF_NODE_VOTES;
+    if (standing->first_leader != GF_NO_SEAT) /* a log is short, and soon up to date */
+        status.flags |= GF_NODE_CURRENT;
+    status.flags |= gf_health_of_process(worker);
+    gf_peers_tell(worker, &status);
+    gf_peers_look(worker, &group->view);
+    group->view.voters = standing->voters;
+    if ((status.flags & GF_NODE_STOPPING) || cannot_found(group))
+        gf_map_group_yield(worker, UINT32_MAX);
+    group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
+                      ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats)
+                      : GF_NO_SEAT;
+}
+
+static void play(struct gf_map_group *group)
+{
+    struct gf_play next;
+
+    while (gf_replicas_next(group->replicas, &next)) {
+        if (next.kind == GF_PLAY_ENTRY)
+            gf_map_state_play(&group->state, next.entry);
+        else
+            gf_map_state_clear(&group->state);
+    }
+}
+
+static void look(struct gf_map_group *group)
+{
+    struct gf_worker *worker = group->worker;
+    struct gf_standing standing = {.first_leader = GF_NO_SEAT};
+    struct gf_course course;
+
+    resign_finish(group);
+    if (group->resigns)
+        return;
+    gf_legacy_look(&group->legacy, worker);
+    if (group->is_open) {
+        play(group);
+        standing = gf_replicas_standing(group->replicas);
+    }
+    view_renew(group, &standing);
+    if (!group->is_open)
+        return;
+    course = gf_policy_course(&group->view, &standing, group->heir);
+    course.tail_size = TAIL_SIZE;
+    if (standing.is_stale)
+        gf_peers_rejoin(worker);
+    if (worker->nodes->registrar &&
+        (standing.tenure != group->tenure || standing.lacks_quorum || group->heir != GF_NO_SEAT))
+        resign(group);
+    else if (worker->nodes->registrar)
+        gf_registrar_tick(worker);
+    else if (standing.leads_all && standing.has_played && !standing.lacks_quorum &&
+             group->heir == GF_NO_SEAT && !cannot_found(group))
+        serve(group, &standing);
+    gf_replicas_steer(group->replicas, &course);
+    gf_journal_look_for_room(group->journal);
+}
+
+static void tick_fired(struct gf_timer *timer)
+{
+    struct gf_map_group *group = gf_container(timer, struct gf_map_group, tick);
+
+    gf_timer_start(group->worker->core, timer,
+                   gf_directory_timeouts_ns(group->worker, 1) / TICKS_PER_TIMEOUT);
+    look(group);
+}
+
+static void look_done(struct gf_op *op, int result)
+{
+    struct gf_map_group *group = gf_container(op, struct gf_map_group, look);
+
+    (void)result; /* always GF_OK */
+    if (!group->has_left)
+        look(group);
+}
+
+/* ---- the journal ----------------------------------------------------------------------------- */
+
+static void journal_opened(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    struct gf_map_group *group = group_of(owner);
+
+    group->is_told = true;
+    group->is_open = error == GF_OK;
+    if (group->has_left)
+        return;
+    if (error != GF_OK)
+        gf_durable_give_up(group->worker, reason);
+    gf_peers_carry(group->worker, group->replicas);
+    gf_peers_open_lanes(group->worker);
+}
+
+static void journal_closing(struct gf_journal_owner *owner)
+{
+    (void)owner;
+}
+
+static void journal_settled(struct gf_journal_owner *owner)
+{
+    struct gf_map_group *group = group_of(owner);
+
+    if (group->worker->nodes->registrar)
+        gf_registrar_settled(group->worker, gf_journal_settled(group->journal));
+    else if (group->resigns && !gf_op_is_deferred(&group->look))
+        gf_core_defer(group->worker->core, GF_PHASE_LAST, &group->look);
+}
+
+static void journal_failed(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    (void)error; /* the reason says it */
+    gf_durable_give_up(group_of(owner)->worker, reason);
+}
+
+static bool entry_changes(struct gf_bytes entry)
+{
+    return entry.size > 0;
+}
+
+void gf_map_group_open(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+    char dir[GF_DATADIR_PATH_MAX];
+    struct gf_replicas_options replicas = {
+        .id = charter->id,
+        .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
+        .entry_size_max = 2 * GF_SHARED_SIZE_MAX,
+        .alone = charter->alone,
+        .changes_data = entry_changes,
+        .playable = &group->look,
+        .changed = &group->look,
+    };
+    struct gf_journal_options options = {
+        .dir = dir,
+        /* No member has this id. The entries of a log whose owner votes all count as committed. */
+        .node = ~charter->id,
+        .groups = groups,
+        .groups_count = GF_COUNT(groups),
+        .segment_size = SEGMENT_SIZE,
+        .read_ahead_size = SEGMENT_SIZE,
+        .replicas = &replicas,
+    };
+
+    gf_timer_start(worker->core, &group->tick, 0);
+    if (charter->cluster == 0)
+        return;
+    gf_legacy_read(&group->legacy, worker);
+    memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
+    snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
+    group->journal = gf_journal_open(worker->core, &options, &group->owner);
+    group->replicas = gf_journal_replicas(group->journal);
+    gf_recovery_allow(group->replicas);
+}
+
+/* ---- for others ------------------------------------------------------------------------------ */
+
+uint32_t gf_map_group_leader(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes->group;
+
+    return group ? group->view.seats[group->view.self].status.first_leader : GF_NO_SEAT;
+}
+
+uint64_t gf_map_group_term(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes ? worker->nodes->group : NULL;
+
+    return group ? group->view.seats[group->view.self].status.term : 0;
+}
+
+bool gf_map_group_hands_over(const struct gf_worker *worker)
+{
+    return worker->nodes->group && worker->nodes->group->heir != GF_NO_SEAT;
+}
+
+void gf_map_group_yield(struct gf_worker *worker, uint32_t seats)
+{
+    worker->nodes->group->yield_seats = seats;
+    worker->nodes->group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
+}
+
+bool gf_map_group_needs_self(const struct gf_worker *worker)
+{
+    return worker->nodes->group && gf_policy_needs_self(&worker->nodes->group->view);
+}
+
+const struct gf_view *gf_map_group_view(const struct gf_worker *worker)
+{
+    return &worker->nodes->group->view;
+}
+
+struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes->group;
+    bool has_map = group && group->is_open &&
+                   (!gf_map_state_is_empty(&group->state) || worker->nodes->registrar);
+
+    return has_map ? group->replicas : NULL;
+}
+
+struct gf_op *gf_map_group_create(struct gf_worker *worker)
+{
+    struct gf_map_group *group = gf_alloc(GF_MEMORY_OTHER, sizeof(*group));
+    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+
+    *group = (struct gf_map_group){
+        .worker = worker,
+        .owner = {.opened = journal_opened,
+                  .closing = journal_closing,
+                  .settled = journal_settled,
+                  .failed = journal_failed},
+        .view = {.seats_count = charter->seats_count, .self = charter->seat},
+        .heir = GF_NO_SEAT,
+        .tick.fired = tick_fired,
+        .look.done = look_done,
+    };
+    group->view.seats[charter->seat].status.first_leader = GF_NO_SEAT;
+    worker->nodes->group = group;
+    return &group->look;
+}
+
+void gf_map_group_leave(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    group->has_left = true;
+    gf_timer_stop(worker->core, &group->tick);
+    if (worker->nodes->registrar)
+        resign(group);
+    if (group->journal)
+        gf_journal_cancel(group->journal);
+}
+
+bool gf_map_group_is_quiet(const struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    resign_finish(group);
+    if (!group->journal || group->resigns)
+        return !group->journal;
+    gf_journal_leave(group->journal);
+    return group->is_told &&
+           (gf_journal_is_stalled(group->journal) || !gf_journal_busy(group->journal));
+}
+
+void gf_map_group_stop(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    if (group->journal)
+        gf_journal_close(group->journal);
+    gf_core_defer_cancel(worker->core, &group->look);
+    gf_map_state_clear(&group->state);
+    gf_buf_deinit(&group->legacy.shared);
+    gf_free(GF_MEMORY_OTHER, group);
+}

@@ -1,0 +1,798 @@
+/* Answers beats, and changes the map. See registrar.h.
+ *
+ * Changes go into `next` at once. One version is in the log at a time, and the changes that come
+ * meanwhile make the following one.
+ */
+#include "shards/cluster/ownership/registrar.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "raft/recovery.h"
+#include "shards/base/placement/directory.h"
+#include "shards/base/placement/majority.h"
+#include "shards/base/placement/planner.h"
+#include "shards/base/placement/shared.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/beat.h"
+#include "shards/cluster/ownership/lines.h"
+#include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/reach.h"
+#include "shards/cluster/ownership/releases.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/cluster/ownership/strays.h"
+#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/peers/peers.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/cluster/transport/served.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
+#define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
+#define CUT_TIMEOUTS 8u     /* of failed calls between two nodes, until one is given up */
+#define TENURE_TIMEOUTS 14u /* before it yields for strays; by then it has given up the silent */
+#define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
+#define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
+
+/* One version, as bytes. */
+struct state {
+    uint64_t version;
+    uint64_t shared_version;
+    struct gf_buf map;
+    struct gf_buf shared;
+};
+
+/* A node that beats here. */
+struct caller {
+    struct gf_link link;
+    struct gf_conn *conn; /* pinned */
+    uint64_t life;
+    uint64_t map_version; /* that it has been sent */
+    uint64_t shared_version;
+    uint64_t shared_run; /* ... and has run */
+    /* The lease that it waits for; position 0: none. */
+    uint64_t asked_ns;
+    uint64_t position;
+    uint64_t version;
+};
+
+struct gf_registrar {
+    struct gf_worker *worker;
+    uint64_t term;
+    uint64_t since_ns;
+    uint64_t tick_ns; /* of the last one */
+    struct gf_cluster_map next;
+    struct gf_buf next_shared;
+    bool is_changed; /* `next` has a version of its own */
+    struct state logged;
+    uint64_t logged_position; /* 0: `logged` is committed, too */
+    struct state committed;
+    uint64_t committed_ns;
+    uint64_t settled;
+    struct gf_list callers;          /* owned */
+    uint64_t heard_ns[GF_NODES_MAX]; /* by node: its last beat that could get a lease */
+    uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
+    bool has_hung_up[GF_NODES_MAX];
+    struct gf_rooms rooms;
+    struct gf_cuts cuts;
+    struct gf_releases releases;
+    bool asks_to_stop[GF_NODES_MAX];
+    uint64_t asked_ns[GF_NODES_MAX]; /* since when */
+    uint64_t wave;
+    struct gf_wave_report waves[GF_NODES_MAX];
+};
+
+static struct caller *caller_of(struct gf_link *link)
+{
+    return link ? gf_container(link, struct caller, link) : NULL;
+}
+
+static struct caller *caller_next(const struct gf_registrar *registrar, const struct caller *caller)
+{
+    return caller_of(caller ? gf_list_next(&registrar->callers, &caller->link)
+                            : gf_list_peek_front(&registrar->callers));
+}
+
+static bool is_past(const struct gf_registrar *registrar, uint64_t since_ns, uint32_t timeouts)
+{
+    uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, timeouts);
+
+    return registrar->worker->core->now_ns > since_ns + limit_ns + limit_ns / DRIFT_PART;
+}
+
+/* Timeouts differ while an operator changes them. The longer one counts, because the node measures
+ * its lease with its own. */
+static bool is_unheard(const struct gf_registrar *registrar, uint16_t number, uint32_t timeouts)
+{
+    uint64_t own_ms = registrar->worker->settings.cluster_election_timeout;
+    uint64_t its_ms = registrar->next.nodes[number].timeout_ms;
+
+    return is_past(registrar, registrar->heard_ns[number],
+                   its_ms > own_ms ? (uint32_t)((timeouts * its_ms + own_ms - 1) / own_ms)
+                                   : timeouts);
+}
+
+/* ---- versions -------------------------------------------------------------------------------- */
+
+/* Before each change of `next`. */
+static struct gf_cluster_map *change(struct gf_registrar *registrar)
+{
+    registrar->next.version += !registrar->is_changed;
+    registrar->is_changed = true;
+    return &registrar->next;
+}
+
+static void state_take(struct state *state, const struct gf_registrar *registrar)
+{
+    state->version = registrar->next.version;
+    state->shared_version = gf_shared_version(gf_buf_bytes(&registrar->next_shared));
+    state->map.size = state->shared.size = 0;
+    gf_cluster_map_format(&registrar->next, &state->map);
+    gf_buf_add(&state->shared, gf_buf_bytes(&registrar->next_shared));
+}
+
+/* The founders may have lost their directories, and nodes of their old cluster still have leases.
+ * Meanwhile the first nodes enter, so that nothing has to move. */
+static bool is_too_young(const struct gf_registrar *registrar)
+{
+    return registrar->committed.version == 0 &&
+           !is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
+}
+
+static void changes_log(struct gf_registrar *registrar)
+{
+    struct state *logged = &registrar->logged;
+
+    if (!registrar->is_changed || registrar->logged_position != 0 || is_too_young(registrar))
+        return;
+    (void)gf_rooms_judge(&registrar->rooms, &registrar->next);
+    (void)gf_releases_judge(&registrar->releases, &registrar->next, registrar->worker);
+    (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
+    GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
+    registrar->is_changed = false;
+    state_take(logged, registrar);
+    registrar->logged_position = gf_map_group_append(registrar->worker, gf_buf_bytes(&logged->map),
+                                                     gf_buf_bytes(&logged->shared));
+}
+
+/* ---- callers --------------------------------------------------------------------------------- */
+
+static struct gf_chain *push(struct gf_conn *conn, const char *name, uint32_t count)
+{
+    gf_resp_put_header(&conn->out, GF_RESP_PUSH, 1 + count);
+    gf_resp_put_word(&conn->out, gf_bytes_of(name));
+    gf_conn_flush_later(conn);
+    return &conn->out;
+}
+
+static void refuse(struct gf_conn *conn, uint32_t seat, const char *why)
+{
+    gf_resp_put_number(push(conn, "no", 2), seat);
+    gf_resp_put_word(&conn->out, gf_bytes_of(why));
+}
+
+static void caller_tell(const struct gf_registrar *registrar, struct caller *caller)
+{
+    const struct state *committed = &registrar->committed;
+
+    if (!gf_conn_is_open(caller->conn))
+        return;
+    if (caller->shared_version < committed->shared_version)
+        gf_resp_put_word(push(caller->conn, "shared", 1), gf_buf_bytes(&committed->shared));
+    if (caller->map_version < committed->version)
+        gf_resp_put_word(push(caller->conn, "map", 1), gf_buf_bytes(&committed->map));
+    caller->shared_version = committed->shared_version;
+    caller->map_version = committed->version;
+    if (caller->position != 0 && caller->position <= registrar->settled &&
+        caller->version <= committed->version) {
+        gf_resp_put_number(push(caller->conn, "lease", 2), caller->asked_ns);
+        gf_resp_put_number(&caller->conn->out, registrar->wave);
+        caller->position = 0;
+    }
+}
+
+static struct caller *caller_find(struct gf_registrar *registrar, struct gf_conn *conn,
+                                  const struct gf_beat *beat)
+{
+    struct caller *caller = NULL;
+
+    while ((caller = caller_next(registrar, caller))) {
+        if (caller->conn == conn)
+            return caller;
+    }
+    caller = gf_alloc(GF_MEMORY_OTHER, sizeof(*caller));
+    *caller = (struct caller){.conn = conn,
+                              .life = beat->node.life,
+                              .map_version = beat->map_version,
+                              .shared_version = beat->shared_version};
+    gf_list_push_back(&registrar->callers, &caller->link);
+    gf_conn_pin(conn);
+    return caller;
+}
+
+static void caller_destroy(struct caller *caller)
+{
+    gf_conn_close(caller->conn, false);
+    gf_conn_unpin(caller->conn);
+    gf_list_remove(&caller->link);
+    gf_free(GF_MEMORY_OTHER, caller);
+}
+
+/* ---- beats ----------------------------------------------------------------------------------- */
+
+static void node_remove(struct gf_registrar *registrar, uint16_t number, const char *why)
+{
+    const char *name = registrar->next.nodes[number].name;
+    uint32_t count = gf_cluster_map_owned(&registrar->next, number);
+
+    if (count > 0)
+        gf_log_line(GF_LOG_WARNING, "cluster: %s %s; %u partitions %s", name, why, count,
+                    registrar->next.copies_count > 0 ? "get other leaders"
+                                                     : "begin empty elsewhere");
+    else
+        gf_log_line(GF_LOG_NOTICE, "cluster: %s %s; it had no partitions", name, why);
+    gf_cluster_map_remove(change(registrar), number);
+}
+
+/* With copies, no lease has to run out first: the groups refuse a former owner. */
+static bool is_lost(const struct gf_registrar *registrar, uint16_t number,
+                    uint32_t silence_timeouts)
+{
+    uint64_t heard_ns = registrar->heard_ns[number];
+
+    if (registrar->next.copies_count == 0)
+        return is_unheard(registrar, number,
+                          registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : silence_timeouts);
+    return registrar->next.nodes[number].life == 0 ||
+           is_unheard(registrar, number, OWNER_TIMEOUTS) ||
+           (registrar->has_hung_up[number] &&
+            registrar->worker->core->now_ns >
+                heard_ns + gf_directory_timeouts_ns(registrar->worker, 3) / 4);
+}
+
+static bool has_other_name(const struct gf_cluster_map *map, uint16_t number,
+                           const struct gf_map_node *node)
+{
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (i != number &&
+            (map->nodes[i].life == node->life || (node->id != 0 && map->nodes[i].id == node->id)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns NULL, or why the node is not in the map. */
+static const char *node_enter(struct gf_registrar *registrar, const struct gf_map_node *node)
+{
+    uint16_t number = gf_cluster_map_find(&registrar->next, node->name);
+    bool was_cut_off = number != GF_NO_NODE && registrar->next.nodes[number].cut_life != 0;
+
+    if (number != GF_NO_NODE && registrar->next.nodes[number].life == node->life)
+        return NULL;
+    if (has_other_name(&registrar->next, number, node))
+        return "it has changed its name";
+    if ((node->id != 0) != (registrar->next.copies_count > 0))
+        return "it differs from the cluster in whether it keeps logs";
+    if (number != GF_NO_NODE && !is_lost(registrar, number, GF_LEASE_TIMEOUTS))
+        return "a node of this name still has a lease; each node needs a name of its own";
+    if (!gf_cluster_map_add(change(registrar), node))
+        return "the cluster has as many nodes as it can have";
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", node->name,
+                number == GF_NO_NODE ? "joins"
+                : was_cut_off        ? "is back"
+                : node->id != 0      ? "is up"
+                                     : "has restarted, and its partitions are empty");
+    return NULL;
+}
+
+static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *b)
+{
+    return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
+           a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
+           a->is_loading != b->is_loading || a->is_full != b->is_full ||
+           a->is_broken != b->is_broken;
+}
+
+/* It counts only if the node has the partition's latest wish. */
+static void agreement_take(struct gf_registrar *registrar, uint16_t number,
+                           const struct gf_agreement *it)
+{
+    const struct gf_map_copies *copies = &registrar->next.partitions[it->partition].copies;
+
+    if (it->change != copies->change || copies->count == 0)
+        return;
+    if (it->change != 0)
+        gf_cluster_map_agree(change(registrar), it->partition, it->index, it->term);
+    else if (it->index == copies->agreed_index && it->term == copies->agreed_term)
+        gf_cluster_map_reopen(change(registrar), it->partition, number);
+}
+
+static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf_beat *beat)
+{
+    const struct gf_map_partition *handed = &registrar->next.partitions[beat->handed_partition];
+
+    registrar->heard_ns[number] = gf_core_clock_ns(registrar->worker->core);
+    registrar->beat_ns[number] = registrar->heard_ns[number];
+    registrar->has_hung_up[number] = false;
+    gf_rooms_hear(&registrar->rooms, &registrar->next, number, &beat->memory, beat->holdings);
+    gf_releases_hear(&registrar->releases, number, beat, registrar->heard_ns[number]);
+    beat->node.is_drained = registrar->next.nodes[number].is_drained;
+    beat->node.id = registrar->next.nodes[number].id;
+    beat->node.is_given_up = registrar->next.nodes[number].is_given_up;
+    beat->node.is_leaving |= registrar->next.nodes[number].is_leaving;
+    if (!registrar->asks_to_stop[number])
+        registrar->asked_ns[number] = registrar->heard_ns[number];
+    registrar->asks_to_stop[number] = beat->asks_to_stop && registrar->next.copies_count > 0;
+    if (beat->deposed_version != 0 && beat->deposed_version >= registrar->next.loss_version &&
+        beat->deposed_version <= registrar->committed.version) {
+        struct gf_cluster_map *map = change(registrar);
+
+        map->loss_version = map->version;
+    }
+    registrar->waves[number] = beat->wave;
+    for (uint32_t i = 0; i < beat->agreements_count; i++)
+        agreement_take(registrar, number, &beat->agreements[i]);
+    if (nodes_differ(&registrar->next.nodes[number], &beat->node))
+        change(registrar)->nodes[number] = beat->node;
+    if (beat->handed != 0 && handed->move == beat->handed && handed->owner == number)
+        gf_cluster_map_hand_over(change(registrar), beat->handed_partition);
+}
+
+/* One node that misses the leader is given up. For several, it is cheaper to give up the leader. */
+static void strays_take(struct gf_registrar *registrar, const struct gf_beat *beat)
+{
+    const struct gf_peer_list *founders = &registrar->worker->server->identity->membership.list;
+
+    if (!beat->has_strays || !is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
+        return;
+    for (uint32_t seat = 0; seat < founders->count; seat++) {
+        if (strcmp(founders->seats[seat].text, beat->node.name) == 0)
+            gf_map_group_yield(registrar->worker, 1u << seat);
+    }
+}
+
+/* A lease that waits for its confirmation is not put off by a later beat. */
+static void lease_ask(struct gf_registrar *registrar, struct caller *caller,
+                      const struct gf_beat *beat)
+{
+    caller->shared_run = beat->shared_version;
+    if (caller->position != 0)
+        return;
+    caller->asked_ns = beat->asked_ns;
+    caller->version = registrar->next.version;
+    caller->position = gf_map_group_ask(registrar->worker);
+}
+
+/* Returns whether the node is cut off, and stays out. A new leader has to hear of the cuts
+ * first. */
+static bool cuts_take(struct gf_registrar *registrar, const struct gf_beat *beat)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t number = gf_cluster_map_find_any_life(map, beat->node.life);
+
+    if (number == GF_NO_NODE)
+        return false;
+    registrar->beat_ns[number] = registrar->worker->core->now_ns;
+    gf_cuts_tell(&registrar->cuts, map, number, &beat->missed, registrar->beat_ns[number]);
+    return map->nodes[number].cut_life != 0 &&
+           (map->nodes[number].life != 0 || gf_cuts_keep_out(&registrar->cuts, map, number) ||
+            !is_past(registrar, registrar->since_ns, 2 * GF_LEASE_TIMEOUTS));
+}
+
+void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    struct gf_beat beat;
+    const char *why;
+
+    if (count != 2 || !gf_beat_parse(&beat, words[1], worker->server->router.partitions_count)) {
+        gf_served_refuse(conn);
+    } else if (!registrar) {
+        gf_strays_note(worker, beat.node.life);
+        refuse(conn, gf_map_group_leader(worker), "");
+    } else if (beat.speaks < registrar->next.cluster_version) {
+        refuse(conn, gf_map_group_leader(worker), "its release is too old for the cluster");
+    } else if (beat.is_gone) {
+        uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);
+
+        if (number != GF_NO_NODE)
+            node_remove(registrar, number, "has stopped");
+        caller_tell(registrar, caller_find(registrar, conn, &beat));
+    } else if (cuts_take(registrar, &beat)) {
+        struct caller *caller = caller_find(registrar, conn, &beat);
+
+        caller->shared_run = beat.shared_version;
+        caller_tell(registrar, caller);
+        (void)push(conn, "out", 0);
+    } else if ((why = node_enter(registrar, &beat.node))) {
+        refuse(conn, gf_map_group_leader(worker), why);
+    } else {
+        beat_take(registrar, gf_cluster_map_find_life(&registrar->next, beat.node.life), &beat);
+        lease_ask(registrar, caller_find(registrar, conn, &beat), &beat);
+        strays_take(registrar, &beat);
+    }
+    if (registrar)
+        changes_log(registrar);
+}
+
+void gf_registrar_settled(struct gf_worker *worker, uint64_t position)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    struct caller *caller = NULL;
+
+    registrar->settled = position;
+    if (registrar->logged_position != 0 && registrar->logged_position <= position) {
+        struct state older = registrar->committed;
+
+        registrar->committed = registrar->logged;
+        registrar->logged = older;
+        registrar->logged_position = 0;
+        if (older.shared_version != registrar->committed.shared_version)
+            registrar->committed_ns = worker->core->now_ns;
+    }
+    while ((caller = caller_next(registrar, caller)))
+        caller_tell(registrar, caller);
+    changes_log(registrar);
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void callers_look(struct gf_registrar *registrar)
+{
+    for (struct caller *caller = caller_next(registrar, NULL), *next; caller; caller = next) {
+        uint16_t number = gf_cluster_map_find_life(&registrar->next, caller->life);
+
+        next = caller_next(registrar, caller);
+        if (gf_conn_is_open(caller->conn))
+            continue;
+        if (number != GF_NO_NODE)
+            registrar->has_hung_up[number] = true;
+        caller_destroy(caller);
+    }
+}
+
+static void absence_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_map_node *node = &registrar->next.nodes[number];
+    uint64_t limit_ns = registrar->worker->settings.cluster_replace_after * UINT64_C(1000000000);
+
+    if (node->life != 0 || node->id == 0 || node->is_given_up || limit_ns == 0 ||
+        registrar->worker->core->now_ns < registrar->heard_ns[number] + limit_ns)
+        return;
+    gf_log_line(GF_LOG_WARNING, "cluster: %s stays away, so its copies are replaced", node->name);
+    change(registrar)->nodes[number].is_given_up = true;
+}
+
+static void silence_excuse(struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t heard_ns = registrar->heard_ns[number], now_ns = registrar->worker->core->now_ns;
+    uint64_t from_ns = heard_ns > registrar->tick_ns ? heard_ns : registrar->tick_ns;
+
+    registrar->heard_ns[number] += now_ns > from_ns ? now_ns - from_ns : 0;
+}
+
+/* A node that died with the former leader has closed no connection to this one. */
+static void stranger_look(struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t life = registrar->next.nodes[number].life;
+
+    if (life == 0 || registrar->heard_ns[number] != registrar->since_ns)
+        return;
+    gf_reach_suspect(registrar->worker, life);
+    registrar->has_hung_up[number] |= gf_reach_is_refused(registrar->worker, life);
+}
+
+/* A node that is silent here too is no case of a cut. */
+static void silence_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_map_node *node = &registrar->next.nodes[number];
+
+    if (is_past(registrar, registrar->beat_ns[number], GF_LEASE_TIMEOUTS))
+        gf_cuts_excuse(&registrar->cuts, number, registrar->worker->core->now_ns);
+    if (node->life == 0 && node->cut_life != 0 &&
+        is_past(registrar, registrar->beat_ns[number], GF_SILENCE_TIMEOUTS)) {
+        change(registrar)->nodes[number].cut_life = 0;
+        gf_cluster_map_remove(&registrar->next, number);
+    }
+}
+
+/* The victim counts as hung up, so it is lost when its lease has run out. */
+static void cuts_look(struct gf_registrar *registrar)
+{
+    uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, CUT_TIMEOUTS);
+    uint64_t now_ns = registrar->worker->core->now_ns;
+    uint16_t number = gf_cuts_victim(&registrar->cuts, &registrar->next,
+                                     now_ns > limit_ns ? now_ns - limit_ns : 0);
+    struct gf_map_node *node = number != GF_NO_NODE ? &registrar->next.nodes[number] : NULL;
+
+    if (!node)
+        return;
+    if (node->life == registrar->next.leader_life) {
+        gf_map_group_yield(registrar->worker, UINT32_MAX);
+        return;
+    }
+    gf_log_line(GF_LOG_WARNING, "cluster: %s is cut off from some nodes, and gets no more lease",
+                node->name);
+    change(registrar)->nodes[number].cut_life = node->life;
+    registrar->has_hung_up[number] = true;
+}
+
+/* The permission waits until all nodes that were signaled together have asked. */
+static void departure_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    const struct gf_map_node *node = &map->nodes[number];
+
+    if (!registrar->asks_to_stop[number] || !gf_map_node_stays(node))
+        return;
+    if (!node->is_given_up && gf_majority_shrinks(map, registrar->asks_to_stop)) {
+        gf_log_line(GF_LOG_NOTICE,
+                    "cluster: %s stops together with others, so its copies move first", node->name);
+        change(registrar)->nodes[number].is_given_up = true;
+    } else if (is_past(registrar, registrar->asked_ns[number], 1) &&
+               gf_majority_can_spare(map, registrar->asks_to_stop, number)) {
+        change(registrar)->nodes[number].is_leaving = true;
+    }
+}
+
+bool gf_registrar_has_caller(const struct gf_conn *conn)
+{
+    const struct gf_registrar *registrar = conn->worker->nodes->registrar;
+    const struct caller *caller = NULL;
+
+    while (registrar && (caller = caller_next(registrar, caller)) && caller->conn != conn)
+        continue;
+    return caller != NULL;
+}
+
+void gf_registrar_tick(struct gf_worker *worker)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+
+    callers_look(registrar);
+    for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
+        if (gf_lines_excuse(worker, &registrar->next.nodes[number], registrar->beat_ns[number]))
+            silence_excuse(registrar, number);
+        stranger_look(registrar, number);
+        if (registrar->next.nodes[number].life != 0 &&
+            is_lost(registrar, number, GF_SILENCE_TIMEOUTS))
+            node_remove(registrar, number, "is lost");
+        absence_look(registrar, number);
+        silence_look(registrar, number);
+        departure_look(registrar, number);
+    }
+    registrar->tick_ns = worker->core->now_ns;
+    cuts_look(registrar);
+    if (gf_rooms_judge(&registrar->rooms, &registrar->next) ||
+        gf_releases_judge(&registrar->releases, &registrar->next, worker))
+        (void)change(registrar);
+    registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
+    changes_log(registrar);
+}
+
+/* ---- wishes ---------------------------------------------------------------------------------- */
+
+static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t number = GF_NO_NODE;
+    uint32_t takers_count = 0;
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (gf_map_node_exists(&map->nodes[i]) &&
+            gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
+            number = i;
+        else
+            takers_count += gf_map_node_takes(&map->nodes[i]);
+    }
+    if (number == GF_NO_NODE)
+        return GF_WISH_NO_NODE;
+    if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
+        enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
+
+        if (takers_count < map->copies_count)
+            return GF_WISH_FEW_NODES;
+        if (takers_count == 0)
+            return GF_WISH_LAST_NODE;
+        if (room != GF_ROOM_ENOUGH)
+            return room == GF_ROOM_LACKS_DISK ? GF_WISH_NO_DISK : GF_WISH_NO_ROOM;
+    }
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
+                wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
+    change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
+    return GF_WISH_WAITS;
+}
+
+static bool is_to_recover(const struct gf_cluster_map *map, const struct gf_wish *wish, uint32_t id)
+{
+    uint64_t only;
+
+    return gf_majority_is_lost(map, id) &&
+           (!gf_bytes_parse_u64(wish->subject, &only) || only == id);
+}
+
+/* A node that has just gone may be restarting, and one that runs may not have found this leader, or
+ * may still read its logs. */
+static bool is_early_to_recover(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    uint16_t latest;
+
+    for (uint32_t id = 0; id < registrar->next.partitions_count; id++) {
+        if (is_to_recover(&registrar->next, wish, id) &&
+            !gf_holdings_find_latest(registrar->rooms.holdings, &registrar->next, id, &latest))
+            return true;
+    }
+    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
+        const struct gf_map_node *node = &registrar->next.nodes[i];
+
+        if (node->id != 0 && node->life == 0 && !is_unheard(registrar, i, RECOVER_TIMEOUTS))
+            return true;
+    }
+    return !is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS);
+}
+
+static enum gf_wish_result recover(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t self = gf_cluster_map_find_life(map, map->leader_life);
+    enum gf_wish_result result = GF_WISH_NOT_LOST;
+
+    for (uint32_t id = 0; id < map->partitions_count && self != GF_NO_NODE; id++) {
+        bool has_survivor = gf_majority_survivor(map, id) != GF_NO_NODE;
+        uint16_t latest;
+
+        if (!is_to_recover(map, wish, id) ||
+            !gf_holdings_find_latest(registrar->rooms.holdings, map, id, &latest))
+            continue;
+        gf_majority_recover(change(registrar), id, latest != GF_NO_NODE ? latest : self);
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u is recovered on %s: %s, and writes over several "
+                    "partitions may be torn",
+                    id, map->nodes[map->partitions[id].owner].name,
+                    has_survivor ? "its last writes may be lost" : "no whole copy of it is left");
+        result = GF_WISH_WAITS;
+    }
+    return result;
+}
+
+static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
+    struct gf_buf list = {0};
+
+    if (gf_shared_is_overtaken(gf_buf_bytes(&registrar->next_shared), &command,
+                               wish->known_version))
+        return GF_WISH_OVERTAKEN;
+    gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
+    gf_shared_put(&list, &command);
+    if (list.size > GF_SHARED_SIZE_MAX) {
+        gf_buf_deinit(&list);
+        return GF_WISH_TOO_LARGE;
+    }
+    gf_buf_deinit(&registrar->next_shared);
+    registrar->next_shared = list;
+    return GF_WISH_WAITS;
+}
+
+/* A node may serve by an earlier lease, such as a former leader's, before it calls here. */
+static bool serves_unconnected(const struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t life = registrar->next.nodes[number].life;
+    const struct caller *caller = NULL;
+
+    while ((caller = caller_next(registrar, caller))) {
+        if (caller->life == life && gf_conn_is_open(caller->conn))
+            return false;
+    }
+    return life != 0 && !is_unheard(registrar, number, GF_LEASE_TIMEOUTS);
+}
+
+static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct caller *caller = NULL;
+
+    if (registrar->committed.version < wish->version)
+        return false;
+    while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
+        if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
+            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    for (uint16_t i = 0; wish->kind == GF_WISH_SHARE && i < registrar->next.nodes_count; i++) {
+        if (serves_unconnected(registrar, i))
+            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    return true;
+}
+
+enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    enum gf_wish_result result;
+
+    if (!registrar)
+        return GF_WISH_WAITS;
+    if (wish->term == registrar->term)
+        return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
+        return GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_RECOVER)
+        result = recover(registrar, wish);
+    else
+        result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
+    wish->term = registrar->term;
+    wish->version = registrar->next.version;
+    changes_log(registrar);
+    return result;
+}
+
+/* ---- start and end --------------------------------------------------------------------------- */
+
+/* All logs begin with the founders as their members. */
+static void copies_found(struct gf_registrar *registrar, const struct gf_membership *membership)
+{
+    struct gf_map_node founders[GF_SEATS_MAX];
+
+    for (uint32_t seat = 0; seat < membership->list.count; seat++) {
+        founders[seat] = (struct gf_map_node){.id = membership->charter.founders[seat], .cores = 1};
+        snprintf(founders[seat].name, sizeof(founders[seat].name), "%s",
+                 membership->list.seats[seat].text);
+    }
+    gf_cluster_map_found(change(registrar), membership->copies, founders,
+                         (uint8_t)membership->list.count);
+}
+
+bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
+                        uint64_t term)
+{
+    struct gf_registrar *registrar = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*registrar));
+    uint32_t partitions_count = worker->server->router.partitions_count;
+
+    worker->nodes->registrar = registrar;
+    registrar->worker = worker;
+    registrar->term = term;
+    registrar->since_ns = gf_core_clock_ns(worker->core);
+    gf_list_init(&registrar->callers);
+    gf_cluster_map_init(&registrar->next, partitions_count);
+    if ((map.size > 0 && !gf_cluster_map_parse(&registrar->next, map, partitions_count)) ||
+        !gf_shared_is_valid(shared))
+        return false;
+    gf_buf_add(&registrar->next_shared, shared);
+    state_take(&registrar->committed, registrar);
+    registrar->wave = term << 32;
+    /* Nodes may have versions that a recovery of the map has lost. */
+    if (gf_recoveries_of(registrar->next.version) < gf_recoveries_of(term))
+        registrar->next.loss_version = registrar->next.version = gf_recoveries_of(term)
+                                                                 << GF_RECOVERY_SHIFT;
+    if (map.size == 0 && worker->nodes->copies)
+        copies_found(registrar, &worker->server->identity->membership);
+    for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
+        registrar->heard_ns[number] = registrar->since_ns;
+        registrar->beat_ns[number] = registrar->since_ns;
+        registrar->has_hung_up[number] =
+            gf_peers_has_hung_up(worker, registrar->next.nodes[number].name);
+    }
+    change(registrar)->leader_life = worker->server->identity->life;
+    changes_log(registrar);
+    return true;
+}
+
+void gf_registrar_stop(struct gf_worker *worker)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+
+    worker->nodes->registrar = NULL;
+    while (!gf_list_empty(&registrar->callers))
+        caller_destroy(caller_next(registrar, NULL));
+    gf_cluster_map_deinit(&registrar->next);
+    gf_cuts_deinit(&registrar->cuts);
+    gf_releases_deinit(&registrar->releases);
+    gf_rooms_deinit(&registrar->rooms);
+    gf_buf_deinit(&registrar->next_shared);
+    gf_buf_deinit(&registrar->logged.map);
+    gf_buf_deinit(&registrar->logged.shared);
+    gf_buf_deinit(&registrar->committed.map);
+    gf_buf_deinit(&registrar->committed.shared);
+    gf_free(GF_MEMORY_OTHER, registrar);
+}

@@ -1,0 +1,38 @@
+/* What this room keeps on one core. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/list.h"
+#include "shards/cluster/one_leader/health.h"
+#include "shards/cluster/ownership/strays.h"
+
+struct gf_worker;
+
+struct gf_nodes {
+    /* The directory has been renewed; perhaps with another map. */
+    void (*renewed)(struct gf_worker *worker, bool has_new_map);
+    struct gf_move_out *move_out;   /* owned */
+    struct gf_move_sink *move_sink; /* of move_out */
+    struct gf_weighing *weighing;   /* owned */
+    struct gf_list arrivals;        /* of move_in.c; owned */
+    struct gf_copies *copies;       /* NULL without logs; owned */
+    struct gf_lanes *lanes;         /* once all those logs are open; owned */
+    struct gf_list inherited;       /* of inheritance.c; owned */
+    struct gf_list suspects;        /* of reach.c, on core 0; owned */
+    struct gf_disk_watch disk;
+    uint32_t busy_count; /* fanouts and tasks that are under way from here */
+    bool has_refused;    /* a move to this core, since the last round */
+    bool has_left;
+    struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a founder */
+
+    /* On core 0; owned. NULL on other cores, and where the node has no such part. */
+    struct gf_joining *joining;
+    struct gf_heartbeat *heartbeat;
+    struct gf_lines *lines;
+    struct gf_adoption *adoption;
+    struct gf_ownership *ownership;
+    struct gf_map_group *group;     /* of a founder */
+    struct gf_registrar *registrar; /* while that leads */
+};

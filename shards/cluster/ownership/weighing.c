@@ -1,0 +1,203 @@
+/* The passes over a core's keys. See weighing.h. */
+#include "shards/cluster/ownership/weighing.h"
+
+#include "core/alloc.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/type.h"
+#include "shards/base/placement/directory.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/server.h"
+#include "shards/storage/log/serving.h"
+#include "shards/worker.h"
+
+#define SIZE_MIN (1u << 20) /* less is not told, and is no change */
+#define CHANGE_PART 64u     /* of the core's data: the same for a change */
+#define STEP_KEYS 1024      /* about 0.1 ms */
+#define STEP_NS 4000000u
+#define SCAN_KEYS 16        /* the cost of a scan that finds none */
+#define ELEMENTS_PER_KEY 8u /* cost as much to look at */
+#define REST_PASSES 64u     /* without a change: the rest between two passes ... */
+#define REST_TIMEOUTS 20u   /* ... and so much more */
+
+struct weight {
+    uint64_t size;
+    uint64_t key_size; /* of the largest */
+};
+
+struct gf_weighing {
+    struct gf_worker *worker;
+    /* Of the pass under way, or the last one: */
+    bool is_passing;
+    uint64_t begun_ns;
+    uint64_t begun_size; /* of the core's data */
+    uint64_t version;    /* of the map */
+    uint32_t index;      /* in gf_worker.owned */
+    uint32_t db;
+    uint64_t cursor;
+    struct weight sum; /* of that partition, so far */
+    bool has_gaps;     /* a command has held one of its keys */
+    int64_t budget;    /* keys, in this step */
+
+    uint64_t weighed_size; /* begun_size of the last pass that has ended */
+    uint64_t rest_end_ns;
+    struct gf_timer timer;
+    struct weight weights[]; /* by partition */
+};
+
+static uint64_t data_size(const struct gf_worker *worker)
+{
+    int64_t size =
+        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+
+    return size > 0 ? (uint64_t)size : 0;
+}
+
+/* A command may have paused in the middle of a value that it holds. */
+static bool key_weigh(void *context, struct gf_object *object)
+{
+    struct gf_weighing *weighing = context;
+    const struct gf_worker *worker = weighing->worker;
+    const struct gf_type *type =
+        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
+    uint64_t size = gf_object_memory(object);
+
+    if (!(object->flags & GF_OBJECT_POINTER)) {
+        weighing->budget--;
+    } else if (gf_locks_has_holder(&worker->locks, gf_keyspace_hash(worker->server->hash_seed,
+                                                                    gf_object_key(object)))) {
+        weighing->has_gaps = true;
+    } else {
+        uint64_t samples = gf_type_samples(type, gf_object_pointer(object));
+
+        size = gf_type_memory(type, object, samples, NULL);
+        weighing->budget -=
+            1 + (int64_t)((samples ? samples : gf_type_steps(type, object)) / ELEMENTS_PER_KEY);
+    }
+    weighing->sum.size += size;
+    if (size > weighing->sum.key_size)
+        weighing->sum.key_size = size;
+    return weighing->budget > 0;
+}
+
+/* NULL: its keys are in use. */
+static struct gf_partition *partition_of(const struct gf_worker *worker, uint16_t id)
+{
+    if (!gf_locks_let_tidy(&worker->locks, id))
+        return NULL;
+    return gf_serving_has(worker->durable.serving, id) ? worker->partitions[id]
+                                                       : gf_serving_followed(worker, id);
+}
+
+static void partition_end(struct gf_weighing *weighing, uint16_t id)
+{
+    if (!weighing->has_gaps || weighing->sum.size > weighing->weights[id].size)
+        weighing->weights[id] = weighing->sum;
+    weighing->sum = (struct weight){0};
+    weighing->has_gaps = false;
+    weighing->db = 0;
+    weighing->index++;
+}
+
+static void step(struct gf_timer *timer)
+{
+    struct gf_weighing *weighing = gf_container(timer, struct gf_weighing, timer);
+    struct gf_worker *worker = weighing->worker;
+    uint64_t now_ns = worker->core->now_ns;
+
+    for (weighing->budget = STEP_KEYS; weighing->index < worker->owned_count;) {
+        uint16_t id = worker->owned[weighing->index];
+        struct gf_partition *partition = partition_of(worker, id);
+
+        if (!partition || weighing->budget <= 0) {
+            gf_timer_start(worker->core, timer, STEP_NS);
+            return;
+        }
+        if (partition->databases[weighing->db]) {
+            weighing->cursor =
+                gf_keyspace_scan_while(partition->databases[weighing->db], weighing->cursor,
+                                       STEP_KEYS, 0, key_weigh, weighing);
+            weighing->budget -= SCAN_KEYS;
+        } else {
+            weighing->cursor = 0;
+        }
+        if (weighing->cursor == 0 && ++weighing->db == partition->databases_count)
+            partition_end(weighing, id);
+    }
+    weighing->is_passing = false;
+    weighing->weighed_size = weighing->begun_size;
+    weighing->rest_end_ns = now_ns + REST_PASSES * (now_ns - weighing->begun_ns) +
+                            gf_directory_timeouts_ns(worker, REST_TIMEOUTS);
+}
+
+static bool is_far_above(uint64_t size, uint64_t other)
+{
+    return size > other + other / CHANGE_PART + SIZE_MIN;
+}
+
+static void pass_consider(struct gf_weighing *weighing, uint64_t size)
+{
+    struct gf_worker *worker = weighing->worker;
+
+    if (weighing->is_passing || size < SIZE_MIN ||
+        (worker->durable.serving && !worker->durable.open))
+        return;
+    if (!is_far_above(size, weighing->weighed_size) &&
+        !is_far_above(weighing->weighed_size, size) &&
+        weighing->version == worker->directory->map.version &&
+        worker->core->now_ns < weighing->rest_end_ns)
+        return;
+    weighing->is_passing = true;
+    weighing->begun_ns = worker->core->now_ns;
+    weighing->begun_size = size;
+    weighing->version = worker->directory->map.version;
+    weighing->index = 0;
+    gf_timer_start(worker->core, &weighing->timer, 0);
+}
+
+/* A new copy may get its largest key as one entry of the log, which is in memory beside the value.
+ * The target of a cache's move evicts while the keys come, unless its policy forbids that. */
+static uint64_t need_of(const struct gf_worker *worker, struct weight weight)
+{
+    if (worker->durable.serving)
+        return weight.size + weight.key_size;
+    return worker->settings.maxmemory_policy == GF_NOEVICTION ? weight.size : weight.key_size;
+}
+
+uint64_t gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
+{
+    struct gf_weighing *weighing = worker->nodes->weighing;
+    uint64_t size = data_size(worker);
+
+    pass_consider(weighing, size);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct weight weight = weighing->weights[worker->owned[i]];
+        struct gf_holding *holding = &holdings[worker->owned[i]];
+
+        /* Samples may take one huge element for the rule, and the keys may have gone. */
+        weight.size = weight.size < size ? weight.size : size;
+        weight.key_size = weight.key_size < size ? weight.key_size : size;
+        holding->size = weight.size >= SIZE_MIN ? weight.size : 0;
+        holding->need_size = holding->size != 0 ? need_of(worker, weight) : 0;
+    }
+    return is_far_above(size, weighing->weighed_size) ? size - weighing->weighed_size : 0;
+}
+
+void gf_weighing_start(struct gf_worker *worker)
+{
+    size_t weights_size = worker->server->router.partitions_count * sizeof(struct weight);
+    struct gf_weighing *weighing = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*weighing) + weights_size);
+
+    weighing->worker = worker;
+    weighing->timer.fired = step;
+    worker->nodes->weighing = weighing;
+}
+
+void gf_weighing_leave(struct gf_worker *worker)
+{
+    gf_timer_stop(worker->core, &worker->nodes->weighing->timer);
+}
+
+void gf_weighing_stop(struct gf_worker *worker)
+{
+    gf_free(GF_MEMORY_OTHER, worker->nodes->weighing);
+}

@@ -1,0 +1,22 @@
+/* Finds out how large the partitions of one core are, served or not.
+ *
+ * Memory is booked by core, and commands shall not pay for more. So a *pass* walks over all keys,
+ * in a few per cent of the core's time. One begins when the core's data or the map has changed, and
+ * otherwise seldom. A core with little data makes none.
+ */
+#pragma once
+
+#include "shards/cluster/ownership/holdings.h"
+
+struct gf_worker;
+
+void gf_weighing_start(struct gf_worker *worker);
+void gf_weighing_leave(struct gf_worker *worker);
+void gf_weighing_stop(struct gf_worker *worker);
+
+/* gf_weighing_look - the directory has been renewed.
+ *
+ * holdings   by partition; it sets the sizes of this core's
+ * Returns    the bytes that have come since the last whole pass began; any partition may have them
+ */
+uint64_t gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings);

@@ -1,0 +1,113 @@
+/* Changes the charter. See forming.h. */
+#include "shards/cluster/peers/forming.h"
+
+#include <inttypes.h>
+
+#include "shards/cluster/peers/links.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static bool store(struct gf_peers *peers, const struct gf_membership *membership)
+{
+    const char *dir = peers->worker->settings.dir;
+    int error = gf_membership_write(membership, peers->core->driver, dir);
+
+    if (error != GF_OK)
+        gf_incident_log(peers->worker, GF_INCIDENT_PEER, "cluster: cannot write %s/cluster: %s",
+                        dir, gf_error_text(error));
+    return error == GF_OK;
+}
+
+static bool restart_as(struct gf_peers *peers, const struct gf_membership *membership,
+                       enum gf_log_level level, const char *event)
+{
+    if (!store(peers, membership))
+        return false;
+    gf_log_line(level, "cluster: %s cluster %" PRIu64, event, membership->charter.cluster);
+    gf_shutdown_restart(peers->worker->server);
+    return true;
+}
+
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
+                      uint8_t version)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    gf_membership_found(&next, peers->core->driver);
+    next.version = version;
+    next.charter.has_grown = next.charter.alone;
+    if (!next.charter.alone) /* the others lack its log, so they join as learners */
+        memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
+    return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
+}
+
+bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member)
+{
+    struct gf_membership next = *member;
+
+    next.charter.id = peers->charter->id;
+    next.charter.seat = peers->charter->seat;
+    if (peers->identity->membership.list.count == 0)
+        next.charter.seat = gf_peer_list_find_proven_self(&next.list, &peers->worker->settings,
+                                                          peers->core->driver);
+    if (next.charter.seat != peers->charter->seat)
+        gf_membership_renew_id(&next, peers->core->driver);
+    next.charter.alone = false;
+    next.is_stale = false;
+    return restart_as(peers, &next, GF_LOG_NOTICE, "this node joins");
+}
+
+bool gf_forming_rejoin(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    gf_membership_renew_id(&next, peers->core->driver);
+    next.is_stale = true;
+    return restart_as(peers, &next, GF_LOG_WARNING,
+                      "this directory is an old copy; the node gets a new id and all data from");
+}
+
+bool gf_forming_secede(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    gf_membership_found(&next, peers->core->driver);
+    next.charter.alone = true;
+    next.charter.has_grown = false;
+    next.recoveries++;
+    return restart_as(peers, &next, GF_LOG_WARNING, "this node goes on alone, as the new");
+}
+
+bool gf_forming_spread(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    memcpy(next.charter.founders, peers->identity->spread_founders, sizeof(next.charter.founders));
+    next.charter.alone = next.charter.has_grown = false;
+    next.is_spread = next.is_converted = true;
+    next.copies = (uint8_t)next.list.count;
+    return restart_as(peers, &next, GF_LOG_NOTICE, "this node restarts as a founder of the spread");
+}
+
+bool gf_forming_end_alone(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    next.charter.alone = false;
+    return !peers->charter->alone || store(peers, &next);
+}
+
+bool gf_forming_raise(struct gf_peers *peers, uint8_t version)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    next.version = version;
+    if (peers->links && peers->links->takes_lanes) /* gf_forming_end_alone has come before */
+        next.charter.alone = false;
+    if (!store(peers, &next))
+        return false;
+    atomic_store(&peers->worker->server->identity->version, version);
+    gf_log_line(GF_LOG_NOTICE, "cluster: its version is now %u; older releases are refused",
+                version);
+    return true;
+}

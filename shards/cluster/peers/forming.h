@@ -1,0 +1,26 @@
+/* The changes of the charter while the server runs, on core 0.
+ *
+ * Each returns whether the disk has the change. All but the last two then restart the server.
+ */
+#pragma once
+
+#include "shards/cluster/peers/state.h"
+
+/* gf_forming_found - all other nodes are empty, and speak `version`. */
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
+                      uint8_t version);
+
+/* gf_forming_join - a blank node has met a member, or see gf_card_is_to_follow. A founder that has
+ * lost its directory, and knew no list of peers, takes its seat. */
+bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member);
+
+/* See gf_peers_rejoin, gf_peers_secede and gf_peers_spread. */
+bool gf_forming_rejoin(struct gf_peers *peers);
+bool gf_forming_secede(struct gf_peers *peers);
+bool gf_forming_spread(struct gf_peers *peers);
+
+/* gf_forming_end_alone - the logs say who the members are, and no later start may overrule them. */
+bool gf_forming_end_alone(struct gf_peers *peers);
+
+/* gf_forming_raise - see version.h. */
+bool gf_forming_raise(struct gf_peers *peers, uint8_t version);

@@ -1,0 +1,64 @@
+/* The handshake of a relay (transport/README.md), between any two nodes of a spread cluster.
+ *
+ * It begins like that of frame.h. Then the caller sends RELAY_CALL with a proof and its greeting.
+ * The RELAY_ANSWER has a proof, whether the call is accepted, and the answerer's membership. From
+ * that a blank node learns which cluster to join.
+ */
+#pragma once
+
+#include "shards/cluster/peers/frame.h"
+
+struct gf_peers;
+struct gf_relay_call;
+struct gf_visit;
+struct gf_wire;
+
+/* One end of a lane (ownership/lanes.h), which has the same handshake. */
+struct gf_lane_end {
+    uint64_t id;
+    uint16_t core;
+    uint16_t cores;
+};
+
+struct gf_greeting {
+    uint64_t cluster;
+    uint64_t from_life;
+    uint64_t to_life;        /* 0: whichever node has that address */
+    uint16_t core;           /* of the answerer, modulo its cores */
+    struct gf_lane_end lane; /* of the caller; zeroed for a relay */
+    bool is_line;            /* for the beacon (ownership/lines.h); since cluster version 3 */
+};
+
+/* Borrowed for the callback, except that the owner takes the wire. */
+struct gf_relay_call_result {
+    struct gf_wire *wire;                   /* NULL: it has failed ... */
+    const char *why;                        /* ... for this reason */
+    const struct gf_membership *membership; /* of the answerer, if it has proved the secret */
+    bool is_refused; /* nobody listens at that address, or another node does */
+};
+
+struct gf_relay_call_options {
+    const char *ip;
+    uint16_t port;
+    uint64_t to_life;
+    bool is_lane;
+    bool is_line;
+    uint16_t core; /* of a lane's other end */
+    void (*done)(void *owner, const struct gf_relay_call_result *result);
+    void *owner;
+};
+
+/* gf_relay_call_start - `done` runs once, never inside this call. The call is gone then. */
+struct gf_relay_call *gf_relay_call_start(struct gf_peers *peers,
+                                          const struct gf_relay_call_options *options);
+
+/* gf_relay_call_cancel - `done` will not run. Accepts NULL. */
+void gf_relay_call_cancel(struct gf_relay_call *call);
+
+/* gf_greeting_parse - a RELAY_CALL. Returns GF_OK; GF_EACCES if the proof is wrong; or
+ * GF_EINVAL. */
+int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame,
+                      const struct gf_proof_key *key, const struct gf_nonces *nonces);
+
+/* gf_greeting_answer - takes the socket. An accepted wire goes to gf_peers.accept_relay. */
+void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit);

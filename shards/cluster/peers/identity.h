@@ -1,0 +1,63 @@
+/* Who this node is: worked out from the options and the data directory, before the cores start.
+ *
+ * A new node goes by its options. A member goes by its disk, and options that differ are a warning.
+ * The one thing that they can change is the address of a seat.
+ *
+ * All functions block. On failure they return an error and ret_why, of at least 512 bytes.
+ */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "shards/cluster/peers/membership.h"
+#include "shards/cluster/peers/proof.h"
+
+struct gf_server;
+
+struct gf_identity {
+    struct gf_membership membership; /* as at the start */
+    _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
+    struct gf_proof_key key;
+    struct gf_proof_key second_key;
+    struct ssl_ctx_st *tls; /* owned (core/tls_psk.h); NULL: this node does not encrypt */
+    struct gf_peer_name self;
+    struct gf_peer_name join; /* port 0: the option is not given */
+    uint64_t life;            /* in a spread cluster: random for each start of a server */
+    _Atomic bool votes;       /* for a leader; core 0 writes it */
+    bool is_drained;          /* in a spread cluster: the directory has the file `drained` */
+    /* The keeper sets these once, in a cluster that is to spread (one_leader/conversion.h): */
+    uint64_t spread_founders[GF_SEATS_MAX];
+    _Atomic bool is_prepared;
+    bool has_secret;
+    bool has_second_secret;
+    bool is_tls_optional;
+    bool is_stored; /* the disk has exactly this membership */
+};
+
+/* gf_identity_choose - before the directory is opened. Sets server->identity, unless this is a
+ * single node, and makes server->settings and cores_count agree with it. */
+int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                       size_t why_size);
+
+void gf_identity_destroy(struct gf_identity *identity);
+
+/* gf_identity_must_grow - the open directory has a single node's data, and is to be a cluster's. */
+bool gf_identity_must_grow(const struct gf_server *server);
+
+/* gf_identity_store - the directory is open, and its logs are flat if it must grow. Makes its files
+ * and server->datadir agree with the identity, and sets server->charter. */
+int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                      size_t why_size);
+
+/* gf_identity_is_spread - this is a node of a spread cluster; server->charter stays zeroed.
+ * gf_identity_has_copies - and a member of one whose partitions have logs. */
+bool gf_identity_is_spread(const struct gf_server *server);
+bool gf_identity_has_copies(const struct gf_server *server);
+
+/* gf_identity_open_spread - in place of gf_datadir_open and gf_identity_store. */
+int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                            size_t why_size);
+
+/* gf_identity_keep_drained - on core 0. With that file a drain lasts through restarts, although the
+ * map forgets a node that has stopped. After a failure the next call tries again. */
+void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained);

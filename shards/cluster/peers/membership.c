@@ -1,0 +1,198 @@
+/* Reads and writes the file `cluster`. See membership.h. */
+#include "shards/cluster/peers/membership.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "shards/base/settings/settings.h"
+#include "shards/storage/log/datadir.h"
+
+struct lines {
+    struct gf_bytes rest;
+    bool failed;
+};
+
+/* The value of the next line, which must have this name. */
+static struct gf_bytes take_line(struct lines *lines, const char *name)
+{
+    struct gf_bytes rest = lines->rest;
+    const char *end = rest.size > 0 ? memchr(rest.data, '\n', rest.size) : NULL;
+    size_t size = end ? (size_t)(end - rest.data) : 0;
+    size_t skip = strlen(name) + 1;
+
+    if (size <= skip || memcmp(rest.data, name, skip - 1) != 0 || rest.data[skip - 1] != ' ') {
+        lines->failed = true;
+        return GF_BYTES("");
+    }
+    lines->rest = (struct gf_bytes){.data = rest.data + size + 1, .size = rest.size - size - 1};
+    return (struct gf_bytes){.data = rest.data + skip, .size = size - skip};
+}
+
+static uint64_t take_number(struct lines *lines, const char *name, uint64_t min, uint64_t max)
+{
+    uint64_t value = 0;
+
+    if (!gf_bytes_parse_u64(take_line(lines, name), &value) || value < min || value > max)
+        lines->failed = true;
+    return value;
+}
+
+/* 0 if the next line has another name. */
+static uint64_t take_optional(struct lines *lines, const char *name)
+{
+    struct lines ahead = {.rest = lines->rest};
+    uint64_t value = take_number(&ahead, name, 0, UINT64_MAX);
+
+    if (ahead.failed)
+        return 0;
+    lines->rest = ahead.rest;
+    return value;
+}
+
+static uint64_t take_option(struct lines *lines, const char *name)
+{
+    const struct gf_option *row = gf_settings_find(gf_bytes_of(name));
+
+    return take_number(lines, name, (uint64_t)row->min, (uint64_t)row->max);
+}
+
+static bool charter_is_valid(const struct gf_charter *charter, bool is_spread)
+{
+    bool has_founder = false;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (charter->founders[seat] == 0)
+            continue;
+        if (seat >= charter->seats_count || gf_seat_of(charter->founders[seat]) != seat)
+            return false;
+        has_founder = true;
+    }
+    return (charter->seat < charter->seats_count || (is_spread && charter->seat == GF_NO_SEAT)) &&
+           has_founder == (charter->cluster != 0);
+}
+
+bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
+{
+    struct gf_charter *charter = &membership->charter;
+    struct lines lines = {.rest = text};
+    uint64_t copies;
+
+    membership->version = (uint8_t)take_number(&lines, "gofish-cluster", 1, UINT8_MAX);
+    charter->id = take_number(&lines, "id", 1, UINT64_MAX);
+    charter->cluster = take_number(&lines, "cluster", 0, UINT64_MAX);
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        charter->founders[seat] = take_number(&lines, "founder", 0, UINT64_MAX);
+    membership->hash_seed = take_number(&lines, "hash-seed", 0, UINT64_MAX);
+    membership->partitions = take_option(&lines, "partitions");
+    membership->databases = take_option(&lines, "databases");
+    charter->alone = take_number(&lines, "alone", 0, 1);
+    membership->is_stale = take_number(&lines, "stale", 0, 1);
+    if (gf_peer_list_parse(&membership->list, take_line(&lines, "peers"), 0))
+        return false;
+    charter->has_grown = take_optional(&lines, "grown");
+    membership->recoveries = take_optional(&lines, "recoveries");
+    membership->is_spread = take_optional(&lines, "spread");
+    copies = take_optional(&lines, "copies");
+    membership->copies = (uint8_t)copies;
+    lines.failed |= copies != 0 && (!membership->is_spread || (copies != 3 && copies != 5));
+    membership->is_converted = take_optional(&lines, "converted");
+    lines.failed |= membership->is_converted && copies == 0;
+    charter->seats_count = membership->list.count;
+    charter->seat = gf_seat_of(charter->id);
+    return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
+           __builtin_popcountll(membership->partitions) == 1;
+}
+
+static size_t put_number(char *text, size_t size, const char *name, uint64_t value)
+{
+    return size + (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "%s %" PRIu64 "\n",
+                                   name, value);
+}
+
+struct gf_bytes gf_membership_format(const struct gf_membership *membership,
+                                     char text[GF_MEMBERSHIP_TEXT_MAX])
+{
+    const struct gf_charter *charter = &membership->charter;
+    char list[GF_PEER_LIST_TEXT_MAX];
+    size_t size = put_number(text, 0, "gofish-cluster", membership->version);
+
+    size = put_number(text, size, "id", charter->id);
+    size = put_number(text, size, "cluster", charter->cluster);
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        size = put_number(text, size, "founder", charter->founders[seat]);
+    size = put_number(text, size, "hash-seed", membership->hash_seed);
+    size = put_number(text, size, "partitions", membership->partitions);
+    size = put_number(text, size, "databases", membership->databases);
+    size = put_number(text, size, "alone", charter->alone);
+    size = put_number(text, size, "stale", membership->is_stale);
+    gf_peer_list_format(&membership->list, list);
+    size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n", list);
+    if (charter->has_grown)
+        size = put_number(text, size, "grown", 1);
+    if (membership->recoveries > 0)
+        size = put_number(text, size, "recoveries", membership->recoveries);
+    if (membership->is_spread)
+        size = put_number(text, size, "spread", 1);
+    if (membership->copies != 0)
+        size = put_number(text, size, "copies", membership->copies);
+    if (membership->is_converted)
+        size = put_number(text, size, "converted", 1);
+    GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
+    return (struct gf_bytes){.data = text, .size = size};
+}
+
+static const char *path_in(const char *dir, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/cluster", dir);
+    return path;
+}
+
+int gf_membership_read(struct gf_membership *membership, struct gf_driver *driver, const char *dir)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    char *text;
+    size_t size;
+    int error = driver->ops->file_read(driver, path_in(dir, path), &text, &size);
+
+    if (error != GF_OK)
+        return error;
+    if (!gf_membership_parse(membership, (struct gf_bytes){.data = text, .size = size}))
+        error = GF_ECORRUPT;
+    gf_free(GF_MEMORY_OTHER, text);
+    return error;
+}
+
+int gf_membership_write(const struct gf_membership *membership, struct gf_driver *driver,
+                        const char *dir)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    char text[GF_MEMBERSHIP_TEXT_MAX];
+
+    return driver->ops->file_replace(driver, path_in(dir, path),
+                                     gf_membership_format(membership, text));
+}
+
+static uint64_t random_number(struct gf_driver *driver)
+{
+    uint64_t number;
+
+    driver->ops->random(driver, &number, sizeof(number));
+    return number;
+}
+
+void gf_membership_renew_id(struct gf_membership *membership, struct gf_driver *driver)
+{
+    membership->charter.id = gf_seat_make_id(membership->charter.seat, random_number(driver));
+    membership->charter.alone = false;
+}
+
+void gf_membership_found(struct gf_membership *membership, struct gf_driver *driver)
+{
+    struct gf_charter *charter = &membership->charter;
+
+    charter->cluster = random_number(driver) | 1;
+    memset(charter->founders, 0, sizeof(charter->founders));
+    charter->founders[charter->seat] = charter->id;
+}

@@ -1,0 +1,74 @@
+/* What the files of this room share on one core. */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "core/core.h"
+#include "core/ration.h"
+#include "shards/cluster/peers/identity.h"
+
+struct gf_greeting;
+struct gf_replicas;
+struct gf_wire;
+
+#define GF_PEER_WHY_MAX 512
+
+/* What every core knows of a seat. Core 0 hands out copies. */
+struct gf_contact {
+    char ip[GF_ADDRESS_TEXT_MAX]; /* empty: not known */
+    uint64_t token;               /* of its link; 0: there must be no lanes */
+    uint64_t id;
+    uint16_t cores;
+    bool is_called; /* this node opens the lanes, and that one is ready for them */
+};
+
+struct gf_peers {
+    struct gf_worker *worker;
+    struct gf_core *core;
+    const struct gf_identity *identity;
+    const struct gf_charter *charter;
+    struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */
+    /* Takes the wire of a relay from the node with that life. NULL: relays are refused. */
+    void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
+    void (*accept_lane)(struct gf_worker *worker, struct gf_wire *wire,
+                        const struct gf_greeting *greeting);
+    void (*accept_line)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
+    struct gf_beacon *beacon; /* with a line for each seat; NULL if spread, or simulated */
+    uint64_t election_ns;
+    uint64_t patience_ns; /* for a handshake, and with a silent link */
+    uint64_t tick_ns;
+    uint64_t raise_ns; /* no version is stored before */
+    struct gf_timer tick;
+    bool has_logs; /* gf_peers_open_lanes was called */
+    bool has_left;
+    uint32_t busy_count; /* wires, calls, guests and fanouts that exist */
+    struct gf_contact contacts[GF_SEATS_MAX];
+
+    struct gf_calls {
+        struct gf_list queued;
+        struct gf_list active;
+        uint32_t active_count;
+        uint64_t moves_until_ns; /* see gf_call_is_moving_up */
+    } calls[GF_SEATS_MAX];
+    struct gf_list guests; /* of door.c, oldest first */
+    uint32_t guests_count;
+    struct gf_ration handshakes; /* steps of TLS; one at most for each call and each guest */
+    struct gf_list carriers[GF_SEATS_MAX];
+    struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
+    _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
+    _Atomic uint64_t founding_ns; /* on core 0 of a blank founder with logs: it waits until then */
+};
+
+/* gf_peers_membership - with the version that the disk has now. */
+static inline struct gf_membership gf_peers_membership(const struct gf_peers *peers)
+{
+    struct gf_membership membership = peers->identity->membership;
+
+    membership.version = atomic_load(&peers->identity->version);
+    return membership;
+}
+
+static inline const struct gf_peer_name *gf_peers_name(const struct gf_peers *peers, uint32_t seat)
+{
+    return &peers->identity->membership.list.seats[seat];
+}

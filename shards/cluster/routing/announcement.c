@@ -1,0 +1,120 @@
+/* Asks whether this node is known, and answers that question. See announcement.h. */
+#include "shards/cluster/routing/announcement.h"
+
+#include "core/alloc.h"
+#include "modules/trait.h"
+#include "shards/base/placement/directory.h"
+#include "shards/cluster/routing/events.h"
+#include "shards/cluster/routing/job.h"
+#include "shards/cluster/routing/round.h"
+#include "shards/cluster/routing/state.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/cluster/transport/served.h"
+#include "shards/execution/requests/transaction.h"
+#include "shards/storage/log/fanout.h"
+#include "shards/worker.h"
+
+#define REST_PART 50u /* of an election timeout, between two rounds */
+
+/* ---- answering ------------------------------------------------------------------------------- */
+
+struct question {
+    struct gf_fanout fanout;
+    struct gf_conn *conn; /* pinned */
+    uint64_t life;
+    _Atomic bool is_unknown;
+};
+
+static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct question *q = gf_container(fanout, struct question, fanout);
+
+    if (!worker->spread || !gf_events_reach(worker, q->life))
+        atomic_store(&q->is_unknown, true);
+}
+
+static void question_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct question *q = gf_container(fanout, struct question, fanout);
+
+    (void)worker; /* that of the connection */
+    gf_served_answer(q->conn, gf_bytes_of(atomic_load(&q->is_unknown) ? ":0\r\n" : ":1\r\n"));
+    gf_free(GF_MEMORY_OTHER, q);
+}
+
+void gf_announcement_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct question *q = gf_alloc(GF_MEMORY_OTHER, sizeof(*q));
+
+    (void)words; /* it has no arguments */
+    (void)count;
+    *q = (struct question){.fanout = {.on_core = question_on_core, .done = question_done},
+                           .conn = conn,
+                           .life = gf_served_caller(conn)};
+    gf_served_defer(conn);
+    gf_fanout_start(conn->worker, &q->fanout);
+}
+
+/* ---- asking ---------------------------------------------------------------------------------- */
+
+static bool is_known(struct gf_batch *batch, uint64_t patience_ns)
+{
+    struct gf_round_of_nodes round;
+    bool all_know = true;
+
+    gf_round_init(&round, batch);
+    gf_round_add_all(&round, false);
+    for (uint32_t i = 0; i < round.count; i++)
+        gf_resp_put_request(gf_party_request(round.parties[i]), &GF_BYTES("@known"), 1);
+    (void)gf_round_await(&round, patience_ns);
+    for (uint32_t i = 0; i < round.count; i++)
+        all_know &= gf_bytes_equal(gf_party_reply(round.parties[i]), GF_BYTES(":1\r\n"));
+    gf_round_deinit(&round);
+    return all_know;
+}
+
+static enum gf_txn_verdict announce(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    uint64_t end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS);
+
+    (void)job; /* it has no request */
+    while (worker->core->now_ns < end_ns && !gf_spread_is_down(worker) &&
+           !is_known(batch, end_ns - worker->core->now_ns))
+        gf_hold_yield(&batch->hold, gf_directory_timeouts_ns(worker, 1) / REST_PART);
+    return GF_TXN_GO;
+}
+
+static void announce_ended(void *owner)
+{
+    struct gf_spread *spread = owner;
+
+    spread->announcement = GF_ANNOUNCED;
+    gf_spread_wake_all(spread);
+}
+
+static bool subscribes(const struct gf_conn *conn, const struct gf_command *command)
+{
+    if (conn->transaction && gf_transaction_is_exec(command))
+        return conn->transaction->flags & GF_PUBSUB;
+    return command->traits & GF_SUBSCRIBES;
+}
+
+/* Nobody would get to know a node that its own map lacks. */
+enum gf_admission_verdict gf_announcement_admit(struct gf_conn *conn,
+                                                const struct gf_command *command)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_request *request;
+
+    if (worker->spread->announcement == GF_ANNOUNCED || !subscribes(conn, command) ||
+        conn->session.is_circuit || worker->directory->self == GF_NO_NODE)
+        return GF_ADMIT_GO;
+    if (worker->spread->announcement == GF_UNANNOUNCED) {
+        worker->spread->announcement = GF_ANNOUNCING;
+        request = gf_spread_job_aside(conn, announce, announce_ended, worker->spread)->request;
+        gf_request_retire(worker, request);
+        gf_request_start(worker, request);
+    }
+    return gf_spread_hold(conn);
+}

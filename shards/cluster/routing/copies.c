@@ -1,0 +1,455 @@
+/* A space of copies, and the events of a command that runs in it. See copies.h. */
+#include "shards/cluster/routing/copies.h"
+
+#include "core/alloc.h"
+#include "modules/registry.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/parcel.h"
+#include "shards/cluster/routing/locks.h"
+#include "shards/cluster/routing/steps.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/server.h"
+#include "shards/storage/memory/background.h"
+#include "shards/storage/memory/footprint.h"
+#include "shards/worker.h"
+
+#define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1))
+#define PIECES_VERSION 3 /* of a cluster whose nodes all know @piece */
+#define PURGE_PART 64    /* of maxmemory: larger copies go back to the system at once */
+#define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
+#define PIECES_SIZE_MAX (4 * (size_t)GF_COPY_SIZE_MAX) /* bytes; no honest node sends as many */
+#define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
+
+/* One key that the command has asked for. */
+struct copy {
+    struct gf_key_node keyed; /* first */
+    struct copy *next;        /* in the order of fetching */
+    struct copy *next_changed;
+    struct gf_chain events; /* as @put has them; empty: it has not changed */
+};
+
+struct copies {
+    struct gf_space space;
+    struct gf_events events;
+    struct gf_coordinator *c;
+    const struct gf_call *call;
+    bool fetches;      /* otherwise all keys are missing */
+    bool has_values;   /* some key has not been missing */
+    uint64_t now_ms;   /* of the command */
+    struct gf_exec *x; /* while the command runs; or NULL */
+    struct gf_keyspace_context context;
+    struct gf_keyspace **databases; /* owned */
+    struct gf_key_table table;
+    struct copy *first; /* owned */
+    struct copy *changed;
+    struct copy **changed_end;
+    int64_t size;        /* its share of gf_maxmemory.copied */
+    struct gf_buf error; /* of a @get or @put: the reply of the command */
+};
+
+static struct gf_parcel_place place_of(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    if (!copies->databases[db])
+        copies->databases[db] = gf_keyspace_create(&copies->context);
+    return (struct gf_parcel_place){
+        .keyspace = copies->databases[db], .db = db, .key = key, .now_ms = copies->now_ms};
+}
+
+static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_bytes key,
+                              bool *ret_is_new)
+{
+    uint64_t hash = gf_keyspace_hash(copies->context.hash_seed, key);
+    struct gf_key_node *found = gf_key_table_find(&copies->table, db, hash, key);
+    struct copy *copy;
+
+    *ret_is_new = !found;
+    if (found)
+        return gf_container(found, struct copy, keyed);
+    copy = gf_alloc(GF_MEMORY_OTHER, sizeof(*copy) + key.size);
+    *copy = (struct copy){
+        .keyed = {.hash = hash, .db = db, .key = {(const char *)(copy + 1), key.size}},
+        .next = copies->first};
+    if (key.size > 0)
+        memcpy(copy + 1, key.data, key.size);
+    copies->first = copy;
+    gf_key_table_add(&copies->table, &copy->keyed);
+    return copy;
+}
+
+/* Returns false for an error, which is kept, and for a failure. */
+static bool is_good(struct copies *copies, struct gf_bytes reply)
+{
+    if (gf_resp_is(reply, '-') && copies->error.size == 0)
+        gf_buf_add(&copies->error, reply);
+    return reply.size > 0 && !gf_resp_is(reply, '-');
+}
+
+/* ---- fetching -------------------------------------------------------------------------------- */
+
+/* A caching client is recorded by a command that reads the key. */
+static void reader_note(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    struct gf_call call = *copies->call;
+    struct gf_bytes words[] = {GF_BYTES("TYPE"), key};
+
+    call.db = db;
+    if (copies->c->batch->job->request->tracks && (call.command->flags & GF_READ))
+        (void)gf_coordinator_call(copies->c, key, &call, words, GF_COUNT(words));
+}
+
+static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key, bool is_piece)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_party *party = gf_coordinator_party(c, key);
+    struct gf_chain *out = gf_party_request(party);
+    bool only_small = !is_piece && party != c->own &&
+                      gf_view_has_version(&c->batch->hold.worker->view, PIECES_VERSION);
+
+    gf_resp_put_header(out, '*', 3 + only_small);
+    gf_resp_put_word(out, is_piece ? GF_BYTES("@piece") : GF_BYTES("@get"));
+    gf_resp_put_number(out, db);
+    gf_resp_put_word(out, key);
+    if (only_small)
+        gf_resp_put_number(out, 1);
+}
+
+/* No key is to be evicted for them. */
+static void copies_book(struct copies *copies, int64_t size)
+{
+    copies->size += size;
+    atomic_fetch_add(&copies->c->batch->hold.worker->maxmemory.copied, size);
+}
+
+/* Owners may have kept times of their own (time.h). By the earliest, no copy has expired. */
+static void clock_follow(struct copies *copies, uint64_t owner_ms)
+{
+    if (copies->has_values && owner_ms >= copies->now_ms)
+        return;
+    copies->has_values = true;
+    copies->now_ms = owner_ms;
+    if (copies->x)
+        copies->x->now_ms = owner_ms;
+}
+
+static bool whole_store(struct copies *copies, const struct gf_parcel *parcel,
+                        struct gf_parcel_place place)
+{
+    const struct gf_object *object;
+    struct gf_hold_pace pace;
+
+    place.pace = gf_hold_pace_init(&pace, &copies->c->batch->hold);
+    if (!gf_parcel_store(parcel, &place, NULL))
+        return false;
+    object = gf_parcel_find(&place);
+    copies_book(copies, object ? (int64_t)gf_parcel_memory(&place, object) : 0);
+    return true;
+}
+
+/* It does not pause, so all that the core allocates meanwhile is the copy's. */
+static bool piece_store(struct copies *copies, const struct gf_parcel *parcel,
+                        struct gf_parcel_place place, struct gf_piece_draft *draft)
+{
+    struct gf_worker *worker = copies->c->batch->hold.worker;
+    const _Atomic int64_t *data_size = &worker->core->memory.bytes[GF_MEMORY_DATA];
+    int64_t before = atomic_load(data_size);
+    bool is_stored =
+        draft && gf_parcel_store_piece(parcel, &place, worker->plugins->registry, draft);
+
+    copies_book(copies, atomic_load(data_size) - before);
+    return is_stored;
+}
+
+/* `draft` is NULL for the reply to @get. Returns whether pieces of the value are still to come. */
+static bool copy_take(struct copies *copies, uint32_t db, struct gf_bytes key,
+                      struct gf_piece_draft *draft)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_bytes reply = gf_coordinator_reply(c, gf_coordinator_party(c, key));
+    struct gf_parcel_place place = place_of(copies, db, key);
+    struct gf_loader loader;
+    struct gf_parcel parcel;
+
+    if (!is_good(copies, reply))
+        return false;
+    if (!draft && gf_resp_is(reply, ':'))
+        return true;
+    loader = gf_loader_of(gf_resp_body(reply));
+    (void)gf_keyspace_work_slice(place.keyspace, WORK_PER_COPY);
+    if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
+        !(parcel.kind == GF_PARCEL_PIECE ? piece_store(copies, &parcel, place, draft)
+                                         : whole_store(copies, &parcel, place)) ||
+        !gf_footprint_allows_copies(c->batch->hold.worker, copies->size))
+        return gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+    if (parcel.kind != GF_PARCEL_MISSING)
+        clock_follow(copies, gf_load_up_to(&loader, INT64_MAX));
+    return parcel.kind == GF_PARCEL_PIECE && !parcel.is_last;
+}
+
+/* One piece at a time, so that neither node has the value's bytes beside the value. */
+static void large_fetch(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_worker *worker = c->batch->hold.worker;
+    struct gf_piece_draft draft = {0};
+    bool has_more = copies->error.size == 0;
+
+    for (size_t size = 0; has_more && c->failure == GF_TXN_GO;) {
+        copy_ask(copies, db, key, true);
+        (void)gf_coordinator_await(c);
+        size += gf_coordinator_party(c, key)->replies.size;
+        has_more = size <= PIECES_SIZE_MAX ? copy_take(copies, db, key, &draft)
+                                           : gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+    }
+    gf_draft_drop(&draft, worker->heap, copies->context.types);
+    gf_background_poke(worker);
+}
+
+/* Small values take one round trip together. The transaction has these keys. */
+static void copies_fetch(struct copies *copies, uint32_t db, const struct gf_bytes *keys,
+                         uint32_t count)
+{
+    bool is_large[FETCHES_MAX];
+
+    if (copies->error.size > 0 || copies->c->failure != GF_TXN_GO)
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        reader_note(copies, db, keys[i]);
+    for (uint32_t i = 0; i < count; i++)
+        copy_ask(copies, db, keys[i], false);
+    (void)gf_coordinator_await(copies->c);
+    for (uint32_t i = 0; i < count; i++)
+        is_large[i] = copy_take(copies, db, keys[i], NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_large[i])
+            large_fetch(copies, db, keys[i]);
+    }
+}
+
+static void copies_fetch_named(struct copies *copies, const struct gf_keys *keys)
+{
+    const struct gf_call *call = copies->call;
+    struct gf_bytes wanted[FETCHES_MAX];
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < keys->count; i++) {
+        bool is_new;
+
+        wanted[count] = call->words[keys->indexes[i]];
+        (void)copy_find(copies, call->db, wanted[count], &is_new);
+        count += is_new;
+        if (count < FETCHES_MAX && i + 1 < keys->count)
+            continue;
+        copies_fetch(copies, call->db, wanted, count);
+        count = 0;
+    }
+}
+
+static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struct gf_bytes key)
+{
+    struct copies *copies = gf_container(space, struct copies, space);
+    struct gf_hold_key place = gf_hold_key_of(copies->c->batch->hold.worker, key);
+    bool is_new;
+
+    (void)copy_find(copies, db, key, &is_new);
+    if (is_new && copies->fetches && copies->error.size == 0 &&
+        gf_node_locks_want(copies->c, &place, 1))
+        copies_fetch(copies, db, &key, 1);
+    return place_of(copies, db, key).keyspace;
+}
+
+/* ---- writing back ---------------------------------------------------------------------------- */
+
+/* An event of a key that has not changed, such as "keymiss", is this node's to emit. */
+static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t classes,
+                        const char *name, uint32_t db, struct gf_bytes key)
+{
+    struct copies *copies = gf_container(events, struct copies, events);
+    bool is_new;
+    struct copy *copy = copy_find(copies, db, key, &is_new);
+    struct gf_events *real = &copies->c->batch->hold.worker->events.events;
+
+    if (gf_chain_empty(&copy->events) && !(classes & (GF_EVENT_CHANGED | GF_EVENT_NEW))) {
+        if (copies->fetches && (real->wanted & classes))
+            real->emit(real, x, classes, name, db, key);
+        return;
+    }
+    if (gf_chain_empty(&copy->events)) {
+        *copies->changed_end = copy;
+        copies->changed_end = &copy->next_changed;
+    }
+    gf_save_u64(&(struct gf_saver){.chain = &copy->events}, classes);
+    gf_save_bytes(&(struct gf_saver){.chain = &copy->events}, gf_bytes_of(name ? name : ""));
+}
+
+static void copy_put(struct copies *copies, struct copy *copy)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
+    struct gf_party *party = gf_coordinator_party(c, place.key);
+    struct gf_chain parcel = {0};
+    struct gf_hold_pace pace;
+    struct gf_chain *out;
+
+    place.pace = gf_hold_pace_init(&pace, &c->batch->hold);
+    gf_parcel_save(&parcel, &place, gf_parcel_find(&place));
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 3);
+    gf_resp_put_word(out, GF_BYTES("@put"));
+    gf_resp_put_chain(out, &parcel);
+    gf_resp_put_chain(out, &copy->events);
+    c->has_written = c->is_admitted = true;
+    (void)gf_coordinator_await(c);
+    if (gf_resp_is(gf_coordinator_reply(c, party), '-'))
+        (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+}
+
+/* Deletions come last. If a node refuses a value, a large source could not be restored. */
+static void copies_put(struct copies *copies)
+{
+    for (uint32_t deletes = 0; deletes <= 1; deletes++) {
+        for (struct copy *copy = copies->changed; copy && copies->c->failure == GF_TXN_GO;
+             copy = copy->next_changed) {
+            struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
+
+            if ((gf_parcel_find(&place) == NULL) == deletes)
+                copy_put(copies, copy);
+        }
+    }
+}
+
+/* ---- the run --------------------------------------------------------------------------------- */
+
+static void copies_init(struct copies *copies, struct gf_coordinator *c, const struct gf_call *call)
+{
+    struct gf_worker *worker = c->batch->hold.worker;
+    const struct gf_keyspace_context *real = &worker->partitions[worker->owned[0]]->context;
+
+    *copies = (struct copies){
+        .space = {.find = space_find,
+                  .databases = (uint32_t)worker->settings.databases,
+                  .value_mib_max = worker->space.space.value_mib_max},
+        .events = {.wanted = ALL_EVENTS, .emit = events_emit},
+        .c = c,
+        .call = call,
+        .now_ms = c->batch->hold.slice.now_ms,
+        .context = {.types = gf_registry_types(worker->plugins->registry),
+                    .hash_seed = worker->server->hash_seed,
+                    .lfu = real->lfu,
+                    .lfu_log_factor = real->lfu_log_factor,
+                    .lfu_decay_min = real->lfu_decay_min},
+        .databases = (struct gf_keyspace **)gf_alloc_zero(
+            GF_MEMORY_OTHER, worker->settings.databases * sizeof(void *)),
+        .changed_end = &copies->changed,
+    };
+}
+
+/* Freed memory that stays resident would count towards maxmemory. */
+static void copies_deinit(struct copies *copies)
+{
+    uint64_t limit = copies->c->batch->hold.worker->settings.maxmemory;
+
+    while (copies->first) {
+        struct copy *copy = copies->first;
+
+        copies->first = copy->next;
+        gf_key_table_remove(&copies->table, &copy->keyed);
+        gf_chain_clear(&copy->events);
+        gf_free(GF_MEMORY_OTHER, copy);
+    }
+    for (uint32_t db = 0; db < copies->space.databases; db++) {
+        if (copies->databases[db])
+            gf_keyspace_destroy(copies->databases[db]);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)copies->databases);
+    gf_buf_deinit(&copies->error);
+    if (limit != 0 && copies->size > (int64_t)(limit / PURGE_PART))
+        gf_memory_purge();
+    copies_book(copies, -copies->size);
+}
+
+/* The command's pace is its hold's, so that it pauses like one on real keys. */
+struct paced_exec {
+    struct gf_exec x;
+    struct gf_hold *hold;
+};
+
+static void exec_pause(struct gf_pace *pace)
+{
+    struct gf_hold *hold = gf_container(pace, struct paced_exec, x.pace)->hold;
+
+    if (gf_slice_is_over(&hold->slice))
+        gf_hold_yield(hold, 0);
+    gf_slice_wind(hold->worker, pace);
+}
+
+static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_chain *chain)
+{
+    const struct gf_call *call = copies->call;
+    struct gf_hold *hold = &copies->c->batch->hold;
+    struct gf_worker *worker = hold->worker;
+    struct gf_bytes key = GF_BYTES("");
+    struct gf_reply reply;
+    struct gf_args args;
+    uint32_t first;
+    struct paced_exec paced = {
+        .x = {.args = &args,
+              .reply = &reply,
+              .now_ms = copies->now_ms,
+              .seed = gf_worker_seed(worker),
+              .db = call->db,
+              .space = &copies->space,
+              .command = call->command,
+              .limits = &worker->limits,
+              .registry = worker->plugins->registry,
+              .events = &copies->events,
+              .wait = wait,
+              .in_script = call->in_script,
+              .pace.pause = exec_pause,
+              .at_once = UINT32_MAX},
+        .hold = hold,
+    };
+
+    copies->x = &paced.x;
+    if (gf_command_keys(call->command, call->words, call->words_count, &first, 1) > 0)
+        key = call->words[first];
+    paced.x.keyspace = space_find(&copies->space, call->db, key);
+    paced.x.key_hash = gf_keyspace_hash(copies->context.hash_seed, key);
+    gf_args_init(&args, call->words, call->words_count);
+    gf_reply_init(&reply, chain, call->resp);
+    gf_slice_wind(worker, &paced.x.pace);
+    call->command->run(&paced.x);
+    copies->x = NULL;
+}
+
+void gf_copies_rehearse(struct gf_coordinator *c, const struct gf_call *call, struct gf_wait *wait,
+                        struct gf_buf *ret_reply)
+{
+    struct gf_chain chain = {0};
+    struct copies copies;
+
+    copies_init(&copies, c, call);
+    command_run(&copies, wait, &chain);
+    gf_buf_take_chain(ret_reply, &chain);
+    copies_deinit(&copies);
+}
+
+void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const struct gf_keys *keys)
+{
+    struct gf_chain chain = {0};
+    struct copies copies;
+
+    copies_init(&copies, c, call);
+    copies.fetches = true;
+    copies_fetch_named(&copies, keys);
+    if (copies.error.size == 0 && c->failure == GF_TXN_GO)
+        command_run(&copies, c->wait, &chain);
+    if (copies.error.size == 0)
+        copies_put(&copies);
+    if (copies.error.size > 0)
+        gf_call_reply_with(call, gf_buf_bytes(&copies.error));
+    else
+        gf_chain_splice(call->reply, &chain);
+    gf_chain_clear(&chain);
+    gf_timing_book(c->batch->hold.worker, call->command, 0);
+    copies_deinit(&copies);
+}

@@ -1,0 +1,64 @@
+/* Makes the jobs of this room. See job.h. */
+#include "shards/cluster/routing/job.h"
+
+#include "modules/registry.h"
+#include "shards/cluster/routing/coordinator.h"
+#include "shards/cluster/routing/read_batch.h"
+#include "shards/worker.h"
+
+static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *command,
+                                 gf_spread_job_run *run)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_job *job;
+
+    request->command = command;
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    request->owner = conn->worker->core->id;
+    job = gf_job_create(request, 0);
+    job->run = run;
+    job->script.read_only = true; /* it counts as no writer of this core */
+    return job;
+}
+
+void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t count, gf_spread_job_run *run)
+{
+    struct gf_request *request = job_create(conn, command, run)->request;
+
+    gf_request_keep_words(request, words, count);
+    gf_request_retire(conn->worker, request);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    gf_conn_hold(conn);
+    gf_request_start(conn->worker, request);
+}
+
+struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,
+                                   void (*ended)(void *owner), void *owner)
+{
+    const struct gf_registry *registry = conn->worker->plugins->registry;
+    struct gf_job *job = job_create(conn, gf_registry_find(registry, GF_BYTES("PING")), run);
+
+    job->request->conn = NULL;
+    job->ended = ended;
+    job->owner = owner;
+    return job;
+}
+
+enum gf_txn_verdict gf_spread_job_command(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_call call = gf_job_call(job);
+
+    gf_coordinator_begin(batch, false)->only_reads = gf_read_batch_takes(call.command);
+    return gf_coordinator_end(batch, gf_call_on_keys(batch, &call));
+}
+
+void gf_call_reply_with(const struct gf_call *call, struct gf_bytes reply)
+{
+    struct gf_reply to;
+
+    gf_reply_init_budgeted(&to, call->reply, call->resp, call->budget);
+    gf_reply_raw(&to, reply, 1);
+}

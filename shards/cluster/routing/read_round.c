@@ -1,0 +1,382 @@
+/* Fills batches, sends them, and hands out their answers. See read_round.h. */
+#include "shards/cluster/routing/read_round.h"
+
+#include "core/alloc.h"
+#include "shards/base/placement/directory.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/transport/circuit.h"
+#include "shards/cluster/transport/relay.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define OWN_NODE GF_NODES_MAX /* its index in gf_read_round.nodes; the map may lack it */
+#define DIGITS_MAX 9u         /* of the size of a value in a batch */
+#define HEAD_SIZE_MAX 30u     /* bytes of three numbers */
+
+struct gf_read_part {
+    struct gf_read *read;
+    struct gf_read_trip *trip;
+    struct gf_read_part *next; /* of the trip */
+    uint32_t keys_count;
+    bool is_counted; /* it has run, in this attempt or before */
+    size_t at;       /* the rest of its reply, in gf_read.replies */
+    size_t end;
+};
+
+/* One batch, from its first part to its answer. */
+struct gf_read_trip {
+    struct gf_read_round *round;
+    struct gf_read_trip *next;
+    uint64_t life;
+    uint16_t node;
+    uint16_t core;
+    uint32_t words_count;
+    struct gf_read_mark since;
+    struct gf_chain bytes; /* of the parts */
+    struct gf_read_part *first;
+    struct gf_read_part *last;
+    struct gf_circuit *circuit; /* or NULL */
+};
+
+struct core {
+    struct gf_read_mark heard;
+    struct gf_read_trip *trip; /* that is being filled; or NULL */
+};
+
+struct gf_read_node {
+    uint64_t life;
+    uint16_t cores_count;
+    const uint16_t *owners; /* its core of each partition; borrowed */
+    struct core *cores;     /* owned */
+};
+
+struct gf_read *gf_read_create(const struct gf_bytes *words, uint32_t count)
+{
+    size_t size = sizeof(struct gf_read) + (count & ~1u) * sizeof(struct gf_read_key);
+    struct gf_read *read = gf_alloc(GF_MEMORY_BUFFERS, size + (count - 1) * sizeof(*read->parts));
+
+    GF_ASSERT(count >= 2 && count <= GF_READ_WORDS_MAX);
+    *read = (struct gf_read){.parts = (void *)((char *)read + size), .keys_count = count - 1};
+    for (uint32_t i = 1; i < count; i++) {
+        read->keys[i - 1] = (struct gf_read_key){.slot = gf_slot_of(words[i])};
+        read->size += words[i].size + sizeof(*words) + sizeof(*read->parts);
+    }
+    return read;
+}
+
+void gf_read_destroy(struct gf_read *read)
+{
+    GF_ASSERT(read->unanswered_count == 0);
+    gf_buf_deinit(&read->replies);
+    gf_free(GF_MEMORY_BUFFERS, read);
+}
+
+/* ---- splitting ------------------------------------------------------------------------------- */
+
+/* Each life of a node counts its stamps from zero. */
+static struct gf_read_node *node_of(struct gf_read_round *round, uint16_t index)
+{
+    struct gf_directory *directory = round->worker->directory;
+    struct gf_read_node *node = &round->nodes[index];
+    uint64_t life = index == OWN_NODE ? 0 : directory->map.nodes[index].life;
+
+    if (GF_LIKELY(node->cores && node->life == life))
+        return node;
+    gf_free(GF_MEMORY_OTHER, node->cores);
+    node->life = life;
+    node->cores_count =
+        index == OWN_NODE ? round->worker->core->count : directory->map.nodes[index].cores;
+    node->owners = gf_directory_owners(directory, node->cores_count);
+    node->cores = gf_alloc_zero(GF_MEMORY_OTHER, node->cores_count * sizeof(*node->cores));
+    return node;
+}
+
+/* A partition without an owner is asked of this node, which refuses it. */
+static struct gf_read_trip *trip_of(struct gf_read_round *round, uint32_t partition)
+{
+    const struct gf_directory *directory = round->worker->directory;
+    uint16_t owner = directory->map.partitions[partition].owner;
+    uint16_t index = owner == directory->self || owner == GF_NO_NODE ? OWN_NODE : owner;
+    struct gf_read_node *node = node_of(round, index);
+    struct core *core = &node->cores[node->owners[partition]];
+
+    if (GF_LIKELY(core->trip != NULL))
+        return core->trip;
+    core->trip = gf_alloc(GF_MEMORY_OTHER, sizeof(*core->trip));
+    *core->trip = (struct gf_read_trip){.round = round,
+                                        .next = round->trips,
+                                        .life = node->life,
+                                        .node = index,
+                                        .core = node->owners[partition],
+                                        .since = core->heard};
+    return round->trips = core->trip;
+}
+
+static struct gf_read_part *part_of(struct gf_read_trip *trip, struct gf_read *read)
+{
+    struct gf_read_part *part = trip->last;
+
+    if (part && part->read == read)
+        return part;
+    part = &read->parts[read->parts_count++];
+    *part = (struct gf_read_part){.read = read, .trip = trip};
+    *(trip->last ? &trip->last->next : &trip->first) = part;
+    return trip->last = part;
+}
+
+static void part_begin(const struct gf_read_part *part)
+{
+    const struct gf_read *read = part->read;
+    struct gf_saver saver = {.chain = &part->trip->bytes};
+
+    gf_save_u64(&saver, read->request->db);
+    gf_save_u64(&saver, read->flags | (part->is_counted ? GF_READ_REPEATED : 0));
+    gf_save_u64(&saver, read->lock_us);
+    gf_save_u64(&saver, part->keys_count + 1);
+    gf_save_bytes(&saver, read->request->words[0]);
+    part->trip->words_count += part->keys_count + 1;
+}
+
+void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
+{
+    uint32_t shift = round->worker->server->router.slot_shift;
+
+    GF_ASSERT(read->unanswered_count == 0);
+    if (!round->nodes)
+        round->nodes = gf_alloc_zero(GF_MEMORY_OTHER, (OWN_NODE + 1) * sizeof(*round->nodes));
+    for (uint32_t i = 0; read->parts_count > 0 && i < read->keys_count; i++)
+        read->keys[i].is_counted = read->parts[read->keys[i].part].is_counted;
+    read->verdict = GF_READ_GOOD;
+    read->parts_count = 0;
+    read->replies.size = 0;
+    for (struct gf_read_key *key = read->keys; key < read->keys + read->keys_count; key++) {
+        struct gf_read_part *part = part_of(trip_of(round, (uint32_t)key->slot >> shift), read);
+
+        part->keys_count++;
+        part->is_counted |= key->is_counted;
+        key->part = (uint16_t)(part - read->parts);
+    }
+    read->unanswered_count = read->parts_count;
+    for (uint32_t i = 0; i < read->parts_count; i++)
+        part_begin(&read->parts[i]);
+    for (uint32_t i = 0; i < read->keys_count; i++)
+        gf_save_bytes(&(struct gf_saver){.chain = &read->parts[read->keys[i].part].trip->bytes},
+                      read->request->words[i + 1]);
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static void mark_hear(const struct gf_read_trip *trip, struct gf_loader *loader)
+{
+    struct gf_read_node *node = &trip->round->nodes[trip->node];
+    struct gf_read_mark mark;
+
+    mark.stamp = gf_load_u64(loader);
+    mark.time_ms = gf_load_u64(loader);
+    if (gf_loader_ok(loader) && node->life == trip->life && trip->core < node->cores_count &&
+        mark.stamp > node->cores[trip->core].heard.stamp)
+        node->cores[trip->core].heard = mark;
+}
+
+/* The first part is never put off, so each round gets somewhere. */
+static enum gf_read_verdict part_take(struct gf_read_part *part, struct gf_loader *loader,
+                                      bool is_first)
+{
+    enum gf_read_verdict verdict = (enum gf_read_verdict)gf_load_up_to(loader, GF_READ_REFUSED);
+    struct gf_buf *replies = &part->read->replies;
+
+    part->at = replies->size;
+    if (verdict == GF_READ_GOOD && gf_buf_append(replies, gf_load_bytes(loader)) != GF_OK)
+        return GF_READ_REFUSED;
+    part->end = replies->size;
+    if (verdict == GF_READ_GOOD ? part->at == part->end : verdict == GF_READ_PUT_OFF && is_first)
+        gf_loader_fail(loader);
+    return gf_loader_ok(loader) ? verdict : GF_READ_REFUSED;
+}
+
+static void trip_end(void *owner, struct gf_bytes answer)
+{
+    struct gf_read_trip *trip = owner;
+    struct gf_loader loader = gf_loader_of(answer);
+    bool is_first = true;
+
+    mark_hear(trip, &loader);
+    for (struct gf_read_part *part = trip->first, *next; part; part = next, is_first = false) {
+        enum gf_read_verdict verdict = part_take(part, &loader, is_first);
+        struct gf_read *read = part->read;
+
+        next = part->next;
+        part->is_counted |= verdict == GF_READ_GOOD || verdict == GF_READ_CHANGED;
+        read->verdict = verdict > read->verdict ? verdict : read->verdict;
+        if (--read->unanswered_count == 0)
+            trip->round->back(read);
+    }
+    gf_chain_clear(&trip->bytes);
+    gf_free(GF_MEMORY_OTHER, trip);
+}
+
+static void circuit_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_read_trip *trip = owner;
+
+    gf_circuit_release(trip->circuit);
+    trip_end(trip, gf_resp_is(reply, '$') ? gf_resp_body(reply) : GF_BYTES(""));
+}
+
+static void circuit_ended(void *owner, bool may_have_run)
+{
+    (void)may_have_run; /* a read leaves nothing behind */
+    trip_end(owner, GF_BYTES(""));
+}
+
+static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+/* The rights of the users were checked here. */
+static void trip_relay(struct gf_read_trip *trip, struct gf_bytes head)
+{
+    struct gf_worker *worker = trip->round->worker;
+    struct gf_relay *relay = gf_relay_to(worker, trip->node);
+    struct gf_circuit_terms terms = {.user = GF_USER_UNCHECKED};
+    struct gf_chain *out;
+
+    if (gf_relay_is_resting(relay)) {
+        trip_end(trip, GF_BYTES(""));
+        return;
+    }
+    trip->circuit = gf_circuit_open(relay, &terms, &circuit_hooks, trip);
+    out = gf_circuit_out(trip->circuit);
+    gf_chain_append(out, GF_BYTES("*3\r\n$5\r\n@read\r\n"));
+    gf_resp_put_number(out, trip->core);
+    gf_resp_put_header(out, '$', head.size + gf_chain_size(&trip->bytes));
+    gf_chain_append(out, head);
+    gf_chain_splice(out, &trip->bytes);
+    gf_chain_append(out, GF_BYTES("\r\n"));
+}
+
+static void trip_start(struct gf_read_trip *trip)
+{
+    _Alignas(struct gf_chunk) char inside[sizeof(struct gf_chunk) + HEAD_SIZE_MAX];
+    struct gf_chain head;
+    struct gf_buf bytes = {0};
+
+    trip->round->nodes[trip->node].cores[trip->core].trip = NULL;
+    gf_chain_init_inside(&head, (struct gf_chunk *)(void *)inside, HEAD_SIZE_MAX);
+    gf_save_u64(&(struct gf_saver){.chain = &head}, trip->since.stamp);
+    gf_save_u64(&(struct gf_saver){.chain = &head}, trip->since.time_ms);
+    gf_save_u64(&(struct gf_saver){.chain = &head}, trip->words_count);
+    gf_chain_seal(&head);
+    if (trip->node != OWN_NODE) {
+        trip_relay(trip, gf_chunk_bytes(head.first));
+        return;
+    }
+    gf_buf_take_chain(&bytes, &head);
+    gf_buf_take_chain(&bytes, &trip->bytes);
+    gf_read_batch_start(trip->round->worker, trip->core, &bytes, trip_end, trip);
+}
+
+/* This core reads its own keys after all marks were heard, and before any other core reads. So that
+ * is the moment with which the others are compared, and it needs no check itself. */
+void gf_read_round_send(struct gf_read_round *round)
+{
+    struct gf_read_trip **place = &round->trips;
+    struct gf_read_trip *trip;
+
+    while ((trip = *place) && (trip->node != OWN_NODE || trip->core != round->worker->core->id))
+        place = &trip->next;
+    if (trip) {
+        *place = trip->next;
+        trip->since = GF_READ_MARK_NOW;
+        trip_start(trip);
+    }
+    while ((trip = round->trips)) {
+        round->trips = trip->next;
+        trip_start(trip);
+    }
+}
+
+void gf_read_round_deinit(struct gf_read_round *round)
+{
+    GF_ASSERT(!round->trips);
+    for (uint32_t i = 0; round->nodes && i <= OWN_NODE; i++)
+        gf_free(GF_MEMORY_OTHER, round->nodes[i].cores);
+    gf_free(GF_MEMORY_OTHER, round->nodes);
+}
+
+/* ---- merging --------------------------------------------------------------------------------- */
+
+static struct gf_bytes rest_of(const struct gf_read_part *part)
+{
+    return (struct gf_bytes){part->read->replies.data + part->at, part->end - part->at};
+}
+
+static bool has_line_end(struct gf_bytes bytes, size_t at)
+{
+    return at + 2 <= bytes.size && bytes.data[at] == '\r' && bytes.data[at + 1] == '\n';
+}
+
+/* The size of a first line of this type with a small number; 0 if there is none. */
+static inline size_t header_parse(struct gf_bytes bytes, char type, size_t *ret_number)
+{
+    size_t number = 0, at = 1;
+
+    if (!gf_resp_is(bytes, type))
+        return 0;
+    for (; at < bytes.size && at <= DIGITS_MAX && (uint8_t)(bytes.data[at] - '0') <= 9; at++)
+        number = 10 * number + (size_t)(bytes.data[at] - '0');
+    *ret_number = number;
+    return at > 1 && (at == 2 || bytes.data[1] != '0') && has_line_end(bytes, at) ? at + 2 : 0;
+}
+
+/* Empty if there is none. */
+static struct gf_bytes element_take(struct gf_read_part *part)
+{
+    struct gf_bytes rest = rest_of(part);
+    struct gf_bytes element = {rest.data, 0};
+    size_t size = 0;
+    size_t header_size = header_parse(rest, '$', &size);
+
+    if (header_size > 0 && has_line_end(rest, header_size + size))
+        element.size = header_size + size + 2;
+    else if (!gf_resp_is(rest, GF_RESP_BOUNCE) && !gf_resp_is(rest, GF_RESP_PUSH))
+        element = gf_resp_next(&rest);
+    part->at += element.size;
+    return element;
+}
+
+bool gf_read_merge(struct gf_read *read)
+{
+    struct gf_request *request = read->request;
+    bool is_sum = request->command->merge == GF_MERGE_SUM;
+    struct gf_reply reply;
+    size_t sum = 0;
+
+    GF_ASSERT(read->verdict == GF_READ_GOOD && read->unanswered_count == 0);
+    for (struct gf_read_part *part = read->parts; part < read->parts + read->parts_count; part++) {
+        size_t number = 0;
+        size_t size = header_parse(rest_of(part), is_sum ? ':' : '*', &number);
+
+        if (size == 0 || (!is_sum && number != part->keys_count))
+            return false;
+        part->at += size;
+        sum += number;
+    }
+    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    if (is_sum) {
+        gf_reply_int(&reply, (int64_t)sum);
+        return true;
+    }
+    gf_reply_array(&reply, read->keys_count);
+    for (uint32_t i = 0; i < read->keys_count; i++) {
+        struct gf_bytes element = element_take(&read->parts[read->keys[i].part]);
+
+        if (element.size == 0) {
+            gf_request_drop_reply(request);
+            return false;
+        }
+        gf_reply_raw(&reply, element, 1);
+    }
+    return true;
+}

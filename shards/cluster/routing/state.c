@@ -1,0 +1,118 @@
+/* See state.h. */
+#include "shards/cluster/routing/state.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "shards/base/placement/directory.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/cluster/transport/served.h"
+#include "shards/execution/requests/answer.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+struct gf_remote *gf_remote_of(struct gf_conn *conn)
+{
+    struct gf_remote *remote = conn->remote;
+
+    if (remote)
+        return remote;
+    remote = conn->remote = gf_alloc(GF_MEMORY_OTHER, sizeof(*remote));
+    *remote = (struct gf_remote){.worker = conn->worker,
+                                 .conn = conn,
+                                 .looked_ns = conn->worker->core->now_ns,
+                                 .bytes_out = conn->session.bytes_out};
+    gf_list_init(&remote->legs);
+    gf_list_init(&remote->watches);
+    gf_list_init(&remote->listeners);
+    gf_list_push_back(&conn->worker->spread->remotes, &remote->link);
+    return remote;
+}
+
+void gf_remote_tidy(struct gf_remote *remote)
+{
+    if (!gf_list_empty(&remote->legs) || remote->blocked || !gf_list_empty(&remote->watches) ||
+        !gf_list_empty(&remote->listeners) || remote->participant || remote->committed != 0 ||
+        remote->bounced != 0 || remote->has_searched || remote->reads || remote->writes)
+        return;
+    if (remote->conn)
+        remote->conn->remote = NULL;
+    gf_list_remove(&remote->link);
+    gf_free(GF_MEMORY_OTHER, remote);
+}
+
+bool gf_spread_is_final(const struct gf_conn *conn)
+{
+    return conn->session.is_circuit && !(gf_served_terms(conn)->flags & GF_CIRCUIT_FORWARDS);
+}
+
+void gf_spread_answer(struct gf_conn *conn, struct gf_bytes reply)
+{
+    struct gf_request *request;
+    struct gf_reply parked;
+
+    if (conn->requests_count == 0) {
+        if (!conn->reply.discard)
+            gf_chain_append(&conn->out, reply);
+        return;
+    }
+    request = gf_answer_park(conn, &parked);
+    gf_chain_append(&request->reply, reply);
+    gf_answer_parked(conn, request);
+}
+
+struct gf_bytes gf_bounce_text(char text[GF_BOUNCE_TEXT_MAX], uint64_t version)
+{
+    int size = snprintf(text, GF_BOUNCE_TEXT_MAX, "%c%" PRIu64 "\r\n", GF_RESP_BOUNCE, version);
+
+    return (struct gf_bytes){.data = text, .size = (size_t)size};
+}
+
+void gf_spread_bounce(struct gf_conn *conn, uint64_t version)
+{
+    char text[GF_BOUNCE_TEXT_MAX];
+
+    gf_served_bounce(conn, version > 0 ? version : 1);
+    gf_spread_answer(conn, gf_bounce_text(text, gf_served_bounced(conn)));
+}
+
+enum gf_admission_verdict gf_spread_drain(struct gf_conn *conn)
+{
+    gf_conn_drain(conn);
+    return GF_ADMIT_LATER;
+}
+
+enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn)
+{
+    gf_conn_hold(conn);
+    gf_list_push_back(&conn->worker->spread->waiting, &conn->gate_link);
+    return GF_ADMIT_LATER;
+}
+
+void gf_spread_wake(struct gf_conn *conn)
+{
+    if (gf_link_is_free(&conn->gate_link))
+        return;
+    gf_list_remove(&conn->gate_link);
+    gf_conn_release(conn);
+}
+
+void gf_spread_wake_all(struct gf_spread *spread)
+{
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(&spread->waiting)))
+        gf_spread_wake(gf_container(link, struct gf_conn, gate_link));
+}
+
+bool gf_spread_is_down(struct gf_worker *worker)
+{
+    uint64_t lease_end_ns = worker->directory->lease_end_ns;
+    uint64_t started_ns = worker->server->started_ns;
+
+    if (worker->shutdown.since_ms != 0)
+        return true;
+    return atomic_load(&worker->server->stopping) == 0 &&
+           gf_directory_is_overdue(worker, lease_end_ns > started_ns ? lease_end_ns : started_ns);
+}

@@ -1,0 +1,370 @@
+/* Forms groups of writes, runs them, and answers their connections. See writes.h. */
+#include "shards/cluster/routing/writes.h"
+
+#include "core/alloc.h"
+#include "shards/base/placement/directory.h"
+#include "shards/cluster/routing/calls.h"
+#include "shards/cluster/routing/forward.h"
+#include "shards/cluster/routing/linger.h"
+#include "shards/cluster/routing/locks.h"
+#include "shards/cluster/routing/state.h"
+#include "shards/execution/clients/conn_log.h"
+#include "shards/execution/requests/words.h"
+#include "shards/worker.h"
+
+#define WRITES_VERSION 3            /* of a cluster whose nodes all know GF_LOCK_EACH */
+#define GROUP_KEYS_MAX 256u         /* then it is full; larger groups meet in too many keys */
+#define GROUP_SIZE_MAX (128u << 10) /* the same, in bytes of words */
+#define LOGGED_KEYS_MAX 96u /* with copies, where the entry of each partition names all others */
+#define QUEUE_SIZE_MAX (1u << 20) /* bytes of one connection's words */
+#define REFUSALS_MAX 2u
+#define PATIENCE_PART 4u /* of an election timeout, for the locks of one node */
+
+/* The unanswered writes of one connection. */
+struct gf_conn_writes {
+    struct gf_link link;  /* a list of gf_writes, or group.members */
+    struct gf_conn *conn; /* pinned */
+    struct gf_remote *remote;
+    struct gf_request *first; /* linked by `together` */
+    struct gf_request *last;
+    size_t size;             /* bytes of their words */
+    uint32_t refusals_count; /* of the first */
+
+    /* In a group. */
+    struct gf_request *last_taken;
+    uint32_t ran_count;
+};
+
+/* Of one core. The lists have the connections that are in no group. */
+struct gf_writes {
+    struct gf_linger linger;
+    struct gf_list fresh;
+    struct gf_list contended;
+    uint64_t rest_end_ns; /* a group has lost its patience, so no write joins one until then */
+};
+
+enum outcome { ABORTED, COMMITTED, REFUSED /* no write had all its keys */, UNKNOWN };
+
+struct group {
+    struct gf_writes *writes;
+    struct gf_list members;
+    uint32_t count; /* of writes */
+    uint32_t keys_count;
+    size_t size;
+    bool waits; /* for its locks */
+    enum outcome outcome;
+    uint64_t left_ns;
+};
+
+static struct gf_conn_writes *member_of(struct gf_link *link)
+{
+    return link ? gf_container(link, struct gf_conn_writes, link) : NULL;
+}
+
+/* Both begin with NULL, and end with it. */
+static struct gf_conn_writes *member_next(const struct group *group, struct gf_conn_writes *own)
+{
+    return member_of(own ? gf_list_next(&group->members, &own->link)
+                         : gf_list_peek_front(&group->members));
+}
+
+static struct gf_request *taken_next(const struct gf_conn_writes *own, struct gf_request *write)
+{
+    if (write == own->last_taken)
+        return NULL;
+    return write ? write->together : own->first;
+}
+
+/* ---- on the fiber ---------------------------------------------------------------------------- */
+
+static bool group_lock(const struct group *group, struct gf_coordinator *c)
+{
+    struct gf_worker *worker = c->batch->hold.worker;
+    struct gf_hold_key *keys = gf_alloc(GF_MEMORY_OTHER, group->keys_count * sizeof(*keys));
+    uint32_t count = 0;
+    bool is_locked;
+
+    for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
+        for (struct gf_request *write = NULL; (write = taken_next(own, write));) {
+            c->needs_room |= (write->command->flags & GF_GROWS) != 0;
+            for (uint32_t i = 1; i < write->words_count; i += (uint32_t)write->command->key_step)
+                keys[count++] = gf_hold_key_of(worker, write->words[i]);
+        }
+    }
+    GF_ASSERT(count == group->keys_count);
+    c->patience_ns = gf_directory_timeouts_ns(worker, 1) / PATIENCE_PART;
+    is_locked = group->waits || group->count == 1 ? gf_node_locks_want(c, keys, count)
+                                                  : gf_node_locks_try_each(c, keys, count);
+    if (c->round.is_late && group->count > 1)
+        group->writes->rest_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
+    gf_free(GF_MEMORY_OTHER, keys);
+    return is_locked;
+}
+
+static bool has_keys(const struct gf_coordinator *c, const struct gf_request *write)
+{
+    for (uint32_t i = 1; i < write->words_count; i += (uint32_t)write->command->key_step) {
+        if (!gf_coordinator_party(c, write->words[i]))
+            return false;
+    }
+    return true;
+}
+
+/* Returns how many writes have run. */
+static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
+{
+    struct gf_call *calls = gf_alloc(GF_MEMORY_OTHER, group->count * sizeof(*calls));
+    uint32_t count = 0;
+
+    for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
+        struct gf_request *write = NULL;
+
+        for (; (write = taken_next(own, write)) && has_keys(c, write); own->ran_count++)
+            calls[count++] = gf_job_call(&(struct gf_job){.request = write});
+    }
+    if (count > 0)
+        gf_calls_split(c, calls, count);
+    gf_free(GF_MEMORY_OTHER, calls);
+    return count;
+}
+
+/* The job itself never fails, and never begins again. */
+static enum gf_txn_verdict group_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct group *group = job->owner;
+    struct gf_coordinator *c = gf_coordinator_begin(batch, false);
+
+    if (group_lock(group, c) && group_call(group, c) == 0)
+        group->outcome = REFUSED;
+    if (gf_coordinator_end(batch, group->outcome == REFUSED ? GF_TXN_RESTART : GF_TXN_GO) ==
+        GF_TXN_GO)
+        group->outcome = COMMITTED;
+    if (job->is_in_doubt)
+        group->outcome = UNKNOWN;
+    job->is_in_doubt = false;
+    return GF_TXN_GO;
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static struct gf_request *write_pop(struct gf_conn_writes *own)
+{
+    struct gf_request *write = own->first;
+
+    own->first = write->together;
+    own->size -= gf_words_size(write->words, write->words_count);
+    own->refusals_count = 0;
+    return write;
+}
+
+static void write_answer(struct gf_conn_writes *own)
+{
+    own->first->state = GF_REQUEST_DONE;
+    gf_request_home(own->conn->worker, write_pop(own));
+}
+
+/* No command may run behind a write that may be missing. A cut reply would not do: CLIENT REPLY
+ * may discard it. */
+static void member_cut(struct gf_conn_writes *own)
+{
+    if (own->first->conn)
+        gf_conn_cut_off(own->conn, GF_INCIDENT_CLOSED,
+                        "its write over several nodes may have happened");
+    while (own->first)
+        write_answer(own);
+}
+
+static void member_bounce(struct gf_conn_writes *own)
+{
+    gf_forward_to_self(own->remote, own->conn, own->first);
+    own->first = NULL;
+    own->size = 0;
+}
+
+static void member_answer(struct gf_conn_writes *own, enum outcome outcome)
+{
+    bool is_refused = true;
+
+    for (; own->ran_count > 0; own->ran_count--) {
+        is_refused = own->first != own->last_taken;
+        write_answer(own);
+    }
+    own->refusals_count += outcome == REFUSED ? REFUSALS_MAX : is_refused;
+}
+
+static void member_queue(struct gf_writes *writes, struct gf_conn_writes *own)
+{
+    GF_ASSERT(own->ran_count == 0);
+    own->last_taken = NULL;
+    gf_list_push_back(own->refusals_count < REFUSALS_MAX ? &writes->fresh : &writes->contended,
+                      &own->link);
+    gf_linger_join(&writes->linger);
+}
+
+static void member_destroy(struct gf_writes *writes, struct gf_conn_writes *own)
+{
+    GF_ASSERT(own->size == 0);
+    writes->linger.active_count--;
+    own->remote->writes = NULL;
+    gf_remote_tidy(own->remote);
+    gf_conn_unpin(own->conn);
+    gf_free(GF_MEMORY_OTHER, own);
+}
+
+static void group_ended(void *owner)
+{
+    struct group *group = owner;
+    struct gf_conn_writes *own;
+
+    gf_linger_measure(&group->writes->linger, group->left_ns);
+    while ((own = member_of(gf_list_pop_front(&group->members)))) {
+        if (group->outcome == COMMITTED || group->outcome == REFUSED)
+            member_answer(own, group->outcome);
+        else if (group->outcome == UNKNOWN && own->ran_count > 0)
+            member_cut(own);
+        else
+            member_bounce(own);
+        if (own->first)
+            member_queue(group->writes, own);
+        else
+            member_destroy(group->writes, own);
+    }
+    gf_free(GF_MEMORY_OTHER, group);
+}
+
+/* ---- forming groups -------------------------------------------------------------------------- */
+
+/* Returns false: the group is full, or the connection has no further write. */
+static bool group_take(struct group *group, struct gf_conn_writes *own)
+{
+    struct gf_request *write = own->last_taken ? own->last_taken->together : own->first;
+    uint32_t keys_max = own->conn->worker->durable.serving ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX;
+
+    if (!write || group->keys_count >= keys_max || group->size >= GROUP_SIZE_MAX)
+        return false;
+    own->last_taken = write;
+    group->count++;
+    group->keys_count += (write->words_count - 1) / (uint32_t)write->command->key_step;
+    group->size += gf_words_size(write->words, write->words_count);
+    return true;
+}
+
+/* Connections take turns, because a refused write also holds back those behind it. */
+static void group_start(struct gf_writes *writes, struct gf_list *due)
+{
+    struct gf_worker *worker = writes->linger.worker;
+    struct group *group = gf_alloc(GF_MEMORY_OTHER, sizeof(*group));
+    struct gf_conn_writes *own;
+    struct gf_job *job;
+
+    *group = (struct group){
+        .writes = writes, .waits = due == &writes->contended, .left_ns = worker->core->now_ns};
+    gf_list_init(&group->members);
+    while ((own = member_of(gf_list_peek_front(due))) && group_take(group, own))
+        gf_list_push_back(&group->members, gf_list_pop_front(due));
+    for (bool has_grown = true; has_grown;) {
+        has_grown = false;
+        for (own = NULL; (own = member_next(group, own));)
+            has_grown |= group_take(group, own);
+    }
+    job = gf_spread_job_aside(member_next(group, NULL)->conn, group_run, group_ended, group);
+    job->request->hasty = false;
+    gf_request_retire(worker, job->request);
+    gf_request_start(worker, job->request);
+}
+
+static void leave_done(struct gf_op *op, int result)
+{
+    struct gf_writes *writes = gf_container(op, struct gf_writes, linger.leave);
+
+    (void)result; /* always GF_OK */
+    gf_linger_reset(&writes->linger);
+    if (!gf_list_empty(&writes->contended))
+        group_start(writes, &writes->contended);
+    if (!gf_list_empty(&writes->fresh))
+        group_start(writes, &writes->fresh);
+    if (!gf_list_empty(&writes->contended) || !gf_list_empty(&writes->fresh))
+        gf_linger_end(&writes->linger);
+}
+
+/* ---- requests -------------------------------------------------------------------------------- */
+
+static bool is_split_write(const struct gf_command *command)
+{
+    return (command->merge == GF_MERGE_OK || command->merge == GF_MERGE_SUM) &&
+           (command->flags & (GF_WRITE | GF_BLOCKING | GF_SLICED)) == GF_WRITE &&
+           command->key_first == 1 && command->key_last == -1 && !command->find_keys &&
+           !command->finds_more;
+}
+
+/* The circuits of a group have the terms of its first client. A circuit's connection brings the
+ * writes whose group has failed. */
+static bool has_plain_terms(const struct gf_conn *conn)
+{
+    return !conn->session.is_circuit && !conn->tracking && !conn->session.imports &&
+           !conn->session.no_touch && !GF_USER_IS_SOURCE(conn->session.user);
+}
+
+bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command,
+                    const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_worker *worker = conn->worker;
+
+    return is_split_write(command) && has_plain_terms(conn) &&
+           gf_view_has_version(&worker->view, WRITES_VERSION) &&
+           worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
+           count / (uint32_t)command->key_step < GROUP_KEYS_MAX &&
+           gf_words_size(words, count) < GROUP_SIZE_MAX;
+}
+
+static struct gf_conn_writes *member_create(struct gf_conn *conn)
+{
+    struct gf_writes *writes = conn->worker->spread->writes;
+    struct gf_conn_writes *own = gf_alloc(GF_MEMORY_OTHER, sizeof(*own));
+
+    *own = (struct gf_conn_writes){.conn = conn, .remote = gf_remote_of(conn)};
+    gf_conn_pin(conn);
+    conn->attention |= GF_ATTENTION_ROUTE; /* other requests must wait */
+    writes->linger.active_count++;
+    member_queue(writes, own);
+    return own->remote->writes = own;
+}
+
+bool gf_writes_add(struct gf_conn *conn, const struct gf_command *command,
+                   const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_conn_writes *own = conn->remote ? conn->remote->writes : NULL;
+    struct gf_request *write;
+
+    GF_ASSERT((count - 1) % (uint32_t)command->key_step == 0); /* or it would have no keys */
+    if (own ? own->size > QUEUE_SIZE_MAX : conn->requests_count > 0)
+        return false;
+    own = own ? own : member_create(conn);
+    write = gf_forward_enqueue(conn, command, words, count);
+    write->together = NULL;
+    *(own->first ? &own->last->together : &own->first) = write;
+    own->last = write;
+    own->size += gf_words_size(words, count);
+    return true;
+}
+
+bool gf_writes_are_pending(const struct gf_worker *worker)
+{
+    return worker->spread && worker->spread->writes->linger.active_count > 0;
+}
+
+void gf_writes_start(struct gf_worker *worker)
+{
+    struct gf_writes *writes = gf_alloc(GF_MEMORY_OTHER, sizeof(*writes));
+
+    *writes = (struct gf_writes){.linger = {.worker = worker, .leave.done = leave_done}};
+    gf_list_init(&writes->fresh);
+    gf_list_init(&writes->contended);
+    worker->spread->writes = writes;
+}
+
+void gf_writes_stop(struct gf_worker *worker)
+{
+    gf_linger_reset(&worker->spread->writes->linger);
+    gf_free(GF_MEMORY_OTHER, worker->spread->writes);
+}

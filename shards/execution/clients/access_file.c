@@ -1,0 +1,115 @@
+/* Two files, each of which is replaced as a whole. See access_file.h. */
+#include "shards/execution/clients/access_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/hash.h"
+#include "core/text.h"
+#include "shards/base/settings/splice.h"
+#include "shards/server.h"
+
+#define WHOLE "access"
+#define CHANGES "access-changes"
+#define CHANGES_SIZE_MAX 16384u /* about 100 changes, which share one write of at most 1 MB */
+
+static const char *path_of(const char *dir, const char *name, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/%s", dir, name);
+    return path;
+}
+
+static uint64_t digest_of(struct gf_bytes content)
+{
+    return gf_hash64(content.data, content.size, 0);
+}
+
+static int changes_apply(struct gf_bytes changes, struct gf_buf *content)
+{
+    uint64_t digest, size;
+
+    if (!gf_bytes_parse_u64(gf_text_cut(&changes, ' '), &digest))
+        return GF_ECORRUPT;
+    if (digest != digest_of(gf_buf_bytes(content)))
+        return GF_OK;
+    for (; changes.size > 0; changes = gf_text_skip(changes, size)) {
+        struct gf_buf next = {0};
+
+        if (!gf_bytes_parse_u64(gf_text_cut(&changes, ' '), &size) || size > changes.size ||
+            !gf_splice_apply(gf_text_head(changes, size), gf_buf_bytes(content), &next))
+            return GF_ECORRUPT;
+        gf_buf_deinit(content);
+        *content = next;
+    }
+    return GF_OK;
+}
+
+int gf_access_file_read(struct gf_driver *driver, const char *dir, struct gf_buf *ret_content)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    char *data;
+    size_t size;
+    int error = driver->ops->file_read(driver, path_of(dir, WHOLE, path), &data, &size);
+
+    if (error != GF_OK)
+        return error;
+    gf_buf_add(ret_content, (struct gf_bytes){.data = data, .size = size});
+    gf_free(GF_MEMORY_OTHER, data);
+    error = driver->ops->file_read(driver, path_of(dir, CHANGES, path), &data, &size);
+    if (error != GF_OK)
+        return error == GF_ENOENT ? GF_OK : error;
+    error = changes_apply((struct gf_bytes){.data = data, .size = size}, ret_content);
+    gf_free(GF_MEMORY_OTHER, data);
+    return error;
+}
+
+/* Returns whether the changes are still short enough. */
+static bool change_add(struct gf_access_file *file, struct gf_bytes content)
+{
+    struct gf_buf splice = {0};
+
+    if (file->changes.size == 0)
+        gf_text_format(&file->changes, "%" PRIu64 " ", digest_of(gf_buf_bytes(&file->content)));
+    gf_splice_write(&splice, gf_buf_bytes(&file->content), content);
+    gf_text_format(&file->changes, "%zu ", splice.size);
+    gf_buf_add(&file->changes, gf_buf_bytes(&splice));
+    gf_buf_deinit(&splice);
+    return file->changes.size <= CHANGES_SIZE_MAX && file->changes.size < content.size;
+}
+
+static int whole_write(struct gf_driver *driver, const char *dir, struct gf_bytes content)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    int error = driver->ops->file_replace(driver, path_of(dir, WHOLE, path), content);
+
+    if (error != GF_OK)
+        return error;
+    error = driver->ops->file_remove(driver, path_of(dir, CHANGES, path));
+    return error == GF_ENOENT ? GF_OK : error;
+}
+
+int gf_access_file_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir,
+                         struct gf_bytes content, bool may_splice)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    int error;
+
+    if (may_splice && file->content.size >= GF_SPLICE_TEXT_MIN && change_add(file, content)) {
+        error = driver->ops->file_replace(driver, path_of(dir, CHANGES, path),
+                                          gf_buf_bytes(&file->changes));
+    } else {
+        error = whole_write(driver, dir, content);
+        gf_buf_deinit(&file->changes);
+    }
+    file->content.size = 0;
+    if (error == GF_OK)
+        gf_buf_add(&file->content, content);
+    return error;
+}
+
+void gf_access_file_deinit(struct gf_access_file *file)
+{
+    gf_buf_deinit(&file->content);
+    gf_buf_deinit(&file->changes);
+}

@@ -1,0 +1,60 @@
+/* Closes clients that stall, stay idle, or remain over their output limit for too long. */
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/conn_log.h"
+#include "shards/execution/clients/encryption.h"
+#include "shards/execution/clients/envelope.h"
+#include "shards/worker.h"
+
+#define STALLED_CONNS_PER_TICK 1000 /* connections looked at in one tick */
+
+/* Whether an unfinished request, or the last answers before a close, made no progress. */
+static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
+{
+    uint64_t now_ns = conn->worker->core->now_ns;
+
+    if (conn->state == GF_CONN_DRAINING) {
+        size_t size = gf_conn_output_size(conn);
+
+        if (size != conn->draining_size)
+            conn->in_since_ns = now_ns;
+        conn->draining_size = size;
+    } else if (conn->held || conn->in.size == 0) {
+        return false;
+    }
+    return now_ns - conn->in_since_ns > timeout_ns;
+}
+
+/* For a tunnel, the client's own node decides. */
+static bool may_time_out(const struct gf_conn *conn)
+{
+    return !conn->held && conn->requests_count == 0 && !conn->session.from_peer &&
+           !conn->session.is_internal &&
+           !(gf_client_state(conn) & (GF_STATE_MONITORS | GF_STATE_SUBSCRIBED));
+}
+
+void gf_conns_tick(struct gf_worker *worker)
+{
+    uint64_t half_ns = worker->settings.client_request_timeout * 1000000000u;
+    uint64_t idle_ms = worker->settings.timeout * 1000u;
+    uint32_t left = STALLED_CONNS_PER_TICK;
+
+    while (left-- > 0 && !gf_list_empty(&worker->conns)) {
+        /* The list is a round: what was looked at goes to the end. */
+        struct gf_link *link = gf_list_pop_front(&worker->conns);
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        gf_list_push_back(&worker->conns, link);
+        if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
+            continue;
+        if (conn->sending ? gf_conn_limit_output(conn) : gf_client_memory_enforce(conn))
+            continue;
+        if (half_ns > 0 && is_stalled(conn, half_ns))
+            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");
+        else if (gf_encryption_is_overdue(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_TLS, "it does not begin its TLS handshake");
+        else if (idle_ms > 0 && gf_conn_idle_ms(conn) > idle_ms && may_time_out(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "idle for longer than timeout");
+        if (left > atomic_load_explicit(&worker->conns_count, memory_order_relaxed))
+            left = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
+    }
+}

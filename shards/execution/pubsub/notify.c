@@ -1,0 +1,82 @@
+/* Keyspace notifications: a sink of key events that publishes them. */
+#include "shards/execution/pubsub/notify.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/text.h"
+#include "shards/execution/pubsub/pubsub.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static void publish(struct gf_notify *notify, const char *kind, const struct gf_event *event,
+                    struct gf_bytes what, struct gf_bytes message)
+{
+    const struct gf_router *router = &notify->worker->server->router;
+    /* Not always this core: a command over several cores runs on one of them. */
+    uint16_t owner = router->owners[gf_router_partition(router, event->key)];
+    struct gf_bytes channel;
+    char start[40];
+
+    snprintf(start, sizeof(start), "__%s@%u__:", kind, event->db);
+    notify->channel.size = 0;
+    gf_buf_add_text(&notify->channel, start);
+    gf_buf_add(&notify->channel, what);
+    channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
+    gf_publish_event(notify->worker, owner, channel, message);
+}
+
+static void notify_take(struct gf_event_sink *sink, const struct gf_event *event)
+{
+    struct gf_notify *notify = gf_container(sink, struct gf_notify, sink);
+
+    if (!event->name || !(notify->worker->directory ||
+                          gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL)))
+        return;
+    if (notify->flags & GF_NOTIFY_KEYSPACE)
+        publish(notify, "keyspace", event, event->key, gf_bytes_of(event->name));
+    if (notify->flags & GF_NOTIFY_KEYEVENT)
+        publish(notify, "keyevent", event, gf_bytes_of(event->name), event->key);
+}
+
+void gf_notify_init(struct gf_worker *worker)
+{
+    worker->notify = gf_alloc(GF_MEMORY_OTHER, sizeof(*worker->notify));
+    *worker->notify = (struct gf_notify){.worker = worker, .sink.take = notify_take};
+    gf_events_add(&worker->events, &worker->notify->sink);
+}
+
+void gf_notify_deinit(struct gf_worker *worker)
+{
+    gf_events_remove(&worker->events, &worker->notify->sink);
+    gf_buf_deinit(&worker->notify->channel);
+    gf_free(GF_MEMORY_OTHER, worker->notify);
+    worker->notify = NULL;
+}
+
+void gf_notify_apply(struct gf_worker *worker)
+{
+    struct gf_notify *notify = worker->notify;
+    const uint32_t both = GF_NOTIFY_KEYSPACE | GF_NOTIFY_KEYEVENT;
+    bool good = gf_notify_parse(worker->settings.notify_keyspace_events, &notify->flags);
+
+    GF_ASSERT(good); /* gf_settings_check has looked */
+    gf_events_want(&worker->events, &notify->sink,
+                   (notify->flags & both) != 0 ? notify->flags & ~both : 0);
+    worker->audience.wants_events = notify->sink.wanted != 0;
+}
+
+bool gf_notify_is_hidden(const struct gf_user *user, struct gf_bytes channel,
+                         struct gf_bytes message)
+{
+    bool names_key = gf_text_take(&channel, "__keyspace@");
+    struct gf_bytes db;
+
+    if (!names_key && !gf_text_take(&channel, "__keyevent@"))
+        return false;
+    db = gf_text_cut(&channel, '_');
+    return gf_text_take(&channel, "_:") &&
+           !gf_rights_allow_news(user, db, names_key ? channel : message);
+}

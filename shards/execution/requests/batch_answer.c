@@ -1,0 +1,232 @@
+/* Hands the replies of returned batches to their connections. See batching.h.
+ *
+ * A connection waits only for the batches that have its own commands, so a busy core does not hold
+ * up the clients of the others. It waits for a disk only if its own results await the log.
+ */
+#include "shards/execution/requests/batch_set.h"
+#include "shards/execution/requests/batching.h"
+#include "shards/execution/requests/pipeline.h"
+#include "shards/worker.h"
+
+struct gf_request *gf_batch_adopt(struct gf_worker *worker, struct gf_bytes result)
+{
+    struct gf_request *request;
+
+    memcpy(&request, result.data, sizeof(struct gf_request *));
+    GF_ASSERT(request->is_in_batch);
+    GF_ASSERT(request->generation == worker->requests_generation);
+    request->is_in_batch = false;
+    worker->requests_live++;
+    return request;
+}
+
+struct gf_chain *gf_batch_out(struct gf_request *place)
+{
+    struct gf_conn *conn = place->conn;
+
+    if (gf_list_peek_front(&conn->requests) != &place->link)
+        return &place->reply;
+    if (GF_UNLIKELY(!gf_chain_empty(&place->reply)))
+        gf_request_move_reply(place, &conn->out);
+    return &conn->out;
+}
+
+static void link_before(struct gf_request *place, struct gf_request *request)
+{
+    request->conn = place->conn;
+    gf_list_insert_before(&place->link, &request->link);
+    place->conn->requests_count++;
+}
+
+void gf_batch_insert(struct gf_request *place, struct gf_request *request)
+{
+    if (!gf_chain_empty(&place->reply)) {
+        struct gf_request *earlier = gf_request_acquire(place->conn->worker, place->conn);
+
+        earlier->command = NULL;
+        earlier->state = GF_REQUEST_DONE;
+        earlier->answered = true;
+        gf_request_move_reply(place, &earlier->reply);
+        link_before(place, earlier);
+    }
+    link_before(place, request);
+}
+
+/* The command has left its batch. It may have come home before it. */
+static __attribute__((noinline)) void
+request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_bytes result)
+{
+    struct gf_request *request = gf_batch_adopt(worker, result);
+
+    if (place->conn)
+        gf_batch_insert(place, request);
+    if (request->answered) {
+        request->answered = false;
+        gf_request_home(worker, request);
+    }
+}
+
+/* The commands whose batches are back, up to the first one that may have to run again. */
+static void span_advance(struct gf_worker *worker, const struct gf_batch_set *set,
+                         struct gf_batch_span *span)
+{
+    const union gf_batch_slot *slots = (const void *)set->slots.data;
+    const union gf_batch_slot *slot = slots + span->first;
+    const union gf_batch_slot *end =
+        slots + (span->awaited < span->held ? span->awaited : span->held);
+    struct gf_request *place = span->place;
+    struct gf_conn *conn = place->conn;
+    struct gf_chain *out = conn ? gf_batch_out(place) : NULL;
+
+    for (; slot < end; slot++) {
+        struct gf_bytes result;
+
+        if (slot->core == GF_BATCH_SPLIT) {
+            gf_batch_merge(worker, set, slot, place);
+            slot += gf_batch_slots_count(slot) - 1;
+            out = conn ? gf_batch_out(place) : NULL;
+        } else if (GF_UNLIKELY(gf_batch_result_of(set, slot, &result) != GF_BATCH_REPLY)) {
+            request_answer(worker, place, result);
+            out = conn ? gf_batch_out(place) : NULL;
+        } else if (GF_LIKELY(out != NULL)) {
+            gf_batch_append_reply(out, result);
+            if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0))
+                gf_client_memory_fit_window(conn, result.size);
+        }
+    }
+    span->first = (uint32_t)(slot - slots);
+}
+
+static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set,
+                        struct gf_batch_span *span)
+{
+    struct gf_request *place = span->place;
+    struct gf_conn *conn = place->conn;
+
+    span->awaited = span->end;
+    span_advance(worker, set, span);
+    GF_ASSERT(span->holds == (span->first < span->end));
+    if (span->holds)
+        gf_batch_merge_held(worker, set, span);
+    GF_ASSERT(place->conn == conn);
+    span->place = NULL;
+    place->state = GF_REQUEST_DONE;
+    place->answered = true;
+    if (!conn) {
+        gf_request_release(worker, place);
+        return;
+    }
+    conn->batched_count -= span->keys_count;
+    gf_conn_complete(conn, place);
+}
+
+static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot)
+{
+    const struct gf_core_batch *batch = set->batches[slot->core];
+
+    return batch->is_back &&
+           !(batch->awaits_log && gf_batch_results(batch)[slot->index].awaits_log);
+}
+
+static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *span)
+{
+    const union gf_batch_slot *slots = (const void *)set->slots.data;
+
+    for (; span->awaited < span->end;
+         span->awaited += gf_batch_slots_count(slots + span->awaited)) {
+        const union gf_batch_slot *slot = slots + span->awaited;
+        uint32_t count = slot->core == GF_BATCH_SPLIT ? slot++->split.parts_count : 1;
+
+        for (uint32_t i = 0; i < count; i++) {
+            if (!slot_is_back(set, &slot[i]))
+                return false;
+        }
+    }
+    return true;
+}
+
+static void set_destroy(struct gf_worker *worker, struct gf_batch_set *set)
+{
+    if (set->is_in_epoch)
+        gf_epoch_leave(worker);
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        struct gf_core_batch *batch = set->batches[core];
+
+        if (!batch)
+            continue;
+        gf_buf_deinit(&batch->commands);
+        gf_buf_deinit(&batch->results);
+        gf_free(GF_MEMORY_OTHER, batch);
+    }
+    gf_list_remove(&set->posted_link);
+    gf_buf_deinit(&set->spans);
+    gf_buf_deinit(&set->slots);
+    gf_free(GF_MEMORY_OTHER, set);
+}
+
+static void set_answer(struct gf_worker *worker, struct gf_batch_set *set)
+{
+    struct gf_batch_span *spans = (void *)set->spans.data;
+
+    for (size_t i = 0; i < set->spans.size / sizeof(*spans); i++) {
+        if (spans[i].place && (set->away_count == 0 || span_is_back(set, &spans[i])))
+            span_answer(worker, set, &spans[i]);
+    }
+    if (set->away_count == 0)
+        set_destroy(worker, set);
+}
+
+void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set)
+{
+    struct gf_batch_span *spans = (void *)set->spans.data;
+
+    gf_timing_turn(worker);
+    for (size_t i = 0; i < set->spans.size / sizeof(*spans); i++) {
+        if (!spans[i].place || !spans[i].place->conn)
+            continue;
+        span_advance(worker, set, &spans[i]);
+        gf_conn_flush_later(spans[i].place->conn);
+    }
+    (void)gf_timing_batch(worker);
+}
+
+static struct gf_batch_set *set_of(const struct gf_core_batch *batch)
+{
+    return gf_container(batch->part.multicast, struct gf_batch_set, multicast);
+}
+
+void gf_batching_settled(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_core_batch *batch = gf_container(message, struct gf_core_batch, message);
+
+    GF_ASSERT(batch->is_back); /* a core catches up before it takes a message */
+    GF_ASSERT(batch->awaits_log);
+    batch->awaits_log = false;
+    set_of(batch)->away_count--;
+    gf_timing_turn(worker);
+    set_answer(worker, set_of(batch));
+    (void)gf_timing_batch(worker);
+}
+
+void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
+{
+    struct gf_worker *worker = gf_worker_of(core);
+    struct gf_list sets;
+    struct gf_link *link;
+
+    gf_list_init(&sets);
+    while ((link = gf_list_pop_front(parts))) {
+        struct gf_core_batch *batch = gf_container(link, struct gf_core_batch, part.link);
+        struct gf_batch_set *set = set_of(batch);
+
+        GF_ASSERT(!batch->is_back);
+        batch->is_back = true;
+        set->away_count -= !batch->awaits_log;
+        if (gf_link_is_free(&set->link))
+            gf_list_push_back(&sets, &set->link);
+    }
+    gf_timing_turn(worker);
+    while ((link = gf_list_pop_front(&sets)))
+        set_answer(worker, gf_container(link, struct gf_batch_set, link));
+    (void)gf_timing_batch(worker);
+}

@@ -1,0 +1,196 @@
+/* A set of batches, and the bytes in it. Private to batching.c and batch_*.c.
+ *
+ *     span      the commands of one connection, as a range of slots
+ *      '-> slot     which batch has a command, and where
+ *            '-> commands   [gf_batched, words][gf_batched, words] ...     written at home
+ *                results    [gf_batch_result] ... [reply][reply] ...       written by the owner
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "core/buf.h"
+#include "core/mesh.h"
+#include "core/multicast.h"
+#include "shards/storage/log/durable.h"
+
+struct gf_command;
+struct gf_conn;
+struct gf_request;
+struct gf_worker;
+
+#define GF_BATCH_WORDS_MAX 1025u  /* of one command */
+#define GF_BATCH_SPLIT UINT16_MAX /* in place of a core */
+
+/* A command in a batch; aligned to 8 bytes. */
+struct gf_batched {
+    const struct gf_command *command;
+    uint64_t key_hash; /* of its first key */
+    uint64_t client;
+    uint32_t db;
+    uint16_t keys_count;
+    uint16_t words_count;
+    uint8_t resp;
+    bool hasty;            /* as in struct gf_request */
+    bool is_part;          /* of a split command ... */
+    bool is_latched;       /* ... which runs in any case (latch.h) */
+    uint16_t partitions[]; /* of each key; the words follow */
+};
+
+enum gf_batch_outcome {
+    GF_BATCH_REPLY,     /* the bytes are the reply */
+    GF_BATCH_REQUEST,   /* they are the address of a request, which has the reply or will get it */
+    GF_BATCH_DISTURBED, /* a part has not run; there are no bytes */
+};
+
+struct gf_batch_result {
+    uint32_t offset; /* of its bytes, in gf_core_batch.results */
+    uint16_t size;
+    uint8_t outcome; /* enum gf_batch_outcome */
+    bool awaits_log; /* it speaks of a change that is not on the disk yet */
+};
+
+/* The commands for one owner. If some of its results await the log, it comes home twice: at once
+ * for the others, and as a message when the disk has all that they speak of. */
+struct gf_core_batch {
+    struct gf_message message;     /* first */
+    struct gf_multicast_part part; /* its weight is the number of keys */
+    uint32_t count;
+    bool is_back;            /* the home core's */
+    bool awaits_log;         /* set by the owner, and cleared at home */
+    struct gf_settle settle; /* the owner's */
+    struct gf_buf commands;
+    struct gf_buf results; /* `count` of struct gf_batch_result, and then their bytes */
+};
+
+/* A split command has one `split` slot, one slot for each part, and then one byte for each key: the
+ * index of its part. */
+union gf_batch_slot {
+    struct {
+        uint16_t core;
+        uint16_t index;  /* among the batch's commands */
+        uint32_t offset; /* in gf_core_batch.commands */
+    };
+    struct {
+        uint16_t mark; /* GF_BATCH_SPLIT */
+        uint16_t parts_count;
+        uint32_t keys_count;
+    } split;
+};
+
+struct gf_batch_span {
+    struct gf_request *place; /* stands for the replies in gf_conn.requests; NULL: answered */
+    uint32_t first, end;      /* the slots that are not answered yet */
+    uint32_t awaited;         /* the results of all slots before this one may be used */
+    uint32_t held;            /* from this slot on, split reads lack the latch */
+    uint32_t keys_count;
+    bool holds; /* there are such reads, and they hold the connection */
+};
+
+struct gf_batch_set {
+    struct gf_multicast multicast;
+    struct gf_link posted_link;
+    struct gf_link link;  /* while some of its batches have just returned */
+    struct gf_buf spans;  /* struct gf_batch_span */
+    struct gf_buf slots;  /* union gf_batch_slot */
+    uint32_t away_count;  /* batches that are not back, or await the log */
+    uint32_t keys_count;  /* of closed spans */
+    size_t requests_size; /* bytes that the clients have sent */
+    bool is_latched;
+    bool may_write;                  /* it takes split writes ... */
+    bool is_in_epoch;                /* ... and keeps their epoch open until all batches are back */
+    struct gf_core_batch *batches[]; /* by core; owned; NULL: there is none */
+};
+
+static inline size_t gf_batch_align(size_t size)
+{
+    return (size + 7) & ~(size_t)7;
+}
+
+/* gf_batch_prefetch_to_write - another core has read the line when the block was last used. For
+ * x86-64, the compiler's own prefetch would not take it from that core. */
+static inline void gf_batch_prefetch_to_write(const char *address)
+{
+#ifdef __x86_64__
+    __asm__("prefetchw (%0)" : : "r"(address));
+#else
+    __builtin_prefetch(address, 1);
+#endif
+}
+
+/* gf_batch_slots_count - of the command that begins with this slot. */
+static inline uint32_t gf_batch_slots_count(const union gf_batch_slot *slot)
+{
+    if (slot->core != GF_BATCH_SPLIT)
+        return 1;
+    return 1 + slot->split.parts_count + (uint32_t)gf_batch_align(slot->split.keys_count) / 8;
+}
+
+/* gf_batched_words - each is its size as a uint16_t, and its bytes. */
+static inline char *gf_batched_words(const struct gf_batched *batched)
+{
+    return (char *)&batched->partitions[batched->keys_count];
+}
+
+/* gf_batch_word_next - the word at `*at`, which moves behind it. */
+static inline struct gf_bytes gf_batch_word_next(const char **at)
+{
+    uint16_t size;
+
+    memcpy(&size, *at, sizeof(size));
+    *at += sizeof(size) + size;
+    return (struct gf_bytes){.data = *at - size, .size = size};
+}
+
+static inline struct gf_batch_result *gf_batch_results(const struct gf_core_batch *batch)
+{
+    return (void *)batch->results.data;
+}
+
+/* gf_batch_result_of - of a slot whose batch is back. */
+static inline enum gf_batch_outcome gf_batch_result_of(const struct gf_batch_set *set,
+                                                       const union gf_batch_slot *slot,
+                                                       struct gf_bytes *ret_bytes)
+{
+    const struct gf_core_batch *batch = set->batches[slot->core];
+    struct gf_batch_result result = gf_batch_results(batch)[slot->index];
+
+    *ret_bytes =
+        (struct gf_bytes){.data = batch->results.data + result.offset, .size = result.size};
+    return (enum gf_batch_outcome)result.outcome;
+}
+
+static inline void gf_batch_append_reply(struct gf_chain *out, struct gf_bytes reply)
+{
+    char *at = gf_chain_reserve(out, reply.size);
+
+    gf_chain_commit(out, reply.size);
+    memcpy(at, reply.data, reply.size);
+}
+
+/* The hooks of the multicast: batch_run.c and batch_answer.c. */
+void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part);
+void gf_batch_returned(struct gf_core *core, struct gf_list *parts);
+
+/* gf_batch_answer_early - hands out the first replies of spans that still wait for some core. */
+void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set);
+
+/* gf_batch_adopt - the request of a result belongs to this core from now on. */
+struct gf_request *gf_batch_adopt(struct gf_worker *worker, struct gf_bytes result);
+
+/* gf_batch_out - where the next reply of a span goes. Its connection must exist. */
+struct gf_chain *gf_batch_out(struct gf_request *place);
+
+/* gf_batch_insert - the next reply of a span is that of `request`. */
+void gf_batch_insert(struct gf_request *place, struct gf_request *request);
+
+/* gf_batch_merge - the next reply of a span is that of a split command with the latch. */
+void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
+                    const union gf_batch_slot *slot, struct gf_request *place);
+
+/* gf_batch_merge_held - answers the split reads without it, which are all that is left of a span.
+ * Releases the connection, now or when the disturbed ones have run again. */
+void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *set,
+                         const struct gf_batch_span *span);

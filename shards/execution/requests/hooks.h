@@ -1,0 +1,60 @@
+/* What requests need from pubsub/, scripts/, one_leader/ and routing/, rooms above. worker.c fills
+ * in the table.
+ *
+ * No hook is called on the hot path.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "shards/execution/requests/admission.h"
+
+struct gf_ahead;
+struct gf_buf;
+struct gf_bytes;
+struct gf_command;
+struct gf_conn;
+struct gf_plan;
+struct gf_request;
+struct gf_waiter;
+struct gf_worker;
+
+struct gf_request_hooks {
+    /* Shows a command to the monitors. Called only while there are some. */
+    void (*monitor)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
+    /* Starts a command with GF_PUBLISHES outside a transaction. false: try it again later. */
+    bool (*publish)(struct gf_conn *conn, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words);
+    /* How many subscriptions of all kinds the connection has. */
+    uint32_t (*subscriptions_count)(const struct gf_conn *conn);
+    /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
+    void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
+    /* Starts a script, compound command or flush outside a transaction. false: try it later. */
+    bool (*script)(struct gf_conn *conn, const struct gf_command *command,
+                   const struct gf_bytes *words, uint32_t count);
+    /* Starts an EXEC that has a script among its commands, or needs a script's way of pausing. */
+    void (*script_exec)(struct gf_request *request);
+    /* Starts a command or EXEC that has met a hot key (hot_keys.h). */
+    void (*take_hot)(struct gf_request *request, struct gf_plan *plan);
+    /* Whether an EXEC with scripts would meet an EVALSHA that gets NOSCRIPT. */
+    bool (*script_is_missing)(const struct gf_conn *conn);
+    /* The error for an EXEC whose queries would wait for its own locks; or NULL. */
+    const char *(*why_no_search)(const struct gf_conn *conn);
+    /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
+    enum gf_admission_verdict (*gate)(const struct gf_admission *a);
+    /* Runs a peer's request that is no command. false: it is unknown. */
+    bool (*tunnel)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+    /* The rest is called only in a spread cluster. */
+
+    /* Decides which node runs an admitted request. */
+    enum gf_admission_verdict (*route)(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                       const struct gf_bytes *words);
+    /* As `tunnel`, for a circuit. */
+    bool (*step)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+    /* Ends the watches that a connection has on any node. */
+    void (*unwatch)(struct gf_conn *conn);
+    /* Takes over a wait that has ended with GF_WAIT_AWAY. true: its connection stays held. */
+    bool (*send_away)(struct gf_waiter *waiter);
+};

@@ -1,0 +1,122 @@
+/* Locking and running a command over several cores, on its home core. See multi.h. */
+#include "shards/execution/requests/multi.h"
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/execution/requests/multi_state.h"
+#include "shards/execution/requests/request.h"
+#include "shards/execution/requests/slice.h"
+#include "shards/worker.h"
+
+static struct gf_multi *multi_of(struct gf_txn *txn)
+{
+    return gf_container(txn, struct gf_multi, txn);
+}
+
+/* ---- lent partitions ------------------------------------------------------------------------- */
+
+/* CLIENT NO-TOUCH for what other cores have lent to this one. */
+static void lent_set_untouched(const struct gf_txn *txn, bool untouched)
+{
+    for (uint32_t i = 0; i < txn->count; i++) {
+        const struct gf_participant *participant = &txn->participants[i];
+
+        for (uint32_t p = 0; p < participant->partitions_count; p++) {
+            struct gf_partition *partition = txn->worker->partitions[participant->partitions[p]];
+
+            gf_core_assert_here(partition->owner);
+            partition->context.untouched = untouched;
+        }
+    }
+}
+
+static void lent_begin(struct gf_worker *worker, const struct gf_multi *multi)
+{
+    if (multi->first.request->no_touch)
+        lent_set_untouched(&multi->txn, true);
+    gf_events_lend(&worker->events);
+}
+
+static void lent_end(struct gf_worker *worker, const struct gf_multi *multi)
+{
+    gf_events_return(&worker->events);
+    if (multi->first.request->no_touch)
+        lent_set_untouched(&multi->txn, false);
+}
+
+static void lent_run(struct gf_worker *worker, struct gf_multi *multi)
+{
+    lent_begin(worker, multi);
+    if (gf_request_run(worker, multi->first.request)) /* or else it calls this later */
+        gf_multi_ran(worker, multi);
+}
+
+void gf_multi_ran(struct gf_worker *worker, struct gf_multi *multi)
+{
+    lent_end(worker, multi);
+    gf_multi_commit(worker, multi);
+}
+
+bool gf_multi_has_keys(const struct gf_multi *multi)
+{
+    return multi->keys_count > 0;
+}
+
+static void paused(struct gf_txn *txn)
+{
+    gf_slice_held(txn->worker, multi_of(txn)->slice);
+}
+
+void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_sliced *slice)
+{
+    GF_ASSERT(multi->txn.terms.lends);
+    lent_end(worker, multi);
+    multi->slice = slice;
+    gf_txn_pause(&multi->txn, paused);
+}
+
+static void resumed(struct gf_txn *txn)
+{
+    lent_begin(txn->worker, multi_of(txn));
+    gf_slice_go(txn->worker, multi_of(txn)->slice);
+}
+
+void gf_multi_take(struct gf_multi *multi)
+{
+    GF_ASSERT(multi->slice != NULL);
+    gf_txn_resume(&multi->txn, resumed);
+}
+
+/* ---- locking --------------------------------------------------------------------------------- */
+
+static void refused(struct gf_worker *worker, struct gf_multi *multi)
+{
+    if (multi->txn.verdict == GF_TXN_RESTART || multi->first.request->waiter) {
+        gf_multi_go(worker, multi);
+        return;
+    }
+    for (struct gf_member *member = &multi->first; member; member = member->next)
+        gf_request_refuse(worker, member->request, gf_txn_verdict_message(multi->txn.verdict));
+    gf_multi_end(worker, multi);
+}
+
+static void locked(struct gf_txn *txn)
+{
+    struct gf_multi *multi = multi_of(txn);
+
+    if (txn->verdict != GF_TXN_GO)
+        refused(txn->worker, multi);
+    else if (txn->terms.lends)
+        lent_run(txn->worker, multi);
+    else if (txn->terms.is_logged)
+        gf_multi_commit(txn->worker, multi);
+    else
+        gf_multi_end(txn->worker, multi);
+}
+
+void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi)
+{
+    worker->counters.lock_rounds++;
+    gf_multi_enlist(multi);
+    gf_txn_lock(&multi->txn, locked);
+}

@@ -1,0 +1,444 @@
+/* A request's way to its owner core and back. See request.h. */
+#include "shards/execution/requests/request.h"
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/registry.h"
+#include "protocol/reply_budget.h"
+#include "shards/base/partitions/detached.h"
+#include "shards/base/partitions/lock_suspend.h"
+#include "shards/base/stats/stats.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/slow_event.h"
+#include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/multi.h"
+#include "shards/execution/requests/pipeline.h"
+#include "shards/execution/requests/scan_relay.h"
+#include "shards/execution/requests/slice.h"
+#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/waiter.h"
+#include "shards/worker.h"
+
+static uint16_t client_core(const struct gf_request *request)
+{
+    return request->waiter ? request->waiter->caller.core : request->message.home;
+}
+
+void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
+                         struct gf_reply *reply, struct gf_run *ret_run)
+{
+    struct gf_scan_trip *trip = request->relay ? &request->relay->scan : NULL;
+
+    *ret_run = (struct gf_run){
+        .command = request->command,
+        .words = request->words,
+        .words_count = request->words_count,
+        .db = request->db,
+        .partition = request->partition,
+        .key_hash = request->key_hash,
+        .space = &worker->space.space,
+        .reply = reply,
+        .client = request->client,
+        .no_touch = request->no_touch,
+        .imports = request->imports,
+        .tracker = request->tracks ? client_core(request) + 1u : 0,
+        .one_core = request->one_core,
+        .part = trip && trip->begun, /* counted at its first stop */
+        .staged = request->multi ? gf_multi_staged(request->multi) : NULL,
+        .trip = trip,
+    };
+    gf_reply_init_budgeted(reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+}
+
+static bool request_do_errand(struct gf_worker *worker, struct gf_request *request)
+{
+    if (!request->errand->run(worker, request))
+        return false;
+    request->state = GF_REQUEST_DONE;
+    return true;
+}
+
+static void slices_granted(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    if (gf_slice_run(worker, request))
+        gf_request_ran(worker, request);
+}
+
+bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
+{
+    request->state = GF_REQUEST_ARRIVED;
+    if (!request->holds && !request->multi) {
+        request->claim = (struct gf_claim){
+            .partitions = request->partitions,
+            .hashes = request->hashes,
+            .count = request->partitions_count,
+            .holds = true,
+            .changes = request->hashes && request->errand, /* EXEC: several keys */
+            .is_first = true,
+            .granted = slices_granted,
+        };
+        request->holds = true;
+        if (gf_locks_may_hold(&worker->locks))
+            gf_locks_take(&worker->locks, &request->claim);
+        else if (!gf_locks_claim(&worker->locks, &request->claim))
+            return false;
+    }
+    return gf_slice_run(worker, request);
+}
+
+bool gf_request_has_keys(const struct gf_request *request)
+{
+    return request->multi ? gf_multi_has_keys(request->multi) : request->hashes != NULL;
+}
+
+bool gf_request_only_reads(const struct gf_request *request)
+{
+    const struct gf_command *command = request->command;
+    uint32_t first;
+
+    return !gf_request_has_keys(request) && command->finds_more &&
+           gf_command_keys(command, request->words, request->words_count, &first, 1) == 1;
+}
+
+void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_claim whole = request->claim;
+
+    if (!request->holds || request->claim.reads || !gf_request_only_reads(request))
+        return;
+    request->claim.reads = true;
+    gf_locks_keep_keys(&worker->locks, &whole, &request->claim);
+}
+
+void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
+{
+    if (!request->holds)
+        return;
+    if (!gf_list_empty(&worker->locks.waiting))
+        gf_waiters_after(worker); /* they queue before the others */
+    request->holds = false;
+    gf_locks_release(&worker->locks, &request->claim);
+}
+
+bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request)
+{
+    return (request->command->flags & GF_SLICED) && !gf_command_may_postpone(request->command) &&
+           gf_slice_is_worth(worker, request->command, request->db, request->words,
+                             request->words_count);
+}
+
+/* Returns false: the command asks for slices. Always inlined: every remote command comes here. */
+static inline __attribute__((always_inline)) bool request_run_command(struct gf_worker *worker,
+                                                                      struct gf_request *request)
+{
+    struct gf_reply reply;
+    struct gf_run run;
+
+    gf_request_make_run(worker, request, &reply, &run);
+    run.may_postpone = gf_command_may_postpone(request->command);
+    gf_run_command(worker, &run);
+    if (GF_UNLIKELY(run.postponed))
+        return false;
+    request->duration_ns += run.duration_ns;
+    gf_request_wait_for(request, run.position);
+    request->state = GF_REQUEST_DONE;
+    return true;
+}
+
+bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
+{
+    if (GF_UNLIKELY(request->errand != NULL))
+        return request->errand->is_long && request->errand->is_long(worker, request)
+                   ? gf_request_run_again(worker, request)
+                   : request_do_errand(worker, request);
+    if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
+        return gf_waiters_run(worker, request);
+    if (GF_UNLIKELY(request->holds || request->multi) &&
+        gf_request_is_worth_slices(worker, request))
+        return gf_slice_run(worker, request);
+    return request_run_command(worker, request) || gf_request_run_again(worker, request);
+}
+
+/* Gives a request that ran here back to its home. */
+static void request_return(struct gf_worker *worker, struct gf_request *request)
+{
+    if (request->message.home == worker->core->id)
+        gf_request_home(worker, request);
+    else
+        gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
+}
+
+static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_request *request = gf_container(settle, struct gf_request, settle);
+
+    gf_detached_end(worker, &request->message);
+    request_return(worker, request);
+}
+
+/* A whole pipeline can run here before its home core sees the first reply. */
+__attribute__((noinline)) void gf_request_limit_burst(struct gf_worker *worker,
+                                                      struct gf_request *request)
+{
+    struct gf_burst *burst = &worker->burst;
+    uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
+    bool is_first;
+
+    if (burst->client != request->client || burst->turn != turn)
+        *burst = (struct gf_burst){.client = request->client, .turn = turn};
+    is_first = burst->size == 0; /* its own budget has allowed it */
+    burst->size += gf_chain_size(&request->reply);
+    if (!is_first && !gf_conn_may_buffer(worker->core, GF_BUDGET_CLIENT, burst->size))
+        gf_chain_cut(&request->reply);
+}
+
+/* It has run here, and goes home when what it answers is on the disk. */
+static void request_finish(struct gf_worker *worker, struct gf_request *request)
+{
+    if (GF_UNLIKELY(request->reply.sealed_size > 0))
+        gf_request_limit_burst(worker, request);
+    if (GF_LIKELY(request->position == 0)) {
+        request_return(worker, request);
+        return;
+    }
+    request->settle.position = request->position;
+    request->settle.done = request_settled;
+    if (gf_epochs_wait(worker, &request->settle))
+        gf_detached_begin(worker, &request->message);
+    else
+        request_return(worker, request);
+}
+
+/* It ran in one go, or in slices: others may have its keys. */
+static void request_ran(struct gf_worker *worker, struct gf_request *request)
+{
+    gf_request_let_go(worker, request);
+    request_finish(worker, request);
+    gf_waiters_after(worker);
+}
+
+void gf_request_run_here(struct gf_worker *worker, struct gf_request *request)
+{
+    if (gf_request_run(worker, request))
+        request_ran(worker, request);
+    else if (request->holds) /* in slices */
+        gf_detached_begin(worker, &request->message);
+}
+
+static void request_granted(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    GF_ASSERT(request->state == GF_REQUEST_WAITING);
+    gf_detached_end(worker, &request->message);
+    gf_request_run_here(worker, request);
+}
+
+/* The stand-in of a blocking command may outlive its answer. */
+static bool is_of_client(const struct gf_claim *claim, uint64_t client)
+{
+    const struct gf_request *request;
+
+    if (claim->granted != request_granted && claim->granted != slices_granted)
+        return false;
+    request = gf_container(claim, struct gf_request, claim);
+    return request->client == client && !request->waiter;
+}
+
+static void request_hurried(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_reply reply;
+    struct gf_run run;
+
+    GF_ASSERT(!request->errand); /* it has left a batch */
+    gf_request_make_run(worker, request, &reply, &run);
+    run.postponed = claim->granted == slices_granted;
+    gf_run_command(worker, &run);
+    request->duration_ns += run.duration_ns;
+    gf_request_wait_for(request, run.position);
+    request->holds = false;
+    gf_request_ran(worker, request);
+}
+
+void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash)
+{
+    struct gf_claim *claim;
+
+    while ((claim = gf_locks_first_waiting(&worker->locks, key_hash, is_of_client, client)))
+        gf_locks_hurry(&worker->locks, claim, request_hurried);
+}
+
+void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
+                       enum gf_message_id error)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, &request->reply, request->resp);
+    if (gf_transaction_is_exec(request->command))
+        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(error), "");
+    else
+        gf_reply_error(&reply, error);
+    gf_reply_end(&reply);
+    gf_stats_count_error(worker, reply.failure);
+    gf_worker_stats_of(worker, request->command)->rejected++;
+    request->state = GF_REQUEST_DONE;
+}
+
+static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    GF_ASSERT(request->state == GF_REQUEST_WAITING);
+    request->holds = false;
+    gf_detached_end(worker, &request->message);
+    gf_request_refuse(worker, request, gf_claim_refusal_message(why));
+    request_return(worker, request);
+}
+
+void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
+{
+    request->state = GF_REQUEST_DONE;
+    if (request->multi) {
+        gf_multi_ran(worker, request->multi);
+    } else {
+        gf_detached_end(worker, &request->message);
+        request_ran(worker, request);
+    }
+}
+
+void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
+{
+    GF_ASSERT(request->state == GF_REQUEST_QUEUED);
+    if (gf_request_run_again(worker, request))
+        request_ran(worker, request);
+}
+
+/* Claims the request's keys or partitions. false: it must wait. A command that can pause keeps the
+ * lock if it is long, or if that cannot be told yet because of other locks. A blocking command
+ * takes its lock later, when it has found something. */
+static bool request_claim(struct gf_worker *worker, struct gf_request *request)
+{
+    bool sliced = (request->command->flags & (GF_SLICED | GF_BLOCKING)) == GF_SLICED &&
+                  (request->hashes || request->command->finds_more);
+
+    request->claim = (struct gf_claim){
+        .partitions = request->partitions,
+        .hashes = request->hashes,
+        .count = request->partitions_count,
+        .holds = sliced,
+        .names = gf_command_sees_names(request->command),
+        .reads = request->hashes && (request->command->flags & GF_READ) != 0,
+        .is_first = request->waiter && request->wait_step == GF_WAIT_TURN,
+        .granted = request_granted,
+        .refused = request->waiter ? NULL : request_refused,
+    };
+    if (sliced && gf_locks_idle(&worker->locks) &&
+        (gf_command_may_postpone(request->command) ||
+         !gf_slice_is_worth(worker, request->command, request->db, request->words,
+                            request->words_count)))
+        return true;
+    request->holds = sliced;
+    return gf_locks_claim(&worker->locks, &request->claim);
+}
+
+/* Whether a claim is needed: something is locked, or the command may run in slices. */
+static inline bool request_claims(const struct gf_worker *worker, const struct gf_request *request)
+{
+    if (GF_UNLIKELY(!gf_locks_idle(&worker->locks)))
+        return true;
+    return GF_UNLIKELY((request->command->flags & GF_SLICED) != 0) &&
+           !gf_command_may_postpone(request->command);
+}
+
+void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
+{
+    GF_ASSERT(request->state == GF_REQUEST_QUEUED);
+    GF_ASSERT(request->owner == worker->core->id);
+
+    request->state = GF_REQUEST_ARRIVED;
+    request->position = 0; /* on its way over several cores it brings one of another log */
+    if (request_claims(worker, request) && request->partitions_count > 0 &&
+        !request_claim(worker, request)) {
+        request->state = GF_REQUEST_WAITING;
+        gf_detached_begin(worker, &request->message);
+        return;
+    }
+    gf_request_run_here(worker, request);
+}
+
+/* The connection, if it was held until this request came back; otherwise NULL. */
+static struct gf_conn *request_holds(const struct gf_request *request)
+{
+    struct gf_conn *conn = request->conn;
+    bool holds =
+        request->relay || (request->errand && !request->errand->pipelined && !request->multi);
+
+    if (!conn)
+        return NULL;
+    if (conn->held && !request->multi)
+        holds |= gf_command_sees_names(request->command);
+    return holds && conn->held ? conn : NULL;
+}
+
+/* A request that only keeps a reply's place has no words. */
+static inline void report_if_large(const struct gf_worker *worker, const struct gf_request *request)
+{
+    size_t size = gf_chain_size(&request->reply);
+
+    if (GF_UNLIKELY(gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than)) &&
+        request->command && request->words_count > 0)
+        gf_slow_event_reply(request->conn, request->command, request->words, request->words_count,
+                            size);
+}
+
+void gf_request_home(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_errand *errand = request->errand;
+    struct gf_conn *held;
+
+    GF_ASSERT(request->state == GF_REQUEST_DONE);
+    GF_ASSERT(!request->answered);
+    if (GF_UNLIKELY(request->relay != NULL) && gf_scan_relay_goes_on(worker, request))
+        return;
+    held = request_holds(request);
+    request->errand = NULL;
+    request->answered = true;
+    if (GF_UNLIKELY(worker->directory != NULL))
+        gf_request_retire(worker, request); /* it may wait behind one of another node */
+    if (GF_UNLIKELY(request->duration_ns >= worker->notable_ns && request->conn))
+        gf_slow_event_add(request->conn, request->command, request->words, request->words_count,
+                          request->duration_ns);
+    if (request->conn) {
+        report_if_large(worker, request);
+        gf_conn_complete(request->conn, request);
+    } else if (!request->is_in_batch) {
+        if (request->waiter)
+            gf_waiters_ran(worker, request);
+        gf_request_release(worker, request);
+    }
+    if (held)
+        gf_conn_release(held);
+    if (GF_UNLIKELY(errand != NULL))
+        errand->done(worker, errand);
+}
+
+void gf_request_start(struct gf_worker *worker, struct gf_request *request)
+{
+    if (request->owner == worker->core->id) {
+        gf_request_arrive(worker, request);
+        return;
+    }
+    worker->counters.commands_remote++;
+    if (request->conn)
+        request->conn->has_hopped = true;
+    bool posted = gf_mesh_post(worker->core, request->owner, &request->message);
+
+    GF_ASSERT(posted); /* the caller asked gf_outbox_room_for_request */
+}

@@ -1,0 +1,229 @@
+/* One command in flight on another core, or waiting its turn: from its words to its reply.
+ *
+ *                 +---- the partition is free ----+
+ *                 |                               v
+ *   QUEUED -> ARRIVED -----> WAITING ----------> DONE -> (released)
+ *   home      owner          owner, behind        home
+ *                            a lock
+ *
+ *   QUEUED  -> ARRIVED  [gf_inbox_receive]      on the owner, from the ring (or at once, when home)
+ *   ARRIVED -> WAITING  [gf_request_arrive]     another command has locked its partition, or key
+ *   ARRIVED -> DONE     [gf_request_run]        posted back; the home core takes the reply
+ *   WAITING -> DONE     [request_granted]       the same
+ *   ... -> DONE         [gf_request_ran]        the same, after it ran in slices (slice.h)
+ *
+ * Home core: the core that holds the connection. It acquires the request from its pool, copies the
+ * words into it, and is the only one that releases it. Owner core: the core that owns the
+ * partitions; it borrows the request from QUEUED to DONE, and during that time the home core
+ * touches nothing but `link`, `conn` and `answered`.
+ *
+ * A command that can run at once on its home core, with no reply before it outstanding, never
+ * becomes a request.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/assert.h"
+#include "core/buf.h"
+#include "core/mesh.h"
+#include "modules/strict.h"
+#include "shards/base/partitions/lock.h"
+#include "shards/base/partitions/message.h"
+#include "shards/execution/requests/request_pool.h"
+#include "shards/storage/log/durable.h"
+
+struct gf_conn;
+struct gf_multi;
+struct gf_reply;
+struct gf_request;
+struct gf_run;
+struct gf_scan_relay;
+struct gf_waiter;
+struct gf_worker;
+
+#define GF_REQUEST_INSIDE 304  /* words and their bytes, kept inside: all of most commands */
+#define GF_REQUEST_LARGE 16384 /* bytes of words that memory is made for before they are copied */
+#define GF_REQUEST_REPLY 168   /* bytes of reply kept inside */
+
+enum gf_request_state {
+    GF_REQUEST_IDLE,
+    GF_REQUEST_QUEUED,
+    GF_REQUEST_ARRIVED,
+    GF_REQUEST_WAITING,
+    GF_REQUEST_DONE,
+};
+
+/* Work that a request does instead of running its command. EXEC is an errand. */
+struct gf_errand {
+    /* On the owner, or on the core that its partitions are lent to. Returns false when it is not
+     * done: then it calls gf_request_ran later. Only with its partitions locked. */
+    bool (*run)(struct gf_worker *worker, struct gf_request *request);
+    /* Before `run`, at the same place: it is worth slices (slice.h), and can be done in them. */
+    bool (*is_long)(struct gf_worker *worker, const struct gf_request *request);
+    /* At home, in the end; answered or not. The request is gone. */
+    void (*done)(struct gf_worker *worker, struct gf_errand *errand);
+    bool pipelined; /* it does not hold its connection */
+};
+
+/* The long replies that a core has built for one client in one turn. None has been sent yet. */
+struct gf_burst {
+    uint64_t client;
+    uint64_t turn;
+    size_t size;
+};
+
+/* The fields are grouped in cache lines by the core that writes them. A small command moves two or
+ * three lines to the owner, and two back. The other lines never leave the home core. */
+struct gf_request {
+    /* Written at home before it goes, and read by the owner. */
+    _Alignas(GF_CACHE_LINE) struct gf_message message; /* first                            */
+    uint16_t owner;     /* core that runs it                                  */
+    uint16_t partition; /* of the first key                                   */
+    uint32_t db;
+    uint8_t resp;  /* of the connection: 2 or 3                          */
+    bool no_touch; /* CLIENT NO-TOUCH                                    */
+    bool imports;  /* CLIENT IMPORT-SOURCE */
+    bool hasty;    /* CLIENT DURABILITY: its answer does not wait        */
+    bool tracks;   /* its client caches what it reads                    */
+    bool one_core; /* of a client that sees one core's keys              */
+    bool discard;  /* CLIENT REPLY OFF: nobody wants the answer          */
+    const struct gf_command *command;
+    uint64_t key_hash; /* of the first key                                   */
+    uint32_t words_count;
+    uint32_t partitions_count;
+    struct gf_bytes *words;      /* inside, or in `block`                              */
+    const uint16_t *partitions;  /* of all keys: &partition, or partitions_block       */
+    const uint64_t *hashes;      /* of the keys in them; NULL: of all keys             */
+    struct gf_scan_relay *relay; /* SCAN over several cores (scan_relay.h); owned            */
+    _Alignas(GF_CACHE_LINE) uint64_t client; /* CLIENT ID                                  */
+    struct gf_errand *errand;       /* what to do instead; or NULL                        */
+    char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
+
+    /* The home core's alone. */
+    struct gf_link link;         /* conn->requests, in order; or the pool              */
+    struct gf_conn *conn;        /* NULL once it hung up                               */
+    bool answered;               /* back, its reply may be taken                       */
+    bool is_in_batch;            /* its owner has made it, and its batch is not answered yet */
+    void *block;                 /* words too big for inside; owned                    */
+    void *partitions_block;      /* owned                                              */
+    struct gf_multi *multi;      /* the multi that locks for it; or NULL */
+    struct gf_request *together; /* the next request of the same multi, or circuit */
+    uint64_t generation;         /* see request_pool.h */
+    uint32_t replies_count;      /* that another node sends for it (routing/forward.c) ... */
+    uint8_t repeats_left;        /* ... and how often it may be sent there again */
+
+    /* Written by the owner while it has it, and read at home. */
+    _Alignas(GF_CACHE_LINE) enum gf_request_state state;
+    bool holds;            /* its claim keeps its keys until it is done          */
+    uint64_t duration_ns;  /* when it was timed on its own; 0 otherwise          */
+    uint64_t position;     /* the answer waits for this log position */
+    struct gf_chain reply; /* first chunk inside, the rest from gf_alloc         */
+    /* The first chunk: a struct that ends without a size must not stand inside another. */
+    _Alignas(GF_CACHE_LINE) char reply_inside[sizeof(struct gf_chunk) + GF_REQUEST_REPLY];
+
+    /* The owner's alone. */
+    struct gf_claim claim;    /* waiting for partitions                             */
+    struct gf_waiter *waiter; /* that it stands in for (wait_run.c); or NULL        */
+    uint32_t wait_step;       /* ... enum gf_wait_step                              */
+    uint32_t wait_index;      /* ... at this key                                    */
+    struct gf_settle settle;  /* while its answer waits for the disk                */
+};
+
+/* gf_request_reply_chunk - the first chunk of the reply. */
+static inline struct gf_chunk *gf_request_reply_chunk(struct gf_request *request)
+{
+    return (struct gf_chunk *)(void *)request->reply_inside;
+}
+
+/* gf_request_prefetch - fetch the cache lines that the owner will touch, or with `home` those that
+ * the home core will. Reads only the first line. */
+static inline void gf_request_prefetch(const struct gf_request *request, bool home)
+{
+    __builtin_prefetch(&request->state, 1);
+    __builtin_prefetch(request->reply_inside, 1);
+    if (home) {
+        __builtin_prefetch(&request->link, 1);
+        return;
+    }
+    __builtin_prefetch(request->inside);
+    if (request->words_count > 2)
+        __builtin_prefetch(request->inside + GF_CACHE_LINE);
+}
+
+/* gf_request_start - send a filled-in request of conn->requests to its owner, which may be this
+ * core. Called on the home core, after gf_outbox_room_for_request. */
+void gf_request_start(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */
+void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_run_here - gf_request_arrive without a look at the locks. */
+void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_run - run the command or the errand. Its partitions are free and on this core, as
+ * their owner or on loan. true: the request is DONE. false: gf_request_ran follows later. */
+bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_is_worth_slices - of its command, as far as that can be told before it runs. */
+bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request);
+
+/* gf_request_run_again - the command has asked for slices (gf_run.postponed). Locks its keys, which
+ * must be free, and runs it again. Returns as gf_request_run. */
+bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_slice - in place of gf_request_start, for a command that has run on its home core and
+ * asked for slices. Its keys must be free. */
+void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_requests_hurry - while the locks are suspended: the client's requests that wait for this key
+ * run now, each in one step. */
+void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash);
+
+/* gf_request_make_run - what a run of its command needs, and the start of its reply. */
+void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
+                         struct gf_reply *reply, struct gf_run *ret_run);
+
+/* gf_request_writes - it may change something: its command, or its errand (EXEC). */
+static inline bool gf_request_writes(const struct gf_request *request)
+{
+    return request->errand != NULL || (request->command->flags & GF_WRITE) != 0;
+}
+
+/* gf_request_wait_for - the answer must wait until the disk has the log up to `position`. */
+static inline void gf_request_wait_for(struct gf_request *request, uint64_t position)
+{
+    if (GF_UNLIKELY(position > request->position) &&
+        (!request->hasty || (request->command && gf_command_is_strict(request->command))))
+        request->position = position;
+}
+
+/* gf_request_limit_burst - on the owner: cuts a long reply if its client has too many of them. */
+void gf_request_limit_burst(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_ran - a request for which gf_request_run returned false is done. On the same core. */
+void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_refuse - make it DONE with an error, without running it. EXEC gets EXECABORT. */
+void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
+                       enum gf_message_id error);
+
+/* gf_request_has_keys - whether it locks single keys rather than whole partitions. */
+bool gf_request_has_keys(const struct gf_request *request);
+
+/* gf_request_only_reads - whether it locks whole partitions and changes nothing in them. */
+bool gf_request_only_reads(const struct gf_request *request);
+
+/* gf_request_let_others_read - called between slices. If gf_request_only_reads, other commands may
+ * read in its partitions from now on. */
+void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_let_go - unlock the keys that it holds, if any. */
+void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_home - on the home core, done: its connection takes the reply. */
+void gf_request_home(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_release - back to the pool of its home core. */
+void gf_request_release(struct gf_worker *worker, struct gf_request *request);

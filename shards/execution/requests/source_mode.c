@@ -1,0 +1,65 @@
+/* See source_mode.h. */
+#include "shards/execution/requests/source_mode.h"
+
+#include "shards/base/placement/directory.h"
+#include "shards/execution/requests/transaction.h"
+#include "shards/worker.h"
+
+uint64_t gf_source_mode_user(const struct gf_worker *worker)
+{
+    return GF_USER_SOURCE(worker->directory ? worker->directory->map.leader_life : 0);
+}
+
+bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user)
+{
+    return GF_USER_IS_SOURCE(user) && user != gf_source_mode_user(worker);
+}
+
+static bool writes(const struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn ? a->conn->transaction : NULL;
+
+    if (transaction && gf_transaction_is_exec(a->command))
+        return !transaction->broken && (transaction->flags & GF_WRITE);
+    return a->command->flags & GF_WRITE;
+}
+
+static enum gf_message_id why_refused(const struct gf_admission *a)
+{
+    const struct gf_session *session = a->conn ? &a->conn->session : NULL;
+    bool leads = a->worker->view.role == GF_ROLE_LEADER;
+
+    if (session && GF_USER_IS_SOURCE(session->user)) {
+        bool is_current = leads && session->user == gf_source_mode_user(a->worker);
+
+        return is_current ? GF_MSG_NONE : GF_MSG_CLUSTER_DOWN;
+    }
+    if (session && !leads)
+        return GF_MSG_NONE; /* the leader decides: it may have cut over already */
+    if (session && session->is_circuit && session->user == GF_USER_UNCHECKED)
+        return GF_MSG_NONE; /* a shared command, such as FUNCTION LOAD */
+    return writes(a) ? GF_MSG_READ_ONLY_REPLICA : GF_MSG_NONE;
+}
+
+enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a)
+{
+    enum gf_message_id why = why_refused(a);
+
+    /* Two servers that follow each other would both end up empty. After any other error than
+     * LOADING, Redis would try SYNC. */
+    if (gf_bytes_is(a->words[0], "PSYNC")) {
+        gf_reply_error(a->reply, GF_MSG_LOADING);
+        return GF_ADMIT_REFUSE;
+    }
+    if (why == GF_MSG_NONE)
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, why);
+    return GF_ADMIT_REFUSE;
+}
+
+bool gf_source_mode_is_order(const struct gf_admission *a)
+{
+    return (a->command->flags & GF_ADMIN) &&
+           (gf_bytes_is(a->words[0], "REPLICAOF") || gf_bytes_is(a->words[0], "SLAVEOF")) &&
+           (a->worker->settings.replicaof[0] || !gf_bytes_is(a->words[1], "NO"));
+}

@@ -1,0 +1,18 @@
+/* Who may write while REPLICAOF is on: only the node that talks to the source, and only for it. */
+#pragma once
+
+#include "shards/execution/requests/admission.h"
+
+/* gf_source_mode_user - the user that writes for the source now. In a spread cluster it changes
+ * with the map's leader, so that a former one cannot write on. */
+uint64_t gf_source_mode_user(const struct gf_worker *worker);
+
+enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a);
+
+/* gf_source_mode_is_stale - that user writes for a source that another node has taken over. A job
+ * asks again after it has waited. */
+bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user);
+
+/* gf_source_mode_is_order - a REPLICAOF that would change something. It aborts its transaction, in
+ * which a Sentinel also sends CLIENT KILL. */
+bool gf_source_mode_is_order(const struct gf_admission *a);

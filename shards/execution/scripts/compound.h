@@ -1,0 +1,44 @@
+/* A compound command (GF_COMPOUND) calls other commands, like a script written in C.
+ *
+ * It runs on the fiber of a job: its own, or that of its EXEC or script. So it may wait with its
+ * keys locked. The log gets only what its calls change, and a replay never runs it.
+ */
+#pragma once
+
+#include "modules/module.h"
+#include "shards/execution/scripts/call.h"
+
+struct gf_compound {
+    struct gf_exec exec; /* only `args`, `reply` and `command` are set */
+    struct gf_batch *batch;
+    const struct gf_call *call;
+    enum gf_txn_verdict verdict; /* unless it is GO, the command's reply is dropped */
+    struct gf_buf result;        /* of its last call */
+};
+
+/* gf_compound_start - as a job of its own; also a flush that drops indexes. The connection has
+ * nothing outstanding. */
+void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
+                       const struct gf_bytes *words, uint32_t count);
+
+/* gf_compound_run - what gf_call_on_conn does for such a command. */
+enum gf_txn_verdict gf_compound_run(struct gf_batch *batch, const struct gf_call *call,
+                                    struct gf_conn *conn);
+
+/* ---- for the command's `run` ----------------------------------------------------------------- */
+
+static inline struct gf_compound *gf_compound_of(struct gf_exec *x)
+{
+    return gf_container(x, struct gf_compound, exec);
+}
+
+/* gf_compound_call - runs a command on some of its keys, whatever the user's rights are.
+ *
+ * Returns    the reply in RESP2, valid until the next call; empty if the transaction has failed
+ */
+struct gf_bytes gf_compound_call(struct gf_compound *compound, const struct gf_bytes *words,
+                                 uint32_t count);
+
+/* gf_compound_begin_effects - before its first effect outside the server: from now on the job does
+ * not begin again. false: the transaction has failed. */
+bool gf_compound_begin_effects(struct gf_compound *compound);

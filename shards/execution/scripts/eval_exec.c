@@ -1,0 +1,278 @@
+/* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
+ * So is one with strict commands or logged session commands, and one that must pause although it
+ * has a session command (requests/transaction_start.c).
+ */
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/row.h"
+#include "modules/trait.h"
+#include "shards/execution/clients/slow_event.h"
+#include "shards/execution/pubsub/monitor.h"
+#include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/plan.h"
+#include "shards/execution/requests/readers.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/requests/transaction_run.h"
+#include "shards/execution/script_store/caseless.h"
+#include "shards/execution/script_store/catalog.h"
+#include "shards/execution/scripts/call.h"
+#include "shards/execution/scripts/job.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/worker.h"
+
+#define LIBRARIES_HASH UINT64_C(0x6c69627261726965) /* of a key that stands for them (changes.h) */
+
+static struct gf_eval script_of(const struct gf_queued *queued)
+{
+    return (struct gf_eval){
+        .command = queued->command, .words = queued->words, .words_count = queued->words_count};
+}
+
+static bool is_script(const struct gf_queued *queued)
+{
+    return queued->command->traits & GF_RUNS_SCRIPT;
+}
+
+/* ---- on the fiber -------------------------------------------------------------------------- */
+
+static void script_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
+                       bool admitted)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    struct gf_eval script = script_of(queued);
+    uint64_t duration_ns = 0;
+    struct gf_reply reply;
+
+    script.admitted = admitted;
+    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    if (!gf_eval_open(job->conn, &script, &reply)) {
+        gf_eval_book(worker, &script, &reply, 0);
+        return;
+    }
+    script.keys = job->keys + queued->keys_index;
+    if ((worker->attention & GF_ATTENTION_MONITOR) && gf_conn_is_open(job->conn))
+        gf_monitor_feed(job->conn, queued->words, queued->words_count);
+    (void)gf_eval_run(batch, &script, job->request, &duration_ns); /* it cannot restart */
+    if (duration_ns >= worker->notable_ns)
+        gf_slow_event_add(job->conn, queued->command, queued->words, queued->words_count,
+                          duration_ns);
+    gf_program_release(script.program);
+}
+
+static void command_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
+                        struct gf_chain *reply)
+{
+    struct gf_request *request = job->request;
+    struct gf_conn *conn = job->conn;
+    struct gf_call call = {
+        .command = queued->command,
+        .words = queued->words,
+        .words_count = queued->words_count,
+        .db = request->db,
+        .resp = request->resp,
+        .budget = GF_BUDGET_CLIENT,
+        .reply = reply,
+    };
+    enum gf_txn_verdict verdict = GF_TXN_GO;
+
+    if (!(call.command->flags & GF_HOME) && !gf_session_is_subscribed_ping(conn, call.command)) {
+        verdict = gf_call_on_keys(batch, &call);
+        gf_call_report(&call, conn);
+    } else if (!gf_transaction_skips(conn, call.command)) {
+        gf_readers_begin_queued(conn, request->tracks);
+        verdict = gf_call_on_conn(batch, &call, conn);
+        request->tracks = gf_readers_end_queued(conn);
+        request->db = conn->session.db;
+        request->resp = conn->session.resp;
+    }
+    GF_ASSERT(verdict == GF_TXN_GO); /* it has the keys, or the token */
+}
+
+/* The reply tells whether it has passed, because it may come from another node. */
+static bool guard_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+{
+    struct gf_chain reply = {0};
+    bool has_passed;
+
+    command_run(batch, job, queued, &reply);
+    gf_chain_seal(&reply);
+    has_passed = reply.first && gf_bytes_equal(gf_chunk_bytes(reply.first), GF_BYTES("+OK\r\n"));
+    gf_chain_splice(&job->request->reply, &reply);
+    gf_chain_clear(&reply);
+    return has_passed;
+}
+
+/* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
+ * plain commands need room. Over nodes, the coordinator asks the nodes of the keys. */
+static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction *transaction)
+{
+    if ((transaction->flags & GF_GROWS) || transaction->is_over_nodes)
+        return true;
+    if ((worker->attention & GF_ATTENTION_DISK) &&
+        gf_durable_admits(worker, GF_WRITE | GF_GROWS) == GF_DURABLE_FULL)
+        return false;
+    return gf_worker_has_room(worker, transaction->size);
+}
+
+enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_transaction *transaction = job->transaction;
+    struct gf_hold *hold = &batch->hold;
+    enum gf_txn_verdict verdict =
+        job->roams && !job->is_over_nodes ? gf_batch_want_token(batch) : GF_TXN_GO;
+    uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
+    bool admitted = exec_has_room(hold->worker, transaction);
+    bool is_fenced = false;
+
+    if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction, job->request))
+        return verdict;
+    hold->may_restart = false;
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
+        if (gf_slice_is_over(&hold->slice))
+            gf_eval_yield(&hold->slice, 0);
+        if (is_fenced)
+            gf_chain_append(&job->request->reply,
+                            GF_BYTES("-FENCED not run, because a REV.CHECK has failed\r\n"));
+        else if (is_script(queued))
+            script_run(batch, job, queued, admitted);
+        else if (queued->command->traits & GF_GUARDS)
+            is_fenced = !guard_run(batch, job, queued);
+        else
+            command_run(batch, job, queued, &job->request->reply);
+    }
+    transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
+    return GF_TXN_GO;
+}
+
+/* ---- missing scripts ----------------------------------------------------------------------- */
+
+/* The texts that a transaction adds to the cache. The limit keeps the search linear. */
+struct new_scripts {
+    uint32_t count;
+    char shas[64][GF_SHA_TEXT_SIZE];
+};
+
+static bool sha_is_known(const struct gf_worker *worker, const struct new_scripts *added,
+                         struct gf_bytes sha)
+{
+    for (uint32_t i = 0; i < added->count; i++) {
+        if (gf_caseless_equal(sha, (struct gf_bytes){added->shas[i], GF_SHA_TEXT_SIZE}))
+            return true;
+    }
+    return gf_script_cache_find_sha(&worker->catalog->scripts, sha) != NULL;
+}
+
+/* Of EVAL and SCRIPT LOAD; otherwise NULL. */
+static const struct gf_bytes *text_of(const struct gf_queued *queued)
+{
+    if (is_script(queued))
+        return gf_eval_source_of(queued->command) == GF_PROGRAM_BY_TEXT ? &queued->words[1] : NULL;
+    return gf_bytes_is(queued->words[0], "SCRIPT") && gf_bytes_is(queued->words[1], "LOAD")
+               ? &queued->words[2]
+               : NULL;
+}
+
+bool gf_scripts_is_missing(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+    struct new_scripts added = {0};
+
+    for (uint32_t i = 0; i < transaction->commands_count && added.count < GF_COUNT(added.shas);
+         i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_bytes *text = text_of(queued);
+        char *sha = added.shas[added.count];
+
+        if (text) {
+            gf_lua_sha(*text, sha);
+            added.count +=
+                !sha_is_known(conn->worker, &added, (struct gf_bytes){sha, GF_SHA_TEXT_SIZE});
+        } else if (is_script(queued) && gf_eval_source_of(queued->command) == GF_PROGRAM_BY_SHA &&
+                   !sha_is_known(conn->worker, &added, queued->words[1])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+/* A transaction cannot begin again, so it takes the token first if any script may need it. An
+ * unknown script may be loaded by a command before it. A function may be replaced meanwhile. */
+static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
+{
+    struct gf_eval script = script_of(queued);
+    struct gf_chain error = {0};
+    struct gf_reply reply;
+
+    script.cached_only = true; /* earlier commands of the transaction must not find it */
+    gf_reply_init(&reply, &error, 2);
+    if (gf_eval_open(job->conn, &script, &reply)) {
+        job->roams |=
+            script.program->is_function || gf_eval_needs_token(job->conn->worker, &script);
+        gf_program_release(script.program);
+    } else {
+        job->roams = true;
+    }
+    gf_job_add_tag(job, &script);
+    gf_chain_clear(&error);
+}
+
+static bool changes_libraries(const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) && (command->flags & GF_WRITE) &&
+           strcmp(command->group, "scripting") == 0;
+}
+
+static void job_add_command(struct gf_job *job, struct gf_queued *queued)
+{
+    struct gf_plan plan;
+
+    queued->keys_index = job->keys_count;
+    gf_plan_init(&plan, job->conn->worker, queued->command);
+    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
+        const uint64_t *hashes = gf_plan_hashes(&plan);
+
+        for (uint32_t i = 0; i < plan.keys_count; i++)
+            job->keys[job->keys_count++] =
+                (struct gf_hold_key){.hash = hashes[i], .partition = plan.partitions[i]};
+        job->roams |= plan.keys_count == 0;
+    }
+    gf_plan_deinit(&plan);
+    if (changes_libraries(queued->command) && !job->conn->worker->directory)
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
+    job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);
+    if (is_script(queued))
+        job_add_script(job, queued);
+    else if (!(queued->command->traits & GF_SEARCHES)) /* it may replace a function */
+        job->roams |= (queued->command->flags & GF_NOSCRIPT) != 0;
+}
+
+void gf_scripts_exec(struct gf_request *request)
+{
+    struct gf_transaction *transaction = gf_transaction_of(request->errand);
+    const struct gf_list *watches = &transaction->watches;
+    struct gf_job *job = gf_job_create(request, gf_transaction_keys_max(transaction));
+
+    job->transaction = transaction;
+    job->run = gf_job_run_exec;
+    job->script.read_only = !(transaction->flags & (GF_WRITE | GF_MAY_REPLICATE));
+    job->conn->worker->scripts->writers += !job->script.read_only;
+    for (uint32_t i = 0; i < transaction->commands_count; i++)
+        job_add_command(job, &transaction->commands[i]);
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link)) {
+        const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
+
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = watch->hash, .partition = watch->partition};
+    }
+    job->is_over_nodes = transaction->is_over_nodes;
+    if (job->is_over_nodes)
+        gf_request_retire(job->conn->worker, request);
+    gf_conn_hold(job->conn);
+    gf_request_start(job->conn->worker, request);
+}

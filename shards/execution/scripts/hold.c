@@ -1,0 +1,167 @@
+/* The fiber of a hold, and its calls of the coordinator. See hold.h. */
+#include "shards/execution/scripts/hold.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/execution/scripts/hold_parts.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* ---- the fiber ----------------------------------------------------------------------------- */
+
+/* end_ns: of the slice that goes on; 0: a new one begins. */
+static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
+{
+    struct gf_worker *worker = hold->worker;
+    bool borrows = hold->txn.has_travelled;
+
+    if (borrows)
+        gf_events_lend(&worker->events);
+    gf_slice_begin(&hold->slice);
+    if (end_ns != 0)
+        hold->slice.end_ns = end_ns;
+    if (gf_fiber_enter(&worker->scripts->fibers, hold->fiber))
+        hold->fiber = NULL;
+    gf_slice_end(&hold->slice);
+    if (borrows)
+        gf_events_return(&worker->events);
+}
+
+/* The fiber has left or ended. It is entered again as long as its actions are done at once. */
+static void fiber_left(struct gf_hold *hold)
+{
+    while (hold->fiber) {
+        hold->pending++;
+        if (hold->action)
+            hold->action(hold);
+        if (--hold->pending > 0)
+            return;
+        fiber_enter(hold, hold->slice.end_ns);
+    }
+    hold->ended(hold);
+}
+
+bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
+                   void (*ended)(struct gf_hold *hold))
+{
+    bool started;
+
+    hold->ended = ended;
+    hold->slice.duration_ns = 0;
+    gf_slice_begin(&hold->slice);
+    started = gf_fiber_start(&hold->worker->scripts->fibers, main, hold, &hold->fiber);
+    gf_slice_end(&hold->slice);
+    if (started)
+        fiber_left(hold);
+    return started;
+}
+
+void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold))
+{
+    GF_ASSERT(hold->worker->slicing.running == &hold->slice);
+    hold->action = action;
+    gf_fiber_leave(hold->fiber);
+}
+
+static void fiber_wake(struct gf_hold *hold)
+{
+    GF_ASSERT(hold->pending > 0);
+    if (--hold->pending > 0)
+        return;
+    fiber_enter(hold, hold->in_session ? hold->slice.end_ns : 0);
+    fiber_left(hold);
+}
+
+static void turn_done(struct gf_op *op, int result)
+{
+    (void)result; /* always GF_OK */
+    fiber_wake(gf_container(op, struct gf_hold, turn));
+}
+
+static void sleep_fired(struct gf_timer *timer)
+{
+    fiber_wake(gf_container(timer, struct gf_hold, timer));
+}
+
+void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns)
+{
+    hold->timer.fired = sleep_fired;
+    if (delay_ns > 0)
+        gf_timer_start(hold->worker->core, &hold->timer, delay_ns);
+    else
+        gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
+    hold->pending++;
+    gf_hold_await(hold, NULL);
+}
+
+void gf_hold_set_long(struct gf_hold *hold, bool is_long)
+{
+    if (hold->is_long != is_long)
+        atomic_fetch_add(&hold->worker->server->slices_count, is_long ? 1u : -1u);
+    hold->is_long = is_long;
+}
+
+/* ---- the transaction ------------------------------------------------------------------------- */
+
+static void call_done(struct gf_txn *txn)
+{
+    fiber_wake(gf_container(txn, struct gf_hold, txn));
+}
+
+static void call_begin(struct gf_hold *hold)
+{
+    hold->pending++;
+    hold->call(&hold->txn, call_done);
+}
+
+enum gf_txn_verdict gf_hold_call(struct gf_hold *hold, gf_txn_call *call)
+{
+    hold->txn.terms.is_wide = hold->wide;
+    hold->txn.terms.may_restart = hold->may_restart;
+    hold->txn.terms.since_ms = hold->slice.now_ms;
+    hold->call = call;
+    gf_hold_await(hold, call_begin);
+    return hold->txn.verdict;
+}
+
+/* ---- memory -------------------------------------------------------------------------------- */
+
+void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
+{
+    uint32_t partitions = worker->server->router.partitions_count;
+    uint16_t cores = worker->core->count;
+    uint32_t share = (partitions + cores - 1) / cores; /* no core owns more */
+
+    hold->worker = worker;
+    hold->slice.worker = worker;
+    hold->turn.done = turn_done;
+    hold->uses = gf_alloc_zero(GF_MEMORY_OTHER, partitions * sizeof(*hold->uses));
+    hold->txn = (struct gf_txn){
+        .worker = worker,
+        .participants = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(struct gf_participant)),
+        .count = cores,
+        .terms = {.lends = true, .changes = true, .is_logged = true},
+    };
+    for (uint16_t i = 0; i < cores; i++) {
+        struct gf_participant *participant = &hold->txn.participants[i];
+
+        gf_txn_enlist(&hold->txn, participant, i);
+        participant->partitions = gf_alloc(GF_MEMORY_OTHER, share * sizeof(uint16_t));
+        participant->uses = hold->uses;
+    }
+}
+
+void gf_hold_deinit(struct gf_hold *hold)
+{
+    GF_ASSERT(!hold->fiber);
+    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].hashes);
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].key_partitions);
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].partitions);
+    }
+    gf_free(GF_MEMORY_OTHER, hold->txn.participants);
+    gf_free(GF_MEMORY_OTHER, hold->uses);
+    gf_touched_deinit(&hold->touched);
+}

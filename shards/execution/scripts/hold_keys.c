@@ -1,0 +1,216 @@
+/* Getting keys in the ways that cannot deadlock, and giving them back. See hold.h. */
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/execution/scripts/hold_parts.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define KEYS_FIRST 64u
+#define WIDE_AFTER 2u        /* round trips for single keys; one costs more than a wide loan */
+#define BACK_OFF_NS 1000000u /* the stuck script looks twice in this time */
+
+struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_bytes key)
+{
+    return (struct gf_hold_key){
+        .hash = gf_keyspace_hash(worker->server->hash_seed, key),
+        .partition = (uint16_t)gf_router_partition(&worker->server->router, key),
+    };
+}
+
+static void participant_resize(struct gf_participant *p, uint32_t capacity)
+{
+    p->keys_capacity = capacity;
+    p->hashes = gf_realloc_reserved(GF_MEMORY_OTHER, p->hashes, capacity * sizeof(uint64_t));
+    p->key_partitions =
+        gf_realloc_reserved(GF_MEMORY_OTHER, p->key_partitions, capacity * sizeof(uint16_t));
+    GF_ASSERT(p->hashes != NULL);
+    GF_ASSERT(p->key_partitions != NULL);
+}
+
+/* One that is had at once goes before the wanted ones. If it were wanted too, as a command may name
+ * a key twice, the hold would wait for its own lock. */
+static void key_add(struct gf_participant *p, struct gf_hold_key key, bool is_had)
+{
+    uint32_t at = is_had ? p->keys_had++ : p->keys_count;
+
+    if (p->keys_count == p->keys_capacity)
+        participant_resize(p, p->keys_capacity > 0 ? 2 * p->keys_capacity : KEYS_FIRST);
+    if (at < p->keys_count) {
+        p->hashes[p->keys_count] = p->hashes[at];
+        p->key_partitions[p->keys_count] = p->key_partitions[at];
+    }
+    p->hashes[at] = key.hash;
+    p->key_partitions[at] = key.partition;
+    p->keys_count++;
+}
+
+/* Returns whether any key is new. Those in open partitions are had at once. */
+static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    const uint16_t *owners = hold->worker->server->router.owners;
+    bool any = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (gf_touched_find(&hold->touched, keys[i].hash))
+            continue;
+        key_add(&hold->txn.participants[owners[keys[i].partition]], keys[i],
+                hold->uses[keys[i].partition].is_open);
+        any = true;
+    }
+    return any;
+}
+
+/* Keys that it has got become known to the hold; the others are not wanted any more. */
+static void keys_settle(struct gf_hold *hold)
+{
+    uint64_t now_ms = gf_core_now_ms(hold->worker->core);
+
+    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
+        struct gf_participant *p = &hold->txn.participants[i];
+
+        for (; p->keys_known < p->keys_had; p->keys_known++) {
+            gf_touched_add(&hold->touched, p->hashes[p->keys_known], now_ms);
+            hold->last_key_ms = now_ms;
+        }
+        p->keys_count = p->keys_had;
+    }
+}
+
+static void keys_forget(struct gf_hold *hold)
+{
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        struct gf_participant *p = &hold->txn.participants[i];
+
+        GF_ASSERT(p->partitions_count == 0);
+        p->keys_count = 0;
+        p->keys_known = 0;
+        if (p->keys_capacity > KEYS_FIRST)
+            participant_resize(p, KEYS_FIRST);
+    }
+    gf_touched_clear(&hold->touched);
+    if (hold->all_since_ms != 0)
+        atomic_fetch_sub(&hold->worker->server->holds.all_wanted, 1);
+    hold->all_since_ms = 0;
+    hold->round_trips = 0;
+    hold->wide = false;
+    hold->txn.terms.reads = false;
+    hold->stuck_ns_max = 0;
+}
+
+static bool keys_try(struct gf_hold *hold)
+{
+    if (!gf_txn_try_here(&hold->txn))
+        return false;
+    if (gf_txn_wants(&hold->txn)) {
+        hold->wide |= hold->round_trips++ >= WIDE_AFTER;
+        (void)gf_hold_call(hold, gf_txn_try);
+        if (gf_txn_wants(&hold->txn))
+            return false;
+    }
+    keys_settle(hold);
+    return true;
+}
+
+bool gf_hold_ask(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    return hold->all_since_ms != 0 || !keys_add(hold, keys, count) || keys_try(hold);
+}
+
+bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    if (gf_hold_ask(hold, keys, count))
+        return true;
+    keys_settle(hold);
+    return false;
+}
+
+void gf_hold_resume(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_resume);
+    keys_settle(hold);
+}
+
+void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
+{
+    if (hold->has_token)
+        atomic_store(&hold->worker->server->holds.token_busy, hold->txn.terms.busy);
+    (void)gf_hold_call(hold, gf_txn_pause);
+    gf_hold_sleep(hold, delay_ns);
+    gf_hold_resume(hold);
+}
+
+void gf_hold_wait(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_pause);
+    if (!hold->is_woken) {
+        hold->is_waiting = true;
+        hold->pending++;
+        gf_hold_await(hold, NULL);
+    }
+    hold->is_woken = false;
+    gf_hold_resume(hold);
+}
+
+void gf_hold_wake(struct gf_hold *hold)
+{
+    if (hold->is_waiting)
+        gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
+    hold->is_waiting = false;
+    hold->is_woken = true;
+}
+
+static void pace_pause(struct gf_pace *pace)
+{
+    struct gf_hold *hold = gf_container(pace, struct gf_hold_pace, pace)->hold;
+
+    if (gf_slice_is_over(&hold->slice))
+        gf_hold_yield(hold, 0);
+    gf_slice_wind(hold->worker, pace);
+}
+
+struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold)
+{
+    *pace = (struct gf_hold_pace){.pace.pause = pace_pause, .hold = hold};
+    gf_slice_wind(hold->worker, &pace->pace);
+    return &pace->pace;
+}
+
+enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count)
+{
+    enum gf_txn_verdict verdict = GF_TXN_GO;
+
+    GF_ASSERT(hold->touched.count == 0);
+    (void)keys_add(hold, keys, count);
+    if ((hold->wide && hold->txn.count > 1) || !gf_txn_try_here(&hold->txn) ||
+        gf_txn_wants(&hold->txn)) {
+        while ((verdict = gf_hold_call(hold, gf_txn_lock)) == GF_TXN_RESTART)
+            gf_hold_sleep(hold, BACK_OFF_NS);
+        hold->round_trips++;
+    }
+    keys_settle(hold);
+    return verdict;
+}
+
+void gf_hold_prepare(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_prepare);
+    gf_hold_resume(hold);
+}
+
+void gf_hold_discard(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_discard);
+}
+
+uint64_t gf_hold_commit(struct gf_hold *hold)
+{
+    atomic_store_explicit(&hold->txn.terms.busy, GF_TXN_GO, memory_order_relaxed);
+    if (!hold->keeps_token)
+        gf_hold_release_token(hold); /* it wants no more keys */
+    (void)gf_hold_call(hold, gf_txn_commit);
+    keys_forget(hold);
+    gf_hold_set_long(hold, false);
+    return hold->txn.position;
+}

@@ -1,0 +1,185 @@
+/* Makes keys that a script got late look the same at the time of its start. See late_keys.h. */
+#include "shards/execution/scripts/late_keys.h"
+
+#include "core/alloc.h"
+#include "modules/row.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define KEYS_INSIDE 16u
+
+struct late_key {
+    struct gf_bytes name;
+    uint64_t hash;
+    const struct gf_partition *partition;
+    uint64_t since_ms; /* when the hold got it; not before the script's time */
+};
+
+/* Returns whether the key is late. */
+static bool key_locate(const struct gf_hold *hold, struct gf_bytes name, struct late_key *key)
+{
+    struct gf_hold_key place = gf_hold_key_of(hold->worker, name);
+    const struct gf_touched_key *touched = gf_touched_find(&hold->touched, place.hash);
+    uint64_t since_ms = touched ? touched->since_ms : hold->all_since_ms;
+    bool is_late =
+        since_ms > hold->slice.now_ms && !gf_source_clock_is_on(&hold->worker->source_clock);
+
+    *key = (struct late_key){
+        .name = name,
+        .hash = place.hash,
+        .partition = hold->worker->partitions[place.partition],
+        .since_ms = is_late ? since_ms : hold->slice.now_ms,
+    };
+    return is_late;
+}
+
+/* Returns true: a large value needs another call. */
+static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
+                         struct gf_keyspace *keyspace)
+{
+    struct gf_embargo *embargo = &hold->worker->embargo;
+    const void *cause = embargo->cause;
+    struct gf_object *object;
+    enum gf_catch_up result;
+
+    embargo->cause =
+        &hold->txn.terms.joint.staged; /* "expired" stays ahead of the script's own events */
+    result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
+    embargo->cause = cause;
+    object = gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms);
+    hold->worker->counters.keys_expired += result == GF_CATCH_UP_EXPIRED;
+    if (object)
+        gf_object_access_rewind(&key->partition->context, object, hold->slice.now_ms,
+                                key->since_ms);
+    return result == GF_CATCH_UP_MORE;
+}
+
+/* ---- keys that a command names ------------------------------------------------------------- */
+
+static void key_before(struct gf_hold *hold, const struct gf_call *call, const struct late_key *key)
+{
+    for (uint32_t db = 0; db < key->partition->databases_count; db++) {
+        if (!key->partition->databases[db])
+            continue;
+        while (key_catch_up(hold, key, key->partition->databases[db])) {
+            if (gf_slice_is_over(&hold->slice))
+                hold->slice.yield(&hold->slice, 0);
+        }
+        if (hold->worker->record.on && (call->command->flags & GF_WRITE))
+            gf_record_caught_up(hold->worker, &hold->txn.terms.joint.staged, db, key->name,
+                                key->since_ms, hold->slice.now_ms);
+    }
+}
+
+/* Whether catching up again could remove what the script has written. */
+static bool key_is_at_risk(const struct gf_hold *hold, const struct late_key *key)
+{
+    for (uint32_t db = 0; db < key->partition->databases_count; db++) {
+        const struct gf_keyspace *keyspace = key->partition->databases[db];
+        const struct gf_object *object =
+            keyspace ? gf_keyspace_peek(keyspace, key->hash, key->name, hold->slice.now_ms) : NULL;
+
+        if (object && (gf_object_goes(object) ||
+                       !gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms)))
+            return true;
+    }
+    return false;
+}
+
+/* A hold with all keys may write millions, so it remembers only those that it must. */
+static void key_after(struct gf_hold *hold, const struct gf_call *call, const struct late_key *key)
+{
+    struct gf_touched_key *touched = gf_touched_find(&hold->touched, key->hash);
+
+    (void)call;
+    if (touched)
+        touched->since_ms = hold->slice.now_ms;
+    else if (key_is_at_risk(hold, key))
+        gf_touched_add(&hold->touched, key->hash, hold->slice.now_ms);
+}
+
+static void late_keys_visit(struct gf_hold *hold, const struct gf_call *call,
+                            void (*visit)(struct gf_hold *hold, const struct gf_call *call,
+                                          const struct late_key *key))
+{
+    uint32_t inside[KEYS_INSIDE];
+    uint32_t *indexes = inside;
+    uint32_t count =
+        gf_command_keys(call->command, call->words, call->words_count, inside, KEYS_INSIDE);
+
+    if (count > KEYS_INSIDE) {
+        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
+        count = gf_command_keys(call->command, call->words, call->words_count, indexes, count);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct late_key key;
+
+        if (key_locate(hold, call->words[indexes[i]], &key))
+            visit(hold, call, &key);
+    }
+    if (indexes != inside)
+        gf_free(GF_MEMORY_OTHER, indexes);
+}
+
+void gf_late_keys_before(struct gf_hold *hold, const struct gf_call *call)
+{
+    late_keys_visit(hold, call, key_before);
+}
+
+void gf_late_keys_after(struct gf_hold *hold, const struct gf_call *call)
+{
+    if (call->command->flags & GF_WRITE)
+        late_keys_visit(hold, call, key_after);
+}
+
+/* ---- keys that a command finds ------------------------------------------------------------- */
+
+static struct gf_keyspace *view_find(struct gf_space *space, uint32_t db, struct gf_bytes name)
+{
+    const struct gf_hold *hold = gf_container(space, struct gf_late_view, space.space)->hold;
+    struct gf_keyspace *keyspace = hold->worker->space.space.find(space, db, name);
+    struct late_key key;
+    bool more = key_locate(hold, name, &key);
+
+    while (more)
+        more = key_catch_up(hold, &key, keyspace);
+    return keyspace;
+}
+
+static uint64_t view_time_of(const struct gf_walk_clock *clock, struct gf_bytes name)
+{
+    struct late_key key;
+
+    (void)key_locate(gf_container(clock, struct gf_late_view, clock)->hold, name, &key);
+    return key.since_ms;
+}
+
+static void view_set_clock(const struct gf_late_view *view, const struct gf_walk_clock *clock)
+{
+    const struct gf_worker *worker = view->hold->worker;
+
+    if (view->call->command->flags & GF_WRITE)
+        return; /* it lists no keys, and may replace the keyspaces */
+    for (uint32_t id = 0; id < worker->server->router.partitions_count; id++) {
+        struct gf_keyspace *keyspace = worker->partitions[id]->databases[view->call->db];
+
+        if (keyspace)
+            gf_keyspace_set_walk_clock(keyspace, clock);
+    }
+}
+
+void gf_late_view_open(struct gf_late_view *view, struct gf_hold *hold, const struct gf_call *call)
+{
+    *view = (struct gf_late_view){
+        .space = hold->worker->space, .clock.time_of = view_time_of, .hold = hold, .call = call};
+    if (!gf_late_keys_possible(hold))
+        return;
+    view->space.space.find = view_find;
+    view_set_clock(view, &view->clock);
+}
+
+void gf_late_view_close(struct gf_late_view *view)
+{
+    if (view->space.space.find == view_find)
+        view_set_clock(view, NULL);
+}

@@ -1,0 +1,218 @@
+/* The steps of a participant, on its core: running its work, and logging it. See participant.h. */
+#include "shards/execution/txn/participant.h"
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/base/partitions/detached.h"
+#include "shards/base/partitions/message.h"
+#include "shards/execution/txn/participant_parts.h"
+#include "shards/storage/log/compact.h"
+#include "shards/storage/log/open_joints.h"
+#include "shards/worker.h"
+
+/* Once it is home, the transaction may be gone. */
+static void step_end(struct gf_worker *worker, struct gf_participant *p, bool is_done)
+{
+    if (!is_done)
+        gf_detached_begin(worker, &p->outgoing.message);
+    else if (gf_participant_is_remote(p))
+        gf_detached_return(worker, &p->outgoing.message, GF_MESSAGE_PARTICIPANT);
+    else
+        gf_participant_home(worker, p);
+    worker->txn_hooks->stepped(worker);
+}
+
+static void disk_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_participant *p = gf_container(settle, struct gf_participant, settle);
+
+    gf_detached_end(worker, &p->outgoing.message);
+    step_end(worker, p, true);
+}
+
+/* Returns false: it waits. */
+static bool disk_has(struct gf_worker *worker, struct gf_participant *p, uint64_t position)
+{
+    p->settle = (struct gf_settle){.position = position, .done = disk_settled};
+    return position == 0 || !gf_durable_wait(worker, &p->settle);
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+/* What is logged waits for the disk when it is prepared. */
+static bool run(struct gf_worker *worker, struct gf_participant *p)
+{
+    uint64_t position = worker->txn_hooks->run(worker, p);
+
+    p->has_run = true;
+    if (p->terms->is_logged)
+        return true;
+    gf_participant_release(worker, p);
+    return !p->terms->waits || disk_has(worker, p, position);
+}
+
+static void partitions_returned(struct gf_claim *claim)
+{
+    struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    gf_detached_end(worker, &p->outgoing.message);
+    step_end(worker, p, run(worker, p));
+}
+
+/* It holds keys or names, but another transaction may have taken their partitions for a time. */
+static bool run_when_here(struct gf_worker *worker, struct gf_participant *p)
+{
+    p->claim = (struct gf_claim){
+        .partitions = p->partitions,
+        .count = p->partitions_count,
+        .takes = true,
+        .granted = partitions_returned,
+    };
+    return ((p->has_whole && !p->terms->names) || gf_locks_claim(&worker->locks, &p->claim)) &&
+           run(worker, p);
+}
+
+static bool run_if_last(struct gf_worker *worker, struct gf_participant *p)
+{
+    return !p->runs_at_once || p->verdict != GF_TXN_GO || run(worker, p);
+}
+
+/* ---- the log --------------------------------------------------------------------------------- */
+
+/* Returns the position to wait for. */
+static uint64_t staged_append(struct gf_worker *worker, const struct gf_participant *p)
+{
+    const struct gf_joint *joint = &p->terms->joint;
+    bool is_replicated = gf_record_is_replicated(&worker->record);
+
+    if (!p->staged && is_replicated)
+        return p->terms->is_strict ? gf_durable_certain(worker) : gf_durable_seen(worker);
+    gf_epoch_refresh(worker);
+    GF_ASSERT(joint->epoch == 0 || joint->epoch == worker->epoch.current);
+    if (joint->number != 0 && is_replicated)
+        gf_open_joints_add(worker, joint, p->staged);
+    for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next)
+        gf_record_staged(worker, entry, joint);
+    if (joint->number != 0 && is_replicated)
+        gf_open_joints_appended(worker);
+    gf_durable_watch(worker);
+    return gf_journal_position(worker->durable.journal);
+}
+
+static void staged_confirm(struct gf_worker *worker, const struct gf_participant *p)
+{
+    const struct gf_joint *joint = &p->terms->joint;
+
+    if (joint->number == 0 || !p->staged)
+        return;
+    if (gf_record_is_replicated(&worker->record))
+        gf_open_joints_decide(worker, joint);
+    for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next) {
+        if (!gf_record_is_replicated(&worker->record))
+            gf_record_done(worker, entry->partition, joint->number);
+        if (entry->swapped) /* only now: a rewrite begins with the libraries, staged ones too */
+            gf_compact_swapped(worker, entry->partition);
+    }
+}
+
+static bool prepare(struct gf_worker *worker, struct gf_participant *p)
+{
+    uint64_t position = staged_append(worker, p);
+
+    p->is_prepared = true;
+    gf_participant_unborrow(worker, p);
+    return disk_has(worker, p, position);
+}
+
+/* With `sync`, the keys are released before the disk has their changes: readers wait for it.
+ * Returns the position for all that the participant has seen. */
+static uint64_t keys_mark(struct gf_worker *worker, const struct gf_participant *p)
+{
+    uint64_t position = 0;
+
+    if (p->has_all || p->has_whole) {
+        if (p->staged)
+            gf_durable_changed(worker, NULL);
+        position = gf_durable_seen(worker);
+    }
+    for (uint32_t i = 0; i < p->keys_had; i++) {
+        if (p->staged)
+            gf_durable_changed(worker, &p->hashes[i]);
+        if (position < gf_durable_seen_key(worker, p->hashes[i]))
+            position = gf_durable_seen_key(worker, p->hashes[i]);
+    }
+    return position;
+}
+
+static bool commit(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (p->is_prepared) {
+        staged_confirm(worker, p);
+        gf_embargo_lift(worker, &p->staged);
+    } else {
+        if (p->staged)
+            (void)staged_append(worker, p);
+        if (worker->durable.sync) {
+            gf_embargo_logged(worker, &p->staged);
+            p->position = keys_mark(worker, p);
+        } else if (p->terms->is_strict) {
+            p->position = gf_durable_certain(worker);
+        }
+    }
+    gf_participant_release(worker, p);
+    return !p->terms->waits || disk_has(worker, p, p->position);
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+void gf_participant_go_on(struct gf_worker *worker, struct gf_participant *p)
+{
+    gf_timer_stop(worker->core, &p->timer);
+    gf_detached_end(worker, &p->outgoing.message);
+    step_end(worker, p, run_if_last(worker, p));
+}
+
+static bool step_do(struct gf_worker *worker, struct gf_participant *p)
+{
+    switch (p->step) {
+    case GF_STEP_TRY:
+        return !gf_participant_try(worker, p) || run_if_last(worker, p);
+    case GF_STEP_LOCK:
+    case GF_STEP_GRAB:
+    case GF_STEP_GRAB_ALL:
+    case GF_STEP_TAKE:
+        return gf_participant_claim(worker, p) && run_if_last(worker, p);
+    case GF_STEP_RUN:
+        return run_when_here(worker, p);
+    case GF_STEP_PREPARE:
+        return prepare(worker, p);
+    case GF_STEP_COMMIT:
+        return commit(worker, p);
+    case GF_STEP_RETRACT:
+        staged_confirm(worker, p);
+        p->is_prepared = false;
+        break;
+    case GF_STEP_PAUSE:
+        gf_participant_pause(worker, p);
+        break;
+    case GF_STEP_BACK_OFF:
+        p->has_refused = gf_participant_back_off(worker, p);
+        break;
+    case GF_STEP_ABORT:
+        gf_participant_release(worker, p);
+        break;
+    case GF_STEP_NONE:
+        break;
+    }
+    return true;
+}
+
+void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *p)
+{
+    GF_ASSERT(p->outgoing.to == worker->core->id);
+    /* This turn may have begun before the coordinator's. No key may go back in time. */
+    if (p->sent_us > worker->core->wall_us)
+        worker->core->wall_us = p->sent_us;
+    step_end(worker, p, step_do(worker, p));
+}

@@ -1,0 +1,469 @@
+/* The locks and loans of a participant. See participant.h. */
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/heap.h"
+#include "shards/base/partitions/lock_suspend.h"
+#include "shards/execution/txn/participant_parts.h"
+#include "shards/storage/log/archive.h"
+#include "shards/storage/memory/background.h"
+#include "shards/worker.h"
+
+#define GRAB_EVERY_NS 500000u
+#define GRAB_CROWD 64u /* claims; a look costs a step for each, so with more it is rarer */
+
+static struct gf_claim keys_claim(const struct gf_participant *p, uint32_t from, uint32_t to)
+{
+    return (struct gf_claim){
+        .partitions = p->key_partitions + from,
+        .hashes = p->hashes + from,
+        .count = to - from,
+        .holds = true,
+        .changes = p->terms->changes,
+        .reads = p->terms->reads,
+        .is_split_read = p->terms->reads && !p->terms->lends && p->work,
+    };
+}
+
+static struct gf_claim whole_claim(const struct gf_participant *p)
+{
+    return (struct gf_claim){
+        .partitions = p->partitions,
+        .count = p->partitions_count,
+        .holds = true,
+        .names = p->terms->names,
+        .reads = p->is_shared,
+    };
+}
+
+static struct gf_claim wanted_claim(const struct gf_participant *p)
+{
+    return p->terms->is_whole ? whole_claim(p) : keys_claim(p, p->keys_had, p->keys_count);
+}
+
+static struct gf_claim takes_claim(const uint16_t *partitions, uint32_t count)
+{
+    return (struct gf_claim){
+        .partitions = partitions, .count = count, .holds = true, .takes = true};
+}
+
+uint64_t gf_participant_filter(const struct gf_participant *p, uint32_t from, uint32_t to)
+{
+    uint64_t filter = p->terms->is_whole ? GF_LOCK_ANY_KEY : 0;
+
+    for (uint32_t i = from; i < to && filter != GF_LOCK_ANY_KEY; i++)
+        filter |= UINT64_C(1) << p->hashes[i] % 64;
+    return filter;
+}
+
+/* ---- loans ----------------------------------------------------------------------------------- */
+
+/* The partitions from the index `from` on go to the coordinator. */
+static void loan_begin(struct gf_worker *worker, struct gf_participant *p, uint32_t from)
+{
+    p->taken_us = worker->core->wall_us;
+    if (!gf_participant_is_remote(p))
+        return;
+    if (from == 0)
+        gf_heap_lend(worker->heap);
+    worker->txn_hooks->lend(worker, p->partitions + from, p->partitions_count - from,
+                            p->outgoing.message.home);
+}
+
+/* In a spread cluster, the keys that it has used stay locked until release_stamp. */
+static void loan_end(struct gf_worker *worker, const struct gf_participant *p)
+{
+    if (!gf_participant_is_remote(p))
+        return;
+    gf_heap_return(worker->heap);
+    worker->stamps.knows_keys = worker->directory && !p->has_all && !p->has_whole;
+    worker->txn_hooks->take_back(worker, p->partitions, p->partitions_count);
+    worker->stamps.knows_keys = false;
+    if (p->uses && p->partitions_count > worker->owned_count / 2)
+        gf_background_catch_up(worker);
+}
+
+/* ---- what it has ----------------------------------------------------------------------------- */
+
+static void partition_list(struct gf_participant *p, uint16_t id)
+{
+    if (!p->uses || p->uses[id].is_listed)
+        return;
+    p->uses[id].is_listed = true;
+    p->partitions[p->partitions_count++] = id;
+}
+
+/* Only partitions with locked keys stay on the list. */
+static void partitions_sift(struct gf_participant *p)
+{
+    uint32_t count = p->partitions_count;
+
+    p->partitions_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_partition_use *use = &p->uses[p->partitions[i]];
+
+        *use = (struct gf_partition_use){.keys_locked = p->keys_locked ? use->keys_locked : 0};
+        if (use->keys_locked > 0)
+            partition_list(p, p->partitions[i]);
+    }
+}
+
+/* The locks hold the keys up to `count` for it. The first key in a partition keeps the expiry cycle
+ * from removing what a running script still sees there. */
+static void keys_locked(struct gf_worker *worker, struct gf_participant *p, uint32_t count)
+{
+    uint64_t dated_ms = p->step == GF_STEP_LOCK ? worker->locks.now_ms : p->terms->since_ms;
+
+    if (p->keys_locked == 0 || dated_ms > p->dated_ms)
+        p->dated_ms = dated_ms;
+    for (uint32_t i = p->keys_locked; p->uses && i < count; i++) {
+        uint16_t id = p->key_partitions[i];
+
+        partition_list(p, id);
+        if (p->uses[id].keys_locked++ == 0 && p->step != GF_STEP_LOCK)
+            gf_locks_backdate(&worker->locks, id, p->hashes[i], p->terms->since_ms);
+    }
+    p->keys_locked = count;
+    p->keys_had = count;
+}
+
+/* A transaction over nodes learns its time after its first locks, and that time may be earlier. */
+static void keys_backdate(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (!p->uses || p->terms->since_ms >= p->dated_ms)
+        return;
+    p->dated_ms = p->terms->since_ms;
+    for (uint32_t i = 0; i < p->keys_locked; i++)
+        gf_locks_backdate(&worker->locks, p->key_partitions[i], p->hashes[i], p->dated_ms);
+}
+
+/* The locks hold wanted_claim for it. */
+static void wanted_locked(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (!p->terms->is_whole) {
+        p->taken_us = worker->core->wall_us;
+        keys_locked(worker, p, p->keys_count);
+        return;
+    }
+    p->has_whole = true;
+    if (p->terms->lends)
+        loan_begin(worker, p, 0);
+}
+
+/* The locks hold its partitions from the index `from` on for it. */
+static void partitions_taken(struct gf_worker *worker, struct gf_participant *p, uint32_t from)
+{
+    for (uint32_t i = from; p->uses && i < p->partitions_count; i++) {
+        struct gf_partition_use *use = &p->uses[p->partitions[i]];
+
+        use->is_open = gf_locks_held(&worker->locks, p->partitions[i]) == use->keys_locked + 1;
+    }
+    p->has_taken = true;
+    loan_begin(worker, p, from);
+}
+
+static void partitions_take(struct gf_worker *worker, struct gf_participant *p, uint32_t from)
+{
+    struct gf_claim claim = takes_claim(p->partitions + from, p->partitions_count - from);
+
+    if (claim.count == 0)
+        return;
+    gf_locks_take(&worker->locks, &claim);
+    partitions_taken(worker, p, from);
+}
+
+/* Blocked clients queue for what has changed before other claims are granted. */
+static void locks_release(struct gf_worker *worker, struct gf_claim *held)
+{
+    if (!gf_list_empty(&worker->locks.waiting))
+        worker->txn_hooks->stepped(worker);
+    gf_locks_release(&worker->locks, held);
+}
+
+/* keep: the keys up to this index are locked before anybody else can have them. */
+static void partitions_return(struct gf_worker *worker, struct gf_participant *p, uint32_t keep)
+{
+    struct gf_claim taken = takes_claim(p->partitions, p->partitions_count);
+
+    loan_end(worker, p);
+    p->has_taken = false;
+    if (keep > p->keys_locked) {
+        struct gf_claim keys = keys_claim(p, p->keys_locked, keep);
+
+        gf_locks_keep_keys(&worker->locks, &taken, &keys);
+        keys_locked(worker, p, keep);
+    } else {
+        locks_release(worker, &taken);
+    }
+}
+
+/* ---- without waiting ------------------------------------------------------------------------- */
+
+bool gf_participant_is_free(const struct gf_worker *worker, const struct gf_participant *p)
+{
+    struct gf_claim keys = wanted_claim(p);
+
+    return gf_locks_would(&worker->locks, &keys);
+}
+
+static bool key_is_free(const struct gf_locks *locks, const struct gf_participant *p, uint32_t i)
+{
+    struct gf_claim key = keys_claim(p, i, i + 1);
+    struct gf_claim partition = takes_claim(&p->key_partitions[i], 1);
+
+    if (p->uses && p->uses[p->key_partitions[i]].is_listed)
+        return !gf_locks_has_holder(locks, p->hashes[i]);
+    return gf_locks_would(locks, &key) && gf_locks_would(locks, &partition);
+}
+
+/* Whoever has a partition needs no lock on its keys, as long as he does not pause. */
+static bool try_to_borrow(struct gf_worker *worker, struct gf_participant *p)
+{
+    uint32_t from = p->has_taken ? p->partitions_count : 0;
+    bool is_wide = p->terms->is_wide && gf_participant_is_remote(p);
+
+    GF_ASSERT(p->has_taken || p->keys_locked == 0);
+    if (!gf_locks_idle(&worker->locks) && p->keys_had < p->keys_count) {
+        struct gf_claim keys = wanted_claim(p);
+
+        for (uint32_t i = p->keys_had; i < p->keys_count; i++) {
+            if (!key_is_free(&worker->locks, p, i))
+                return false;
+        }
+        gf_locks_pass_names(&worker->locks, &keys);
+    }
+    for (; p->keys_had < p->keys_count; p->keys_had++)
+        partition_list(p, p->key_partitions[p->keys_had]);
+    for (uint32_t i = 0; is_wide && i < worker->owned_count; i++) {
+        if (gf_locks_free(&worker->locks, worker->owned[i]))
+            partition_list(p, worker->owned[i]);
+    }
+    partitions_take(worker, p, from);
+    p->taken_us = worker->core->wall_us;
+    return true;
+}
+
+bool gf_participant_try(struct gf_worker *worker, struct gf_participant *p)
+{
+    struct gf_claim claim;
+
+    if (!gf_locks_may_hold(&worker->locks))
+        return false;
+    if (p->terms->lends && !p->terms->is_whole)
+        return try_to_borrow(worker, p);
+    claim = wanted_claim(p);
+    if (!gf_locks_would(&worker->locks, &claim))
+        return false;
+    gf_locks_pass_names(&worker->locks, &claim);
+    gf_locks_take(&worker->locks, &claim);
+    wanted_locked(worker, p);
+    return true;
+}
+
+/* ---- pauses ---------------------------------------------------------------------------------- */
+
+/* Of a paused script. A participant that waits may have been granted its claim afterwards. */
+static void say_busy(struct gf_worker *worker, const struct gf_participant *p)
+{
+    static const enum gf_claim_refusal refusals[] = {
+        [GF_TXN_BUSY_SCRIPT] = GF_CLAIM_BUSY_SCRIPT,
+        [GF_TXN_BUSY_FUNCTION] = GF_CLAIM_BUSY_FUNCTION,
+        [GF_TXN_DOWN] = GF_CLAIM_DOWN,
+    };
+    enum gf_txn_verdict busy = p->terms->busy;
+    struct gf_claim held;
+
+    if (busy == GF_TXN_GO || !gf_participant_holds(p))
+        return;
+    held = p->has_all ? takes_claim(p->partitions, p->partitions_count)
+                      : keys_claim(p, 0, p->keys_locked);
+    gf_locks_refuse(&worker->locks, &held, refusals[busy]);
+}
+
+/* A refusal may end the wait of `p`, and then its transaction. */
+bool gf_participant_back_off(struct gf_worker *worker, const struct gf_participant *p)
+{
+    uint64_t grabbed = p->terms->grabbed;
+
+    say_busy(worker, p);
+    return gf_locks_back_off(&worker->locks, grabbed);
+}
+
+void gf_participant_unborrow(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (!p->has_taken || p->has_all)
+        return;
+    keys_backdate(worker, p);
+    partitions_return(worker, p, p->keys_had);
+    if (p->uses)
+        partitions_sift(p);
+}
+
+/* A command that only reads whole partitions lets other readers in. */
+static void whole_share(struct gf_worker *worker, struct gf_participant *p)
+{
+    struct gf_claim whole = whole_claim(p);
+    struct gf_claim shared;
+
+    loan_end(worker, p);
+    p->is_shared = true;
+    shared = whole_claim(p);
+    gf_locks_keep_keys(&worker->locks, &whole, &shared);
+}
+
+void gf_participant_pause(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (!p->is_pinned && (p->has_all || p->has_whole || p->keys_had > 0)) {
+        p->is_pinned = true;
+        gf_heap_pin(worker->heap);
+    }
+    if (p->has_whole && p->terms->lends && p->terms->reads && !p->is_shared)
+        whole_share(worker, p);
+    else
+        gf_participant_unborrow(worker, p);
+    say_busy(worker, p);
+}
+
+/* A transaction may have written here long before it got its last key on another node. For a read
+ * over nodes, its keys change now (routing/README.md). */
+static void release_stamp(struct gf_worker *worker, const struct gf_participant *p)
+{
+    gf_stamps_note_keys(worker, p->hashes, p->keys_had);
+    for (uint32_t i = 0; i < p->partitions_count && p->has_all; i++)
+        gf_stamps_note_partition(worker, p->partitions[i]);
+}
+
+void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
+{
+    struct gf_claim held = p->has_whole ? whole_claim(p) : keys_claim(p, 0, p->keys_locked);
+    bool holds = p->has_whole || p->keys_locked > 0;
+
+    if (worker->directory && !p->terms->reads)
+        release_stamp(worker, p);
+    if (p->is_pinned)
+        gf_heap_unpin(worker->heap);
+    if (p->has_taken)
+        partitions_return(worker, p, 0);
+    else if (p->has_whole && p->terms->lends && !p->is_shared)
+        loan_end(worker, p);
+    if (holds)
+        locks_release(worker, &held);
+    p->keys_locked = 0;
+    p->keys_had = 0;
+    if (p->uses)
+        partitions_sift(p);
+    p->has_whole = false;
+    p->is_shared = false;
+    p->has_all = false;
+    p->is_pinned = false;
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+static void claim_use(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (p->step == GF_STEP_TAKE) {
+        partitions_taken(worker, p, 0);
+    } else if (p->step == GF_STEP_GRAB_ALL) {
+        for (uint32_t i = 0; i < worker->owned_count; i++)
+            partition_list(p, worker->owned[i]);
+        partitions_take(worker, p, 0);
+        p->has_all = true;
+        gf_archive_note_ends(worker);
+    } else {
+        wanted_locked(worker, p);
+    }
+}
+
+static void claim_granted(struct gf_claim *claim)
+{
+    struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    claim_use(worker, p);
+    gf_participant_go_on(worker, p);
+}
+
+static void claim_refused(struct gf_claim *claim, enum gf_claim_refusal refusal)
+{
+    static const enum gf_txn_verdict verdicts[] = {
+        [GF_CLAIM_BACK_OFF] = GF_TXN_RESTART,
+        [GF_CLAIM_BUSY_SCRIPT] = GF_TXN_BUSY_SCRIPT,
+        [GF_CLAIM_BUSY_FUNCTION] = GF_TXN_BUSY_FUNCTION,
+        [GF_CLAIM_DOWN] = GF_TXN_DOWN,
+    };
+    struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
+
+    p->verdict = verdicts[refusal];
+    gf_participant_go_on(gf_worker_of(gf_core_here()), p);
+}
+
+/* Takes what p->claim wants if nobody else holds any of it. */
+static bool claim_force(struct gf_worker *worker, struct gf_participant *p)
+{
+    const struct gf_claim *claim = &p->claim;
+
+    if (!gf_locks_may_hold(&worker->locks))
+        return false;
+    for (uint32_t i = 0; i < claim->count; i++) {
+        uint16_t id = claim->partitions[i];
+
+        if (claim->hashes ? gf_locks_key_is_held(&worker->locks, id, claim->hashes[i])
+                          : gf_locks_held(&worker->locks, id) > p->uses[id].keys_locked)
+            return false;
+    }
+    if (claim->holds)
+        gf_locks_take(&worker->locks, claim);
+    claim_use(worker, p);
+    return true;
+}
+
+/* The claim stays in its queue meanwhile, so that newcomers cannot starve it. */
+static void grab_fired(struct gf_timer *timer)
+{
+    struct gf_participant *p = gf_container(timer, struct gf_participant, timer);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    uint64_t crowds = worker->locks.busy / GRAB_CROWD;
+
+    p->verdict = atomic_load(&p->terms->give_up);
+    if (p->verdict != GF_TXN_GO || claim_force(worker, p)) {
+        gf_locks_cancel(&worker->locks, &p->claim);
+        gf_participant_go_on(worker, p);
+        return;
+    }
+    gf_timer_start(worker->core, timer, GRAB_EVERY_NS * (crowds < 64 ? 1 + crowds : 64));
+    (void)gf_participant_back_off(worker, p);
+    worker->txn_hooks->stepped(worker);
+}
+
+static bool may_be_refused(const struct gf_participant *p)
+{
+    if (p->step == GF_STEP_LOCK)
+        return p->held_elsewhere != 0 || !p->terms->is_patient;
+    return p->step != GF_STEP_TAKE && p->terms->may_restart;
+}
+
+bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
+{
+    bool grabs = p->step == GF_STEP_GRAB || p->step == GF_STEP_GRAB_ALL;
+
+    GF_ASSERT(!p->has_taken);
+    if (p->step == GF_STEP_TAKE)
+        p->claim = takes_claim(p->partitions, p->partitions_count);
+    else if (p->step == GF_STEP_GRAB_ALL)
+        p->claim = (struct gf_claim){.partitions = worker->owned, .count = worker->owned_count};
+    else
+        p->claim = wanted_claim(p);
+    p->claim.granted = claim_granted;
+    p->claim.refused = may_be_refused(p) ? claim_refused : NULL;
+    p->claim.held_elsewhere = p->step == GF_STEP_LOCK ? p->held_elsewhere : 0;
+    if (grabs && claim_force(worker, p))
+        return true;
+    if (gf_locks_claim(&worker->locks, &p->claim)) {
+        claim_use(worker, p);
+        return true;
+    }
+    p->timer.fired = grab_fired;
+    if (grabs)
+        gf_timer_start(worker->core, &p->timer, GRAB_EVERY_NS);
+    return false;
+}

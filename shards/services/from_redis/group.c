@@ -1,0 +1,143 @@
+/* See group.h. */
+#include "shards/services/from_redis/group.h"
+
+#include "core/assert.h"
+#include "core/text.h"
+#include "modules/row.h"
+#include "modules/strict.h"
+#include "protocol/parser.h"
+#include "shards/base/partitions/keys.h"
+#include "shards/base/partitions/slot.h"
+
+/* Readers wait for the keys of a group. A command without keys counts as one key. */
+#define GROUP_KEYS_MAX 1024u
+#define GROUP_SIZE_MAX (256u << 10)
+#define KEY_REPLY_SIZE (1u << 20) /* bytes of the reply that are left free for each key */
+
+/* Over nodes, a command costs more in a transaction than alone. So a group takes only so many
+ * commands to save one stall. */
+#define SPREAD_GAP_MAX 32u
+
+enum kind {
+    KIND_PLAIN,
+    KIND_STALLS,
+    KIND_SESSION, /* it stalls too; but in a spread cache, that costs less than a transaction */
+    KIND_MULTI,
+    KIND_EXEC,
+    KIND_APART, /* in no group: it needs more than the keys that it names, or will be refused */
+};
+
+struct member {
+    enum kind kind;
+    uint32_t keys_count;
+};
+
+static struct member member_of_keys(const struct gf_command *command, const struct gf_bytes *words,
+                                    uint32_t count)
+{
+    struct member member;
+    struct gf_keys keys;
+
+    gf_keys_init(&keys, command, words, count);
+    member = (struct member){keys.count > 0 ? KIND_PLAIN : KIND_APART, keys.count};
+    for (uint32_t i = 1; i < keys.count && member.kind == KIND_PLAIN; i++) {
+        if (gf_slot_of(words[keys.indexes[i]]) != gf_slot_of(words[keys.indexes[i - 1]]))
+            member.kind = KIND_STALLS;
+    }
+    if (gf_bytes_is(gf_bytes_of(command->name), "JSON.MSET")) /* it may become a transaction */
+        member.kind = KIND_STALLS;
+    gf_keys_deinit(&keys);
+    return member;
+}
+
+static struct member member_of(const struct gf_translator *translator, struct gf_bytes *words,
+                               uint32_t count)
+{
+    const struct gf_command *command = gf_translator_find(translator, words, count);
+
+    if (!command || !gf_command_arity_ok(command, count))
+        return (struct member){KIND_APART, 1};
+    if (command->traits & GF_BEGINS_TRANSACTION)
+        return (struct member){KIND_MULTI, 1};
+    if (command->traits & GF_RUNS_TRANSACTION)
+        return (struct member){KIND_EXEC, 1};
+    if (command->traits & (GF_SELECTS | GF_PUBLISHES))
+        return (struct member){KIND_SESSION, 1};
+    if ((command->traits & GF_PINGS) || gf_bytes_is(words[0], "REPLCONF"))
+        return (struct member){KIND_PLAIN, 1}; /* they are dropped */
+    if ((command->flags & (GF_HOME | GF_ALL_KEYS | GF_NO_MULTI)) || gf_command_is_strict(command) ||
+        (command->finds_more && command->finds_more(words, count)))
+        return (struct member){KIND_APART, 1};
+    if (gf_command_has_one_key(command))
+        return (struct member){KIND_PLAIN, 1};
+    return member_of_keys(command, words, count);
+}
+
+bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf_bytes *words,
+                               uint32_t count)
+{
+    enum kind kind;
+
+    if (translator->is_in_group || translator->is_in_transaction || count == 0)
+        return false;
+    kind = member_of(translator, words, count).kind;
+    return kind == KIND_STALLS || kind == KIND_SESSION || kind == KIND_MULTI;
+}
+
+static bool command_next(struct gf_parser *parser, struct gf_bytes *rest, struct gf_words *words)
+{
+    struct gf_parsed parsed;
+
+    words->count = 0;
+    if (rest->size == 0 || rest->data[0] != '*' ||
+        gf_parser_next(parser, rest->data, rest->size, words, &parsed) != GF_PARSE_REQUEST)
+        return false;
+    *rest = gf_text_skip(*rest, parsed.size);
+    return parsed.words_count > 0;
+}
+
+/* A group has one reply, with all the values that LMOVE and its kind answer. */
+static bool keys_fit(const struct gf_source_group_limits *limits, uint32_t count)
+{
+    return count <= GROUP_KEYS_MAX &&
+           (limits->reply_size_max == 0 || count <= limits->reply_size_max / KEY_REPLY_SIZE);
+}
+
+size_t gf_source_group_size(const struct gf_translator *translator,
+                            const struct gf_source_group_limits *limits, struct gf_bytes stream)
+{
+    struct gf_bytes rest = gf_text_head(stream, GROUP_SIZE_MAX);
+    uint32_t gap_max = limits->is_spread ? SPREAD_GAP_MAX : GROUP_KEYS_MAX;
+    uint32_t keys_count = 0, stalls_count = 0, gap = 0;
+    bool is_in_transaction = false;
+    struct gf_words words = {0};
+    struct gf_parser parser;
+    size_t size = 0;
+
+    GF_ASSERT(!translator->is_in_transaction);
+    gf_parser_init(&parser, limits->parser);
+    parser.authenticated = true;
+    while (gap++ < gap_max && command_next(&parser, &rest, &words)) {
+        struct member member = member_of(translator, words.items, words.count);
+        enum kind misplaced = is_in_transaction ? KIND_MULTI : KIND_EXEC;
+
+        keys_count += member.keys_count;
+        if (member.kind == KIND_APART || member.kind == misplaced || !keys_fit(limits, keys_count))
+            break;
+        if (member.kind == KIND_SESSION && limits->is_cache && !is_in_transaction) {
+            if (size == 0)
+                break;
+            continue;
+        }
+        if (member.kind == KIND_MULTI || member.kind == KIND_EXEC)
+            is_in_transaction = member.kind == KIND_MULTI;
+        if (member.kind != KIND_PLAIN && !is_in_transaction) {
+            stalls_count++;
+            gap = 0;
+            size = (size_t)(rest.data - stream.data);
+        }
+    }
+    gf_parser_deinit(&parser);
+    gf_words_deinit(&words);
+    return stalls_count > 1 ? size : 0;
+}

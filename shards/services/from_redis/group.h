@@ -1,0 +1,32 @@
+/* Group commit: which commands of a source's stream run here as one transaction.
+ *
+ * Some commands *stall* a pipeline: they wait for the commit of those before them, or make the next
+ * ones wait for theirs. They are EXEC, SELECT, PUBLISH and commands on several slots. One by one,
+ * only some hundred would run in a second. So a group reaches from one of them to a later one:
+ *
+ *     the source   SET  MULTI SET INCR EXEC  SET  RENAME       SET  MULTI SET
+ *     here         SET  MULTI SET INCR       SET  RENAME EXEC  SET  MULTI SET
+ *
+ * A group takes only whole transactions that have arrived. So it never waits for the source, and
+ * readers see only states that the source has had.
+ */
+#pragma once
+
+#include "shards/services/from_redis/translate.h"
+
+struct gf_parser_limits;
+
+struct gf_source_group_limits {
+    const struct gf_parser_limits *parser;
+    uint64_t reply_size_max; /* bytes that the writer's connection may get; 0: any */
+    bool is_spread;
+    bool is_cache; /* spread, without copies */
+};
+
+/* gf_source_group_may_begin - with this command. */
+bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf_bytes *words,
+                               uint32_t count);
+
+/* gf_source_group_size - of the group at the start of `stream`. 0: none would save a commit. */
+size_t gf_source_group_size(const struct gf_translator *translator,
+                            const struct gf_source_group_limits *limits, struct gf_bytes stream);

@@ -1,0 +1,34 @@
+/* See sink.h. */
+#include "shards/services/from_redis/sink.h"
+
+void gf_sink_header(struct gf_sink *sink, char type, uint64_t number)
+{
+    char text[GF_I64_TEXT_MAX + 3] = {type};
+    size_t size = 1 + gf_u64_format(text + 1, number);
+
+    text[size++] = '\r';
+    text[size++] = '\n';
+    sink->add(sink, (struct gf_bytes){.data = text, .size = size});
+}
+
+void gf_sink_word(struct gf_sink *sink, struct gf_bytes word)
+{
+    gf_sink_header(sink, '$', word.size);
+    sink->add(sink, word);
+    sink->add(sink, GF_BYTES("\r\n"));
+}
+
+void gf_sink_command(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count)
+{
+    gf_sink_header(sink, '*', count);
+    for (uint32_t i = 0; i < count; i++)
+        gf_sink_word(sink, words[i]);
+    sink->end(sink, words[0], count > 1 ? words[1] : GF_BYTES(""));
+}
+
+void gf_sink_select(struct gf_sink *sink, uint64_t db)
+{
+    char text[GF_I64_TEXT_MAX];
+
+    GF_SINK_COMMAND(sink, GF_BYTES("SELECT"), gf_bytes_of_u64(text, db));
+}

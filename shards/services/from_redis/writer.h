@@ -1,0 +1,28 @@
+/* The sink that runs commands on this server, through a connection of the source's user.
+ *
+ * They go in batches of 512 KB. An error in any reply ends the attempt; the rest of that batch has
+ * run by then. All calls are for one routine, and may wait.
+ */
+#pragma once
+
+#include "shards/services/from_redis/attempt.h"
+#include "shards/services/from_redis/sink.h"
+#include "shards/services/outbound/bridge.h"
+
+struct gf_source_writer {
+    struct gf_sink sink;
+    struct gf_attempt *attempt;
+    struct gf_bridge bridge;
+    struct gf_op pump; /* commands must not run on a routine's stack */
+    bool is_open;
+    bool closes;
+    struct gf_buf batch;
+    uint32_t count;       /* of the commands that end in it */
+    struct gf_buf labels; /* for each of those: a byte with a size, and its name and key */
+};
+
+void gf_source_writer_open(struct gf_source_writer *writer, struct gf_attempt *attempt);
+void gf_source_writer_close(struct gf_source_writer *writer);
+
+/* gf_source_writer_flush - until all commands are answered. false: the attempt has ended. */
+bool gf_source_writer_flush(struct gf_source_writer *writer);

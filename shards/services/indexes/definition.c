@@ -1,0 +1,73 @@
+/* Reads and writes the lines of definition.h. */
+#include "shards/services/indexes/definition.h"
+
+#include "core/alloc.h"
+#include "core/text.h"
+
+static void word_write(struct gf_buf *text, struct gf_bytes word)
+{
+    gf_buf_add_text(text, " ");
+    for (size_t i = 0; i < word.size; i++) {
+        uint8_t byte = (uint8_t)word.data[i];
+
+        if (byte > ' ' && byte <= '~' && byte != '%' && byte != ';')
+            gf_buf_add(text, (struct gf_bytes){.data = &word.data[i], .size = 1});
+        else
+            gf_text_format(text, "%%%02x", byte);
+    }
+}
+
+void gf_definition_write(struct gf_buf *text, const char *kind, const struct gf_bytes *words,
+                         uint32_t count)
+{
+    gf_buf_add_text(text, kind);
+    for (uint32_t i = 0; i < count; i++)
+        word_write(text, words[i]);
+    gf_buf_add_text(text, ";");
+}
+
+static struct gf_bytes word_read(struct gf_bytes text, char *to)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        const char *at = &text.data[i];
+
+        to[size++] = *at;
+        if (*at == '%' && i + 2 < text.size) {
+            to[size - 1] = (char)(gf_text_hex_value(at[1]) * 16 + gf_text_hex_value(at[2]));
+            i += 2;
+        }
+    }
+    return (struct gf_bytes){.data = to, .size = size};
+}
+
+/* The words' bytes follow their array, in one block. Missing words are empty. */
+static void line_read(struct gf_definition *definition, struct gf_bytes line)
+{
+    uint32_t count = 0;
+    char *to;
+
+    for (size_t i = 0; i < line.size; i++)
+        count += line.data[i] == ' ';
+    count = count < 2 ? 2 : count;
+    definition->line = line;
+    definition->kind = gf_text_cut(&line, ' ');
+    definition->words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(struct gf_bytes) + line.size);
+    definition->words_count = count;
+    to = (char *)(definition->words + count);
+    for (uint32_t i = 0; i < count; i++) {
+        definition->words[i] = word_read(gf_text_cut(&line, ' '), to);
+        to += definition->words[i].size;
+    }
+}
+
+bool gf_definition_next(struct gf_bytes *rest, struct gf_definition *definition)
+{
+    gf_free(GF_MEMORY_OTHER, definition->words);
+    definition->words = NULL;
+    if (rest->size == 0)
+        return false;
+    line_read(definition, gf_text_cut(rest, ';'));
+    return true;
+}

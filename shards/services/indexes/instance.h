@@ -1,0 +1,80 @@
+/* One core's part of one index, and the gate between its readers and its one writer.
+ *
+ * It has the documents of database 0 of gf_worker.partitions. The writer works in passes (pass.h).
+ * A reader enters at once if nothing is to be done, and else after a pass that began after it came.
+ * No pass begins while a reader is inside.
+ */
+#pragma once
+
+#include "modules/index/index.h"
+#include "modules/keyspace/observer.h"
+#include "shards/services/indexes/allowance.h"
+#include "shards/services/indexes/task.h"
+
+enum gf_instance_entry {
+    GF_INSTANCE_ENTERED,
+    GF_INSTANCE_CANCELLED, /* the reader's budget has ended */
+    GF_INSTANCE_DROPPED, /* or replaced by FT.ALTER, or the server stops: look the name up again */
+    GF_INSTANCE_STARVED, /* there is no memory to bring it up to date */
+};
+
+enum gf_pass_result {
+    GF_PASS_WHOLE,      /* the index has all that happened before the pass */
+    GF_PASS_UNFINISHED, /* a scan goes on */
+    GF_PASS_STARVED,    /* keys were left out for lack of memory */
+};
+
+#define GF_INDEX_STARVED "OOM the index is incomplete, because there is no memory for it"
+
+struct gf_instance {
+    const struct gf_schema *schema; /* held */
+    uint64_t id;                    /* a hash of the definition: the same on all cores and nodes */
+    struct gf_index *index;         /* owned; outside the gate it may be NULL */
+
+    struct gf_worker *worker;
+    struct gf_link link; /* gf_indexes.instances */
+    struct gf_observer observer;
+    struct gf_marks *marks; /* in the order of gf_worker.owned; owned */
+    struct gf_task writer;
+    struct gf_allowance allowance;
+    struct gf_timer delay;      /* from the first mark to the pass */
+    struct gf_list waiting;     /* readers, oldest first */
+    uint64_t passes_count;      /* that have begun */
+    enum gf_pass_result result; /* of the last pass */
+    uint64_t backlog_size;      /* bytes that the marked keys may need (backlog.h) ... */
+    uint64_t backlog_ns;        /* ... as of this turn */
+    uint64_t document_size;     /* bytes in the index on average, at that time */
+    uint32_t readers_count;
+    uint32_t holders_count; /* with itself, until it is dismantled */
+    bool is_writing;        /* the writer's task is live */
+    bool is_starved;        /* the last pass has left keys out */
+    bool is_dropped;
+    bool is_dismantled; /* only the schema is left */
+};
+
+/* gf_instance_create - takes the schema. gf_instance_drop - frees the index in slices, once no
+ * reader is inside. gf_instance_destroy - frees it at once, when the core ends. */
+struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf_schema *schema,
+                                       uint64_t id);
+void gf_instance_drop(struct gf_instance *instance);
+void gf_instance_destroy(struct gf_instance *instance);
+
+/* gf_instance_look - starts the writer if it has something to do. */
+void gf_instance_look(struct gf_instance *instance);
+void gf_instance_look_soon(struct gf_instance *instance);
+
+/* On the instance's core only. gf_instance_release ignores NULL. */
+struct gf_instance *gf_instance_acquire(struct gf_instance *instance);
+void gf_instance_release(struct gf_instance *instance);
+
+/* gf_instance_enter - on the fiber of a task that holds the instance. Waits until the index has all
+ * writes and expiries from before this call. It then stays as it is until gf_instance_leave.
+ *
+ * takes_starved  enter also if documents are missing for lack of memory; `is_starved` then tells
+ */
+enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
+                                         bool takes_starved);
+void gf_instance_leave(struct gf_instance *instance);
+
+/* gf_instance_progress - the part of the keys that the scans have seen; 1 if none is under way. */
+double gf_instance_progress(const struct gf_instance *instance);

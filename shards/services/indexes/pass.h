@@ -1,0 +1,14 @@
+/* One pass of an instance's writer: it indexes what has expired, then the marked keys of each
+ * partition, and a further stretch of each scan. So deletions free memory during a long scan, too.
+ *
+ * Without memory a pass only removes documents. The keys that it leaves out stay pending.
+ */
+#pragma once
+
+#include "shards/services/indexes/instance.h"
+
+/* Both run on the writer's fiber, while no reader is inside. */
+enum gf_pass_result gf_pass_run(struct gf_instance *instance);
+
+/* gf_pass_dismantle - frees the marks and the index. It ends early when the server stops. */
+void gf_pass_dismantle(struct gf_instance *instance);

@@ -1,0 +1,293 @@
+/* Gives tasks their slices, and gets keys and partitions for them. See task.h. */
+#include "shards/services/indexes/task.h"
+
+#include "shards/base/partitions/lock_suspend.h"
+#include "shards/server.h"
+#include "shards/services/indexes/indexes.h"
+#include "shards/worker.h"
+
+#define SPARE_STACKS 64u
+#define URGENT_NS_MAX 2000000u
+#define URGENT_FACTOR 8u   /* indexing a key takes about so many times as long as writing it */
+#define AWAIT_NS 10000000u /* between two looks at the budget */
+#define LOOK_ELEMENTS 128u /* between two looks at the clock */
+
+static struct gf_tasks *tasks_of(const struct gf_task *task)
+{
+    return &task->worker->indexes->tasks;
+}
+
+/* ---- on the core's stack --------------------------------------------------------------------- */
+
+void gf_task_wake(struct gf_task *task)
+{
+    struct gf_tasks *tasks = tasks_of(task);
+
+    if (gf_link_is_free(&task->link))
+        gf_list_push_back(&tasks->ready, &task->link);
+    if (!gf_op_is_deferred(&tasks->turn))
+        gf_core_defer(task->worker->core, GF_PHASE_WORK, &tasks->turn);
+}
+
+static void timer_fired(struct gf_timer *timer)
+{
+    gf_task_wake(gf_container(timer, struct gf_task, timer));
+}
+
+static void fiber_main(void *context)
+{
+    struct gf_task *task = context;
+
+    task->main(task);
+    GF_ASSERT(!task->open_key);
+}
+
+/* Returns whether the task has ended. */
+static bool task_enter(struct gf_tasks *tasks, struct gf_task *task)
+{
+    if (task->fiber)
+        return gf_fiber_enter(&tasks->fibers, task->fiber);
+    if (gf_fiber_start(&tasks->fibers, fiber_main, task, &task->fiber))
+        return !task->fiber;
+    return !gf_budget_close(&task->budget, GF_BUDGET_NO_MEMORY);
+}
+
+/* Returns the time afterwards. */
+static uint64_t task_run(struct gf_tasks *tasks, struct gf_task *task, uint64_t begin_ns)
+{
+    uint64_t end_ns;
+    bool has_ended;
+
+    while (!(has_ended = task_enter(tasks, task)) && task->call)
+        task->call(task->call_context);
+    end_ns = gf_core_clock_ns(tasks->worker->core);
+    task->duration_ns += end_ns - begin_ns;
+    if (has_ended) {
+        if (!gf_link_is_free(&task->link))
+            gf_list_remove(&task->link);
+        task->fiber = NULL;
+        tasks->live_count--;
+        task->done(task);
+    }
+    return end_ns;
+}
+
+static void turn_done(struct gf_op *op, int result)
+{
+    struct gf_tasks *tasks = gf_container(op, struct gf_tasks, turn);
+    struct gf_core *core = tasks->worker->core;
+    uint64_t now_ns = gf_core_clock_ns(core);
+    uint64_t urgent_ns = tasks->left_ns ? (now_ns - tasks->left_ns) * URGENT_FACTOR : 0;
+    uint64_t urgent_end_ns = now_ns + (urgent_ns < URGENT_NS_MAX ? urgent_ns : URGENT_NS_MAX);
+
+    (void)result; /* always GF_OK */
+    tasks->end_ns = now_ns + GF_SLICE_NS;
+    for (uint32_t left = tasks->live_count;
+         left > 0 && now_ns < tasks->end_ns && !gf_list_empty(&tasks->ready); left--) {
+        struct gf_task *task = gf_container(gf_list_pop_front(&tasks->ready), struct gf_task, link);
+
+        if (task->is_urgent && urgent_end_ns > tasks->end_ns)
+            tasks->end_ns = urgent_end_ns;
+        now_ns = task_run(tasks, task, now_ns);
+    }
+    tasks->left_ns = gf_list_empty(&tasks->ready) ? 0 : now_ns;
+    if (!gf_list_empty(&tasks->ready) && !gf_op_is_deferred(op))
+        gf_core_defer(core, GF_PHASE_WORK, op);
+}
+
+/* ---- pauses ---------------------------------------------------------------------------------- */
+
+/* An open key needs its lock only if others run before it is closed. */
+static void task_leave(struct gf_task *task)
+{
+    struct gf_task_key *key = task->open_key;
+
+    if (key && !key->is_locked) {
+        key->is_locked = true;
+        gf_locks_take(&task->worker->locks, &key->claim);
+        gf_heap_pin(task->worker->heap);
+    }
+    gf_fiber_leave(task->fiber);
+}
+
+void gf_task_wait(struct gf_task *task, uint64_t patience_ns)
+{
+    if (patience_ns > 0)
+        gf_timer_start(task->worker->core, &task->timer, patience_ns);
+    task_leave(task);
+    gf_timer_stop(task->worker->core, &task->timer);
+    if (task->resumed)
+        task->resumed(task);
+}
+
+bool gf_task_await(struct gf_task *task)
+{
+    if (gf_budget_is_open(&task->budget))
+        gf_task_wait(task, AWAIT_NS);
+    return gf_budget_is_open(&task->budget);
+}
+
+void gf_task_call(struct gf_task *task, void (*call)(void *context), void *context)
+{
+    task->call = call;
+    task->call_context = context;
+    task_leave(task);
+    task->call = NULL;
+}
+
+static uint32_t pace_length(const struct gf_worker *worker)
+{
+    uint64_t forced = worker->settings.command_slice_elements;
+
+    return forced > 0 ? (uint32_t)forced : LOOK_ELEMENTS;
+}
+
+static void pace_pause(struct gf_pace *pace)
+{
+    struct gf_task *task = gf_container(pace, struct gf_task, pace);
+
+    pace->left = pace_length(task->worker);
+    if (task->worker->settings.command_slice_elements == 0 &&
+        gf_core_clock_ns(task->worker->core) < tasks_of(task)->end_ns)
+        return;
+    gf_task_wake(task);
+    gf_task_wait(task, 0);
+}
+
+/* ---- keys and partitions --------------------------------------------------------------------- */
+
+static struct gf_locks *locks_here(void)
+{
+    return &gf_worker_of(gf_core_here())->locks;
+}
+
+static void claim_cancel(void *claim)
+{
+    gf_locks_cancel(locks_here(), claim);
+}
+
+static void claim_release(void *claim)
+{
+    gf_locks_release(locks_here(), claim);
+}
+
+/* The claim's `granted` sets `is_granted`. */
+static bool claim_await(struct gf_task *task, struct gf_claim *claim, const bool *is_granted)
+{
+    if (gf_locks_claim(&task->worker->locks, claim))
+        claim->granted(claim);
+    while (!*is_granted && gf_task_await(task))
+        continue;
+    if (!*is_granted)
+        gf_task_call(task, claim_cancel, claim);
+    return *is_granted;
+}
+
+static void key_find(struct gf_task_key *key)
+{
+    key->keyspace = key->task->worker->partitions[key->partition]->databases[0];
+    key->object =
+        key->keyspace ? gf_keyspace_peek(key->keyspace, key->hash, key->key, key->now_ms) : NULL;
+    key->task->open_key = key;
+}
+
+/* The partition may be lent again before the task runs, so the key is looked up now. A lock keeps
+ * only what had not expired when it was granted. */
+static void key_granted(struct gf_claim *claim)
+{
+    struct gf_task_key *key = gf_container(claim, struct gf_task_key, claim);
+
+    key->is_locked = true;
+    key->now_ms = gf_core_now_ms(key->task->worker->core);
+    gf_heap_pin(key->task->worker->heap);
+    key_find(key);
+    gf_task_wake(key->task);
+}
+
+bool gf_task_open(struct gf_task *task, struct gf_task_key *key)
+{
+    GF_ASSERT(!task->open_key);
+    key->task = task;
+    key->is_locked = false;
+    key->hash = gf_keyspace_hash(task->worker->server->hash_seed, key->key);
+    key->claim = (struct gf_claim){.partitions = &key->partition,
+                                   .hashes = &key->hash,
+                                   .count = 1,
+                                   .holds = true,
+                                   .reads = true,
+                                   .granted = key_granted};
+    if (!gf_locks_may_hold(&task->worker->locks) ||
+        !gf_locks_would(&task->worker->locks, &key->claim))
+        return claim_await(task, &key->claim, &key->is_locked);
+    key_find(key);
+    return true;
+}
+
+void gf_task_close(struct gf_task *task)
+{
+    struct gf_task_key *key = task->open_key;
+
+    task->open_key = NULL;
+    if (!key->is_locked)
+        return;
+    gf_heap_unpin(task->worker->heap);
+    gf_task_call(task, claim_release, &key->claim);
+}
+
+struct visit {
+    struct gf_claim claim;
+    struct gf_task *task;
+    gf_task_visitor *visit;
+    void *context;
+    bool is_done;
+};
+
+static void visit_granted(struct gf_claim *claim)
+{
+    struct visit *it = gf_container(claim, struct visit, claim);
+
+    it->visit(it->context, it->task->worker->partitions[*claim->partitions]);
+    it->is_done = true;
+    gf_task_wake(it->task);
+}
+
+bool gf_task_visit(struct gf_task *task, uint16_t partition, gf_task_visitor *visit, void *context)
+{
+    struct visit it = {
+        .claim = {.partitions = &partition, .count = 1, .takes = true, .granted = visit_granted},
+        .task = task,
+        .visit = visit,
+        .context = context};
+
+    if (gf_locks_is_away(&task->worker->locks, partition))
+        return claim_await(task, &it.claim, &it.is_done);
+    visit(context, task->worker->partitions[partition]);
+    return true;
+}
+
+/* ---- start and end --------------------------------------------------------------------------- */
+
+void gf_task_start(struct gf_worker *worker, struct gf_task *task)
+{
+    task->worker = worker;
+    task->pace = (struct gf_pace){.left = pace_length(worker), .pause = pace_pause};
+    task->budget = gf_budget_unlimited(&task->pace);
+    task->timer.fired = timer_fired;
+    tasks_of(task)->live_count++;
+    gf_task_wake(task);
+}
+
+void gf_tasks_init(struct gf_tasks *tasks, struct gf_worker *worker)
+{
+    *tasks = (struct gf_tasks){.worker = worker, .turn.done = turn_done};
+    gf_fibers_init(&tasks->fibers);
+    tasks->fibers.free_max = SPARE_STACKS;
+    gf_list_init(&tasks->ready);
+}
+
+void gf_tasks_deinit(struct gf_tasks *tasks)
+{
+    GF_ASSERT(tasks->live_count == 0);
+    gf_core_defer_cancel(tasks->worker->core, &tasks->turn);
+    gf_fibers_deinit(&tasks->fibers);
+}

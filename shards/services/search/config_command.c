@@ -1,0 +1,93 @@
+/* FT.CONFIG: the few options of RediSearch that clients ask for. It changes none of them. */
+#include "modules/command/command.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/script_store/caseless.h"
+#include "shards/worker.h"
+
+static const struct search_option {
+    const char *name;
+    const char *value;   /* NULL: that of search-timeout */
+    const char *refusal; /* of any other value */
+} options[] = {
+    {"TIMEOUT", NULL, "ERR use CONFIG SET search-timeout"},
+    {"ON_TIMEOUT", "fail", "ERR a query that times out always fails"},
+    {"DEFAULT_DIALECT", "1", "ERR the default dialect is always 1; add DIALECT to the query"},
+};
+
+static struct gf_bytes value_of(struct gf_exec *x, const struct search_option *option,
+                                char text[GF_I64_TEXT_MAX])
+{
+    return option->value ? gf_bytes_of(option->value)
+                         : gf_bytes_of_u64(text, gf_session_of(x)->worker->settings.search_timeout);
+}
+
+static void config_get(struct gf_exec *x)
+{
+    bool is_map = x->reply->resp == 3;
+    struct gf_reply_open open = (is_map ? gf_reply_map_open : gf_reply_array_open)(x->reply);
+    struct gf_bytes name = x->args->words[2];
+    char text[GF_I64_TEXT_MAX];
+    uint32_t count = 0;
+
+    for (const struct search_option *it = options; it < options + GF_COUNT(options); it++) {
+        if (!gf_bytes_is(name, "*") && !gf_bytes_is(name, it->name))
+            continue;
+        if (!is_map)
+            gf_reply_array(x->reply, 2);
+        gf_reply_bulk_text(x->reply, it->name);
+        gf_reply_bulk(x->reply, value_of(x, it, text));
+        count++;
+    }
+    gf_reply_close(x->reply, open, count);
+}
+
+static void config_set(struct gf_exec *x)
+{
+    char text[GF_I64_TEXT_MAX];
+
+    for (const struct search_option *it = options; it < options + GF_COUNT(options); it++) {
+        if (!gf_bytes_is(x->args->words[2], it->name))
+            continue;
+        if (gf_caseless_equal(x->args->words[3], value_of(x, it, text)))
+            gf_reply_ok(x->reply);
+        else
+            gf_reply_error_text(x->reply, it->refusal);
+        return;
+    }
+    gf_reply_error_text(x->reply, "Invalid option");
+}
+
+/* clang-format off */
+static const struct gf_command subcommands[] = {
+    {
+        .name = "GET", .run = config_get, .flags = GF_HOME, .arity = 3,
+        .since = "8.0.0", .group = "search", .complexity = "O(1)",
+        .summary = "The value of TIMEOUT, ON_TIMEOUT or DEFAULT_DIALECT; with *, of all three.",
+        GF_ARGS({.name = "option", .type = GF_ARG_STRING}),
+    },
+    {
+        .name = "SET", .run = config_set, .flags = GF_HOME, .arity = 4,
+        .since = "8.0.0", .group = "search", .complexity = "O(1)",
+        .summary = "Accepts the value that an option already has, and refuses any other.",
+        GF_ARGS({.name = "option", .type = GF_ARG_STRING},
+                {.name = "value", .type = GF_ARG_STRING}),
+    },
+    GF_HELP_ROW("8.0.0", "search"),
+};
+
+static const struct gf_command commands[] = {
+    {
+        .name = "FT.CONFIG", .arity = -2,
+        .since = "8.0.0", .group = "search", .complexity = "As the subcommand's.",
+        .summary = "The options of search, by RediSearch's names.",
+        .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_search_config_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "search_config",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

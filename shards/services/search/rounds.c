@@ -1,0 +1,114 @@
+/* The attempts of a query, and the rounds of an attempt. See rounds.h. */
+#include "shards/services/search/rounds.h"
+
+#include <string.h>
+
+#include "core/text.h"
+#include "modules/aggregate/aggregate.h"
+#include "shards/base/placement/directory.h"
+#include "shards/services/indexes/indexes.h"
+#include "shards/services/search/commands.h"
+#include "shards/services/search/cursor.h"
+#include "shards/services/search/nodes.h"
+#include "shards/worker.h"
+
+#define REST_MIN_NS 1000000u /* between two attempts; it doubles */
+#define REST_MAX_NS 32000000u
+
+/* Returns whether the plan can reply. */
+static bool rounds_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
+{
+    enum gf_search_next next = GF_SEARCH_ASK_AGAIN;
+    struct gf_buf question = {0};
+
+    while (next == GF_SEARCH_ASK_AGAIN) {
+        origin->order.question = question.size > 0 ? gf_buf_bytes(&question) : GF_BYTES("");
+        if (!gf_search_nodes_ask(nodes))
+            break;
+        question.size = 0;
+        next = origin->order.engine->merge(origin->plan, nodes->answers, &question);
+    }
+    gf_buf_deinit(&question);
+    return next == GF_SEARCH_REPLY && gf_work_ok(&origin->runner.work);
+}
+
+static void plan_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
+{
+    if (origin->plan->timeout_ms >= 0)
+        origin->timeout_ms = (uint64_t)origin->plan->timeout_ms;
+    if (rounds_run(origin, nodes) && !gf_cursor_open(origin))
+        origin->order.engine->reply(origin->plan, &origin->reply);
+    origin->order.engine->destroy(origin->plan);
+    origin->plan = NULL;
+}
+
+/* Clients match these texts. Without a lease, the node may not know all indexes. */
+static void fail_unknown(struct gf_origin *origin)
+{
+    struct gf_worker *worker = origin->conn->worker;
+    const struct gf_search_engine *engine = origin->order.engine;
+
+    if (worker->directory && !gf_directory_look(worker))
+        gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
+    else if (engine == &gf_search_engine || engine == &gf_aggregate_engine)
+        gf_work_fail(&origin->runner.work, "%.*s: no such index", GF_WORK_QUOTE(origin->words[1]));
+    else
+        gf_runner_fail(&origin->runner, GF_INDEX_UNKNOWN);
+}
+
+/* A query may start over on whatever its name means now. A deletion may not. */
+static bool would_drop_another(const struct gf_search_order *order,
+                               const struct gf_instance *instance)
+{
+    return order->engine == &gf_drop_engine && order->index_id != 0 &&
+           order->index_id != instance->id;
+}
+
+static void attempt_run(struct gf_origin *origin)
+{
+    const struct gf_instance *instance = gf_indexes_find(origin->conn->worker, origin->words[1]);
+    struct gf_search_nodes nodes = {.origin = origin};
+    const struct gf_schema *schema;
+
+    if (!instance) {
+        fail_unknown(origin);
+        return;
+    }
+    if (would_drop_another(&origin->order, instance)) {
+        gf_runner_fail(&origin->runner, "ERR the index or its alias changed during the deletion");
+        return;
+    }
+    schema = gf_schema_acquire(instance->schema);
+    origin->order.index_id = instance->id;
+    if (gf_search_nodes_choose(&nodes))
+        origin->plan = gf_host_parse(&origin->runner, &origin->order, schema);
+    if (origin->plan)
+        plan_run(origin, &nodes);
+    gf_search_nodes_clear(&nodes);
+    gf_schema_release(schema);
+}
+
+static bool is_unsettled(const struct gf_origin *origin)
+{
+    const char *error = gf_work_error(&origin->runner.work);
+
+    return error && strcmp(error, GF_SEARCH_UNSETTLED) == 0;
+}
+
+void gf_search_rounds(struct gf_origin *origin)
+{
+    struct gf_runner *runner = &origin->runner;
+    const struct gf_worker *worker = runner->task.worker;
+    uint64_t rest_ns = REST_MIN_NS;
+    uint64_t failed_ns;
+
+    attempt_run(origin);
+    failed_ns = worker->core->now_ns;
+    while (is_unsettled(origin) && !gf_directory_is_overdue(worker, failed_ns)) {
+        gf_work_deinit(&runner->work);
+        gf_runner_renew(runner);
+        gf_task_wait(&runner->task, rest_ns);
+        rest_ns = rest_ns < REST_MAX_NS ? 2 * rest_ns : rest_ns;
+        attempt_run(origin);
+    }
+}

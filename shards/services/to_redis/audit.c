@@ -1,0 +1,125 @@
+/* See audit.h. */
+#include "shards/services/to_redis/audit.h"
+
+#include "shards/execution/clients/conn_log.h"
+#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/query.h"
+
+#define ACKS_FOR_YES 4u
+#define FAULTS_MAX (UINT64_C(1) << 52) /* Lua counts exactly up to there */
+#define KEY GF_BYTES("gofish:audit:5c1d8e07b3a94f62")
+#define SCRIPT(count)                                                                              \
+    GF_BYTES("local ok, n = pcall(function() " count " end) "                                      \
+             "if not ok or n < 0 + ARGV[1] or n > 0 + ARGV[2] then "                               \
+             "redis.call('SET', KEYS[1], '') redis.call('DEL', KEYS[1]) end")
+#define FAULTS                                                                                     \
+    SCRIPT("local s = redis.call('INFO', 'stats') "                                                \
+           "return s:match('unexpected_error_replies:(%d+)') + s:match('evicted_keys:(%d+)')")
+/* Of the snapshot's keys. A replica evicts them before it can tell its first count of faults. */
+#define MISSING_KEYS                                                                               \
+    SCRIPT("local n = redis.call('INFO', 'persistence'):match('load_keys_loaded:(%d+)') or 0 "     \
+           "for keys in redis.call('INFO', 'keyspace'):gmatch(':keys=(%d+)') do n = n - keys end " \
+           "return math.max(n, 0)")
+
+static void ack_ask(struct gf_feed *feed)
+{
+    gf_resp_put_request(&feed->out,
+                        GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
+}
+
+static void question_write(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+                           uint64_t most)
+{
+    char texts[2][GF_I64_TEXT_MAX];
+    struct gf_bytes eval[] = {GF_BYTES("EVAL"),
+                              script,
+                              GF_BYTES("1"),
+                              KEY,
+                              gf_bytes_of_u64(texts[0], least),
+                              gf_bytes_of_u64(texts[1], most)};
+
+    gf_resp_put_request(&feed->out, GF_QUERY_WORDS(GF_BYTES("WATCH"), KEY));
+    gf_resp_put_request(&feed->out, eval, GF_COUNT(eval));
+    feed->audit.offset = feed->offset + gf_chain_size(&feed->out);
+    feed->audit.acks_count = 0;
+    gf_resp_put_request(&feed->out, &GF_BYTES("MULTI"), 1);
+    for (uint32_t i = 0; i < ACKS_FOR_YES; i++)
+        ack_ask(feed);
+    gf_resp_put_request(&feed->out, &GF_BYTES("EXEC"), 1);
+    feed->audit.end_offset = feed->offset + gf_chain_size(&feed->out);
+    ack_ask(feed);
+}
+
+static bool counts_between(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+                           uint64_t most)
+{
+    question_write(feed, script, least, most);
+    gf_feed_flush(feed);
+    while (feed->acked_offset < feed->audit.end_offset && gf_feed_await_replica(feed))
+        continue;
+    return feed->audit.acks_count >= ACKS_FOR_YES;
+}
+
+/* A binary search whose range grows from 0, which is the usual count. */
+static uint64_t faults_count_find(struct gf_feed *feed)
+{
+    uint64_t least = 0, most = 0;
+
+    while (most < FAULTS_MAX && !counts_between(feed, FAULTS, least, most)) {
+        least = most + 1;
+        most = 2 * least;
+    }
+    while (least < most) {
+        uint64_t middle = least + (most - least) / 2;
+
+        if (counts_between(feed, FAULTS, least, middle))
+            most = middle;
+        else
+            least = middle + 1;
+    }
+    return least;
+}
+
+void gf_audit_begin(struct gf_feed *feed)
+{
+    GF_ASSERT(feed->audit.state == GF_AUDIT_NEEDLESS);
+    if (!gf_feed_is_for_server(feed))
+        return;
+    if (counts_between(feed, FAULTS, 0, FAULTS_MAX) && !counts_between(feed, FAULTS, 1, 0)) {
+        feed->audit.state = GF_AUDIT_ON;
+        feed->audit.faults_count = faults_count_find(feed);
+        if (!counts_between(feed, MISSING_KEYS, 0, 0) && gf_feed_is_on(feed)) {
+            gf_feed_bar(feed);
+            gf_feed_fail(feed, "it has evicted keys of the snapshot: see its maxmemory");
+        }
+        gf_audit_ask(feed);
+    } else if (gf_feed_is_on(feed)) {
+        feed->audit.state = GF_AUDIT_IMPOSSIBLE;
+        gf_conn_log(feed->conn, GF_INCIDENT_REPLICA_LOST,
+                    "does not count for CATCH-UP: it cannot be checked without its commands EVAL, "
+                    "INFO, SET, DEL, WATCH, MULTI and EXEC");
+    }
+}
+
+void gf_audit_ask(struct gf_feed *feed)
+{
+    if (feed->audit.state == GF_AUDIT_ON)
+        question_write(feed, FAULTS, feed->audit.faults_count, feed->audit.faults_count);
+    else if (feed->terms.is_psync)
+        ack_ask(feed);
+}
+
+bool gf_audit_has_passed(struct gf_feed *feed)
+{
+    if (feed->audit.state != GF_AUDIT_ON)
+        return true;
+    if (feed->acked_offset < feed->audit.end_offset)
+        return false;
+    if (feed->audit.acks_count >= ACKS_FOR_YES)
+        return true;
+    gf_feed_bar(feed);
+    gf_feed_fail(feed,
+                 "it has refused a write or evicted a key: see its log. It may lack RedisJSON, "
+                 "RedisBloom, a database or a renamed command");
+    return false;
+}

@@ -1,0 +1,51 @@
+/* See counts.h. */
+#include "shards/services/to_redis/counts.h"
+
+#include "modules/registry.h"
+#include "shards/execution/requests/fanout_command.h"
+#include "shards/worker.h"
+
+struct count {
+    struct gf_fanout_command fanout; /* first */
+    bool is_of_moves;
+    _Atomic uint64_t sum;
+};
+
+static uint64_t moves_count(struct gf_worker *worker)
+{
+    static const char *const names[] = {"RENAME", "RENAMENX", "MOVE",      "SWAPDB",    "SMOVE",
+                                        "LMOVE",  "BLMOVE",   "RPOPLPUSH", "BRPOPLPUSH"};
+    const struct gf_registry *registry = worker->plugins->registry;
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < GF_COUNT(names); i++)
+        sum += gf_worker_stats_of(worker, gf_registry_find(registry, gf_bytes_of(names[i])))->calls;
+    return sum;
+}
+
+static void count_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct count *count = gf_container(fanout, struct count, fanout);
+
+    count->sum += count->is_of_moves ? moves_count(worker) : worker->key_counts.changes;
+}
+
+static void count_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    gf_reply_int(reply, (int64_t)gf_container(fanout, struct count, fanout)->sum);
+}
+
+void gf_export_count(struct gf_exec *x, struct gf_bytes subject)
+{
+    static const struct gf_fanout_command_kind kind = {
+        .size = sizeof(struct count), .on_core = count_on_core, .answer = count_answer};
+    struct gf_fanout_command *fanout;
+
+    if (!gf_bytes_is(subject, "MOVES") && !gf_bytes_is(subject, "CHANGES")) {
+        gf_reply_error(x->reply, GF_MSG_SYNTAX);
+        return;
+    }
+    fanout = gf_fanout_command_create(x, &kind);
+    gf_container(fanout, struct count, fanout)->is_of_moves = gf_bytes_is(subject, "MOVES");
+    gf_fanout_command_start(fanout);
+}

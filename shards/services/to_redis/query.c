@@ -1,0 +1,107 @@
+/* See query.h. */
+#include "shards/services/to_redis/query.h"
+
+#include "core/core.h"
+#include "core/error.h"
+#include "core/text.h"
+#include "shards/services/to_redis/feed.h"
+
+#define BUSY_NS 50000000u
+
+static void header_add(struct gf_buf *bytes, char type, uint64_t number)
+{
+    char text[GF_I64_TEXT_MAX + 3] = {type};
+    size_t size = 1 + gf_u64_format(text + 1, number);
+
+    text[size++] = '\r';
+    text[size++] = '\n';
+    gf_buf_add(bytes, (struct gf_bytes){text, size});
+}
+
+void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t count)
+{
+    header_add(&query->bytes, '*', count);
+    for (uint32_t i = 0; i < count; i++) {
+        header_add(&query->bytes, '$', words[i].size);
+        if (gf_buf_append(&query->bytes, words[i]) != GF_OK)
+            gf_feed_fail(query->feed, "there is no memory for the name of a key");
+        gf_buf_add(&query->bytes, GF_BYTES("\r\n"));
+    }
+    query->count++;
+}
+
+bool gf_query_outwait(struct gf_feed *feed, struct gf_bytes replies)
+{
+    const struct gf_core *core = feed->bridge.core;
+    uint64_t end_ns = core->now_ns + BUSY_NS;
+
+    while (!gf_text_take(&replies, "-BUSY ")) {
+        if (gf_resp_next(&replies).size == 0)
+            return false;
+    }
+    while (gf_feed_wait(feed) && core->now_ns < end_ns)
+        continue;
+    return gf_feed_is_on(feed);
+}
+
+/* Returns the replies; none if the feed has failed. */
+static struct gf_buf commands_run(struct gf_feed *feed, struct gf_bytes commands, uint32_t count)
+{
+    struct gf_bridge *bridge = &feed->bridge;
+    struct gf_buf bytes = {0};
+
+    if (gf_feed_is_on(feed) && gf_buf_append(&bytes, commands) != GF_OK)
+        gf_feed_fail(feed, "there is no memory for the name of a key");
+    if (!gf_feed_is_on(feed))
+        return bytes;
+    gf_bridge_submit(bridge, &bytes, count);
+    while (bridge->owed_count > 0) {
+        if (!gf_feed_wait(feed))
+            return bytes;
+    }
+    bytes = bridge->replies;
+    bridge->replies = (struct gf_buf){0};
+    bridge->whole_size = 0;
+    return bytes;
+}
+
+void gf_query_run(struct gf_query *query)
+{
+    struct gf_buf replies = {0};
+
+    do {
+        gf_buf_deinit(&replies);
+        replies = commands_run(query->feed, gf_buf_bytes(&query->bytes), query->count);
+    } while (gf_query_outwait(query->feed, gf_buf_bytes(&replies)));
+    gf_buf_deinit(&query->bytes);
+    query->bytes = replies;
+    query->rest = gf_buf_bytes(&replies);
+}
+
+struct gf_bytes gf_query_check(struct gf_feed *feed, struct gf_bytes reply)
+{
+    if (gf_resp_is(reply, '-')) {
+        struct gf_bytes why = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
+
+        (void)gf_text_take(&why, "ERR ");
+        gf_feed_fail(feed, "%.*s", (int)why.size, why.data);
+    }
+    return gf_feed_is_on(feed) ? reply : GF_BYTES("");
+}
+
+struct gf_bytes gf_query_next(struct gf_query *query)
+{
+    return gf_query_check(query->feed, gf_resp_next(&query->rest));
+}
+
+struct gf_bytes gf_query_ask(struct gf_query *query, const struct gf_bytes *words, uint32_t count)
+{
+    gf_query_add(query, words, count);
+    gf_query_run(query);
+    return gf_query_next(query);
+}
+
+void gf_query_deinit(struct gf_query *query)
+{
+    gf_buf_deinit(&query->bytes);
+}

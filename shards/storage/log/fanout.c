@@ -1,0 +1,114 @@
+/* Runs a function on every core. See fanout.h. */
+#include "shards/storage/log/fanout.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/base/partitions/message.h"
+#include "shards/storage/log/epoch.h"
+#include "shards/worker.h"
+
+#define EPOCH_LOOK_NS 1000000u /* between two looks at whether an epoch is safe */
+
+static void fanout_finish(struct gf_fanout *fanout)
+{
+    if (!gf_epochs_are_safe(fanout->home, fanout->epoch)) {
+        gf_epochs_close(fanout->home);
+        gf_timer_start(fanout->home->core, &fanout->timer, EPOCH_LOOK_NS);
+        return;
+    }
+    gf_free(GF_MEMORY_OTHER, fanout->legs);
+    fanout->legs = NULL;
+    fanout->done(fanout->home, fanout);
+}
+
+static void fanout_look(struct gf_timer *timer)
+{
+    fanout_finish(gf_container(timer, struct gf_fanout, timer));
+}
+
+static void fanout_answered(struct gf_fanout *fanout)
+{
+    GF_ASSERT(fanout->waiting > 0);
+    fanout->waiting--;
+    if (fanout->waiting > 0)
+        return;
+    /* Only now: a change that was answered may still have been on its way to another core's log. */
+    fanout->epoch = fanout->settled && !fanout->ends_epoch ? gf_epochs_last(fanout->home) : 0;
+    fanout_finish(fanout);
+}
+
+/* Whether the answer of this core comes later, by `done`. */
+static bool fanout_waits(struct gf_worker *worker, const struct gf_fanout *fanout,
+                         struct gf_settle *settle,
+                         void (*done)(struct gf_worker *worker, struct gf_settle *settle))
+{
+    *settle = (struct gf_settle){.done = done};
+    /* An epoch is not safe before every log says which earlier ones its start has given up. */
+    if (fanout->settled)
+        settle->position =
+            fanout->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
+    else if (fanout->confirms && worker->record.on)
+        settle->position = gf_durable_seen(worker);
+    return gf_durable_wait(worker, settle);
+}
+
+static void fanout_here_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    (void)worker;
+    fanout_answered(gf_container(settle, struct gf_fanout, settle));
+}
+
+static void fanout_here_done(struct gf_op *op, int result)
+{
+    struct gf_fanout *fanout = gf_container(op, struct gf_fanout, op);
+
+    (void)result; /* always GF_OK */
+    fanout->on_core(fanout->home, fanout);
+    if (!fanout_waits(fanout->home, fanout, &fanout->settle, fanout_here_settled))
+        fanout_answered(fanout);
+}
+
+void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    uint16_t count = worker->core->count;
+    uint32_t leg = 0;
+
+    fanout->home = worker;
+    fanout->waiting = count;
+    fanout->timer = (struct gf_timer){.fired = fanout_look};
+    fanout->op = (struct gf_op){.done = fanout_here_done};
+    gf_core_defer(worker->core, GF_PHASE_WORK, &fanout->op);
+    fanout->legs = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*fanout->legs));
+    for (uint16_t core = 0; core < count; core++) {
+        struct gf_fanout_leg *to = &fanout->legs[leg];
+
+        if (core == worker->core->id)
+            continue;
+        leg++;
+        to->fanout = fanout;
+        to->outgoing.message =
+            (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_FANOUT};
+        to->outgoing.to = core;
+        gf_outbox_post(worker, &to->outgoing);
+    }
+}
+
+static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    gf_mesh_return(worker->core,
+                   &gf_container(settle, struct gf_fanout_leg, settle)->outgoing.message);
+}
+
+void gf_fanout_leg_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg)
+{
+    leg->fanout->on_core(worker, leg->fanout);
+    if (!fanout_waits(worker, leg->fanout, &leg->settle, leg_settled))
+        gf_mesh_return(worker->core, &leg->outgoing.message);
+}
+
+void gf_fanout_leg_home(struct gf_worker *worker, struct gf_fanout_leg *leg)
+{
+    GF_ASSERT(worker == leg->fanout->home);
+    fanout_answered(leg->fanout);
+}

@@ -1,0 +1,120 @@
+/* The periods of heat.h, and the way of notes into the log and out of it. */
+#include "shards/storage/log/heat.h"
+
+#include "modules/keyspace/uses.h"
+#include "shards/storage/memory/eviction.h"
+#include "shards/worker.h"
+
+#define FIRST_VERSION 2 /* of a cluster whose nodes read USED */
+#define PERIOD_MS 30000u
+#define KEYS_PER_CHANGE 8u /* a period ends after one change for so many keys ... */
+#define KEYS_PER_NOTE 4u   /* ... or one note */
+#define NOTES_PER_MS 8u    /* that time pays for: 70 KiB a second */
+#define NOTES_PER_CHANGE 4u
+#define CREDIT_PER_KEY 2 /* notes that can be paid in advance */
+#define NOTE_ELEMENTS 2u /* that take about as long as applying a note */
+
+static bool is_wanted(const struct gf_worker *worker)
+{
+    enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
+
+    return gf_record_is_replicated(&worker->record) &&
+           gf_view_has_version(&worker->view, FIRST_VERSION) &&
+           (policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LRU ||
+            policy == GF_VOLATILE_LFU);
+}
+
+static bool log_takes_notes(const struct gf_worker *worker)
+{
+    return worker->view.role != GF_ROLE_DEPOSED && !worker->view.lacks_disks &&
+           gf_journal_room(worker->durable.journal) == SIZE_MAX;
+}
+
+/* Begins the first period, or the next one if this one is over. */
+static void period_renew(struct gf_worker *worker, int64_t keys)
+{
+    struct gf_heat *heat = &worker->heat;
+    uint64_t age_ms = gf_core_now_ms(worker->core) - heat->since_ms;
+    uint64_t changes = worker->key_counts.changes - heat->changes;
+    int64_t credit = keys * CREDIT_PER_KEY;
+
+    if (heat->since_ms != 0) {
+        uint64_t paid = age_ms * NOTES_PER_MS + changes * NOTES_PER_CHANGE;
+        int64_t left = heat->credit + (int64_t)(paid - heat->notes);
+        bool is_over = age_ms >= PERIOD_MS || heat->saw_rewrite ||
+                       changes * KEYS_PER_CHANGE + heat->notes * KEYS_PER_NOTE > (uint64_t)keys;
+
+        if (left < 0 || !is_over)
+            return;
+        credit = left < credit ? left : credit;
+    }
+    *heat = (struct gf_heat){.since_ms = gf_core_now_ms(worker->core),
+                             .changes = worker->key_counts.changes,
+                             .credit = credit};
+}
+
+/* Logs the partition's notes, and tells it the period; 0: it is to note no more. */
+static void partition_collect(struct gf_worker *worker, struct gf_partition *partition,
+                              uint64_t since_ms)
+{
+    partition->context.notes_uses = since_ms != 0;
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        struct gf_buf notes;
+
+        if (!partition->databases[db])
+            continue;
+        notes = gf_keyspace_take_uses(partition->databases[db], since_ms);
+        if (notes.size > 0 && since_ms != 0 && log_takes_notes(worker) &&
+            gf_serving_has(worker->durable.serving, partition->id))
+            gf_record_used(worker, partition->id, db,
+                           (struct gf_bytes){.data = notes.data, .size = notes.size});
+        worker->heat.notes += notes.size / GF_USE_SIZE;
+        gf_buf_deinit(&notes);
+    }
+}
+
+/* Returns false if a partition was on another core. */
+static bool partitions_collect(struct gf_worker *worker, uint64_t since_ms)
+{
+    bool has_all = true;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_locks_is_away(&worker->locks, worker->owned[i]))
+            has_all = false;
+        else
+            partition_collect(worker, worker->partitions[worker->owned[i]], since_ms);
+    }
+    return has_all;
+}
+
+void gf_heat_tick(struct gf_worker *worker)
+{
+    struct gf_heat *heat = &worker->heat;
+
+    if (!is_wanted(worker)) {
+        if (heat->since_ms != 0 && partitions_collect(worker, 0))
+            heat->since_ms = 0;
+        return;
+    }
+    gf_eviction_count(worker);
+    period_renew(worker, atomic_load(&worker->maxmemory.keys));
+    heat->saw_rewrite |= worker->compact.active;
+    (void)partitions_collect(worker, heat->since_ms); /* the next tick finds the others */
+}
+
+bool gf_heat_replay(struct gf_worker *worker, uint16_t partition, const struct gf_entry_seen *seen,
+                    struct gf_bytes notes)
+{
+    struct gf_keyspace *keyspace;
+
+    if (notes.size % GF_USE_SIZE != 0)
+        return false;
+    if (seen->db >= worker->replay.partitions[partition]->databases_count)
+        return true;
+    keyspace = worker->replay.partitions[partition]->databases[seen->db];
+    for (size_t at = 0; keyspace && at < notes.size; at += GF_USE_SIZE) {
+        gf_keyspace_apply_use(keyspace, notes.data + at, seen->now_ms);
+        gf_pace_step(worker->replay.pace, NOTE_ELEMENTS);
+    }
+    return true;
+}

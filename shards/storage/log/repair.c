@@ -1,0 +1,333 @@
+/* The states of a partition that needs a fresh copy. See repair.h. */
+#include "shards/storage/log/repair.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/log.h"
+#include "raft/refresh.h"
+#include "raft/replicas.h"
+#include "shards/server.h"
+#include "shards/storage/log/replay_steps.h"
+#include "shards/storage/log/salvage.h"
+#include "shards/worker.h"
+
+/* In election timeouts: */
+#define PATIENCE_TIMEOUTS 10u /* for the leader to begin a copy */
+#define HEARING_TIMEOUTS 2u   /* for the other copies to tell a suspect leader how they are */
+#define DELAY_TIMEOUTS 4u     /* before the second request; four times as many before each next */
+#define DELAY_TIMEOUTS_MAX 1024u
+
+enum state {
+    SOUND,
+    SUSPECT, /* it asks for a copy, and applies its entries meanwhile */
+    KEPT,    /* it leads, and no copy is better: it is served, and rewritten for the others */
+    FAILED,  /* it asks for a copy, and discards its entries */
+    REWOUND, /* the copy is in the log, and is about to be played */
+    LOADING, /* the copy is being played */
+};
+
+/* Of one partition. */
+struct gf_repair {
+    enum state state;
+    bool is_broken;
+    bool is_marked;          /* it has a file (repair.h) */
+    uint32_t delay_timeouts; /* before it asks, the next time that it goes wrong */
+    uint64_t index;          /* of the last bad entry */
+    uint64_t ask_ns;         /* when it asks next */
+    uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
+    bool has_better;         /* it leads, and another copy may be good */
+    uint64_t steady_ns;      /* since when it leads, and that has not changed */
+};
+
+static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
+{
+    return count * worker->settings.cluster_election_timeout * 1000000u;
+}
+
+static void state_set(struct gf_worker *worker, uint16_t partition, enum state state)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool is_usable = state == SOUND || state == KEPT;
+
+    it->state = state;
+    it->is_broken &= !is_usable;
+    if (worker->durable.replicas)
+        gf_refresh_set_unsound(worker->durable.replicas, partition, !is_usable);
+}
+
+static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (it->state == SUSPECT || it->state == KEPT) {
+        it->index = index > it->index ? index : it->index;
+        return;
+    }
+    GF_ASSERT(it->state != FAILED);
+    if (it->state == SOUND && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
+        it->delay_timeouts = 0;
+    it->index = index;
+    it->steady_ns = now_ns;
+    it->ask_ns = now_ns + timeouts_ns(worker, it->delay_timeouts);
+    if (it->delay_timeouts < DELAY_TIMEOUTS_MAX)
+        it->delay_timeouts = it->delay_timeouts > 0 ? 4 * it->delay_timeouts : DELAY_TIMEOUTS;
+}
+
+static void broken_set(struct gf_worker *worker, uint16_t partition)
+{
+    if (!worker->apply.is_broken)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: THIS NODE IS BROKEN: it still stores the log and votes, but until it "
+                    "has a good copy of partition %u, it will not %s. Remove the cause, and "
+                    "restart it. If no node has a good copy, " GF_SALVAGE_ADVICE,
+                    partition, worker->directory ? "serve that partition" : "lead or answer reads");
+    worker->apply.repairs[partition].is_broken = true;
+    worker->apply.is_broken = true;
+}
+
+void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    bool is_kept = worker->apply.repairs[partition].state == KEPT ||
+                   gf_refresh_status(worker->durable.replicas, partition).serves;
+
+    copy_want(worker, partition, index);
+    state_set(worker, partition, is_kept ? KEPT : SUSPECT);
+}
+
+void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (!worker->durable.replicas ||
+        (it->state == LOADING && worker->replay.logs[partition].state != GF_REPLAY_WHOLE))
+        broken_set(worker, partition);
+    copy_want(worker, partition, index);
+    state_set(worker, partition, FAILED);
+    it->hope_ns = worker->core->now_ns;
+    gf_replay_forget(worker, partition, true);
+}
+
+bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play)
+{
+    struct gf_repair *it = &worker->apply.repairs[play->group];
+
+    if (GF_UNLIKELY(it->state == REWOUND) && play->kind != GF_PLAY_ENTRY)
+        it->state = LOADING;
+    return it->state != FAILED && it->state != REWOUND;
+}
+
+bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].state == SOUND;
+}
+
+bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].state == SUSPECT;
+}
+
+bool gf_repair_bars_any(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_repair_bars_serving(worker, worker->owned[i]))
+            return true;
+    }
+    return false;
+}
+
+bool gf_repair_awaits_copy(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; worker->apply.repairs && i < worker->owned_count; i++) {
+        struct gf_refresh_status status;
+
+        if (gf_repair_is_sound(worker, worker->owned[i]))
+            continue;
+        status = gf_refresh_status(worker->durable.replicas, worker->owned[i]);
+        if (!status.serves && status.last_index > 1)
+            return true;
+    }
+    return false;
+}
+
+/* ---- through a restart ----------------------------------------------------------------------- */
+
+static const char *mark_path(const struct gf_worker *worker, uint16_t partition,
+                             char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/differs-%u", worker->settings.dir, partition);
+    return path;
+}
+
+void gf_repair_mark(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+    int error = driver->ops->file_replace(driver, mark_path(worker, partition, path), GF_BYTES(""));
+
+    worker->apply.repairs[partition].is_marked = true;
+    if (error != GF_OK)
+        gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; run CLUSTER COMPARE after the next start",
+                    path, gf_error_text(error));
+}
+
+bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->apply.repairs[partition].is_marked;
+}
+
+static void mark_read(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+    char *content;
+    size_t size;
+    int error = driver->ops->file_read(driver, mark_path(worker, partition, path), &content, &size);
+
+    worker->apply.repairs[partition].is_marked = error != GF_ENOENT;
+    if (error == GF_OK)
+        gf_free(GF_MEMORY_OTHER, content);
+}
+
+/* The mark goes when a start would build the same data that the partition has now. */
+static void mark_look(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+
+    if (!status.has_caught_up || status.has_old_base || gf_apply_is_at(worker, partition))
+        return;
+    worker->apply.repairs[partition].is_marked = false;
+    (void)driver->ops->file_remove(driver, mark_path(worker, partition, path)); /* it is harmless */
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void repair_end(struct gf_worker *worker, uint16_t partition)
+{
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
+    worker->counters.copy_repairs++;
+    state_set(worker, partition, SOUND);
+}
+
+/* A replay mends what has gone wrong only in memory. A salvage has just made one. */
+static void copy_keep(struct gf_worker *worker, uint16_t partition)
+{
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: partition %u keeps this node's data, as its log has it: no running node "
+                "has a good copy",
+                partition);
+    state_set(worker, partition, KEPT);
+    worker->apply.repairs[partition].ask_ns = worker->core->now_ns;
+    if (!worker->replay.salvage)
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+}
+
+static bool has_better_copy(const struct gf_worker *worker, uint16_t partition)
+{
+    uint32_t witnesses = worker->durable.serving ? 0 : gf_view_witnesses(&worker->view);
+
+    return (gf_refresh_sound_seats(worker->durable.replicas, partition) & ~witnesses) != 0;
+}
+
+/* In either kind of cluster, a broken node hands over what it leads. */
+static void suspect_look(struct gf_worker *worker, uint16_t partition, bool leads)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool has_better = leads && has_better_copy(worker, partition);
+
+    if (!leads || has_better != it->has_better)
+        it->steady_ns = worker->core->now_ns;
+    it->has_better = has_better;
+    it->is_broken &= has_better;
+    if (it->is_broken ||
+        worker->core->now_ns < it->steady_ns + timeouts_ns(worker, HEARING_TIMEOUTS))
+        return;
+    it->is_broken = has_better;
+    if (has_better)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u waits for a node with a better copy. If none takes "
+                    "over, remove the file differs-%u and restart this node",
+                    partition, partition);
+    else
+        copy_keep(worker, partition);
+}
+
+static void copy_await(struct gf_worker *worker, uint16_t partition,
+                       const struct gf_refresh_status *status)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    uint64_t now_ns = worker->core->now_ns;
+
+    gf_refresh_set_unsound(worker->durable.replicas, partition, it->state != KEPT);
+    if (it->state == SUSPECT)
+        suspect_look(worker, partition, status->leads);
+    if (now_ns >= it->ask_ns) {
+        it->ask_ns = now_ns + timeouts_ns(worker, 1);
+        gf_refresh_ask(worker->durable.replicas, partition, it->index);
+    }
+    if (status->follows && status->begun_index >= it->index)
+        it->hope_ns = now_ns;
+    if (it->state == FAILED &&
+        (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
+        broken_set(worker, partition);
+}
+
+static void repair_look(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool is_dropped = !status.serves && status.last_index < it->index;
+
+    if (it->state == KEPT && !status.leads && !status.serves)
+        state_set(worker, partition, SUSPECT);
+    if (it->state == LOADING) {
+        if (!status.is_loading && worker->replay.logs[partition].state == GF_REPLAY_WHOLE)
+            repair_end(worker, partition);
+    } else if (status.copy_index < it->index && !is_dropped) {
+        copy_await(worker, partition, &status);
+    } else if (it->state == KEPT) {
+        state_set(worker, partition, SOUND);
+    } else {
+        GF_ASSERT(!status.serves);
+        it->state = REWOUND;
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+    }
+}
+
+void gf_repair_tick(struct gf_worker *worker)
+{
+    bool is_broken = false;
+
+    if (!worker->durable.replicas || !worker->apply.repairs || worker->shutdown.since_ms != 0)
+        return;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_repair *it = &worker->apply.repairs[worker->owned[i]];
+
+        if (it->state != SOUND && it->state != REWOUND)
+            repair_look(worker, worker->owned[i]);
+        else if (it->state == SOUND && it->is_marked && worker->durable.open)
+            mark_look(worker, worker->owned[i]);
+        is_broken |= it->is_broken;
+    }
+    if (worker->apply.is_broken && !is_broken && !gf_op_is_deferred(&worker->apply.playable))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->apply.playable);
+    worker->apply.is_broken = is_broken;
+}
+
+void gf_repair_start(struct gf_worker *worker)
+{
+    worker->apply.repairs = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
+                                                               sizeof(struct gf_repair));
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        mark_read(worker, worker->owned[i]);
+}
+
+void gf_repair_stop(struct gf_worker *worker)
+{
+    gf_free(GF_MEMORY_OTHER, worker->apply.repairs);
+    worker->apply.repairs = NULL;
+}

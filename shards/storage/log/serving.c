@@ -1,0 +1,294 @@
+/* Moves the keys of a partition between the applier and the requests. See serving.h. */
+#include "shards/storage/log/serving.h"
+
+#include "core/alloc.h"
+#include "raft/spread.h"
+#include "shards/server.h"
+#include "shards/storage/log/ahead.h"
+#include "shards/storage/log/open_joints.h"
+#include "shards/storage/log/repair.h"
+#include "shards/storage/log/replay_joint.h"
+#include "shards/storage/log/replay_pieces.h"
+#include "shards/storage/log/salvage.h"
+#include "shards/storage/memory/eviction.h"
+#include "shards/storage/memory/expiry.h"
+#include "shards/worker.h"
+
+static struct gf_serving_partition *serving_of(const struct gf_worker *worker, uint16_t partition)
+{
+    return &worker->durable.serving->partitions[partition];
+}
+
+static void keys_exchange(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *sides[] = {worker->partitions[id], worker->replay.partitions[id]};
+    struct gf_keyspace **databases = sides[0]->databases;
+
+    sides[0]->databases = sides[1]->databases;
+    sides[1]->databases = databases;
+    for (size_t i = 0; i < GF_COUNT(sides); i++) {
+        for (uint32_t db = 0; db < sides[i]->databases_count; db++) {
+            if (sides[i]->databases[db])
+                gf_keyspace_set_context(sides[i]->databases[db], &sides[i]->context);
+        }
+    }
+}
+
+/* ---- one partition --------------------------------------------------------------------------- */
+
+bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition)
+{
+    return serving_of(worker, partition)->state == GF_SERVING_FOLLOWED &&
+           gf_group_standing(worker->durable.replicas, partition).may_serve &&
+           !gf_apply_is_at(worker, partition) &&
+           worker->replay.logs[partition].state == GF_REPLAY_WHOLE;
+}
+
+bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
+{
+    return gf_groups_are_steady(worker->durable.replicas) &&
+           gf_serving_is_applied(worker, partition) && !gf_repair_bars_serving(worker, partition) &&
+           gf_promise_is_reached(worker, partition);
+}
+
+/* A partition's last CLOCK divides the expiries between two leaders: the old one announces all up
+ * to that time, and the new one none of those. */
+static bool announces_expiry(const struct gf_worker *worker)
+{
+    return worker->settings.notify_keyspace_events[0] != '\0' &&
+           !gf_source_clock_is_on(&worker->source_clock) &&
+           (worker->events.events.wanted & (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_GENERIC));
+}
+
+void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
+{
+    /* An undecided part may still see a key that has expired. */
+    if (announces_expiry(worker) && !gf_replay_first_aside(&worker->replay, partition))
+        (void)gf_expiry_finish(worker->replay.partitions[partition],
+                               worker->replay.logs[partition].promised_ms);
+    gf_group_serve(worker->durable.replicas, partition);
+    keys_exchange(worker, partition);
+    (void)gf_ahead_take_freed_ms(worker->partitions[partition]);
+    worker->record.states[partition] = (struct gf_entry_state){0};
+    serving_of(worker, partition)->state = GF_SERVING_SERVED;
+    serving_of(worker, partition)->is_fresh = true;
+    gf_promise_extend(worker, partition);
+    serving_of(worker, partition)->position = gf_durable_written(worker);
+    gf_replay_discard_drafts_of(worker, partition);
+    gf_salvage_conclude_partition(worker, partition);
+}
+
+/* Returns the last time that the partition has seen. */
+static uint64_t expiry_end(struct gf_worker *worker, uint16_t partition)
+{
+    uint64_t last_ms;
+
+    gf_core_read_clocks(worker->core);
+    last_ms = gf_core_now_ms(worker->core);
+    if (announces_expiry(worker) && worker->view.role != GF_ROLE_DEPOSED) {
+        worker->counters.keys_expired += gf_expiry_finish(worker->partitions[partition], last_ms);
+        gf_record_expired(worker, partition, last_ms);
+    }
+    return last_ms;
+}
+
+void gf_serving_end(struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_serving *serving = worker->durable.serving;
+    struct gf_serving_partition *it = serving_of(worker, partition);
+    uint64_t last_ms = expiry_end(worker, partition);
+    uint64_t freed_ms = gf_ahead_take_freed_ms(worker->partitions[partition]);
+    bool is_covered = worker->view.role == GF_ROLE_DEPOSED &&
+                      it->position <= serving->frozen_settled && freed_ms <= serving->promised_ms;
+
+    GF_ASSERT(it->state == GF_SERVING_SERVED);
+    gf_compact_leave_partition(worker, partition);
+    gf_promise_withdraw(worker, partition, last_ms);
+    keys_exchange(worker, partition);
+    *it = (struct gf_serving_partition){.state = GF_SERVING_ENDING,
+                                        .position = gf_durable_written(worker),
+                                        .freed_ms = is_covered ? 0 : freed_ms};
+    gf_journal_flush(worker->durable.journal);
+}
+
+bool gf_serving_look(struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+    bool is_ending = false;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+        struct gf_serving_partition *it = serving_of(worker, id);
+        struct gf_keyspace_context *context = &worker->replay.partitions[id]->context;
+
+        gf_eviction_set_access(settings, context);
+        if (it->state == GF_SERVING_ENDING && it->position <= worker->durable.settled &&
+            gf_groups_are_steady(worker->durable.replicas)) {
+            it->state = GF_SERVING_FOLLOWED;
+            gf_group_release(worker->durable.replicas, id);
+        }
+        is_ending |= it->state == GF_SERVING_ENDING;
+    }
+    return is_ending;
+}
+
+struct gf_partition *gf_serving_followed(const struct gf_worker *worker, uint16_t partition)
+{
+    if (!worker->durable.serving || serving_of(worker, partition)->state != GF_SERVING_FOLLOWED ||
+        gf_apply_is_at(worker, partition))
+        return NULL;
+    return worker->replay.partitions[partition];
+}
+
+/* ---- a deposed node -------------------------------------------------------------------------- */
+
+void gf_serving_freeze(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+
+    if (worker->view.role == GF_ROLE_DEPOSED)
+        return;
+    worker->view.role = GF_ROLE_DEPOSED;
+    serving->promised_ms = worker->durable.promise.committed_ms;
+    serving->frozen_settled = worker->durable.settled;
+    gf_journal_freeze(worker->durable.journal);
+}
+
+void gf_serving_abandon(struct gf_worker *worker)
+{
+    GF_ASSERT(worker->view.role == GF_ROLE_DEPOSED);
+    if (worker->durable.serving->is_abandoned)
+        return;
+    worker->durable.serving->is_abandoned = true;
+    gf_journal_abandon(worker->durable.journal);
+}
+
+bool gf_serving_resume(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+    struct gf_journal *journal = worker->durable.journal;
+
+    gf_journal_flush(journal);
+    if (!serving->is_abandoned || gf_journal_settled(journal) != gf_journal_position(journal))
+        return !serving->is_abandoned;
+    gf_journal_resign(journal);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_serving_partition *it = serving_of(worker, worker->owned[i]);
+
+        GF_ASSERT(it->state != GF_SERVING_SERVED);
+        if (it->state == GF_SERVING_ENDING && it->freed_ms > 0)
+            gf_replicas_rewind_group(worker->durable.replicas, worker->owned[i]);
+        it->state = GF_SERVING_FOLLOWED;
+    }
+    serving->is_abandoned = false;
+    serving->first_joint = atomic_load(&worker->server->next_joint);
+    worker->durable.promise = (struct gf_promise){0};
+    worker->view.role = GF_ROLE_LEADER;
+    gf_journal_serve(journal);
+    return true;
+}
+
+/* ---- joints ---------------------------------------------------------------------------------- */
+
+/* Whoever asks about such a joint has taken one of its partitions, so this office is about to end.
+ * Until then, a part may still be on its way between two cores. */
+static bool is_of_this_office(const struct gf_worker *worker, uint64_t number)
+{
+    uint64_t first = worker->durable.serving->first_joint;
+
+    return number - first < atomic_load(&worker->server->next_joint) - first;
+}
+
+enum gf_evidence gf_serving_evidence(struct gf_worker *worker, uint16_t partition, uint64_t number)
+{
+    bool is_followed = serving_of(worker, partition)->state == GF_SERVING_FOLLOWED;
+    uint64_t position;
+
+    if (!worker->durable.open || !gf_groups_are_steady(worker->durable.replicas) ||
+        (is_followed && !gf_serving_is_applied(worker, partition)))
+        return GF_EVIDENCE_LATER;
+    if (gf_outcomes_have(gf_replay_outcomes(&worker->replay, partition), number))
+        return GF_EVIDENCE_DONE;
+    if (gf_replay_has_aside(&worker->replay, partition, number))
+        return GF_EVIDENCE_PART;
+    if (is_followed)
+        return GF_EVIDENCE_NONE;
+    position = gf_open_joints_position(worker, partition, number);
+    if (position != 0)
+        return position <= worker->durable.settled ? GF_EVIDENCE_PART : GF_EVIDENCE_LATER;
+    return is_of_this_office(worker, number) ? GF_EVIDENCE_LATER : GF_EVIDENCE_NONE;
+}
+
+void gf_serving_age_outcomes(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+        struct gf_outcomes *outcomes = gf_replay_outcomes(&worker->replay, id);
+        struct gf_serving_partition *it = serving_of(worker, id);
+
+        if (it->state == GF_SERVING_SERVED && !it->is_fresh && outcomes->count > 0) {
+            gf_outcomes_age(outcomes);
+            gf_record_outcome(worker, id, GF_ENTRY_FORGET, 0);
+        }
+        it->is_fresh = false;
+    }
+}
+
+bool gf_serving_has_outcomes(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_serving_has(worker->durable.serving, worker->owned[i]) &&
+            gf_replay_outcomes(&worker->replay, worker->owned[i])->count > 0)
+            return true;
+    }
+    return false;
+}
+
+/* ---- start and end --------------------------------------------------------------------------- */
+
+void gf_serving_start(struct gf_worker *worker)
+{
+    uint32_t count = worker->server->router.partitions_count;
+    struct gf_partition **followed =
+        (struct gf_partition **)gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(void *));
+
+    worker->durable.serving = gf_alloc_zero(
+        GF_MEMORY_OTHER, sizeof(struct gf_serving) + count * sizeof(struct gf_serving_partition));
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *served = worker->partitions[worker->owned[i]];
+        struct gf_keyspace_context context = served->context;
+
+        context.gone = NULL;
+        context.purged = NULL;
+        followed[served->id] = gf_alloc(GF_MEMORY_OTHER, sizeof(*served));
+        gf_partition_init(followed[served->id], served->id, worker->core->id,
+                          served->databases_count, &context, served->node_garbage);
+    }
+    worker->replay.partitions = followed;
+}
+
+void gf_serving_open(struct gf_worker *worker)
+{
+    gf_journal_serve(worker->durable.journal);
+    worker->durable.sync = worker->settings.durability == GF_DURABILITY_SYNC;
+    gf_record_start(worker);
+    worker->durable.serving->first_joint = atomic_load(&worker->server->next_joint);
+    gf_compact_start(worker);
+}
+
+void gf_serving_stop(struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_partition *followed = worker->replay.partitions[worker->owned[i]];
+
+        if (!server->leaves_data || atomic_load(&server->restarts))
+            gf_partition_deinit(followed);
+        gf_free(GF_MEMORY_OTHER, followed);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)worker->replay.partitions);
+    gf_free(GF_MEMORY_OTHER, worker->durable.serving);
+    worker->replay.partitions = worker->partitions;
+    worker->durable.serving = NULL;
+}

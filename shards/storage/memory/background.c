@@ -1,0 +1,149 @@
+/* Goes round a core's partitions, one slice per turn. See background.h. */
+#include "shards/storage/memory/background.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "core/extent.h"
+#include "modules/keyspace/keyspace.h"
+#include "shards/server.h"
+#include "shards/storage/memory/expiry.h"
+#include "shards/storage/memory/reclaim.h"
+#include "shards/storage/memory/shortage.h"
+#include "shards/worker.h"
+
+#define PARTITION_BUDGET 64 /* buckets or objects between two looks at the clock */
+#define ROUND_TICKS 4       /* ticks between rounds of a core that is not pushed */
+
+/* The next partition that is this core's to touch now; NULL when the one in turn is lent or
+ * locked as a whole. */
+static struct gf_partition *partition_next(struct gf_worker *worker)
+{
+    struct gf_background *background = worker->background;
+    uint16_t id;
+
+    if (background->next_partition >= worker->owned_count)
+        background->next_partition = 0;
+    id = worker->owned[background->next_partition++];
+    return gf_locks_let_tidy(&worker->locks, id) ? worker->partitions[id] : NULL;
+}
+
+/* The keys of a partition that is not served may have gone to another node, which announces their
+ * expiry. */
+static bool may_expire(const struct gf_worker *worker, const struct gf_partition *partition)
+{
+    return !worker->background->expire_paused && worker->homes[partition->id] == worker->core->id;
+}
+
+/* Its expiry goes only as far as its leader's has. */
+static bool followed_work(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *followed = worker->memory_hooks->followed(worker, id);
+
+    return followed &&
+           (gf_partition_work(followed, PARTITION_BUDGET) || gf_expiry_slice(worker, followed));
+}
+
+/* One slice: goes round the partitions until its time is over or a whole round found nothing to
+ * do. */
+static void background_work_done(struct gf_op *op, int result)
+{
+    struct gf_background *background = gf_container(op, struct gf_background, work);
+    struct gf_worker *worker = background->worker;
+    uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
+    uint64_t expired = worker->counters.keys_expired;
+    bool paused = (worker->attention & GF_ATTENTION_PAUSE) != 0; /* the data must not change */
+    bool pressed = false;
+
+    (void)result; /* always GF_OK */
+    if (worker->memory_hooks->is_replaying(worker))
+        return;
+    /* A core that serves early must not evict its keys for those that others still read. */
+    if (!paused && !gf_loading_is_on(worker)) {
+        pressed = gf_shortage_evict(worker, end_ns);
+        pressed |= gf_maxmemory_make_room_ahead(worker, end_ns);
+    }
+    if (pressed)
+        background->round_idle = 0;
+    while (background->round_idle < worker->owned_count) {
+        struct gf_partition *partition = partition_next(worker);
+        bool more = gf_extent_settle() || gf_reclaim_garbage(worker);
+
+        background->missed |= !partition;
+        if (partition) {
+            more |= gf_partition_work(partition, PARTITION_BUDGET);
+            more |= !paused && may_expire(worker, partition) && gf_expiry_slice(worker, partition);
+            more |= followed_work(worker, partition->id);
+        }
+        background->round_idle = more ? 0 : background->round_idle + 1;
+        if (gf_core_clock_ns(worker->core) >= end_ns) {
+            worker->counters.expiry_cut_short += worker->counters.keys_expired > expired;
+            gf_core_defer(worker->core, GF_PHASE_WORK, op);
+            break;
+        }
+    }
+    if (pressed && !gf_op_is_deferred(op))
+        gf_core_defer(worker->core, GF_PHASE_WORK, op);
+    worker->memory_hooks->slice_done(worker);
+}
+
+void gf_background_poke(struct gf_worker *worker)
+{
+    struct gf_background *background = worker->background;
+
+    background->round_idle = 0;
+    if (!gf_op_is_deferred(&background->work))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &background->work);
+}
+
+void gf_background_catch_up(struct gf_worker *worker)
+{
+    if (!worker->background->missed)
+        return;
+    worker->background->missed = false;
+    gf_background_poke(worker);
+}
+
+static bool anything_volatile(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition =
+            worker->memory_hooks->followed(worker, worker->owned[i]);
+
+        if (!partition)
+            partition = worker->partitions[worker->owned[i]];
+        if (partition->owner != worker->core->id)
+            return true; /* on loan: it may have some */
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
+            if (partition->databases[db] && gf_keyspace_count(partition->databases[db]) > 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+void gf_background_tick(struct gf_worker *worker)
+{
+    if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||
+        gf_reclaim_is_pending(worker->server) || gf_extent_settle())
+        gf_background_poke(worker);
+    gf_expiry_announce(worker);
+}
+
+struct gf_background *gf_background_create(struct gf_worker *worker)
+{
+    struct gf_background *background = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*background));
+
+    background->worker = worker;
+    background->work.done = background_work_done;
+    return background;
+}
+
+void gf_background_destroy(struct gf_background *background)
+{
+    if (!background)
+        return;
+    gf_core_defer_cancel(background->worker->core, &background->work);
+    gf_free(GF_MEMORY_OTHER, (void *)background->included);
+    gf_free(GF_MEMORY_OTHER, background);
+}

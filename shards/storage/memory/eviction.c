@@ -1,0 +1,184 @@
+/* Keys are evicted one by one, and the core's account says what each has freed: the size of an
+ * object does not include the structure that it points to. */
+#include "shards/storage/memory/eviction.h"
+
+#include "core/core.h"
+#include "modules/keyspace/heap.h"
+#include "shards/server.h"
+#include "shards/storage/memory/background.h"
+#include "shards/storage/memory/shortage.h"
+#include "shards/worker.h"
+
+#define STUCK_TICKS_MAX 10
+#define STEP_TRIES 64   /* candidates of one step, about 0.1 ms */
+#define STEP_SIZE 16384 /* bytes of one step at most: then pages are looked for */
+#define STEP_SLACK 4096 /* bytes more than needed, so that not every write evicts */
+
+bool gf_eviction_takes_all(const struct gf_worker *worker)
+{
+    enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
+
+    return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM ||
+           policy == GF_ALLKEYS_LRM;
+}
+
+void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
+                         struct gf_keyspace *const *databases)
+{
+    struct gf_background *background = worker->background;
+
+    if (!background->included)
+        background->included = (struct gf_keyspace *const **)gf_alloc_zero(
+            GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(void *));
+    background->included[partition] = databases;
+}
+
+static struct gf_keyspace *const *included_of(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->background->included ? worker->background->included[partition] : NULL;
+}
+
+static uint32_t own_count(const struct gf_worker *worker)
+{
+    return worker->owned_count * worker->maxmemory.databases_used;
+}
+
+/* Keyspaces of this core by number: database by database, so that the databases in use are the
+ * first numbers. The included ones follow in the same order. */
+static struct gf_keyspace *evict_at(void *context, uint32_t index)
+{
+    struct gf_worker *worker = context;
+    uint16_t id = worker->owned[index % worker->owned_count];
+    uint32_t db = index / worker->owned_count;
+    uint32_t used = worker->maxmemory.databases_used;
+
+    if (gf_shortage_spares(worker, id) || !gf_locks_let_tidy(&worker->locks, id))
+        return NULL;
+    if (db < used)
+        return worker->partitions[id]->databases[db];
+    return included_of(worker, id) && db - used < used ? included_of(worker, id)[db - used] : NULL;
+}
+
+static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
+{
+    const struct gf_worker *worker = context;
+
+    return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
+}
+
+/* Raises `used` beyond the highest of these databases. */
+static uint64_t keys_count(const struct gf_worker *worker, struct gf_keyspace *const *databases,
+                           uint32_t *used)
+{
+    uint64_t count = 0;
+
+    for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
+        if (!databases[db])
+            continue;
+        count += gf_evictor_count(&worker->maxmemory.evictor, databases[db]);
+        if (db >= *used)
+            *used = db + 1;
+    }
+    return count;
+}
+
+/* A partition that is away counts as it did the last time: another core may be changing it. */
+void gf_eviction_count(struct gf_worker *worker)
+{
+    uint32_t used = 1;
+    uint64_t keys = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_partition *partition = worker->partitions[worker->owned[i]];
+        bool away = gf_locks_is_away(&worker->locks, worker->owned[i]);
+
+        if (!away)
+            partition->evictable = keys_count(worker, partition->databases, &used) +
+                                   keys_count(worker, included_of(worker, partition->id), &used);
+        else if (used < worker->maxmemory.databases_used)
+            used = worker->maxmemory.databases_used;
+        keys += partition->evictable;
+    }
+    worker->maxmemory.databases_used = used;
+    atomic_store_explicit(&worker->maxmemory.keys, (int64_t)keys, memory_order_relaxed);
+}
+
+static bool has_keys(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->maxmemory.keys, memory_order_relaxed) > 0;
+}
+
+void gf_eviction_tick(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    if (worker->settings.maxmemory == 0)
+        return;
+    gf_eviction_count(worker);
+    memory->stuck_ticks = memory->is_stuck ? memory->stuck_ticks + 1 : 0;
+    memory->is_stuck = false;
+}
+
+bool gf_eviction_is_worth_waiting(const struct gf_worker *worker)
+{
+    return has_keys(worker) && worker->maxmemory.stuck_ticks < STUCK_TICKS_MAX;
+}
+
+/* Returns how many keys went. */
+static uint32_t evict(struct gf_worker *worker, int64_t size)
+{
+    const _Atomic int64_t *data = &worker->core->memory.bytes[GF_MEMORY_DATA];
+    int64_t data_goal = atomic_load_explicit(data, memory_order_relaxed) - size;
+    struct gf_evictor *evictor = &worker->maxmemory.evictor;
+    uint32_t evictions = evictor->evictions;
+    struct gf_evict_source source = {
+        .at = evict_at,
+        .is_used = gf_locks_idle(&worker->locks) ? NULL : evict_is_used,
+        .context = worker,
+        .count = own_count(worker) * (worker->background->included ? 2 : 1),
+    };
+    struct gf_evict_goal one = {.size = 1, .budget = 1, .now_ms = gf_core_now_ms(worker->core)};
+
+    for (uint32_t i = 0; i < STEP_TRIES; i++) {
+        uint32_t tries = evictor->tries;
+
+        one.seed = gf_worker_seed(worker);
+        (void)gf_evictor_run(evictor, &source, &one);
+        if (evictor->tries == tries || gf_heap_has_retired(worker->heap) ||
+            atomic_load_explicit(data, memory_order_relaxed) <= data_goal)
+            break;
+    }
+    return evictor->evictions - evictions;
+}
+
+bool gf_eviction_step(struct gf_worker *worker, int64_t size)
+{
+    uint32_t count;
+
+    /* What goes while the log is read is missed by its commands, and written down by nobody. */
+    if (worker->memory_hooks->is_replaying(worker))
+        return false;
+    if (!has_keys(worker))
+        gf_eviction_count(worker);
+    if (!has_keys(worker))
+        return false;
+    count = evict(worker, (size < STEP_SIZE ? size : STEP_SIZE) + STEP_SLACK);
+    worker->maxmemory.is_stuck = count == 0;
+    if (count > 0)
+        worker->maxmemory.stuck_ticks = 0;
+    worker->counters.keys_evicted += count;
+    atomic_fetch_sub_explicit(&worker->maxmemory.keys, count, memory_order_relaxed);
+    if (count == 0 || !has_keys(worker))
+        gf_eviction_count(worker);
+    return count > 0;
+}
+
+void gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspace_context *context)
+{
+    enum gf_eviction_policy policy = (enum gf_eviction_policy)settings->maxmemory_policy;
+
+    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
+    context->lrm = gf_eviction_is_lrm(policy);
+    context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
+    context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
+}

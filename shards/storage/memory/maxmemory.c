@@ -1,0 +1,788 @@
+/* Measures memory against the limit, and decides whether a write runs, waits or is refused. */
+#include "shards/storage/memory/maxmemory.h"
+
+#include "core/core.h"
+#include "core/extent.h"
+#include "core/reserve.h"
+#include "shards/base/stats/latency.h"
+#include "shards/server.h"
+#include "shards/storage/memory/background.h"
+#include "shards/storage/memory/eviction.h"
+#include "shards/storage/memory/footprint.h"
+#include "shards/storage/memory/reclaim.h"
+#include "shards/storage/memory/shortage.h"
+#include "shards/worker.h"
+
+#define NS_PER_MS 1000000u
+#define US_PER_S 1000000u
+#define COMMAND_STEPS 8     /* that a write takes to make room, unless it is urgent */
+#define COMMAND_NS 200000u  /* ... and for no longer than this in any case */
+#define MEASURE_NS 2000000u /* between two looks at what is resident; one takes 10 us */
+#define EXPECTED_FADES 4    /* large requests are expected less at each tick: by 1/4 */
+#define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
+#define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
+#define FULL_PERCENT 98     /* the rest may be the buffers of clients that have given up */
+#define PURGE_SIZE_MIN (4 << 20)
+#define OUTSIZE_MIN (1 << 20)
+#define VALUE_SIZE_MIN (8 << 20)      /* any limit allows it: no server starts with less */
+#define BUFFER_SIZE_FREE (256 << 10)  /* a client is never refused a buffer of this size */
+#define OVERDRAFT_SIZE_MIN (64 << 20) /* see OVERDRAFT_PART */
+
+/* Parts of maxmemory: 128 means a 128th. */
+#define URGENT_PART 256       /* over by more: every core evicts */
+#define WAIT_PART 128         /* over by more: the next writes wait */
+#define WAIT_PART_FALLING 16  /* ... so much later while memory is on its way down anyway */
+#define RESERVE_PART 256      /* evicted ahead of the writes */
+#define RESERVE_PART_MAX 12   /* ... more, when large requests arrive, up to this part */
+#define NEEDED_PART_MAX 8     /* what one write may ask for */
+#define CEILING_PART_MAX 128  /* what all cores may take without looking at the sum again */
+#define CROWDED_PART 4        /* in buffers: a client's write waits for its earlier requests */
+#define CROWDED_PART_LARGE 16 /* ... while large requests arrive, which take more when they run */
+#define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
+#define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
+#define SPARE_PART_MAX 2
+#define OUTSIZE_PART 32        /* a buffer of this size evicts nothing */
+#define PASSING_PART_MAX 4     /* all other buffers evict no more */
+#define OVERDRAFT_PART 4       /* that replies may take beyond the limit */
+#define MODEST_PART 16         /* an output below this may take twice the overdraft */
+#define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
+#define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
+#define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
+
+/* ---- What the node holds ---- */
+
+int64_t gf_server_memory_of(const struct gf_server *server, enum gf_memory_kind kind)
+{
+    int64_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.bytes[kind], memory_order_relaxed);
+    return sum;
+}
+
+int64_t gf_server_memory(struct gf_server *server)
+{
+    uint64_t peak = atomic_load_explicit(&server->memory_peak, memory_order_relaxed);
+    int64_t sum = 0;
+
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        sum += gf_server_memory_of(server, (enum gf_memory_kind)kind);
+    /* Two cores may race for the peak: the next look, a tick later at most, sets it right. */
+    if (sum > 0 && (uint64_t)sum > peak)
+        atomic_store_explicit(&server->memory_peak, (uint64_t)sum, memory_order_relaxed);
+    return sum;
+}
+
+static int64_t core_data(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
+
+static int64_t node_outsize(const struct gf_server *server)
+{
+    int64_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.outsize, memory_order_relaxed);
+    return sum;
+}
+
+/* While a command pauses in the middle of a large value, objects cannot move. The holes that
+ * eviction leaves meanwhile are free pages soon, so they must not call for more eviction. */
+static bool holes_are_passing(const struct gf_worker *worker)
+{
+    return worker->heap->pinned > 0 && node_outsize(worker->server) > 0;
+}
+
+/* Memory that is held but booked nowhere: free blocks, free pages, free extents. */
+static int64_t node_spare(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    struct gf_memory_account *own = &worker->core->memory;
+    int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages) +
+                            gf_extent_free_size());
+
+    if (!gf_heap_is_lent(worker->heap) && !holes_are_passing(worker))
+        atomic_store_explicit(&own->spare, (int64_t)gf_heap_free_size(worker->heap),
+                              memory_order_relaxed);
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.spare, memory_order_relaxed);
+    return sum;
+}
+
+static int64_t at_most(int64_t size, int64_t limit)
+{
+    return size < limit ? size : limit;
+}
+
+static int64_t at_least(int64_t size, int64_t limit)
+{
+    return size > limit ? size : limit;
+}
+
+/* maxmemory, where there is one. */
+static int64_t memory_limit(const struct gf_worker *worker)
+{
+    uint64_t maxmemory = worker->settings.maxmemory;
+
+    return maxmemory < INT64_MAX ? (int64_t)maxmemory : INT64_MAX;
+}
+
+/* Other cores allocate and free while the system is asked, so the answer gives only a range. */
+static void measure_outside(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    struct gf_driver *driver = worker->core->driver;
+    int64_t before = gf_server_memory(worker->server) + node_spare(worker);
+    int64_t resident = (int64_t)driver->ops->resident_size(driver);
+    int64_t after = gf_server_memory(worker->server) + node_spare(worker);
+    int64_t low = resident - at_least(before, after);
+    int64_t high = resident - at_most(before, after);
+
+    if (holes_are_passing(worker))
+        low = 0;
+    memory->blind = resident == 0;
+    memory->outside = at_least(at_most(at_least(memory->outside, low), high), 0);
+    memory->outside_low = at_most(memory->outside_low, memory->outside);
+    memory->measured_ns = gf_core_clock_ns(worker->core);
+    gf_footprint_limit_allocator(worker);
+}
+
+static bool is_outsize(const struct gf_worker *worker, int64_t size)
+{
+    size_t size_min = worker->core->memory.outsize_min;
+
+    return size_min > 0 && size >= (int64_t)size_min;
+}
+
+/* Bytes of buffers for which keys are evicted. Clients that are over maxmemory-clients are about to
+ * be closed, so no key goes for their excess. */
+static int64_t passing_size_max(const struct gf_worker *worker)
+{
+    int64_t size_max = memory_limit(worker) / PASSING_PART_MAX;
+    int64_t clients = (int64_t)worker->maxmemory.clients_limit;
+
+    if (clients <= 0 || clients >= size_max)
+        return size_max;
+    return at_most(size_max, clients + gf_server_memory_of(worker->server, GF_MEMORY_LOG) +
+                                 gf_server_memory_of(worker->server, GF_MEMORY_SNAPSHOT));
+}
+
+/* Bytes of buffers for which no key is evicted. An outsize request counts once while it arrives:
+ * its value will take that much. */
+static int64_t node_exempt(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    int64_t passing;
+    int64_t outsize;
+    int64_t arriving = 0;
+
+    if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
+        return 0;
+    passing = gf_server_memory_of(server, GF_MEMORY_BUFFERS) +
+              gf_server_memory_of(server, GF_MEMORY_LOG) +
+              gf_server_memory_of(server, GF_MEMORY_SNAPSHOT);
+    outsize = node_outsize(server);
+    for (uint16_t core = 0; core < server->cores_count && outsize > 0; core++) {
+        int64_t size =
+            atomic_load_explicit(&server->workers[core].maxmemory.arriving, memory_order_relaxed);
+
+        arriving += is_outsize(worker, size) ? size : 0;
+    }
+    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker)) +
+           gf_footprint_copied_size(worker);
+}
+
+/* Bytes that the node may still take; negative when it holds too much. What is resident beyond the
+ * accounts counts, too, up to parts of maxmemory: beyond those, evicting would not help. Freeing
+ * garbage does help: the pages of a big value come back only with its last elements. */
+static int64_t node_room(const struct gf_worker *worker)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+    int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
+    int64_t outside = at_most(memory->outside, (int64_t)gf_footprint_outside_size_max(worker));
+    int64_t spare;
+
+    if (memory->blind)
+        return room;
+    if (memory->has_garbage)
+        outside = at_least(outside, memory->outside - memory->outside_before);
+    spare = at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
+    return room - at_most(spare, limit / SPARE_PART_MAX) - outside;
+}
+
+static bool may_evict(const struct gf_worker *worker)
+{
+    return worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+           !worker->memory_hooks->follows(worker);
+}
+
+static bool has_keys(const struct gf_worker *worker)
+{
+    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
+                                      : gf_pressure_has_keys(worker->server);
+}
+
+/* How many times a write's bytes are in memory after it has run. */
+static int64_t stored_copies(const struct gf_worker *worker)
+{
+    return worker->memory_hooks->has_log(worker) ? 1 + LOG_COPIES : 1;
+}
+
+/* Bytes that the large requests which are arriving will take: for the growth of the buffer, the
+ * copy on its way to another core, the value, the log. */
+static int64_t node_expected(const struct gf_worker *worker)
+{
+    int64_t copies = (worker->core->count > 1 ? 3 : 1) + stored_copies(worker);
+
+    if (!may_evict(worker))
+        return 0;
+    return at_most(copies * worker->maxmemory.expected, memory_limit(worker) / RESERVE_PART_MAX);
+}
+
+/* Bytes that are to be free before anybody asks for them. */
+static int64_t node_reserve(const struct gf_worker *worker)
+{
+    if (!may_evict(worker))
+        return 0;
+    return memory_limit(worker) / RESERVE_PART + node_expected(worker) + worker->maxmemory.relief;
+}
+
+/* The excess begins as what the node is over a new limit, and follows its memory down. */
+static void follow_excess(struct gf_worker *worker, int64_t room)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    if (worker->memory_hooks->follows(worker)) {
+        memory->is_new = true; /* it may be far over the limit when it takes office */
+    } else if (memory->is_new && !gf_loading_is_on(worker)) {
+        gf_eviction_count(worker);
+        memory->is_new = false;
+        memory->excess = may_evict(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
+    }
+    if (room >= 0 || (memory->excess > 0 && !has_keys(worker)))
+        memory->excess = 0;
+    else
+        memory->excess = at_most(memory->excess, memory_limit(worker) / RESERVE_PART - room);
+}
+
+/* Brings this core's view of the node up to date. Returns node_room. */
+static int64_t look(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    bool had_garbage = memory->has_garbage;
+    int64_t room;
+    bool is_due;
+
+    memory->has_garbage = gf_reclaim_is_pending(worker->server);
+    room = node_room(worker);
+    is_due = (memory->has_garbage || room < memory_limit(worker) / NEAR_PART) &&
+             gf_core_clock_ns(worker->core) - memory->measured_ns >= MEASURE_NS;
+    /* No key is to go for pages that garbage held when they were last measured. */
+    if (had_garbage && !memory->has_garbage)
+        is_due |= memory->outside - memory->outside_before > memory_limit(worker) / RESERVE_PART;
+    if (is_due || memory->measured_ns == 0) {
+        measure_outside(worker);
+        room = node_room(worker);
+    }
+    if (!memory->has_garbage)
+        memory->outside_before = memory->outside;
+    follow_excess(worker, room);
+    worker->memory_is_over = room < 0;
+    worker->heap->slab.is_tight = room < node_reserve(worker);
+    return room;
+}
+
+/* ---- Who waits ---- */
+
+/* A write that was admitted runs, with or without room. So half of what is expected counts already;
+ * the other half lets eviction get ahead without anybody waiting. */
+static bool must_wait(const struct gf_worker *worker, int64_t room)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+    bool is_falling = memory->excess > 0 || memory->has_garbage;
+
+    room += memory->excess - node_expected(worker) / 2;
+    return room < -(limit / (is_falling ? WAIT_PART_FALLING : WAIT_PART));
+}
+
+static bool is_crowded(const struct gf_worker *worker)
+{
+    int64_t part =
+        worker->maxmemory.expected > GF_CONN_IN_LARGE ? CROWDED_PART_LARGE : CROWDED_PART;
+
+    return worker->settings.maxmemory != 0 &&
+           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
+}
+
+static bool waits_for_others(const struct gf_worker *worker)
+{
+    return worker->core->now_ns < worker->background->writes_wait_until_ns ||
+           gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT);
+}
+
+static void set_waiting(struct gf_worker *worker, bool is_waiting)
+{
+    bool runs_writes = !worker->memory_hooks->follows(worker);
+
+    worker->maxmemory.is_waiting = is_waiting && runs_writes;
+    worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
+    if (runs_writes && (is_waiting || is_crowded(worker) || waits_for_others(worker)))
+        worker->attention |= GF_ATTENTION_MEMORY;
+}
+
+bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
+{
+    set_waiting(worker, worker->maxmemory.is_waiting);
+    if (worker->maxmemory.is_waiting)
+        gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
+                        "eviction falls behind: writes wait until memory is free");
+    return worker->maxmemory.is_waiting || waits_for_others(worker) ||
+           (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
+}
+
+/* Room is shared out evenly; where it ends, and where the reserve begins, a write asks what is to
+ * be done. Without room the next one does, whatever is evicted until then. So does every one
+ * while buffers hold much of the memory: not all of them count, and queues need a bound. */
+static void share_room(struct gf_worker *worker, int64_t room)
+{
+    int64_t reserve = node_reserve(worker);
+
+    room += worker->maxmemory.excess;
+    if (room > reserve)
+        room -= reserve;
+    room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    if (gf_reserve_is_capped())
+        room = at_most(room, GF_HEADROOM_STEP);
+    if (is_crowded(worker) || worker->headroom.is_exhausted ||
+        gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
+        room = -1;
+    worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
+}
+
+/* ---- Making room ---- */
+
+enum progress {
+    PROGRESS_MADE,  /* by this core, which can go on */
+    PROGRESS_LATER, /* room will come: from another core, or from keys that are locked now */
+    PROGRESS_NONE,  /* nothing may go, here or elsewhere */
+};
+
+/* Blocks that another core has freed (after a RENAME, say) stay with the allocator of the core that
+ * took them until it looks at their pages. That cannot be done in slices, so it is done only when
+ * many keys would go otherwise. */
+static bool purge_allocator(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t worth = at_least(memory_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
+
+    if (worker->core->count == 1 || memory->excess > 0 ||
+        memory->outside - memory->outside_low < at_least(worth, memory->outside_low))
+        return false;
+    gf_memory_purge();
+    measure_outside(worker);
+    memory->outside_low = memory->outside;
+    return true;
+}
+
+bool gf_maxmemory_evict(struct gf_worker *worker, int64_t size)
+{
+    if (!gf_eviction_step(worker, size))
+        return false;
+    gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
+    /* Otherwise a storm of writes could take all that is evicted, for ever. */
+    worker->maxmemory.excess = at_least(worker->maxmemory.excess - EXCESS_STEP, 0);
+    return true;
+}
+
+static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_urgent)
+{
+    int64_t share = gf_pressure_share(worker, -missing);
+
+    /* Others hold more: they must evict, and this core too when that takes too long. */
+    if (share == 0 && gf_pressure_ask(worker) && !is_urgent)
+        return PROGRESS_LATER;
+    if (gf_maxmemory_evict(worker, share > 0 ? share : missing))
+        return PROGRESS_MADE;
+    if (gf_pressure_ask(worker) || gf_eviction_is_worth_waiting(worker))
+        return PROGRESS_LATER;
+    return PROGRESS_NONE;
+}
+
+/* One step towards `missing` bytes, after a look. */
+static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urgent)
+{
+    worker->maxmemory.has_reclaimed = false;
+    if (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
+        return PROGRESS_MADE;
+    if (worker->maxmemory.has_garbage) {
+        (void)gf_pressure_ask(worker);
+        return PROGRESS_LATER;
+    }
+    if (purge_allocator(worker))
+        return PROGRESS_MADE;
+    worker->maxmemory.has_reclaimed = true;
+    if (worker->maxmemory.shortage) {
+        gf_shortage_look(worker);
+        return may_evict(worker) && gf_shortage_has_keys(worker) ? PROGRESS_LATER : PROGRESS_NONE;
+    }
+    return may_evict(worker) ? evict(worker, missing, is_urgent) : PROGRESS_NONE;
+}
+
+/* What a write that brings `size` bytes is to find free. Without eviction it is refused only when
+ * the limit has been reached already. */
+static int64_t needed_by(const struct gf_worker *worker, size_t size)
+{
+    if (!may_evict(worker))
+        return 0;
+    if (is_outsize(worker, (int64_t)size))
+        return (int64_t)size;
+    return at_most((int64_t)size * stored_copies(worker), memory_limit(worker) / NEEDED_PART_MAX);
+}
+
+static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
+{
+    int64_t needed = needed_by(worker, size);
+    enum progress progress = PROGRESS_MADE;
+    int64_t room = 0;
+
+    for (uint32_t steps = 0; progress == PROGRESS_MADE; steps++) {
+        int64_t missing;
+        bool is_urgent;
+
+        room = look(worker);
+        missing = needed - room - worker->maxmemory.excess;
+        is_urgent = missing > memory_limit(worker) / URGENT_PART;
+        if (missing <= 0 || (steps >= COMMAND_STEPS && !is_urgent) ||
+            (steps > 0 && gf_core_clock_ns(worker->core) >= end_ns))
+            break;
+        progress = step(worker, missing, is_urgent);
+    }
+    share_room(worker, room);
+    set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
+    /* `needed` would help, but need not be; unless the words themselves were not counted. */
+    if (progress == PROGRESS_NONE)
+        return room >= (is_outsize(worker, (int64_t)size) ? needed : 0);
+    if (room - needed < node_reserve(worker))
+        gf_background_poke(worker);
+    return true;
+}
+
+bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
+{
+    uint64_t begin_ns = gf_core_clock_ns(worker->core);
+    uint64_t threshold_ms = worker->settings.latency_monitor_threshold;
+    uint64_t waited_ns;
+    bool made;
+
+    if (is_outsize(worker, (int64_t)size))
+        atomic_store_explicit(&worker->maxmemory.arriving, 0, memory_order_relaxed);
+    made = make_room(worker, size, begin_ns + COMMAND_NS);
+    waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
+    if (waited_ns > worker->stats.longest_room_wait_ns)
+        worker->stats.longest_room_wait_ns = waited_ns;
+    if (threshold_ms > 0 && waited_ns / NS_PER_MS >= threshold_ms)
+        gf_latency_add(&worker->latency, GF_LATENCY_EVICTION, worker->core->wall_us / US_PER_S,
+                       waited_ns / NS_PER_MS);
+    return made;
+}
+
+bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
+{
+    if (worker->headroom.is_exhausted || !gf_headroom_renew(worker))
+        return false;
+    if (gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY)) {
+        gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL,
+                        "a node with copies of this node's partitions has reached its maxmemory: "
+                        "writes are refused");
+        return false;
+    }
+    if (worker->settings.maxmemory == 0)
+        return true;
+    /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
+     * the next write can evict this one. */
+    if (gf_maxmemory_make_room(worker, size) ||
+        (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
+         gf_server_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
+        return true;
+    gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
+                    may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
+    return false;
+}
+
+/* Bytes that client buffers may hold before clients are refused: what the rest leaves of `limit`,
+ * and an overdraft, so that a full server still answers. */
+static int64_t buffers_size_max(struct gf_worker *worker, int64_t limit, int64_t overdrafts)
+{
+    int64_t rest = gf_server_memory_of(worker->server, GF_MEMORY_DATA) +
+                   gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
+
+    return at_least(limit - rest, 0) +
+           overdrafts * at_least(limit / OVERDRAFT_PART, OVERDRAFT_SIZE_MIN);
+}
+
+/* Without maxmemory: with two overdrafts, nearly all that the process may use. 0: not known. */
+static int64_t clients_limit(const struct gf_worker *worker)
+{
+    int64_t limit = at_most(memory_limit(worker), INT64_MAX / 2);
+
+    return limit != 0 ? limit : (int64_t)(worker->server->memory_size / 8 * 5);
+}
+
+/* The bytes that are asked for are not counted yet, so any stored string can be read. The largest
+ * outputs are refused first. */
+bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size)
+{
+    int64_t limit = clients_limit(worker);
+
+    return size <= BUFFER_SIZE_FREE || limit == 0 ||
+           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) <=
+               buffers_size_max(worker, limit, (int64_t)size > limit / MODEST_PART ? 1 : 2);
+}
+
+bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size)
+{
+    return size <= BUFFER_SIZE_FREE || clients_limit(worker) == 0 ||
+           (int64_t)size <= buffers_size_max(worker, clients_limit(worker), 2);
+}
+
+uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker)
+{
+    uint64_t limit = worker->settings.maxmemory;
+
+    if (limit == 0 || limit >> 20 >= UINT32_MAX)
+        return 0;
+    return (uint32_t)((limit > VALUE_SIZE_MIN ? limit : VALUE_SIZE_MIN) >> 20);
+}
+
+uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
+{
+    return (uint64_t)at_least(node_room(worker) - node_exempt(worker) - node_reserve(worker), 0);
+}
+
+uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
+{
+    int64_t limit = memory_limit(worker);
+
+    if (limit == 0 || (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+                       (!may_evict(worker) || has_keys(worker))))
+        return 0;
+    return (uint32_t)(100.5 -
+                      100 * (double)at_most(at_least(node_room(worker), 0), limit) / (double)limit);
+}
+
+/* In a cache not all buffers count, so they must fit beside the rest that cannot be evicted. A
+ * follower cannot evict, and its leader decides at EXEC. So do the nodes of the keys in a spread
+ * cluster. */
+bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
+{
+    bool is_cache = worker->maxmemory.evictor.policy != GF_NOEVICTION;
+    int64_t held = gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) +
+                   gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
+
+    if (worker->settings.maxmemory == 0)
+        return gf_maxmemory_admits(worker, size);
+    if (worker->headroom.is_exhausted ||
+        ((is_cache || worker->directory) && held + (int64_t)size > memory_limit(worker)))
+        return false;
+    return gf_maxmemory_make_room(worker, size) || worker->directory ||
+           (is_cache && worker->memory_hooks->follows(worker));
+}
+
+/* In a spread cache, reads too take buffers and stacks on several nodes. While nobody writes, keys
+ * go for those only as far as the next write would have to wait. */
+static bool may_put_off(const struct gf_worker *worker, int64_t room)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+
+    return worker->directory && !memory->shortage && may_evict(worker) && memory->excess == 0 &&
+           memory->changes == worker->key_counts.changes && !must_wait(worker, room);
+}
+
+bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
+{
+    enum progress progress;
+    int64_t room;
+
+    if (worker->settings.maxmemory == 0)
+        return false;
+    do {
+        int64_t missing;
+
+        room = look(worker);
+        missing = may_put_off(worker, room) ? 0 : node_reserve(worker) - room;
+        if (missing <= 0)
+            worker->maxmemory.changes = worker->key_counts.changes;
+        progress = missing > 0 ? step(worker, missing, must_wait(worker, room)) : PROGRESS_NONE;
+    } while (progress == PROGRESS_MADE && gf_core_clock_ns(worker->core) < end_ns);
+    /* When nothing is left that may go, writes need not wait. */
+    set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
+    share_room(worker, room);
+    return progress == PROGRESS_MADE ||
+           (worker->maxmemory.is_waiting &&
+            !(worker->maxmemory.shortage && worker->maxmemory.has_reclaimed));
+}
+
+/* ---- Followers ---- */
+
+bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
+{
+    return worker->memory_is_over && !worker->maxmemory.has_garbage;
+}
+
+uint64_t gf_maxmemory_missing_size(struct gf_worker *worker)
+{
+    if (worker->settings.maxmemory == 0 || !worker->maxmemory.has_reclaimed)
+        return 0;
+    return (uint64_t)at_least(node_reserve(worker) - look(worker), 0);
+}
+
+void gf_maxmemory_heed(struct gf_worker *worker)
+{
+    set_waiting(worker, worker->maxmemory.is_waiting);
+    if (gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
+        worker->memory_ceiling = INT64_MIN;
+}
+
+/* Evictions do not help a node that does not apply them. */
+static bool follower_needs_room(const struct gf_view *view)
+{
+    const uint32_t mask = GF_NODE_OVER_MEMORY | GF_NODE_LOADING | GF_NODE_BROKEN;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        if (seat != view->self && view->seats[seat].connected &&
+            (view->seats[seat].status.flags & mask) == GF_NODE_OVER_MEMORY)
+            return true;
+    }
+    return false;
+}
+
+static void relief_adjust(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+
+    if (may_evict(worker) && follower_needs_room(&worker->view))
+        memory->relief = at_most(memory->relief + limit / RELIEF_PART_UP, limit / RELIEF_PART_MAX);
+    else
+        memory->relief = at_least(memory->relief - limit / RELIEF_PART_DOWN, 0);
+}
+
+/* ---- Reasons to look again ---- */
+
+void gf_maxmemory_check(struct gf_worker *worker)
+{
+    int64_t room;
+
+    if (worker->settings.maxmemory == 0)
+        return;
+    room = look(worker);
+    share_room(worker, room);
+    set_waiting(worker, must_wait(worker, room) && !gf_loading_is_on(worker) &&
+                            (worker->maxmemory.has_garbage || has_keys(worker)));
+    if (room < node_reserve(worker))
+        gf_background_poke(worker);
+}
+
+void gf_maxmemory_expect(struct gf_worker *worker, size_t size)
+{
+    worker->maxmemory.expected = at_least(worker->maxmemory.expected, (int64_t)size);
+    gf_maxmemory_check(worker);
+}
+
+void gf_maxmemory_arriving(struct gf_worker *worker, size_t size)
+{
+    _Atomic int64_t *arriving = &worker->maxmemory.arriving;
+
+    if ((int64_t)size > atomic_load_explicit(arriving, memory_order_relaxed))
+        atomic_store_explicit(arriving, (int64_t)size, memory_order_relaxed);
+    gf_maxmemory_check(worker);
+}
+
+/* One large request says nothing about the next; two do. */
+void gf_maxmemory_arrived(struct gf_worker *worker, size_t size)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t arriving = atomic_load_explicit(&memory->arriving, memory_order_relaxed);
+    int64_t before = memory->arrived;
+
+    if ((int64_t)size >= arriving)
+        atomic_store_explicit(&memory->arriving, 0, memory_order_relaxed);
+    if (arriving <= GF_CONN_IN_LARGE / 2 || is_outsize(worker, (int64_t)size))
+        return;
+    memory->arrived = at_least(before, (int64_t)size);
+    gf_maxmemory_expect(worker, (size_t)at_most((int64_t)size, 2 * before));
+}
+
+static int64_t faded(int64_t size)
+{
+    return size - size / EXPECTED_FADES;
+}
+
+/* A node that has refused a write goes on saying so while it is full, also if no client tries. */
+static void refusal_renew(struct gf_worker *worker)
+{
+    if (gf_obstacle_recent(worker) == GF_OBSTACLE_MEMORY &&
+        (worker->headroom.is_exhausted || gf_maxmemory_full_percent(worker) >= FULL_PERCENT ||
+         gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY)))
+        gf_obstacle_note(worker, GF_OBSTACLE_MEMORY);
+}
+
+void gf_maxmemory_tick(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    (void)gf_server_memory(worker->server); /* for its peak */
+    gf_footprint_apply(worker);
+    gf_eviction_tick(worker);
+    relief_adjust(worker);
+    gf_shortage_look(worker);
+    memory->expected = faded(memory->expected);
+    memory->arrived = faded(memory->arrived);
+    if (node_outsize(worker->server) == 0)
+        memory->arriving = faded(memory->arriving); /* its client may have left */
+    memory->measured_ns = 0;
+    worker->pressure.spent = false; /* others may have something to evict again */
+    gf_maxmemory_check(worker);
+    refusal_renew(worker);
+}
+
+void gf_maxmemory_apply(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    enum gf_eviction_policy policy = (enum gf_eviction_policy)worker->settings.maxmemory_policy;
+    uint32_t samples = (uint32_t)worker->settings.maxmemory_samples;
+
+    if (gf_source_clock_is_on(&worker->source_clock))
+        policy = GF_NOEVICTION; /* the source's next INCR of an evicted key would be wrong */
+    if (samples > GF_EVICT_SAMPLES_MAX)
+        samples = GF_EVICT_SAMPLES_MAX;
+    if (memory->evictor.policy != policy || memory->limit != worker->settings.maxmemory)
+        memory->is_new = true;
+    if (memory->evictor.policy != policy || memory->evictor.samples != samples)
+        gf_evictor_init(&memory->evictor, policy, samples);
+    if (memory->is_new)
+        memory->relief = 0;
+    memory->limit = worker->settings.maxmemory;
+    worker->core->memory.outsize_min =
+        memory->limit == 0 ? 0 : (size_t)at_least(memory_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
+    memory->measured_ns = 0;
+    worker->memory_is_over = false;
+    worker->heap->slab.is_tight = false;
+    gf_footprint_apply(worker);
+    gf_eviction_count(worker);
+    set_waiting(worker, false);
+    /* The look comes later: at a start, the other cores may not be there yet. */
+    worker->memory_ceiling =
+        memory->limit == 0 && !worker->headroom.is_exhausted ? INT64_MAX : INT64_MIN;
+    if (memory->limit != 0)
+        gf_background_poke(worker);
+}
+
+void gf_maxmemory_init(struct gf_worker *worker)
+{
+    worker->maxmemory = (struct gf_maxmemory){.databases_used = 1};
+    gf_heap_set_counter(worker->heap, &worker->maxmemory.retired);
+}

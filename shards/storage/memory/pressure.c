@@ -1,0 +1,106 @@
+/* Sharing out eviction over the cores. */
+#include "shards/storage/memory/pressure.h"
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/base/partitions/message.h"
+#include "shards/server.h"
+#include "shards/storage/memory/maxmemory.h"
+#include "shards/worker.h"
+
+/* A core within this part of the mean evicts, too: even cores work side by side, not in turns. */
+#define EVEN_PART 64
+
+static int64_t keys_of(const struct gf_server *server, uint16_t core)
+{
+    return atomic_load_explicit(&server->workers[core].maxmemory.keys, memory_order_relaxed);
+}
+
+static int64_t keys_mean(const struct gf_server *server)
+{
+    int64_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += keys_of(server, core);
+    /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): there is at least one core */
+    return sum / server->cores_count;
+}
+
+bool gf_pressure_has_keys(const struct gf_server *server)
+{
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (keys_of(server, core) > 0)
+            return true;
+    }
+    return false;
+}
+
+int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room)
+{
+    const struct gf_server *server = worker->server;
+    int64_t mean = keys_mean(server);
+    int64_t full = mean - mean / EVEN_PART;
+    int64_t full_cores = 0;
+
+    if (room >= 0 || keys_of(server, worker->core->id) < full)
+        return 0;
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        full_cores += keys_of(server, core) >= full;
+    return full_cores > 0 ? (full_cores - 1 - room) / full_cores : -room;
+}
+
+/* A core that has big values to free, or else the one with the most keys. */
+static uint16_t core_to_ask(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    uint16_t fullest = worker->core->id;
+
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        const struct gf_maxmemory *memory = &server->workers[core].maxmemory;
+
+        if (core != worker->core->id &&
+            atomic_load_explicit(&memory->retired, memory_order_relaxed) > 0)
+            return core;
+        if (keys_of(server, core) > keys_of(server, fullest))
+            fullest = core;
+    }
+    return fullest;
+}
+
+bool gf_pressure_ask(struct gf_worker *worker)
+{
+    struct gf_pressure *pressure = &worker->pressure;
+    uint16_t to;
+
+    /* A core that stops counts on nothing of its own being under way. */
+    if (worker->shutdown.since_ms != 0)
+        return false;
+    if (pressure->out)
+        return !pressure->spent;
+    to = core_to_ask(worker);
+    if (to == worker->core->id)
+        return false;
+    pressure->out = true;
+    /* A little less, or two cores that ask each other would keep it from fading. */
+    pressure->expected = worker->maxmemory.expected / 4 * 3;
+    pressure->outgoing.message =
+        (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PRESSURE};
+    pressure->outgoing.to = to;
+    gf_outbox_post(worker, &pressure->outgoing);
+    return !pressure->spent;
+}
+
+void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure)
+{
+    gf_maxmemory_expect(worker, (size_t)pressure->expected);
+    pressure->found_none = worker->settings.maxmemory != 0 && !gf_maxmemory_make_room(worker, 0);
+    gf_mesh_return(worker->core, &pressure->outgoing.message);
+}
+
+void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure)
+{
+    GF_ASSERT(pressure == &worker->pressure);
+    GF_ASSERT(pressure->out);
+    pressure->out = false;
+    pressure->spent = pressure->found_none;
+}

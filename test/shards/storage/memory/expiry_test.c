@@ -1,0 +1,68 @@
+/* Expiry beside commands that hold keys. */
+#include "shards/storage/memory/expiry.h"
+
+#include <criterion/criterion.h>
+
+#include "core/core.h"
+#include "modules/keyspace/keyspace.h"
+#include "support/pair_fixture.h"
+
+static const uint16_t partition = 0;
+static const uint64_t hash = 1;
+static struct gf_claim key = {.partitions = &partition, .hashes = &hash, .count = 1, .holds = true};
+static struct gf_worker *worker;
+static struct gf_keyspace *keyspace;
+
+static void put(const char *name, uint64_t expire_ms)
+{
+    const struct gf_value value = {.type = GF_TYPE_STRING, .bytes = GF_BYTES("v")};
+    struct gf_bytes bytes = gf_bytes_of(name);
+
+    cr_assert(gf_keyspace_put(keyspace, gf_keyspace_hash(node.server.hash_seed, bytes), bytes,
+                              &value, expire_ms, 1));
+}
+
+/* Two keys that have expired long ago; the locks' clock stands between their times. */
+static void setup(void)
+{
+    node_start(&node, 1, NULL);
+    worker = node_enter(&node, 0);
+    keyspace = gf_partition_keyspace(worker->partitions[partition], 0);
+    put("early", 100);
+    put("late", 300);
+    worker->locks.now_ms = 200;
+}
+
+static void teardown(void)
+{
+    node_end(&node);
+}
+
+TestSuite(expiry, .init = setup, .fini = teardown, .timeout = 60);
+
+static uint64_t keys_left(void)
+{
+    (void)gf_expiry_slice(worker, worker->partitions[partition]);
+    return gf_keyspace_count(keyspace);
+}
+
+Test(expiry, goes_on_beside_a_locked_key_by_the_clock_of_its_holder)
+{
+    cr_assert(gf_locks_claim(&worker->locks, &key));
+    while (gf_keyspace_count(keyspace) == 2)
+        node_turn_all(&node, 1);
+    cr_expect_eq(keys_left(), 1);
+    gf_locks_release(&worker->locks, &key);
+    cr_expect_eq(keys_left(), 0);
+}
+
+Test(expiry, keeps_the_clock_of_who_had_the_whole_partition_first)
+{
+    struct gf_claim whole = {.partitions = &partition, .count = 1, .holds = true};
+
+    cr_assert(gf_locks_claim(&worker->locks, &whole));
+    worker->locks.now_ms = 400;
+    gf_locks_keep_keys(&worker->locks, &whole, &key);
+    cr_expect_eq(keys_left(), 1);
+    gf_locks_release(&worker->locks, &key);
+}
