@@ -217,11 +217,21 @@ gf_library(shards
   cluster/transport/served.c
 
   cluster/one_leader/admit.c
+  cluster/one_leader/conversion.c
   cluster/one_leader/gate.c
+  cluster/one_leader/health.c
   cluster/one_leader/moved.c
+  cluster/one_leader/node.c
+  cluster/one_leader/office.c
+  cluster/one_leader/outlook.c
   cluster/one_leader/pass.c
   cluster/one_leader/place.c
+  cluster/one_leader/policy.c
+  cluster/one_leader/rebuild.c
+  cluster/one_leader/round.c
+  cluster/one_leader/sentinel_events.c
   cluster/one_leader/state.c
+  cluster/one_leader/supervisor.c
   cluster/one_leader/tunnel_request.c
   cluster/one_leader/upstream.c
 
@@ -248,16 +258,6 @@ gf_library(shards
   cluster/peers/version.c
   cluster/peers/welcome.c
   cluster/peers/wire.c
-  cluster/one_leader/conversion.c
-  cluster/one_leader/health.c
-  cluster/one_leader/node.c
-  cluster/one_leader/office.c
-  cluster/one_leader/outlook.c
-  cluster/one_leader/policy.c
-  cluster/one_leader/round.c
-  cluster/one_leader/sentinel_events.c
-  cluster/one_leader/supervisor.c
-  cluster/one_leader/rebuild.c
 
   execution/scripts/batch.c
   execution/scripts/call.c

@@ -1,4 +1,4 @@
-/* What this room keeps on one core. */
+/* What forwarding keeps on one core. */
 #pragma once
 
 #include <stdint.h>

@@ -123,7 +123,7 @@ static bool lock_is_down(const struct gf_worker *worker, const struct lock *lock
     return is_down;
 }
 
-/* The token goes with partition 0, which does not move while it is taken (ownership.c). */
+/* The token goes with partition 0, which does not move while taken (ownership/ownership.c). */
 static enum gf_txn_verdict token_take(struct gf_node_participant *p)
 {
     struct gf_hold *hold = &p->batch->hold;

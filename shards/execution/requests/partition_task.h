@@ -24,7 +24,7 @@ struct gf_partition_task {
     const uint16_t *partitions;  /* of the core; borrowed */
     const uint64_t *hashes;      /* of a key in each of them; NULL: of all keys; borrowed */
     uint32_t partitions_count;   /* 1 or more */
-    bool names;                  /* it waits only as a command that counts keys does (lock.h) */
+    bool names;                  /* it waits only as counting keys does (partitions/lock.h) */
     bool is_first;               /* it passes all claims that wait */
     void (*run)(struct gf_worker *worker, struct gf_partition_task *task);
     void (*done)(struct gf_worker *worker, struct gf_partition_task *task);
