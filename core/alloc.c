@@ -45,6 +45,9 @@
  * block may be returned anywhere, by code that knows no core. */
 static _Thread_local struct gf_memory_account *account_here;
 
+#define SHED_SIZE_MIN (1 << 20)
+#define SHED_TICKS 3 /* every other thread has a whole tick in between */
+
 /* What this thread has freed in the allocator. By kind, so that buffers which come and go do not
  * hide that the data shrinks. */
 struct slack {
@@ -52,6 +55,8 @@ struct slack {
     int64_t size_max[GF_MEMORY_KINDS_COUNT]; /* ... the allowance; 0: there is no limit */
     int64_t alarm[GF_MEMORY_KINDS_COUNT]; /* a free that brings `size` above it calls slack_alarm */
     bool is_releasing;                    /* this thread has switched the delay off */
+    int64_t shed_size;   /* bytes of data beyond the allowance, since the last tick */
+    uint32_t shed_ticks; /* for so many more, this thread leaves the delay off */
 };
 
 static _Thread_local struct slack slack_here;
@@ -237,11 +242,32 @@ static void slack_set_releasing(bool is_releasing)
         slack_here.alarm[kind] = is_releasing ? 0 : slack_here.size_max[kind];
 }
 
+/* Another thread may have allocated the data. Its pages are then freed only when that thread next
+ * looks at them, and with the delay of that moment. No purge gets at them afterwards. */
+static void slack_shed(int64_t size)
+{
+    slack_here.shed_size += size;
+    if (slack_here.shed_size < SHED_SIZE_MIN)
+        return;
+    if (slack_here.shed_ticks == 0)
+        release_switch(true);
+    slack_here.shed_ticks = SHED_TICKS;
+}
+
+void gf_memory_tick(void)
+{
+    slack_here.shed_size = 0;
+    if (slack_here.shed_ticks > 0 && --slack_here.shed_ticks == 0)
+        release_switch(false);
+}
+
 static __attribute__((noinline)) void slack_alarm(enum gf_memory_kind kind)
 {
     int64_t size_max = slack_here.size_max[kind];
     bool is_over = size_max > 0 && slack_here.size[kind] > size_max;
 
+    if (is_over && kind == GF_MEMORY_DATA)
+        slack_shed(slack_here.size[kind] - size_max);
     if (is_over)
         slack_here.size[kind] = size_max;
     if (is_over != slack_here.is_releasing)

@@ -88,5 +88,9 @@ void gf_memory_start(void);
  * frees within the limit or calls this. */
 void gf_memory_keep(enum gf_memory_kind kind, size_t size);
 
+/* gf_memory_tick - after much data beyond that limit, all threads go on releasing at once for three
+ * ticks of this one. So a thread that has allocated the data can still give its pages back. */
+void gf_memory_tick(void);
+
 /* gf_alloc_size - bytes the block really occupies, at least what was asked for. */
 size_t gf_alloc_size(const void *block);

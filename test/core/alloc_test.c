@@ -3,9 +3,12 @@
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "core/extent.h"
 #include "support/random.h"
@@ -219,3 +222,53 @@ Test(alloc, freeing_nothing_is_fine)
     cr_expect(eq(sz, gf_alloc_size(NULL), 0));
     cr_expect(eq(i64, held(&account, GF_MEMORY_DATA), 0));
 }
+
+/* A sanitizer has an allocator of its own. */
+#if !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
+#define BLOCKS_COUNT 64000
+#define BLOCK_SIZE 1000
+
+static int64_t resident_size(void)
+{
+    FILE *file = fopen("/proc/self/statm", "re");
+    long pages = 0;
+
+    cr_assert_not_null(file);
+    cr_assert_eq(fscanf(file, "%*s %ld", &pages), 1);
+    fclose(file);
+    return pages * sysconf(_SC_PAGESIZE);
+}
+
+/* A few blocks stay, so that the allocator cannot drop whole segments. Then comes a tick. */
+static void *free_most(void *argument)
+{
+    void **blocks = argument;
+
+    gf_memory_keep(GF_MEMORY_DATA, 1 << 20);
+    for (size_t i = 0; i < BLOCKS_COUNT; i++) {
+        if (i % 4000 != 0)
+            gf_free(GF_MEMORY_DATA, blocks[i]);
+    }
+    gf_memory_keep(GF_MEMORY_DATA, 1 << 20);
+    gf_memory_tick();
+    return NULL;
+}
+
+/* A visitor allocates for a sleeping core, which frees. A cache would evict for what stays. */
+Test(alloc, data_that_another_thread_frees_returns_to_the_system)
+{
+    static void *blocks[BLOCKS_COUNT];
+    pthread_t thread;
+    int64_t full_size;
+
+    gf_memory_start();
+    for (size_t i = 0; i < BLOCKS_COUNT; i++)
+        blocks[i] = memset(gf_alloc(GF_MEMORY_DATA, BLOCK_SIZE), 1, BLOCK_SIZE);
+    full_size = resident_size();
+    cr_assert_eq(pthread_create(&thread, NULL, free_most, blocks), 0);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
+    gf_free(GF_MEMORY_OTHER, gf_alloc(GF_MEMORY_OTHER, 20000)); /* it looks at its pages */
+    gf_memory_purge();
+    cr_expect_gt(full_size - resident_size(), BLOCKS_COUNT * BLOCK_SIZE / 4 * 3);
+}
+#endif
