@@ -1,6 +1,7 @@
 /* The list of jobs that run at every tick. */
 #include "shards/tick.h"
 
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/log.h"
 #include "shards/base/stats/usage.h"
@@ -35,6 +36,12 @@ static void trim_requests(struct gf_worker *worker)
     gf_requests_trim(worker, gf_footprint_requests_size(worker));
 }
 
+static void tell_allocator_time(struct gf_worker *worker)
+{
+    (void)worker;
+    gf_memory_tick();
+}
+
 /* The main thread has no clock of its own for its lines. */
 static void tell_log_time(struct gf_worker *worker)
 {
@@ -58,6 +65,7 @@ static void log_status(struct gf_worker *worker)
 static void (*const jobs[])(struct gf_worker *worker) = {
     tell_locks_time,
     trim_requests,
+    tell_allocator_time,
     gf_reclaim_visited,
     gf_maxmemory_tick,
     gf_headroom_tick,

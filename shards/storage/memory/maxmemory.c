@@ -402,7 +402,7 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
     int64_t share = gf_pressure_share(worker, -missing);
 
     /* Others hold more: they must evict, and this core too when that takes too long. */
-    if (share == 0 && gf_pressure_ask(worker) && !is_urgent)
+    if (share == 0 && gf_pressure_ask(worker) && !(is_urgent && gf_pressure_must_help(worker)))
         return PROGRESS_LATER;
     if (gf_maxmemory_evict(worker, share > 0 ? share : missing))
         return PROGRESS_MADE;

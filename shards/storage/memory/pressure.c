@@ -10,6 +10,8 @@
 
 /* A core within this part of the mean evicts, too: even cores work side by side, not in turns. */
 #define EVEN_PART 64
+#define SMALL_PART 4          /* a core further below the mean leaves eviction to the others ... */
+#define PATIENCE_NS 100000000 /* ... for so long */
 
 static int64_t keys_of(const struct gf_server *server, uint16_t core)
 {
@@ -81,6 +83,8 @@ bool gf_pressure_ask(struct gf_worker *worker)
     if (to == worker->core->id)
         return false;
     pressure->out = true;
+    if (pressure->asked_ns == 0)
+        pressure->asked_ns = gf_core_clock_ns(worker->core);
     /* A little less, or two cores that ask each other would keep it from fading. */
     pressure->expected = worker->maxmemory.expected / 4 * 3;
     pressure->outgoing.message =
@@ -90,10 +94,25 @@ bool gf_pressure_ask(struct gf_worker *worker)
     return !pressure->spent;
 }
 
+/* Bytes count, too: a few large values must not push out all small ones of the other cores. */
+bool gf_pressure_must_help(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    const _Atomic int64_t *own_size = &worker->core->memory.bytes[GF_MEMORY_DATA];
+    int64_t size = gf_server_memory_of(server, GF_MEMORY_DATA) / server->cores_count;
+    int64_t keys = keys_mean(server);
+    uint64_t asked_ns = worker->pressure.asked_ns;
+
+    return keys_of(server, worker->core->id) >= keys - keys / SMALL_PART ||
+           atomic_load_explicit(own_size, memory_order_relaxed) >= size - size / SMALL_PART ||
+           (asked_ns != 0 && gf_core_clock_ns(worker->core) - asked_ns >= PATIENCE_NS);
+}
+
 void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure)
 {
     gf_maxmemory_expect(worker, (size_t)pressure->expected);
     pressure->found_none = worker->settings.maxmemory != 0 && !gf_maxmemory_make_room(worker, 0);
+    pressure->is_stuck = worker->maxmemory.is_stuck;
     gf_mesh_return(worker->core, &pressure->outgoing.message);
 }
 
@@ -103,4 +122,6 @@ void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure)
     GF_ASSERT(pressure->out);
     pressure->out = false;
     pressure->spent = pressure->found_none;
+    if (!pressure->is_stuck)
+        pressure->asked_ns = 0;
 }

@@ -2,7 +2,8 @@
  *
  * Cores fill up unevenly. A core with more keys than the mean evicts its own. Any other core asks
  * the fullest one, with one message at a time, and keeps writing meanwhile. So the node can exceed
- * the limit by the writes of one round trip.
+ * the limit by the writes of one round trip. When room is urgent, it evicts its own keys, too,
+ * unless it holds far less than the others: all that it has may be newer than their oldest.
  *
  * Cores are compared by their evictable keys. Bytes would mislead, because a command over several
  * cores books them on the core where it ran.
@@ -20,7 +21,9 @@ struct gf_worker;
 struct gf_pressure {
     struct gf_outgoing outgoing; /* first */
     int64_t expected;            /* bytes of the large requests that the asking core receives */
+    uint64_t asked_ns;           /* since when it asks without getting help, or 0          */
     bool found_none;             /* the other core's answer; its own while it has this     */
+    bool is_stuck;               /* ... likewise: its keys are locked                      */
     bool out;                    /* on its way, or at the other core                       */
     bool spent;                  /* the core asked had nothing to evict, since the last tick */
 };
@@ -35,6 +38,10 @@ int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room);
 /* gf_pressure_ask - a core with big values to free, or the one with the most keys, must make room.
  * false: it said that it has nothing that may go, or nobody has more than this one. */
 bool gf_pressure_ask(struct gf_worker *worker);
+
+/* gf_pressure_must_help - when room is urgent, this core evicts beside those that it has asked: it
+ * holds nearly as much, or has waited for too long. */
+bool gf_pressure_must_help(const struct gf_worker *worker);
 
 /* gf_pressure_arrive - on the core that was asked; gf_pressure_home - back. */
 void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure);

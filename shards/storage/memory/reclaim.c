@@ -76,7 +76,6 @@ void gf_reclaim_visited(struct gf_worker *worker)
     int64_t *peak = &worker->maxmemory.visited_peak;
     int64_t size = 0;
 
-    gf_memory_tick();
     if (!worker->core->has_visited)
         return;
     for (uint16_t id = 0; id < worker->core->count; id++) {

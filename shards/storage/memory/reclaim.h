@@ -17,8 +17,7 @@ bool gf_reclaim_is_pending(const struct gf_server *server);
 bool gf_reclaim_garbage(struct gf_worker *worker);
 
 /* gf_reclaim_visited - at each tick: takes back the blocks that this thread has allocated in visits
- * (core/visit.h), and that their owners have freed. It does not run in slices. Ticks the
- * allocator, too. */
+ * (core/visit.h), and that their owners have freed. It does not run in slices. */
 void gf_reclaim_visited(struct gf_worker *worker);
 
 /* gf_reclaim_pages - give free pages and extents back to the system, or empty a sparse page;
