@@ -207,6 +207,7 @@ gf_library(shards
   cluster/ownership/releases.c
   cluster/ownership/room.c
   cluster/ownership/strays.c
+  cluster/ownership/survivors.c
   cluster/ownership/wave.c
   cluster/ownership/weighing.c
 

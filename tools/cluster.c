@@ -34,7 +34,7 @@ static const char usage[] =
     "                         with copies, this also replaces a node that is down\n"
     "      --patience SECONDS stop waiting after so long without progress (60)\n"
     "      --cancel           let it take keys again\n"
-    "  recover [PARTITION]    with copies: go on without a majority that is lost for good\n"
+    "  recover [PARTITION]    go on without a majority that is lost for good\n"
     "      --yes              do not ask for confirmation\n\n"
     "Any node can be asked:\n"
     "  --host NAME        of the node (127.0.0.1)\n"

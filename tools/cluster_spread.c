@@ -155,12 +155,19 @@ static int partitions_print(const struct cluster *cluster, unsigned state, const
 /* Returns whether all of them vote. */
 static bool founders_print(const struct cluster *cluster)
 {
+    const struct node *first = NULL; /* that votes */
     int count = 0, voters = 0;
 
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
         count += node->is_founder;
         voters += node->is_founder && node->votes;
+        first = !first && node->is_founder && node->votes ? node : first;
     }
+    if (!cluster->own->is_leased && 2 * voters < count)
+        printf(
+            "\nIf no node has a lease, start the founders that are down. If most have lost their\n"
+            "directories, run gofish-cluster recover on %s.\n",
+            first ? first->name : "one that has kept its own");
     if (voters < count && cluster->own->is_leased)
         printf(
             "\nOnly %d of the %d founders are there and vote. No node serves with fewer than %d.\n",
@@ -384,17 +391,20 @@ static void map_recover(const struct cluster *cluster, struct client *client,
         client_fail(CLIENT_FAILED,
                     "this node has no lease. If no node has one, recover on a founder "
                     "that has kept its directory");
-    printf(
-        "WARNING: %s is to go on with its own copy of the map. This cannot be undone.\n"
-        "  * The last changes of settings and function libraries may be LOST.\n"
-        "  * If the missing founders still run elsewhere, there will be two clusters.\n"
-        "If enough founders can return with their disks, start them instead: that loses nothing.\n",
-        cluster->own->name);
+    printf("WARNING: %s is to go on with its own copy of the map. This cannot be undone.\n"
+           "  * The last changes of settings and function libraries may be LOST.\n"
+           "  * If the missing founders still run elsewhere, there will be two clusters.\n",
+           cluster->own->name);
+    if (cluster->copies == 1)
+        puts("  * The nodes that still run keep their keys. If the lost founders went on serving\n"
+             "    while cut off from all of these, some values may be OLD: then send FLUSHALL.");
+    puts("If enough founders can return with their disks, start them instead: that loses nothing.");
     if (!options->yes)
         ask_to_confirm("recover");
     ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS", "MAP", NULL});
-    puts("\nThe map has a leader again, and the other founders can join it.\n"
-         "If the action status then shows partitions without a majority, recover once more.");
+    puts("\nThe map has a leader again, and the other founders can join it.");
+    if (cluster->copies > 1)
+        puts("If the action status then shows partitions without a majority, recover once more.");
 }
 
 /* Returns how many it has listed. */
@@ -425,9 +435,8 @@ int spread_recover(struct client *client, const struct spread_options *options)
     static struct cluster cluster;
 
     cluster_read(&cluster, client, options->timeout_s);
-    if (cluster.copies == 1)
-        client_fail(CLIENT_FAILED, "this cluster has no data on disk to recover; if most founders "
-                                   "are lost, start all founders with empty directories");
+    if (cluster.copies == 1 && options->name)
+        client_fail(CLIENT_USAGE, "a cache recovers only its map, and no single partition");
     if (!cluster.own->is_leased) {
         map_recover(&cluster, client, options);
         return 0;

@@ -203,7 +203,7 @@ class SlotMap(Case):
         self.assertEqual(self.masters(cluster), ids)
 
         for words in (("MEET", "127.0.0.1", added.port), ("ADDSLOTS", 1), ("FAILOVER",),
-                      ("FORGET", added.name), ("RECOVER", "ACCEPT-DATA-LOSS")):
+                      ("FORGET", added.name)):
             self.check_error(cluster[0].call("CLUSTER", *words), "--join")
 
 
@@ -222,7 +222,10 @@ class Status(Case):
         self.check_tool(0, rf"{leader.name} .* keeps the map", cluster[3])
         self.check_tool(1, "all nodes lead", leader, "hand-over")
         self.check_tool(1, "by itself", leader, "forget", cluster[3].name)
-        self.check_tool(1, "empty directories", leader, "recover", "--yes")
+        self.check_tool(1, "nothing to recover", leader, "recover", "--yes")
+        self.check_tool(2, "only its map", leader, "recover", 3, "--yes")
+        self.check_error(leader.call("CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS"), "has a leader")
+        self.check_error(cluster[3].call("CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS"), "ask a founder")
         self.check_tool(2, "try --help", leader, "status", "--cancel")
 
         second, third = cluster.others(leader, cluster[3])
@@ -236,6 +239,73 @@ class Status(Case):
         cluster[3].wait_log("gives no lease")
         cluster.start()
         self.wait_status(0, "4 nodes", cluster[3])
+
+
+class LostFounders(Case):
+    """The first two founders lose their directories."""
+
+    def filled(self, *options, **settings):
+        cluster = self.settled(*options, **settings)
+        fill(cluster[0])
+        return cluster
+
+    def lose(self, cluster):
+        for node in cluster[:2]:
+            node.kill()
+        for node in cluster[:2]:
+            node.wipe()
+
+    def values(self, node):
+        return [value for value in plain(node.call("MGET", *KEYS)) if value is not None]
+
+    def test_a_cache_goes_on_by_itself_if_they_are_back_within_a_lease(self):
+        cluster = self.filled(size=4)
+        kept = sum(map(keys_count, cluster[2:]))
+        self.lose(cluster)
+        cluster.start()
+        self.wait(lambda: "most founders are back empty" in cluster[2].log())
+        if "run gofish-cluster recover" in cluster[2].log():
+            self.skipTest("the founders took longer than a lease to start")
+        cluster.wait_settled()
+        self.assertEqual(len(self.values(cluster[0])), kept)
+
+    def test_recover_keeps_the_keys_of_the_survivors(self):
+        cluster = self.filled(size=4, election_ms=500)
+        kept = sum(map(keys_count, cluster[2:]))
+        self.lose(cluster)
+        cluster[2].wait_log("run gofish-cluster recover on this founder")
+        self.wait_status(NO_LEADER, f"recover on {cluster[2].name}", cluster[3])
+        cluster.start()
+        cluster[0].wait_log("run gofish-cluster recover")
+        self.check_tool(1, "on a founder", cluster[3], "recover", "--yes")
+        self.check_tool(1, "does not have the map", cluster[0], "recover", "--yes")
+        self.check_tool(0, "(?s)OLD.*has a leader again", cluster[2], "recover", "--yes")
+        cluster.wait_settled()
+        self.assertEqual(len(self.values(cluster[0])), kept)
+
+    def outdate(self, cluster):
+        """The third founder is given up, and misses new values of all keys."""
+        cluster[2].pause()
+        cluster.wait_settled()
+        fill(cluster[0], 11)
+
+    def test_recover_drops_the_keys_of_a_founder_that_was_given_up(self):
+        cluster = self.filled(size=4, election_ms=500)
+        self.outdate(cluster)
+        self.lose(cluster)
+        cluster[2].resume()
+        self.wait(lambda: tool(cluster[2], "recover", "--yes")[0] == 0)
+        cluster.wait_settled()   # also while the other founders stay away
+        self.assertEqual(set(self.values(cluster[3])), {b"v" * 11})
+
+    def test_without_an_operator_it_goes_on_in_the_end_and_has_no_old_value(self):
+        cluster = self.filled("--cluster-replace-after", 1, election_ms=500)
+        self.outdate(cluster)
+        self.lose(cluster)
+        cluster[2].resume()
+        cluster.start()
+        cluster.wait_settled()
+        self.assertEqual(self.values(cluster[0]), [])
 
 
 class Draining(Case):

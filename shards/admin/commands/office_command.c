@@ -461,16 +461,17 @@ static bool map_recovery_watch(struct gf_worker *worker, struct errand *errand)
     return !gf_topology_is_down(worker) && errand_end(errand, NULL);
 }
 
-/* The founders must be missing for all of the delay. */
+/* The operator says that the founders are gone by now. Their last leases must still run out. */
 static bool map_recover(struct gf_worker *worker, struct errand *errand)
 {
     const char *why = gf_map_recovery_why_not(worker);
 
     if (why)
         return errand_end(errand, why);
-    if (deadline_in(worker, END_LIMIT - RECOVER_DELAY) < errand->deadline_ms)
+    errand->failure = "the other founders may still answer";
+    if (deadline_in(worker, END_LIMIT - RECOVER_DELAY) < errand->deadline_ms ||
+        !gf_map_recovery_begin(worker))
         return false;
-    gf_map_recovery_begin(worker);
     errand->step = map_recovery_watch;
     errand->has_begun = true;
     errand->failure = "it has begun, but the node has no lease yet";
@@ -478,11 +479,12 @@ static bool map_recover(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
-/* For partitions, routing/wishes.c goes on from here. */
+/* For partitions, routing/wishes.c goes on from here. A cache has only its map to recover. */
 static void recover_spread(struct gf_exec *x, struct errand plan)
 {
-    uint32_t count = gf_session_of(x)->worker->server->router.partitions_count;
-    bool is_map = gf_args_skip_if(x->args, "MAP");
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    uint32_t count = worker->server->router.partitions_count;
+    bool is_map = gf_args_skip_if(x->args, "MAP") || !worker->durable.serving;
 
     if (!is_map && gf_args_skip_if(x->args, "PARTITION"))
         (void)gf_args_next_range(x->args, 0, count - 1, GF_MSG_OUT_OF_RANGE);
@@ -503,7 +505,7 @@ void gf_cluster_recover_run(struct gf_exec *x)
     x->args->index = 2;
     if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
         gf_args_fail(x->args, GF_MSG_SYNTAX);
-    if (gf_session_of(x)->worker->durable.serving) {
+    if (gf_session_of(x)->worker->directory) {
         recover_spread(x, plan);
         return;
     }

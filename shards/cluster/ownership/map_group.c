@@ -14,6 +14,7 @@
 #include "shards/cluster/one_leader/health.h"
 #include "shards/cluster/one_leader/policy.h"
 #include "shards/cluster/ownership/legacy.h"
+#include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/ownership/map_state.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/ownership/state.h"
@@ -179,6 +180,7 @@ static void look(struct gf_map_group *group)
     view_renew(group, &standing);
     if (!group->is_open)
         return;
+    gf_map_recovery_look(worker, &standing);
     course = gf_policy_course(&group->view, &standing, group->heir);
     course.tail_size = TAIL_SIZE;
     if (standing.is_stale)
@@ -189,7 +191,8 @@ static void look(struct gf_map_group *group)
     else if (worker->nodes->registrar)
         gf_registrar_tick(worker);
     else if (standing.leads_all && standing.has_played && !standing.lacks_quorum &&
-             group->heir == GF_NO_SEAT && !cannot_found(group))
+             group->heir == GF_NO_SEAT && !cannot_found(group) &&
+             !gf_map_recovery_is_overtaken(worker))
         serve(group, &standing);
     gf_replicas_steer(group->replicas, &course);
     gf_journal_look_for_room(group->journal);
@@ -337,6 +340,11 @@ struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker)
     return has_map ? group->replicas : NULL;
 }
 
+uint64_t gf_map_group_shared_version(const struct gf_worker *worker)
+{
+    return gf_shared_version(gf_buf_bytes(&worker->nodes->group->state.shared));
+}
+
 struct gf_op *gf_map_group_create(struct gf_worker *worker)
 {
     struct gf_map_group *group = gf_alloc(GF_MEMORY_OTHER, sizeof(*group));
@@ -355,6 +363,7 @@ struct gf_op *gf_map_group_create(struct gf_worker *worker)
     };
     group->view.seats[charter->seat].status.first_leader = GF_NO_SEAT;
     worker->nodes->group = group;
+    gf_map_recovery_start(worker);
     return &group->look;
 }
 
@@ -364,6 +373,7 @@ void gf_map_group_leave(struct gf_worker *worker)
 
     group->has_left = true;
     gf_timer_stop(worker->core, &group->tick);
+    gf_map_recovery_leave(worker);
     if (worker->nodes->registrar)
         resign(group);
     if (group->journal)
@@ -389,6 +399,7 @@ void gf_map_group_stop(struct gf_worker *worker)
     if (group->journal)
         gf_journal_close(group->journal);
     gf_core_defer_cancel(worker->core, &group->look);
+    gf_map_recovery_stop(worker);
     gf_map_state_clear(&group->state);
     gf_buf_deinit(&group->legacy.shared);
     gf_free(GF_MEMORY_OTHER, group);

@@ -48,6 +48,9 @@ bool gf_map_group_needs_self(const struct gf_worker *worker);
 struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker);
 const struct gf_view *gf_map_group_view(const struct gf_worker *worker);
 
+/* gf_map_group_shared_version - of the last shared command that this founder's log has played. */
+uint64_t gf_map_group_shared_version(const struct gf_worker *worker);
+
 /* For the registrar. Both return a position for gf_registrar_settled.
  *
  * gf_map_group_append - the next state.

@@ -2,6 +2,7 @@
 #include "shards/cluster/ownership/ownership.h"
 
 #include "core/alloc.h"
+#include "raft/recovery.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/heartbeat.h"
 #include "shards/cluster/ownership/holdings.h"
@@ -27,6 +28,7 @@
 #define FULL_TIMEOUTS 40u     /* after a refusal; longer than a giver rests before it tries again */
 #define DOUBLINGS_MAX 6u
 #define TICKS_PER_TIMEOUT 10u
+#define NO_OWNERSHIP UINT64_MAX /* in `held`: keys that no map gives to anybody */
 
 enum phase {
     OPEN,     /* the node holds what the map wants, and no pause is asked for */
@@ -620,12 +622,25 @@ void gf_ownership_poke(struct gf_worker *worker)
     gf_fanout_start(worker, fanout);
 }
 
+/* A recovered map may name an ownership that a lost one has ended. If its keys are still draining,
+ * they must not be served again. */
+static void ended_disown(struct gf_ownership *ownership)
+{
+    for (uint32_t id = 0; id < ownership->map.partitions_count; id++) {
+        if (ownership->held[id] != 0 && ownership->held[id] != ownership->map.partitions[id].since)
+            ownership->held[id] = NO_OWNERSHIP;
+    }
+}
+
 void gf_ownership_follow(struct gf_worker *worker, const struct gf_cluster_map *map)
 {
     struct gf_ownership *ownership = worker->nodes->ownership;
 
     if (map->version <= ownership->map.version)
         return;
+    if (!worker->nodes->copies &&
+        gf_recoveries_of(map->version) > gf_recoveries_of(ownership->map.version))
+        ended_disown(ownership);
     gf_cluster_map_copy(&ownership->map, map);
     ownership->busy_ns = worker->core->now_ns;
     round_soon(ownership);

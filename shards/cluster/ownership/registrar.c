@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
-#include "raft/recovery.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/planner.h"
@@ -17,6 +16,7 @@
 #include "shards/cluster/ownership/beat.h"
 #include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
@@ -391,7 +391,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
         gf_served_refuse(conn);
     } else if (!registrar) {
         gf_strays_note(worker, beat.node.life);
-        refuse(conn, gf_map_group_leader(worker), "");
+        refuse(conn, gf_map_group_leader(worker), gf_map_recovery_hear(worker, &beat));
     } else if (beat.speaks < registrar->next.cluster_version) {
         refuse(conn, gf_map_group_leader(worker), "its release is too old for the cluster");
     } else if (beat.is_gone) {
@@ -761,10 +761,7 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
     gf_buf_add(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
     registrar->wave = term << 32;
-    /* Nodes may have versions that a recovery of the map has lost. */
-    if (gf_recoveries_of(registrar->next.version) < gf_recoveries_of(term))
-        registrar->next.loss_version = registrar->next.version = gf_recoveries_of(term)
-                                                                 << GF_RECOVERY_SHIFT;
+    gf_map_recovery_amend(worker, &registrar->next, term);
     if (map.size == 0 && worker->nodes->copies)
         copies_found(registrar, &worker->server->identity->membership);
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {

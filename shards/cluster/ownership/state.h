@@ -33,6 +33,7 @@ struct gf_nodes {
     struct gf_lines *lines;
     struct gf_adoption *adoption;
     struct gf_ownership *ownership;
-    struct gf_map_group *group;     /* of a founder */
-    struct gf_registrar *registrar; /* while that leads */
+    struct gf_map_group *group;       /* of a founder */
+    struct gf_map_recovery *recovery; /* the same */
+    struct gf_registrar *registrar;   /* while that leads */
 };

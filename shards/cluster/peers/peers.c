@@ -219,6 +219,11 @@ uint32_t gf_peers_uncalled(const struct gf_worker *worker)
     return seats;
 }
 
+bool gf_peers_has_answered(const struct gf_worker *worker, uint32_t seat)
+{
+    return worker->peers->links->seats[seat].recall.has_answered;
+}
+
 uint64_t gf_peers_time_us(const struct gf_worker *worker)
 {
     const struct gf_core *core = worker->core;

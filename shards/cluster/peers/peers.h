@@ -60,6 +60,10 @@ void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
 /* gf_peers_uncalled - a bit for each connected node that this one cannot call (recall.h). */
 uint32_t gf_peers_uncalled(const struct gf_worker *worker);
 
+/* gf_peers_has_answered - the node that is connected in this seat has taken a call at the seat's
+ * address. */
+bool gf_peers_has_answered(const struct gf_worker *worker, uint32_t seat);
+
 /* gf_peers_time_us - the median of the nodes' system clocks now, as Unix time; of two in the
  * middle, the earlier. A node that has gone still counts, as its clock last stood. */
 uint64_t gf_peers_time_us(const struct gf_worker *worker);
