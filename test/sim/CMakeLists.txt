@@ -97,6 +97,7 @@ gf_add_test(sim_spread_copies_mset BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..4 --episode lost-groups --copies)
 sim_test(sim_spread_late  1..4     1..1     --episode stragglers)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
+sim_test(sim_spread_empty 1..8     1..1     --episode empty-founders)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
 gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim

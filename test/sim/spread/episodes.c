@@ -632,6 +632,7 @@ static const struct episode extras[] = {
     {.name = "groups", .play = plan_with_groups, .focus = is_split, .is_planned = true},
     {.name = "lost-groups", .play = doubt_groups, .focus = is_split},
     {.name = "stragglers", .play = sim_trial_stragglers},
+    {.name = "empty-founders", .play = sim_trial_empty_founders},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

@@ -189,7 +189,9 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
             sim_cluster_say(cluster, "  partition %u goes to %s", id,
                             it->owner == GF_NO_NODE ? "nobody" : map->nodes[it->owner].name);
             health->moves_count += it->came_by != 0;
-            if (it->came_by == 0 && !cluster->has_copies)
+            /* A recovered map may go back to an ownership whose keys are gone. */
+            if ((it->came_by == 0 || it->since < health->partitions[id].since) &&
+                !cluster->has_copies)
                 partition_lose(health->users, worker, id);
         }
         has_moves |= it->move != health->partitions[id].move && it->move != 0 &&

@@ -40,5 +40,8 @@ void sim_trial_convert(struct sim_cluster *cluster);
 /* Of reads without locks (stragglers.c). It also suits a cache. */
 void sim_trial_stragglers(struct sim_cluster *cluster);
 
+/* Of the map's recovery (founders.c). It needs a cache. */
+void sim_trial_empty_founders(struct sim_cluster *cluster);
+
 /* Of releases (update.c). It also suits a cache. */
 void sim_trial_update(struct sim_cluster *cluster);
