@@ -5,6 +5,7 @@ commands about one server or one connection on a node of it."""
 import contextlib
 import os
 import select
+import shlex
 import sys
 import tempfile
 import threading
@@ -254,6 +255,37 @@ class OneNode(SharedCase):
         self.assertEqual(node.wait_exit(), 0)
         with cluster[0].client() as other:
             self.assertEqual(other.pipeline([("SELECT", 1), ("DBSIZE",)])[1], number(101))
+
+    def test_monitor_and_the_logs_have_each_command_of_the_own_clients_once(self):
+        cluster = self.start()
+        a, b, c = (cluster.key_on(node) for node in cluster)
+        script = "return redis.call('get', KEYS[1])"
+        lines = [f"SET {a} 1", f"SET {b} 1", f"GET {c}", f"MSET {a} 2 {b} 2 {c} 2", f"MGET {a} {b} {c}",
+                 f"RENAME {b} {c}", f"DEL {a} {c}", f"RPUSH {b} x y", f"BLPOP {b} 0", f"BLPOP {c} {b} 0",
+                 "DBSIZE", "SCAN 0", "KEYS *", "PUBSUB NUMPAT", "FLUSHALL",
+                 "MULTI", f"INCR {b}", f"DECR {b}", "EXEC",
+                 f"WATCH {a} {b}", "MULTI", f"INCR {a}", f"INCR {c}", "EXEC"]
+        commands = [line.split() for line in lines] + [["EVAL_RO", script, "1", b]]
+        client, monitor = (self.enterContext(cluster[0].client()) for _ in range(2))
+        client.call("CLIENT", "SETNAME", "mine")
+        self.assertEqual(cluster[0].call("CONFIG", "SET", "slowlog-log-slower-than", 0, "commandlog-request-larger-than", 0,
+                                         "commandlog-reply-larger-than", 0), OK)
+        self.assertEqual(monitor.call("MONITOR"), OK)
+        for words in commands:
+            self.assertFalse(client.call(*words).is_error(), words)
+        cluster[0].call("ECHO", "finished")
+        shown = list(iter(lambda: shlex.split(monitor.read().value.decode().split("] ", 1)[1]), ["ECHO", "finished"]))
+        self.assertEqual([words for words in shown if words in commands], commands)
+
+        def logged(kind):
+            entries = [([word.decode() for word in it[3]], it[5])
+                       for it in plain(cluster[0].call("COMMANDLOG", "GET", -1, kind))]
+            self.assertEqual([words for words, name in entries if words in commands and name != b"mine"], [])
+            return [words for words, name in reversed(entries) if name == b"mine" and words in commands]
+
+        self.assertEqual(logged("slow"), [words for words in commands if words != ["EXEC"]])
+        self.assertEqual(logged("large-request"), commands)
+        self.assertEqual(logged("large-reply")[:15], commands[:15])
 
     def test_renamed_and_disabled_commands(self):
         names = {"GET": "FETCH", "MSET": "PUT", "CONFIG": "SETUP", "PUBLISH": "SAY", "BLPOP": "TAKE",

@@ -19,12 +19,14 @@
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/envelope.h"
 #include "shards/execution/clients/permit.h"
+#include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
 #define REST_NS 2000000u
 #define NS_PER_MS 1000000u
+#define LEAST_DURATION_NS 1u /* it reaches only a slow log threshold of 0 */
 
 enum state { RESTING, AWAY, ATTEMPTING, SCOUTING, SLEEPING };
 
@@ -118,7 +120,11 @@ static void finish(struct gf_blocked *blocked)
 {
     struct gf_conn *conn = blocked->conn;
     struct gf_remote *remote = conn->remote;
+    size_t size = gf_chain_size(&blocked->reply);
 
+    if (size > 0 &&
+        gf_slow_event_is_large(size, conn->worker->settings.commandlog_reply_larger_than))
+        gf_slow_event_reply(conn, blocked->command, blocked->words, blocked->words_count, size);
     if (conn->state <= GF_CONN_DRAINING && !blocked->discard)
         gf_chain_splice(&conn->out, &blocked->reply);
     gf_chain_clear(&blocked->reply);
@@ -531,6 +537,9 @@ static struct gf_blocked *blocked_create(struct gf_conn *conn, const struct gf_c
 void gf_blocked_start(struct gf_conn *conn, const struct gf_command *command,
                       const struct gf_bytes *words, uint32_t count)
 {
+    /* Its wait does not count, and this node cannot tell the wait from the rest of its time. */
+    if (GF_UNLIKELY(conn->worker->notable_ns <= LEAST_DURATION_NS))
+        gf_slow_event_add(conn, command, words, count, LEAST_DURATION_NS);
     gf_conn_hold(conn);
     rest(blocked_create(conn, command, words, count), 0);
 }

@@ -465,8 +465,12 @@ bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
     for (uint32_t i = 0; i < keys.count; i++)
         places[i] = gf_hold_key_of(batch->hold.worker, call->words[keys.indexes[i]]);
     if (!is_all_own(batch, call, places, keys.count)) {
+        const struct gf_core *core = batch->hold.worker->core;
+        uint64_t began_ns = core->now_ns;
+
         c = coordinator_of(batch);
         run_by_own_name(c, *call, &keys, places);
+        call->duration_ns = core->now_ns - began_ns + 1; /* 0 would mean "not timed" */
         /* An EXEC goes on to its end, where the failure replaces its reply. */
         *ret_verdict = batch->job->transaction && !batch->run ? GF_TXN_GO : c->failure;
     }

@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/forward.h"
 
 #include "core/alloc.h"
+#include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
@@ -11,6 +12,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/execution/clients/conn_log.h"
+#include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
@@ -153,6 +155,7 @@ static struct gf_request *request_create(struct gf_conn *conn, const struct gf_c
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
     request->command = command;
+    request->passed_ns = conn->worker->core->now_ns;
     request->replies_count = 1;
     request->repeats_left = (command->flags & (GF_READ | GF_WRITE)) == GF_READ ? REPEATS_MAX : 0;
     gf_request_keep_words(request, words, count);
@@ -196,6 +199,7 @@ void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_comman
     gf_buf_take_chain(&all, &chain);
     words[1] = gf_buf_bytes(&all);
     request->command = exec;
+    request->passed_ns = conn->worker->core->now_ns;
     request->replies_count = transaction->commands_count + 2;
     request->repeats_left = transaction->flags & GF_WRITE ? 0 : REPEATS_MAX;
     gf_request_set_words(request, words, GF_COUNT(words));
@@ -253,11 +257,42 @@ void gf_forward_resend(struct gf_remote *remote)
 
 /* ---- replies --------------------------------------------------------------------------------- */
 
+static void queued_report(struct gf_conn *conn, struct gf_bytes queued, uint64_t duration_ns)
+{
+    uint32_t count = (uint32_t)gf_resp_count(queued);
+    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*words));
+    struct gf_bytes rest = gf_resp_body(queued);
+    const struct gf_command *command, *container;
+
+    for (uint32_t i = 0; i < count; i++)
+        words[i] = gf_resp_next_text(&rest);
+    command = gf_registry_find_words(conn->worker->plugins->registry, words, count, &container);
+    if (command)
+        gf_slow_event_add(conn, command, words, count, duration_ns);
+    gf_free(GF_MEMORY_OTHER, words);
+}
+
+/* The slow log has no EXEC, but its commands. Each gets the time of the whole transaction, because
+ * only the other node knows their shares. */
+static void exec_report(const struct gf_worker *worker, const struct gf_request *request)
+{
+    uint64_t duration_ns = gf_request_passed_duration_ns(request, worker->core->now_ns);
+    struct gf_bytes rest = request->words[1];
+
+    if (duration_ns < worker->notable_ns || !request->conn)
+        return;
+    (void)gf_resp_next(&rest); /* MULTI */
+    for (uint32_t i = 0; i + 2 < request->replies_count; i++)
+        queued_report(request->conn, gf_resp_next(&rest), duration_ns);
+}
+
 static void request_answer(struct gf_worker *worker, struct gf_request *request,
                            struct gf_bytes bytes)
 {
     struct gf_reply reply;
 
+    if (GF_UNLIKELY(is_exec(request)))
+        exec_report(worker, request);
     gf_reply_init_budgeted(&reply, &request->reply, 2, GF_BUDGET_CLIENT);
     gf_reply_raw(&reply, bytes, 1);
     request->state = GF_REQUEST_DONE;

@@ -13,6 +13,9 @@
  * A node that hangs: the replies behind its own cannot leave. Once they take some memory, the
  * connection starts no more requests.
  *
+ * The slow log: a request counts from when it is made until its reply is back, whichever way it has
+ * taken (gf_request.passed_ns).
+ *
  * On close: requests that are under way still run.
  */
 #pragma once

@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/job.h"
 
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/cluster/routing/coordinator.h"
 #include "shards/cluster/routing/read_batch.h"
 #include "shards/worker.h"
@@ -22,11 +23,18 @@ static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *
     return job;
 }
 
+bool gf_spread_job_runs_here(const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) && !(command->traits & GF_WATCHES);
+}
+
 void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count, gf_spread_job_run *run)
 {
     struct gf_request *request = job_create(conn, command, run)->request;
 
+    if (!gf_spread_job_runs_here(command))
+        request->passed_ns = conn->worker->core->now_ns;
     gf_request_keep_words(request, words, count);
     gf_request_retire(conn->worker, request);
     gf_list_push_back(&conn->requests, &request->link);

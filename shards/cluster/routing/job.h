@@ -13,6 +13,10 @@ typedef enum gf_txn_verdict gf_spread_job_run(struct gf_batch *batch, struct gf_
 void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count, gf_spread_job_run *run);
 
+/* gf_spread_job_runs_here - its job also runs the command on the client's own connection, which
+ * shows it to MONITOR and the slow log. */
+bool gf_spread_job_runs_here(const struct gf_command *command);
+
 /* gf_spread_job_aside - a job whose request has no place in the connection's pipeline. The caller
  * may fill in more, and calls gf_request_start. `ended` follows, and gets `owner`. */
 struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,

@@ -219,7 +219,7 @@ static enum gf_admission_verdict as_job(const struct request *r, gf_spread_job_r
 {
     if (r->conn->requests_count > 0)
         return gf_spread_drain(r->conn);
-    if (run != gf_session_call_run) /* that shows its command itself */
+    if (!gf_spread_job_runs_here(r->command))
         show(r);
     gf_spread_job_start(r->conn, r->command, r->words, r->count, run);
     return GF_ADMIT_PASSED;

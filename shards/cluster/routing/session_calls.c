@@ -274,6 +274,7 @@ static void ask_leader(struct span *span)
         gf_round_add(&span->round, gf_cluster_map_find_life(map, map->leader_life));
     struct gf_bytes reply;
 
+    span->batch->job->request->passed_ns = span->batch->hold.worker->core->now_ns;
     gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
     (void)gf_round_await(&span->round, 0);
     reply = gf_party_reply(party);

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/worker.h"
 
@@ -41,6 +42,14 @@ uint64_t gf_conn_age_ms(const struct gf_conn *conn)
 uint64_t gf_conn_idle_ms(const struct gf_conn *conn)
 {
     return conn_since_ms(conn, conn->session.active_ms);
+}
+
+bool gf_conn_is_own_circuit(const struct gf_conn *conn)
+{
+    const struct gf_directory *directory = conn->worker->directory;
+
+    return conn->session.is_circuit && directory && directory->self != GF_NO_NODE &&
+           gf_life_has_client(directory->map.nodes[directory->self].life, conn->session.id);
 }
 
 static char *address_copy(const struct gf_address *address)

@@ -71,6 +71,10 @@ uint64_t gf_conn_turn_ms(const struct gf_worker *worker);
 uint64_t gf_conn_age_ms(const struct gf_conn *conn);
 uint64_t gf_conn_idle_ms(const struct gf_conn *conn);
 
+/* gf_conn_is_own_circuit - by this circuit, a node of a spread cluster sends requests of its own
+ * client to itself. MONITOR and the slow log show them on the client's connection instead. */
+bool gf_conn_is_own_circuit(const struct gf_conn *conn);
+
 /* gf_conn_peer, gf_conn_local - addresses of the two ends: "127.0.0.1:6379", "[::1]:6379". Valid as
  * long as the session. */
 const char *gf_conn_peer(struct gf_conn *conn);

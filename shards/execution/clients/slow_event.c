@@ -90,7 +90,8 @@ void gf_slow_event_keep(struct gf_conn *conn, enum gf_slowlog_kind kind,
 {
     struct gf_worker *worker = conn->worker;
 
-    if (amount > INT64_MAX) { /* the output has shrunk: its client was closed */
+    /* Above INT64_MAX the output has shrunk: its client was closed. */
+    if (amount > INT64_MAX || gf_conn_is_own_circuit(conn)) {
         gf_free(GF_MEMORY_OTHER, draft);
         return;
     }

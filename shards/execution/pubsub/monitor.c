@@ -7,7 +7,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/reserve.h"
-#include "shards/base/placement/directory.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
@@ -267,21 +266,13 @@ static void batch_add(struct gf_monitor_batch *batch, const struct gf_chain *lin
         gf_chain_append(&batch->lines, (struct gf_bytes){.data = c->data, .size = c->used});
 }
 
-/* A node of a spread cluster has shown its own client's request before it sent that to itself. */
-static bool is_shown_already(const struct gf_conn *conn)
-{
-    const struct gf_directory *directory = conn->worker->directory;
-
-    return conn->session.is_circuit && directory && directory->self != GF_NO_NODE &&
-           gf_life_has_client(directory->map.nodes[directory->self].life, conn->session.id);
-}
-
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_monitors *monitors = worker->monitors;
 
-    if (is_shown_already(conn) || conn->order.waves) /* those began before the monitor came */
+    /* Own circuits bring what was shown before it was sent. Waves began before the monitor came. */
+    if (gf_conn_is_own_circuit(conn) || conn->order.waves)
         return;
     if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
         line_write(&monitors->line, conn, words, words_count);

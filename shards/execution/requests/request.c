@@ -410,8 +410,11 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
     held = request_holds(request);
     request->errand = NULL;
     request->answered = true;
-    if (GF_UNLIKELY(worker->directory != NULL))
+    if (GF_UNLIKELY(worker->directory != NULL)) {
         gf_request_retire(worker, request); /* it may wait behind one of another node */
+        if (request->passed_ns != 0)
+            request->duration_ns = gf_request_passed_duration_ns(request, worker->core->now_ns);
+    }
     if (GF_UNLIKELY(request->duration_ns >= worker->notable_ns && request->conn))
         gf_slow_event_add(request->conn, request->command, request->words, request->words_count,
                           request->duration_ns);

@@ -111,6 +111,7 @@ struct gf_request {
     struct gf_multi *multi;      /* the multi that locks for it; or NULL */
     struct gf_request *together; /* the next request of the same multi, or circuit */
     uint64_t generation;         /* see request_pool.h */
+    uint64_t passed_ns;          /* when it was passed on to other nodes; or 0 */
     uint32_t replies_count;      /* that another node sends for it (routing/forward.c) ... */
     uint8_t repeats_left;        /* ... and how often it may be sent there again */
 
@@ -197,6 +198,14 @@ static inline void gf_request_wait_for(struct gf_request *request, uint64_t posi
     if (GF_UNLIKELY(position > request->position) &&
         (!request->hasty || (request->command && gf_command_is_strict(request->command))))
         request->position = position;
+}
+
+/* gf_request_passed_duration_ns - of one with `passed_ns`: how long it has waited for other nodes.
+ * Never 0, which means "not timed". */
+static inline uint64_t gf_request_passed_duration_ns(const struct gf_request *request,
+                                                     uint64_t now_ns)
+{
+    return now_ns - request->passed_ns + 1;
 }
 
 /* gf_request_limit_burst - on the owner: cuts a long reply if its client has too many of them. */

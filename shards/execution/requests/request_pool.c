@@ -64,6 +64,7 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     request->hashes = NULL;
     request->multi = NULL;
     request->generation = worker->requests_generation;
+    request->passed_ns = 0;
     return request;
 }
 
