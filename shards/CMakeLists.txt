@@ -74,6 +74,7 @@ gf_library(shards
   admin/commands/connection_command.c
   admin/commands/debug_command.c
   admin/commands/disk_command.c
+  admin/commands/figures_command.c
   admin/commands/function_command.c
   admin/commands/function_list.c
   admin/commands/hotkeys_command.c
@@ -215,6 +216,7 @@ gf_library(shards
   cluster/transport/frames.c
   cluster/transport/relay.c
   cluster/transport/resp.c
+  cluster/transport/seat_query.c
   cluster/transport/served.c
 
   cluster/one_leader/admit.c

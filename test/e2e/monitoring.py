@@ -197,6 +197,74 @@ class Port(unittest.TestCase):
         self.assertEqual(second["redis_total_error_replies",], first["redis_total_error_replies",])
 
 
+def figures(node, *words):
+    """The fields of each line, by node."""
+    lines = node.call(*words or ("CLUSTER", "FIGURES")).value.decode().split("\r\n")
+    rows = [dict(it.split("=") for it in line[len("figures:"):].split(",")) for line in lines if line.startswith("figures:")]
+    return {row["node"]: row for row in rows}
+
+
+def total(rows, name):
+    return sum(int(row[name]) for row in rows.values())
+
+
+def timed_count(row):
+    return sum(int(bucket.split("/")[1]) for bucket in row["reply_usec"].split("+") if bucket)
+
+
+class Figures(unittest.TestCase):
+    def ask_all(self, node):
+        """A node that takes over a second is left out. Returns the rows, and how often it was asked."""
+        for count in range(1, 30):
+            if len(rows := figures(node)) == 3:
+                return rows, count
+        self.fail(rows)
+
+    def check_cluster(self, asked, used, name):
+        """`name` is that of `used`, which does not have all keys."""
+        before, _ = self.ask_all(asked)
+        with used.client(LIMIT_S) as client:
+            for i in range(20):
+                client.call("MSET", f"a{i}", 1, f"b{i}", 1, f"c{i}", 1)
+                client.call("MGET", f"a{i}", f"b{i}", f"c{i}")
+                client.call("LPUSH", f"a{i}", 1)
+            client.call("BLPOP", "none", 0.01)
+        after, asked_count = self.ask_all(asked)
+        self.assertEqual(int(after[name]["requests"]) - int(before[name]["requests"]), 61)
+        self.assertIn(total(after, "requests") - total(before, "requests"), range(61, 61 + asked_count + 2))
+        self.assertEqual(total(after, "errors") - total(before, "errors"), 20)
+        self.assertEqual({it: timed_count(row) for it, row in after.items() if row["reply_usec"]}, {name: 60})
+        self.assertTrue(all(int(row["free_disk"]) > 0 and "backup_age_sec" not in row for row in after.values()))
+        used.pause()
+        self.assertNotIn(name, figures(asked))
+        waiting = self.enterContext(asked.client(LIMIT_S))
+        waiting.send("CLUSTER", "FIGURES")
+        asked.process.terminate()
+        used.resume()
+        self.assertEqual(asked.wait_exit(60), 0)
+
+    def test_one_leader(self):
+        with Cluster(secret=True, cores=(1, 2, 2), election_ms=2000) as cluster:
+            cluster.wait_ready()
+            used, asked = cluster.others(cluster.wait_leader())
+            self.check_cluster(asked, used, str(cluster.nodes.index(used)))
+
+    def test_spread(self):
+        with Spread(copies_count=3, partitions=16, cores=(2, 1, 1), election_ms=2000) as cluster:
+            cluster.wait_settled()
+            self.check_cluster(cluster[0], cluster[1], cluster[1].name)
+
+    def test_a_single_node_shows_them_only_by_name(self):
+        with start_server("--durability", "none") as server, server.client() as client:
+            client.call("PING")
+            client.call("GET", "a")
+            row = figures(client, "INFO", "figures")["0"]
+            self.assertEqual((timed_count(row), row["misses"], "free_disk" in row), (1, "1", False))
+            self.assertEqual(figures(client, "INFO", "everything"), {})
+            client.call("CONFIG", "RESETSTAT")
+            self.assertEqual(timed_count(figures(client, "INFO", "figures")["0"]), 0)
+
+
 class Prometheus(unittest.TestCase):
     def scrape(self, ports, **settings):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="gofish-test-"))

@@ -5,6 +5,7 @@
  *   role_command.c   replication
  *   info_memory.c    memory
  *   info_stats.c     stats, commandstats, errorstats, latencystats, keyspace, cores
+ *   figures_command  figures
  *
  * Figures that are simply added up over the cores are rows of gauges.def and need no code here.
  * Every field of Redis 7.2 is there; docs/info.md says where the meaning differs.
@@ -54,7 +55,8 @@ void gf_info_gauges(const struct gf_report *report, const char *section, struct 
     X(errorstats, "Errorstats", DEFAULT)                                                           \
     X(latencystats, "Latencystats", ALL)                                                           \
     X(cluster, "Cluster", DEFAULT)                                                                 \
-    X(keyspace, "Keyspace", DEFAULT)
+    X(keyspace, "Keyspace", DEFAULT)                                                               \
+    X(figures, "Figures", NAME)
 
 /* gf_info_<section> - the lines of a section, without its title. */
 #define GF_INFO_DECLARE(section, title, shown)                                                     \

@@ -78,8 +78,8 @@ void gf_info_gauges(const struct gf_report *report, const char *section, struct 
 #undef GAUGE_LINE
 }
 
-/* Who shows a section that was not asked for by name. */
-enum section_shown { SHOWN_DEFAULT, SHOWN_ALL, SHOWN_EVERYTHING };
+/* Which word shows a section, beside its name. */
+enum section_shown { SHOWN_DEFAULT, SHOWN_ALL, SHOWN_EVERYTHING, SHOWN_NAME /* none */ };
 
 struct section {
     const char *name;

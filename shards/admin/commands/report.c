@@ -14,6 +14,7 @@
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/move_out.h"
 #include "shards/cluster/routing/blocked.h"
+#include "shards/cluster/transport/seat_query.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/requests/fanout_command.h"
@@ -26,13 +27,15 @@
 #include "shards/storage/log/scrub.h"
 #include "shards/worker.h"
 
-#define ROUNDS_MAX 200u /* a partition that is on loan in all of them is not counted */
+#define ROUNDS_MAX 200u        /* a partition that is on loan in all of them is not counted */
+#define QUERY_REST_NS 5000000u /* between two looks at a query to other nodes */
 
 struct report_fanout {
     struct gf_fanout_command fanout; /* first */
     uint64_t options;
     uint32_t rounds_left;
-    bool has_all_keys; /* a script asks: struct gf_script_caller */
+    bool has_all_keys;            /* a script asks: struct gf_script_caller */
+    struct gf_seat_query *others; /* or NULL; owned */
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
 
@@ -205,8 +208,12 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
 static bool report_again(struct gf_fanout_command *fanout)
 {
     struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    bool awaits_others = asked->others && !gf_seat_query_is_over(asked->others);
     uint32_t uncounted = 0;
 
+    fanout->rest_ns = awaits_others ? QUERY_REST_NS : 0;
+    if (awaits_others)
+        return true;
     for (uint32_t core = 0; core < fanout->cores_count; core++)
         uncounted += ((struct gf_report_core *)gf_fanout_command_slot(fanout, core))->uncounted;
     return uncounted > 0 && asked->rounds_left-- > 0;
@@ -267,6 +274,7 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
         .now_ms = gf_core_now_ms(worker->core),
         .cores_count = fanout->cores_count,
         .cores = cores,
+        .others = asked->others,
     };
     struct gf_report_core *sum = &report.sum;
 
@@ -288,6 +296,7 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
 
 static void report_deinit(struct gf_fanout_command *fanout)
 {
+    gf_seat_query_destroy(gf_container(fanout, struct report_fanout, fanout)->others);
     for (uint32_t core = 0; core < fanout->cores_count; core++) {
         struct gf_report_core *slot = gf_fanout_command_slot(fanout, core);
 
@@ -320,6 +329,11 @@ struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
     asked->write = write;
     gf_fanout_command_start(fanout);
     return fanout;
+}
+
+void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *query)
+{
+    gf_container(fanout, struct report_fanout, fanout)->others = query;
 }
 
 static int64_t at_least(int64_t size, int64_t limit)

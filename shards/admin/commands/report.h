@@ -14,6 +14,7 @@
 struct gf_conn;
 struct gf_exec;
 struct gf_reply;
+struct gf_seat_query;
 struct gf_settings;
 struct gf_worker;
 
@@ -56,6 +57,7 @@ struct gf_report {
     struct gf_report_core **cores; /* by id */
     struct gf_report_core sum;
     const struct gf_report_core *shown; /* whose keys the client sees: `sum`, or its core's */
+    const struct gf_seat_query *others; /* after gf_report_await; otherwise NULL */
 };
 
 /* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
@@ -63,6 +65,10 @@ struct gf_report {
 struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
                                            void (*write)(const struct gf_report *report,
                                                          uint64_t options, struct gf_reply *reply));
+
+/* gf_report_await - right after gf_report_gather: the report is written when the query is over.
+ * Takes the query. */
+void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *query);
 
 /* The memory of the node, in bytes; never negative. */
 struct gf_report_memory {

@@ -137,6 +137,8 @@ const struct gf_metric gf_metric_table[] = {
      .help = "Writes are refused at 1. It is 0 while keys can be evicted."},
     {GAUGE("gofish_takes_writes"), .line = "refuses_writes", .is = "no",
      .help = "0 if writes were refused in the last seconds. INFO persistence says why."},
+    {COUNTER("gofish_client_requests_total"), .line = "client_requests",
+     .help = "Requests of this node's own clients. The sum over a cluster counts each once."},
     {COUNTER("gofish_auth_failures_total"), .line = "acl_access_denied_auth",
      .help = "Refused logins."},
     {COUNTER("gofish_commands_relayed_total"), .line = "commands_relayed",

@@ -7,6 +7,7 @@
 #include "shards/base/stats/error_codes.h"
 #include "shards/base/stats/metrics.def"
 #include "shards/base/stats/obstacle.h"
+#include "shards/base/stats/reply_times.h"
 #include "shards/base/partitions/events.h"
 
 struct gf_command;
@@ -17,6 +18,7 @@ struct gf_counters {
 #define GF_COUNTER_FIELD(name, info, divisor) uint64_t name;
     GF_COUNTERS(GF_COUNTER_FIELD)
 #undef GF_COUNTER_FIELD
+    uint64_t reply_times[GF_REPLY_TIME_BUCKETS]; /* how many replies each bucket has had */
 };
 
 /* Rates over the last GF_RATE_SAMPLES ticks: INFO's instantaneous_*. */

@@ -6,6 +6,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/base/settings/scope.h"
+#include "shards/cluster/routing/figures.h"
 #include "shards/cluster/routing/listeners.h"
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/pause_call.h"
@@ -209,6 +210,25 @@ static void concatenate(struct span *span)
     gf_resp_put_chain(span->call->reply, &text);
 }
 
+static void join_figures(struct span *span)
+{
+    struct gf_chain text = {0};
+
+    span->round.terms.flags = 0; /* in RESP2, INFO answers a bulk string */
+    gf_round_add_all(&span->round, false);
+    for (uint32_t i = 0; i < span->round.count; i++)
+        gf_chain_append(gf_party_request(span->round.parties[i]), GF_FIGURES_REQUEST);
+    (void)gf_round_await(&span->round, GF_FIGURES_PATIENCE_NS);
+    gf_chain_append(&text, gf_resp_body(span->own));
+    for (uint32_t i = 0; i < span->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        if (gf_resp_is(reply, '$'))
+            gf_chain_append(&text, gf_figures_line(gf_resp_body(reply)));
+    }
+    gf_resp_put_chain(span->call->reply, &text);
+}
+
 static void track(struct span *span)
 {
     struct gf_hold *hold = &span->batch->hold;
@@ -407,6 +427,7 @@ static const struct row {
     {.name = "CLUSTER", .subcommand = "COMPARE", .run = need_all, .applies = has_logs},
     {.name = "CLUSTER", .subcommand = "RECOVER", .run = wish, .applies = recovers_partitions},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
+    {.name = "CLUSTER", .subcommand = "FIGURES", .run = join_figures, .needs_no_lease = true},
 };
 
 static const struct row *row_find(const struct gf_conn *conn, const struct gf_command *command,

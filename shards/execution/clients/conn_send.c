@@ -89,12 +89,27 @@ static __attribute__((noinline)) void conn_add_parts(struct gf_conn *conn, const
     gf_client_memory_count(conn);
 }
 
+/* It reads no clock: the last reading is from the start of the turn, or the end of a batch. */
+static void reply_time_end(struct gf_conn *conn)
+{
+    struct gf_worker *worker = conn->worker;
+    uint64_t asked_ns = conn->session.asked_ns;
+    uint64_t now_ns = worker->timing.since_ns > worker->core->now_ns ? worker->timing.since_ns
+                                                                     : worker->core->now_ns;
+    uint64_t time_us = now_ns > asked_ns ? (now_ns - asked_ns) / GF_NS_PER_US : 0;
+
+    worker->counters.reply_times[gf_reply_time_bucket(time_us)]++;
+    conn->session.asked_ns = 0;
+}
+
 static void conn_send_leaving(struct gf_conn *conn)
 {
     struct gf_driver *driver = conn->driver;
     const struct gf_chunk *first = conn->leaving.first;
 
     GF_ASSERT(gf_link_is_free(&conn->settle.link));
+    if (conn->session.asked_ns != 0)
+        reply_time_end(conn);
     conn->parts[0] = gf_chunk_bytes(first);
     conn->send.parts = conn->parts;
     conn->send.parts_count = 1;

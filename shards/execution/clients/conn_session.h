@@ -37,6 +37,7 @@ struct gf_session {
     uint64_t failover;
     uint64_t created_ms; /* clock of the turn (not the wall's, which may be set)    */
     uint64_t active_ms;  /* last request; the same                                  */
+    uint64_t asked_ns;   /* when the request came whose reply is being timed; or 0   */
     char *name;          /* CLIENT SETNAME, or NULL; owned                          */
     char *library_name;  /* CLIENT SETINFO; or NULL; owned                          */
     char *library_version;

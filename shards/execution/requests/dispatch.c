@@ -12,6 +12,7 @@
 #include "core/multicast.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/stats/stats.h"
 #include "shards/base/stats/timing.h"
@@ -359,6 +360,43 @@ static __attribute__((noinline)) void report_large(struct gf_conn *conn, uint32_
     }
 }
 
+/* Another node counts the requests that it passes on, so each counts once in the whole cluster. */
+static inline bool is_own_client(const struct gf_conn *conn)
+{
+    return !conn->session.from_peer && !conn->session.is_internal;
+}
+
+/* A request on data is timed until its reply leaves (clients/conn_send.c). Only a connection that
+ * is owed nothing can tell which reply that is. A blocking command waits on purpose. */
+static inline void reply_time_begin(struct gf_conn *conn, const struct gf_command *command)
+{
+    if (conn->session.asked_ns != 0 || is_under_way(conn) || !gf_chain_empty(&conn->out) ||
+        conn->sending || !is_own_client(conn) || conn->session.reply_mode != GF_REPLY_ON ||
+        !command || (command->flags & GF_BLOCKING))
+        return;
+    if ((command->flags & (GF_READ | GF_WRITE)) ||
+        (command->traits & (GF_RUNS_SCRIPT | GF_BEGINS_TRANSACTION | GF_RUNS_TRANSACTION)))
+        conn->session.asked_ns = conn->worker->core->now_ns;
+}
+
+/* run_ahead, with the statistics of the batch. */
+static inline uint32_t run_counted(struct gf_conn *conn, const char *data, uint32_t count,
+                                   size_t size)
+{
+    struct gf_worker *worker = conn->worker;
+    uint32_t ran;
+
+    if (count > 0)
+        reply_time_begin(conn, worker->ahead[0].command);
+    ran = run_ahead(conn, data, count);
+    report_if_slow(conn, ran, gf_timing_batch(worker));
+    if (GF_UNLIKELY(gf_slow_event_is_large(size, worker->settings.commandlog_request_larger_than)))
+        report_large(conn, ran);
+    conn->session.commands += ran;
+    worker->counters.client_requests += is_own_client(conn) ? ran : 0;
+    return ran;
+}
+
 bool gf_dispatch_is_overdue(const struct gf_worker *worker)
 {
     return worker->timing.since_ns > worker->core->now_ns + TURN_NS;
@@ -404,12 +442,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         size_t parsed_size;
 
         result = parse_ahead(conn, data + used, size - used, &count, &parsed_size);
-        ran = run_ahead(conn, data + used, count);
-        report_if_slow(conn, ran, gf_timing_batch(worker));
-        if (GF_UNLIKELY(gf_slow_event_is_large(parsed_size,
-                                               worker->settings.commandlog_request_larger_than)))
-            report_large(conn, ran);
-        conn->session.commands += ran;
+        ran = run_counted(conn, data + used, count, parsed_size);
         if (ran < count) {
             /* What was parsed and did not run is parsed again later. */
             gf_parser_reset(&conn->parser);
