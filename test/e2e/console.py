@@ -1,12 +1,18 @@
 #!/usr/bin/python3
 """The console in headless Chromium, which `tools/setup --develop` installs.
 
-With GF_SCREENSHOTS=FOLDER, it leaves pictures there: light, dark and narrow.
+With GF_SCREENSHOTS=FOLDER, it leaves pictures there: light, dark and narrow. GF_SCREENSHOT_SECONDS lets the
+charts fill for so long before.
 """
 
+import base64
+import contextlib
+import itertools
 import os
 import shutil
 import sys
+import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -20,6 +26,7 @@ from support.server import free_port
 
 try:
     from selenium import webdriver
+    from selenium.webdriver.support.select import Select
 except ImportError:
     sys.exit("this test needs Chromium and Selenium: tools/setup --develop")
 
@@ -81,7 +88,11 @@ class BrowserCase(unittest.TestCase):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {
                 "features": [{"name": "prefers-color-scheme", "value": scheme}]})
             if "GF_SCREENSHOTS" in os.environ:
-                self.browser.save_screenshot(str(Path(os.environ["GF_SCREENSHOTS"], f"{name}-{look}.png")))
+                height = self.browser.execute_script("return document.documentElement.scrollHeight")
+                picture = self.browser.execute_cdp_cmd("Page.captureScreenshot", {
+                    "captureBeyondViewport": True,
+                    "clip": {"x": 0, "y": 0, "width": width, "height": height, "scale": 1}})
+                Path(os.environ["GF_SCREENSHOTS"], f"{name}-{look}.png").write_bytes(base64.b64decode(picture["data"]))
             self.assertEqual(self.browser.execute_script(
                 "return [document.documentElement.scrollWidth,"
                 " parseInt(getComputedStyle(document.body).backgroundColor.slice(4)) < 128]"),
@@ -277,7 +288,131 @@ class Trees(BrowserCase):
         self.check_looks("tree")
 
 
+@contextlib.contextmanager
+def traffic(node):
+    """Writes, reads and errors through this node, on keys of all nodes."""
+    def send():
+        with node.client(60) as client:
+            for i in itertools.count():
+                client.call("SET", f"busy{i % 500}", "x" * 1000)
+                client.pipeline([("GET", f"busy{(i * j) % 520}") for j in range(10)] + [("GET",)] * (i % 10 == 0))
+                if done.wait(0.02):
+                    return
+
+    done = threading.Event()
+    thread = threading.Thread(target=send)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+# Replaces two replies by those of 30 nodes. Each has 1,000 requests a second; one is down, one full and one old.
+THIRTY_NODES = r"""
+const names = Array.from({length: 30}, (_, i) => `gofish-${i}.gofish.production.svc:6379`);
+const running = names.filter((_, i) => i != 4);
+let second = 0;
+window.copies = [`copy:partition=1,from=${names[1]},to=${names[4]}`, `copy:partition=2,from=${names[2]},to=${names[3]}`];
+const texts = {
+  STATUS: () => ['map:version=9,partitions=300,copies=3',
+    ...names.map((name, i) => `node:name=${name},partitions=10,drained=${+(i == 7)},down=${+(i == 4)},full=${+(i == 9)},copies=30`),
+    ...copies,
+    ...running.map(name => `report:name=${name},leased=1,keys=123456,copy_entries=5,copy_entries_goal=20,lag_ms=2`)],
+  FIGURES: () => (second++, running.filter(name => name != names[12]).map((name, i) =>
+    `figures:node=${name},run_id=a,uptime_usec=${second}000000,clients=9,requests=${second}000,commands=${second}000,`
+    + `errors=${i == 2 ? 5 * second : 0},hits=${second}00,misses=${second},input_bytes=${second}00000,output_bytes=0,`
+    + `used_memory=${2 ** 30},maxmemory=${2 ** 31},free_disk=${(50 - i) * 2 ** 30},backup_age_sec=${7200 + 9000 * i},`
+    + `reply_usec=160/${second}000+${i == 0 ? 20480 : 160 + i}/${i == 0 ? 500 * second : 1}`)),
+};
+const real = fetch;
+window.fetch = async (path, options) => {
+  const text = texts[JSON.parse(options.body)[0][1]]?.().join('\r\n');
+  return text ? new Response(`$${text.length}\r\n${text}\r\n`) : real(path, options);
+};
+"""
+
+
 class Clusters(BrowserCase):
+    def row(self, node):
+        """The cells of that node, by heading."""
+        return self.browser.execute_script(
+            "const [head, ...rows] = [...document.querySelectorAll('#nodes tr')].map(it => [...it.cells].map(it => it.innerText));"
+            "const row = rows.find(it => it[0].split(' ')[0] == arguments[0]) ?? [];"
+            "return Object.fromEntries(row.map((it, i) => [head[i], it]))", node.name)
+
+    def sees_row(self, node, holds):
+        if not eventually(lambda: self.row(node) and holds(self.row(node)), 30, pause=0.1):
+            self.fail(f"{self.row(node)}: {self.text('main')[:2000]}")
+
+    def check_figures(self, own, other, name):
+        """The page is open on `own`. The clients and the backup are with `other`."""
+        other.call("ARCHIVE", "STORED", int(1000 * (time.time() - 7200)))
+        with traffic(other):
+            self.sees_row(other, lambda it: it["Latency"].endswith("s") and it["Errors / s"] not in "0–")
+            self.sees_row(other, lambda it: it["Backup"] == "2 h" and "iB" in it["Memory"] and "iB" in it["Free disk"])
+            self.sees("#charts", "median", f"most on {other.name}", "Age of the backup 2 h", "least, on")
+            self.assertRegex(self.text(".chart .plot"), r"^\S+ \S+ 0( \d\d:\d\d:\d\d){3}$")
+            time.sleep(float(os.environ.get("GF_SCREENSHOT_SECONDS", 0)))
+            self.check_looks(name)
+            Select(self.browser.find_element("css selector", "#scope")).select_by_value(own.name)
+            self.sees("#charts", "no request on data", "none since the start")
+        self.browser.execute_script("document.querySelector('#nodes button').click()")
+        self.assertEqual(self.browser.find_element("css selector", "#scope").get_attribute("value"),
+                         self.text("#nodes button").split()[0])
+        Select(self.browser.find_element("css selector", "#scope")).select_by_value("")
+
+    def check_a_hung_node(self, node):
+        """The election timeout is long, so only the missing figures tell of it."""
+        node.pause()
+        self.sees("#health", f"{node.name} is silent")
+        self.sees("#coverage", "Only 2 of 3 nodes")
+        self.sees_row(node, lambda it: it["Requests / s"] == "–")
+        node.resume()
+        self.sees("#health", "Healthy")
+
+    def test_the_figures_with_one_leader(self):
+        with Cluster(start=False, election_ms=4000, secret=True) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_ready()
+            own, other = (node for node in cluster if node is not cluster.wait_leader())
+            self.open(own.http_port)
+            self.check_figures(own, other, "one-leader")
+            self.check_a_hung_node(other)
+            own.pause()
+            self.sees("#health", "No figures", "does not answer")
+            own.resume()
+
+    def test_the_figures_of_a_spread_cluster(self):
+        with Spread(copies_count=3, partitions=16, start=False, election_ms=4000) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_settled()
+            self.open(cluster[0].http_port)
+            self.check_figures(cluster[0], cluster[1], "figures")
+            self.check_a_hung_node(cluster[1])
+
+    def test_thirty_nodes(self):
+        with Spread(partitions=16, start=False) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_settled()
+            self.open(cluster[0].http_port)
+            self.sees("#health", "Healthy")
+            self.browser.execute_script(THIRTY_NODES)
+            name = "gofish-{}.gofish.production.svc:6379".format
+            self.sees("#charts", "Requests / s 28,000", "percentile 20.5 ms median 160 µs", f"5 most on {name(2)}",
+                      "28 GiB of 56 GiB", f"23 GiB least, on {name(29)}", "backup 2 h")
+            self.sees("#coverage", "Only 28 of 30 nodes")
+            self.sees("#health", f"{name(4)} is down", f"{name(12)} sends no figures")
+            self.sees("#moves", f"Drain of {name(7)}: other moves come first", f"to {name(4)}: {name(4)} is down",
+                      "5 of 20 entries")
+            self.check_looks("thirty")
+            self.browser.execute_script("window.copies = []")
+            self.sees("#moves", f"Drain of {name(7)}: no move is planned, and {name(9)} is full")
+
     def test_one_leader(self):
         with Cluster(start=False) as cluster:
             add_http_ports(cluster)
@@ -309,6 +444,7 @@ class Clusters(BrowserCase):
             self.click("nav", "Overview")
             cluster[1].kill()
             self.sees("#health", "Needs attention", f"{cluster[1].name} is down", "short of copies")
+            self.sees("#moves", f"Repair: {cluster[1].name} may return")
             self.check_looks("spread")
             cluster[2].kill()
             self.sees("#health", "Unhealthy")

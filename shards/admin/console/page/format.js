@@ -2,13 +2,17 @@
 const known = format => value => Number.isFinite(Number(value)) ? format(Number(value)) : '–';
 const rounded = value => value.toLocaleString('en', { maximumFractionDigits: value < 100 ? 1 : 0 });
 
-const inUnits = units => known(value => {
+// `factorOf` tells the unit in which a value is shown.
+function inUnits(units) {
   const all = Object.entries(units);
-  const [name, factor] = all.findLast(([, least]) => value >= least) ?? all[0];
-  return `${rounded(value / factor)} ${name}`;
-});
+  const unitOf = value => all.findLast(([, least]) => value >= least) ?? all[0];
+  const format = known(value => `${rounded(value / unitOf(value)[1])} ${unitOf(value)[0]}`);
+  return Object.assign(format, { factorOf: value => unitOf(value)[1] });
+}
 
 export const count = known(value => Math.round(value).toLocaleString('en'));
+export const perSecond = known(value => value < 10 ? rounded(value) : count(value));
+export const compact = known(value => value.toLocaleString('en', { notation: 'compact' }));
 export const percent = known(share => `${Math.round(100 * share)}%`);
 export const finePercent = known(share => `${rounded(100 * share)}%`);
 export const size = inUnits({ B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });

@@ -1,41 +1,75 @@
 // The first view. It goes on polling behind the other views, so that the charts keep their history.
 import { pipeline, SignInError, valueOf } from './api.js';
-import { Chart } from './chart.js';
-import { describe, isSpread } from './cluster.js';
-import { $, code, element, meter, note, replaceTable, table } from './dom.js';
-import { count, finePercent, microseconds, plural, seconds, size } from './format.js';
+import { addReading, chooseNode, offerNodes } from './charts.js';
+import { describe, figuresOf, isCluster, isSpread } from './cluster.js';
+import { $, badge, button, code, element, meter, note, replaceTable, table } from './dom.js';
+import { read } from './figures.js';
+import { count, microseconds, percent, perSecond, seconds, size } from './format.js';
 import { lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
 import { parse, sum } from './report.js';
 
 const POLL_MS = 2000;
+const ANSWER_MS = 4000; // then this node counts as hung
+const STATUS_MS = 1200; // then the previous CLUSTER STATUS is shown
 const COMMANDS_SHOWN = 5;
+const LINES_SHOWN = 6;
 
-const charts = {
-  commands: new Chart('Commands / s', 'teal', count),
-  hits: new Chart('Hit ratio', 'good', finePercent),
-  memory: new Chart('Memory', 'violet', size),
-  network: new Chart('Network / s', 'blue', size),
-};
-let previous = {};
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+
+// Returns a function that gives the replies, or `ifLate()` after `ms`. No second request follows one that is late.
+function poller(commands, ms, ifLate) {
+  let pending = null;
+  let latest;
+  return () => {
+    pending ??= pipeline(commands).then(replies => latest = replies).finally(() => pending = null);
+    return Promise.race([pending, sleep(ms)]).then(replies => replies ?? ifLate(latest));
+  };
+}
+
+function giveUp() {
+  throw new Error('The server does not answer.');
+}
+
+const askNode = poller([['INFO', 'everything', 'figures'], ['HEALTH']], ANSWER_MS, giveUp);
+const askFigures = poller([['CLUSTER', 'FIGURES']], ANSWER_MS, giveUp);
+// It waits two election timeouts for a node that hangs, and those may be long.
+const askStatus = poller([['CLUSTER', 'STATUS']], STATUS_MS,
+  latest => latest ?? [new Error('a node keeps CLUSTER STATUS waiting.')]);
+
+const firstOf = lines => lines.length <= LINES_SHOWN ? lines
+  : [...lines.slice(0, LINES_SHOWN - 1), element('li.note', `and ${lines.length - LINES_SHOWN + 1} more`)];
 
 function showHealth(title, tone, reasons, summary) {
   document.title = `${title} · go-fish`;
   $('health').className = `card ${tone}`;
   $('health').replaceChildren(element('h1', title),
-    element('ul', ...reasons.map(reason => element('li', reason))), note(summary));
+    element('ul', ...firstOf(reasons.map(reason => element('li', reason)))), note(summary));
 }
 
-function showCharts(info) {
-  const elapsed = (info.server_time_usec - previous.server_time_usec) / 1e6;
-  const rate = field => info.run_id === previous.run_id && info[field] >= previous[field]
-    ? (info[field] - previous[field]) / elapsed : NaN;
-  const [hits, misses] = [rate('keyspace_hits'), rate('keyspace_misses')];
-  const [received, sent] = [rate('total_net_input_bytes'), rate('total_net_output_bytes')];
-  charts.commands.add(rate('total_commands_processed'), plural(info.connected_clients, 'client'));
-  charts.hits.add(hits / (hits + misses), `${count(misses)} misses / s`);
-  charts.memory.add(info.used_memory, info.maxmemory ? `of ${size(info.maxmemory)}` : 'no limit');
-  charts.network.add(received + sent, `${size(sent)} of it sent`);
-  previous = info;
+function showMoves(moves) {
+  $('moves-card').hidden = moves.length === 0;
+  $('moves').replaceChildren(...firstOf(moves.map(({ what, progress, waits }) => element('li',
+    waits ? badge('waits', 'warn') : badge('runs', 'teal'),
+    element('span', `${what}: `, waits ? `${waits}.` : element('span.note', progress))))));
+}
+
+function memoryOf({ used_memory: used, maxmemory: limit }) {
+  const tone = used > NEARLY_FULL * limit ? 'span.high' : 'span.note';
+  return element('span', size(used), limit > 0 ? element(tone, ` · ${percent(used / limit)}`) : '');
+}
+
+// Of a node without figures, a spread cluster may still know the memory.
+function showNodes(cluster, reading, own) {
+  const headings = ['Node', 'State', '>Requests / s', '>Runs / s', '>Latency', '>Errors / s', '>Memory', '>Free disk',
+    '>Backup', ...cluster.headings];
+  const label = name => cluster.nodes.length === 1 ? name
+    : button(() => chooseNode(name), name, element('span.note', name === own ? ' · this' : ''));
+  replaceTable('nodes', table(headings, cluster.nodes.map(node => {
+    const it = reading.nodes.get(node.name) ?? {};
+    return [label(node.name), badge(node.state, node.tone), perSecond(it.requests), perSecond(it.commands),
+      microseconds(it.p99), perSecond(it.errors), memoryOf({ ...node, ...it }), size(it.free_disk),
+      seconds(it.backup_age_sec), ...node.cells];
+  })));
 }
 
 function showLoad(info) {
@@ -63,33 +97,38 @@ function showFacts(info) {
 }
 
 async function refresh() {
-  const [text, health] = await pipeline([['INFO', 'everything'], ['HEALTH']]);
+  const [text, health] = await askNode();
   const info = parse(valueOf(text));
-  const [status] = isSpread(info) ? await pipeline([['CLUSTER', 'STATUS']]) : [''];
-  const cluster = describe(info, parse(status instanceof Error ? '' : status));
+  const [[figures], [status]] = await Promise.all([
+    isCluster(info) ? askFigures() : [text], isSpread(info) ? askStatus() : ['']]);
+  const hasAll = !(figures instanceof Error);
+  const reading = read(figuresOf(info, hasAll ? parse(figures) : info));
+  const cluster = describe(info, parse(status instanceof Error ? '' : status), name => hasAll && !reading.nodes.has(name));
   const faults = [...ownFaults(info, health), ...cluster.faults];
   const reasons = [...faults, ...cluster.warnings, ...ownWarnings(info)];
   if (status instanceof Error) reasons.push(`The state of the nodes is unknown: ${status.message}`);
+  if (!hasAll) reasons.push(`The figures are only this node's: ${figures.message}`);
   if (faults.length > 0) showHealth('Unhealthy', 'bad', reasons, cluster.summary);
   else if (reasons.length > 0) showHealth('Needs attention', 'warn', reasons, cluster.summary);
   else showHealth('Healthy', 'good', [], cluster.summary);
-  replaceTable('nodes', cluster.nodes);
-  showCharts(info);
+  showMoves(cluster.moves);
+  showNodes(cluster, reading, figuresOf(info, info)[0]?.name);
+  offerNodes(cluster.nodes.map(node => node.name));
+  addReading(reading);
   showLoad(info);
   showFacts(info);
 }
 
 // Polls until the server refuses the password.
 export async function watch() {
-  $('charts').replaceChildren(...Object.values(charts).map(chart => chart.card));
   for (;;) {
     const failure = await refresh().catch(error => error);
     if (failure instanceof SignInError) return;
     $('view-overview').classList.toggle('stale', Boolean(failure));
     if (failure) {
       showHealth('No figures', 'bad', [failure.message], 'The console keeps trying.');
-      for (const chart of Object.values(charts)) chart.add(NaN, '');
+      addReading(read([]));
     }
-    await new Promise(resolve => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
 }

@@ -1,4 +1,4 @@
-// The text of INFO or CLUSTER STATUS (docs/info.md).
+// The text of INFO, CLUSTER STATUS or CLUSTER FIGURES (docs/info.md).
 function cut(text, separator) {
   const [name, ...rest] = text.split(separator);
   return [name, rest.join(separator)];
