@@ -60,6 +60,7 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
         gf_tracking_lost(worker, publication);
     if (publication->kind >= GF_PUBLICATION_INVALIDATE)
         gf_barrier_reached(worker, publication);
+    deliveries->fenced_live -= publication->request && publication->fenced;
     if (publication->request)
         request_answer(worker, publication->request, publication->receivers);
     if (publication->queued) {
@@ -311,6 +312,12 @@ static bool has_write_under_way(const struct gf_conn *conn)
     return false;
 }
 
+/* A new subscriber may still get that message. It would then miss one that is not fenced. */
+static bool has_fenced_under_way(const struct gf_conn *conn)
+{
+    return conn->requests_count > 0 && conn->worker->pubsub->deliveries.fenced_live > 0;
+}
+
 /* The publication answers a request with these words. */
 static struct gf_publication *request_create(struct gf_conn *conn, const struct gf_command *command,
                                              const struct gf_bytes words[3], bool fenced)
@@ -327,6 +334,7 @@ static struct gf_publication *request_create(struct gf_conn *conn, const struct 
     gf_request_set_words(request, words, 3);
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
+    worker->pubsub->deliveries.fenced_live += fenced;
     publication->request = request;
     publication->channel = request->words[1];
     publication->message = request->words[2];
@@ -348,7 +356,8 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_reply_end(&conn->reply);
         return true;
     }
-    if (gf_embargo_is_on(worker) && has_write_under_way(conn)) {
+    if ((!fenced && has_fenced_under_way(conn)) ||
+        (gf_embargo_is_on(worker) && has_write_under_way(conn))) {
         gf_conn_drain(conn);
         return false;
     }
@@ -401,11 +410,11 @@ static const struct gf_fanout_command_kind receivers_kind = {
 };
 
 /* A script or transaction needs the number of receivers now, long before it is committed. So
- * `publication` only counts them, and a copy is held. */
+ * `publication` only counts them, and a copy is held. Any core may have subscribers by then. */
 static void publication_postpone(struct gf_conn *conn, struct gf_publication *publication)
 {
     struct gf_worker *worker = conn->worker;
-    uint16_t core = publication->fenced ? GF_EVERY_CORE : worker->core->id;
+    uint16_t core = worker->core->count > 1 ? GF_EVERY_CORE : worker->core->id;
     struct gf_publication *copy =
         gf_publication_create(worker, publication->kind, core, publication->size);
 

@@ -118,6 +118,7 @@ struct gf_deliveries {
     uint64_t idle_until_ns;               /* end of the second that is being counted  */
     uint32_t idle_fences;                 /* in that second, without subscribers      */
     uint32_t publications_live;           /* of this core, not home yet               */
+    uint32_t fenced_live;                 /* requests that wait for a fenced one */
     size_t waiting_size;                  /* bytes of those that nobody waits for     */
     bool gap;                             /* other cores are being told of a loss     */
     bool begun;                           /* the first leg's subscribers are gone through */

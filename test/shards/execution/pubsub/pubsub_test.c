@@ -314,3 +314,22 @@ Test(pubsub, a_stream_of_messages_to_nobody_needs_no_other_core)
     cr_assert_str_eq(publisher.in, ":0\r\n");
     node_client_close(&publisher);
 }
+
+/* The first message is the last that is fenced without subscribers. */
+Test(pubsub, a_new_subscriber_that_gets_a_message_gets_the_next_one)
+{
+    struct gf_deliveries *deliveries = &node_worker(&node, 0)->pubsub->deliveries;
+    struct node_client publisher, subscriber;
+
+    deliveries->idle_until_ns = UINT64_MAX;
+    deliveries->idle_fences = GF_IDLE_FENCES_MAX - 1;
+    node_client_open(&publisher, &node, 0);
+    node_client_open(&subscriber, &node, 1);
+    node_client_send(&publisher, "PUBLISH c 1\r\nPUBLISH c 2\r\n");
+    for (int i = 0; i < 10; i++)
+        node_turn(&node, 0);
+    node_client_send(&subscriber, "SUBSCRIBE c\r\n");
+    node_client_expect(&publisher, ":1\r\n:1\r\n");
+    node_client_close(&publisher);
+    node_client_close(&subscriber);
+}
