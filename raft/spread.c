@@ -131,10 +131,10 @@ void gf_groups_carry(struct gf_replicas *replicas, uint64_t room_size)
         gf_carry_look(replicas, room_size);
 }
 
-bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group)
+bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group, bool is_urgent)
 {
     const struct gf_replica *replica = gf_replica_find(replicas, group);
 
     return replica->asked_base == replica->history.next_base.index &&
-           !gf_feed_delays_rewrite(replica);
+           (is_urgent || !gf_feed_delays_rewrite(replica));
 }

@@ -74,10 +74,10 @@ bool gf_groups_are_steady(const struct gf_replicas *replicas);
 bool gf_groups_are_stale(const struct gf_replicas *replicas);
 
 /* gf_groups_ask_rewrites - of the groups that keep the oldest `size` bytes of this core's log, from
- * their leaders. gf_group_is_asked - some member has asked since the group's last rewrite, and
- * none is still catching up with that one. */
+ * their leaders. gf_group_is_asked - some member has asked since the group's last rewrite. Unless
+ * the next is urgent, none is still catching up with that one. */
 void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size);
-bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group);
+bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group, bool is_urgent);
 
 /* gf_groups_carry - while the log is too large: groups that nobody rewrites are copied to its end
  * (carry.h), into at most `room_size` bytes each. */

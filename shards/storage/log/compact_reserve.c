@@ -188,7 +188,8 @@ int64_t gf_compact_headroom(const struct gf_worker *worker)
 }
 
 /* Bytes that the disk lacks for the reserve. Or for a round, if others have taken its room: in a
- * cluster, files that wait for a slow follower go when the round needs theirs. */
+ * cluster, files that wait for a slow follower go when the round needs theirs. In a spread one,
+ * this core's round frees no file by itself. */
 static uint64_t lacking_size(const struct gf_worker *worker, bool is_full)
 {
     const struct gf_compact *compact = &worker->compact;
@@ -196,13 +197,15 @@ static uint64_t lacking_size(const struct gf_worker *worker, bool is_full)
     uint64_t need = gf_compact_need_size(worker);
     int64_t lack = (is_full ? (int64_t)(round / RELIEF_PART) : 0) - gf_compact_headroom(worker);
     uint64_t size = lack > 0 ? (uint64_t)lack : 0;
-    uint64_t room = gf_compact_room_for_round(worker) +
-                    gf_journal_before(worker->durable.journal, compact->first_mark);
+    uint64_t room = gf_compact_room_for_round(worker);
 
     if (round <= worker->settings.durability_segment_size / SMALL_PART)
         return 0;
-    if (any_rewrites(worker))
-        return size;
+    if (!worker->durable.serving) {
+        if (any_rewrites(worker))
+            return size;
+        room += gf_journal_before(worker->durable.journal, compact->first_mark);
+    }
     return size > less(need, room) ? size : less(need, room);
 }
 
@@ -213,7 +216,8 @@ enum gf_reserve_state gf_compact_reserve_state(const struct gf_worker *worker)
     if (!worker->record.on || worker->loading.moves || worker->view.has_roomy_followers ||
         lacking_size(worker, is_full) == 0)
         return GF_RESERVE_KEPT;
-    if (!is_full && (any_rewrites(worker) || gf_compact_may_write(worker)))
+    if (!is_full &&
+        (any_rewrites(worker) || gf_compact_may_write(worker) || gf_compact_awaits_leaders(worker)))
         return GF_RESERVE_UNSURE;
     return GF_RESERVE_REACHED;
 }

@@ -31,6 +31,7 @@
 #define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
 #define RATIO_MAX 1000u /* no log is believed that says more */
 #define PPM 1000000u
+#define ASKING_TIMEOUTS 4u     /* without a file going: the rewrites of other nodes do not come */
 #define LONG_PART 10u          /* of the node's data: a longer command calls for a round */
 #define SAMPLE_SIZE (4u << 20) /* so much data, or a segment of it, shows the ratio */
 
@@ -158,8 +159,11 @@ static uint64_t peak_size(const struct gf_worker *worker, uint64_t size, uint64_
     return size > returned ? size - returned + lag : lag;
 }
 
+/* In a spread cluster, the leaders of all other partitions write their rewrites here, too. */
 uint64_t gf_compact_need_size(const struct gf_worker *worker)
 {
+    if (worker->durable.serving)
+        return gf_compact_round_size(worker);
     return peak_size(worker, size_left(worker), worker->compact.returned);
 }
 
@@ -553,6 +557,15 @@ static uint64_t spare_size(const struct gf_worker *worker)
                 (now > after ? now : after) + worker->settings.durability_segment_size);
 }
 
+bool gf_compact_awaits_leaders(const struct gf_worker *worker)
+{
+    const struct gf_serving *serving = worker->durable.serving;
+    uint64_t limit_ns = ASKING_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
+
+    return serving && serving->asking_ns != 0 &&
+           worker->core->now_ns < serving->asking_ns + limit_ns;
+}
+
 bool gf_compact_needs_room(const struct gf_worker *worker)
 {
     if (worker->loading.moves)
@@ -561,7 +574,7 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
         return false;
     if (is_ending(worker))
         return !is_stuck(worker);
-    return gf_compact_may_write(worker) ||
+    return gf_compact_may_write(worker) || gf_compact_awaits_leaders(worker) ||
            (!has_begun(worker) && !worker->durable.serving && is_called_for(worker) &&
             gf_compact_others_rewrite(worker));
 }
@@ -647,6 +660,7 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
 }
 
 #define OLD_LOCK_MS 1000u
+#define URGENT_PART 2u /* of a scarce disk: with less room, rewrites wait for no follower */
 
 /* Its rewrite would stop at a locked key, and hold up those of the core's other partitions. */
 static bool has_old_lock(const struct gf_worker *worker, uint16_t id)
@@ -657,13 +671,18 @@ static bool has_old_lock(const struct gf_worker *worker, uint16_t id)
            gf_locks_held_since(&worker->locks, id, now_ms) + OLD_LOCK_MS < now_ms;
 }
 
+/* A disk that filled up while it waited for a follower would have no room for any rewrite. */
 uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
 {
+    bool is_urgent = gf_compact_share_size(worker) <
+                         worker->compact.capacity / worker->server->cores_count / URGENT_PART &&
+                     gf_compact_is_scarce(worker);
+
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
 
         if (gf_serving_has(worker->durable.serving, id) &&
-            gf_group_is_asked(worker->durable.replicas, id) && !has_old_lock(worker, id))
+            gf_group_is_asked(worker->durable.replicas, id, is_urgent) && !has_old_lock(worker, id))
             return id;
     }
     return GF_NO_PARTITION;
@@ -671,7 +690,7 @@ uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
 
 /* The last rewrites say how small the log can get, unless much has been deleted since. On a tight
  * disk a smaller gain counts, because no rewrite would fit later. */
-uint64_t gf_compact_old_size(struct gf_worker *worker)
+static uint64_t old_size_find(struct gf_worker *worker)
 {
     struct gf_serving *serving = worker->durable.serving;
     uint64_t size = gf_journal_size(worker->durable.journal);
@@ -684,7 +703,8 @@ uint64_t gf_compact_old_size(struct gf_worker *worker)
         serving->data_peak = data;
     if (size <= size_limit(worker) && !gf_compact_is_overdue(worker) && !is_tight)
         return 0;
-    if (data + serving->data_peak / (is_tight ? NEXT_PART : 2) < serving->data_peak) {
+    if (data + serving->data_peak / (is_tight ? NEXT_PART : 2) < serving->data_peak &&
+        !gf_compact_awaits_leaders(worker)) {
         serving->data_peak = data;
         return UINT64_MAX;
     }
@@ -693,4 +713,18 @@ uint64_t gf_compact_old_size(struct gf_worker *worker)
         return size / GAIN_PART;
     written += (uint64_t)worker->owned_count * GROUP_SIZE;
     return size > LOG_SEGMENTS_MIN * segment_size + LOG_PER_DATA * written ? size / GAIN_PART : 0;
+}
+
+uint64_t gf_compact_old_size(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+    uint64_t old_size = old_size_find(worker);
+    uint64_t size = gf_journal_size(worker->durable.journal);
+
+    if (old_size == 0)
+        serving->asking_ns = 0;
+    else if (serving->asking_ns == 0 || size < serving->log_size)
+        serving->asking_ns = worker->core->now_ns;
+    serving->log_size = size;
+    return old_size;
 }

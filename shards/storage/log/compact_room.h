@@ -80,6 +80,10 @@ bool gf_compact_has_long_command(const struct gf_worker *worker);
 /* gf_compact_is_too_large - the log is much larger than its data. */
 bool gf_compact_is_too_large(const struct gf_worker *worker);
 
+/* gf_compact_awaits_leaders - in a spread cluster: the old files will go once the leaders of all
+ * partitions in them have rewritten those, and that may still come soon. */
+bool gf_compact_awaits_leaders(const struct gf_worker *worker);
+
 /* gf_compact_is_tight - the room is hardly enough for a round. */
 bool gf_compact_is_tight(const struct gf_worker *worker);
 

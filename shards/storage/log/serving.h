@@ -35,6 +35,8 @@ struct gf_serving {
     uint64_t frozen_settled; /* ... and up to which position */
     uint64_t first_joint;    /* the number of this office's first joint within the node */
     uint64_t data_peak;      /* bytes; since all groups were last asked for a rewrite */
+    uint64_t log_size;       /* at the last tick */
+    uint64_t asking_ns;      /* since when it asks for rewrites, and no file has gone; or 0 */
     struct gf_serving_partition partitions[];
 };
 

@@ -121,10 +121,11 @@ Test(wish, next_rewrite_waits_until_a_slow_follower_has_caught_up)
     while (gf_feed_is_behind(f.peers[2].lane)) {
         ticks_pass(GF_ELECTION_TICKS / 2);
         credit_give(2);
-        cr_assert_not(gf_group_is_asked(f.set, 0));
+        cr_assert_not(gf_group_is_asked(f.set, 0, false));
+        cr_assert(gf_group_is_asked(f.set, 0, true));
     }
     ticks_pass(2 * GF_ELECTION_TICKS);
-    cr_expect(gf_group_is_asked(f.set, 0));
+    cr_expect(gf_group_is_asked(f.set, 0, false));
 }
 
 /* The disks of the other members would fill. */
@@ -133,7 +134,7 @@ Test(wish, next_rewrite_does_not_wait_for_a_follower_that_stands_still)
     rewrite_outrun_follower();
     ticks_pass(3 * GF_ELECTION_TICKS);
     cr_expect(gf_feed_is_behind(f.peers[2].lane));
-    cr_expect(gf_group_is_asked(f.set, 0));
+    cr_expect(gf_group_is_asked(f.set, 0, false));
 }
 
 /* Its term is on the disk already. A large copy would otherwise cost it the lead. */
