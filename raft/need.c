@@ -47,20 +47,28 @@ void gf_need_receive(struct gf_lane *lane, struct gf_need need)
         gf_replicas_defer(lane->set, lane->set->need_heard);
 }
 
-struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t group)
+struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t group, uint8_t spared)
 {
     const struct gf_replica *replica = gf_replica_find(replicas, group);
+    const struct gf_members *members = &replica->history.members;
+    uint32_t able_count = gf_members_votes(members, replicas->options.id);
     struct gf_need need = {0};
 
     for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         const struct gf_lane *lane = replica->followers[seat].lane;
+        struct gf_need own = {0};
 
-        if (!lane || replicas->tick >= lane->need_tick + GF_ELECTION_TICKS ||
-            !gf_members_votes(&replica->history.members, lane->peer))
+        if (!lane || !gf_members_votes(members, lane->peer))
             continue;
-        need.amount = lane->need.amount > need.amount ? lane->need.amount : need.amount;
-        need.flags |= lane->need.flags;
+        if (replicas->tick < lane->need_tick + GF_ELECTION_TICKS)
+            own = lane->need;
+        need.amount = own.amount > need.amount ? own.amount : need.amount;
+        need.flags |= own.flags;
+        able_count += !(own.flags & spared) &&
+                      replicas->tick < replica->followers[seat].heard_tick + GF_ELECTION_TICKS;
     }
+    if (able_count > members->voters_count / 2u)
+        need.flags &= (uint8_t)~spared;
     return need;
 }
 

@@ -19,9 +19,14 @@ void gf_needs_listen(struct gf_replicas *replicas, struct gf_op *heard);
 /* gf_needs_tell - to all nodes that lead a group in which this node votes. */
 void gf_needs_tell(struct gf_replicas *replicas, struct gf_need need);
 
-/* gf_needs_of_group - the largest amount, and all flags, of the group's other voters.
- * gf_needs_forget - the amounts that have come so far are dealt with. */
-struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t group);
+/* gf_needs_of_group - on a leader: the largest amount, and all flags, of the group's other voters.
+ *
+ * spared   flags that do not count while this node and the voters without them are a majority
+ */
+struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t group,
+                                 uint8_t spared);
+
+/* gf_needs_forget - the amounts that have come so far are dealt with. */
 void gf_needs_forget(struct gf_replicas *replicas);
 
 /* gf_needs_lag_ms - how late this core applies the entries of the groups in which it votes.

@@ -12,7 +12,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_nodes import Cluster                              # noqa: E402
-from e2e.spread_nodes import Spread                                # noqa: E402
+from e2e.spread_nodes import Spread, share                         # noqa: E402
 from support import resp                                           # noqa: E402
 from support.fixture import eventually, run, shell, start_server   # noqa: E402
 
@@ -133,12 +133,38 @@ class FullDisk(unittest.TestCase):
         self.delete(leader, keys[:len(keys) // 4 * 3], 50, "DEL")
         self.check_writes_go_on(leader)
 
-    def test_a_spread_cluster_keeps_within_its_smallest_disk(self):
-        cluster = Spread(*OPTIONS, "--cluster-copies", 3, size=4, partitions=32, start=False)
-        for node, megabytes in zip(cluster, (40, 40, 8, 40)):
+    def spread(self, size, megabytes):
+        cluster = Spread(*OPTIONS, "--cluster-copies", 3, size=size, partitions=32, start=False)
+        for node in cluster:
             node.options += ["--dir", self.disk(node, megabytes)]
         self.enterContext(cluster).start()
         cluster.wait_settled()
+        return cluster
+
+    def test_a_spread_cluster_goes_on_without_one_full_disk(self):
+        cluster = self.spread(3, 16)
+        sick = cluster.map_leader()
+        well, other = cluster.others(sick)
+        junk = take_room(sick.options[-1])
+        writes = [("SET", f"key:{i}", os.urandom(2000)) for i in range(100)]
+        with well.client(60) as client:
+            self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100 and
+                                       b"disk that is full" in sick.call("HEALTH").value, 60))
+            for _ in range(150):   # more than the other disks hold
+                self.assertEqual(client.pipeline(writes), [resp.OK] * 100)
+        for samples in range(1, 9):
+            self.assertEqual(well.call("CONFIG", "SET", "maxmemory-samples", samples), resp.OK)
+        self.assertEqual(sick.call("SET", "last", 1), resp.OK)   # it passes requests on
+        self.assertNotIn("FLUSHALL", sick.log())
+
+        junk.unlink()
+        self.assertTrue(eventually(lambda: share(sick) > 0 and cluster.is_settled(), 60))
+        other.kill()
+        cluster.wait_settled()
+        self.assertEqual(resp.plain(sick.call("MGET", "last", "key:0")), [b"1", writes[0][2]])
+
+    def test_a_spread_cluster_keeps_within_its_disks(self):
+        cluster = self.spread(4, 8)
         keys = self.fill(cluster[0], 500)
         cluster[0].call("CONFIG", "SET", "maxmemory-samples", 5)   # all nodes report anew
         self.assertIn(b"disks have no room", cluster[3].call("CLUSTER", "DRAIN").value)

@@ -359,6 +359,9 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)
         return "cannot apply the log";
+    /* A node that still owns partitions is the best that they have. */
+    if ((flags & GF_NODE_BAD_DISK) && worker->directory && worker->directory->owned_count == 0)
+        return "has a disk that is full or hangs";
     if (has_copies_behind(worker->directory))
         return "has copies that have not caught up yet";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))

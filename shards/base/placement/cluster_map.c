@@ -54,6 +54,7 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     to->leader_life = from->leader_life;
     to->loss_version = from->loss_version;
     to->copies_count = from->copies_count;
+    to->mean_size = from->mean_size;
     to->cluster_version = from->cluster_version;
     gf_buf_add(&to->modules, gf_buf_bytes(&from->modules));
     nodes_resize(to, from->nodes_count);
@@ -237,6 +238,22 @@ void gf_cluster_map_remove(struct gf_cluster_map *map, uint16_t node)
     map->nodes[node].is_leaving = false;
     if (map->copies_count == 0 && map->nodes[node].cut_life == 0)
         map->nodes[node] = (struct gf_map_node){0};
+}
+
+static void size_take(uint64_t *size, uint64_t by)
+{
+    *size -= by < *size ? by : *size;
+}
+
+void gf_cluster_map_book(struct gf_cluster_map *map, uint32_t id, uint16_t from, uint16_t to)
+{
+    const struct gf_map_partition *it = &map->partitions[id];
+
+    GF_ASSERT(gf_cluster_map_fits(map, id, to));
+    map->nodes[to].room_size -= it->outsize;
+    size_take(&map->nodes[to].ease_size, it->size);
+    if (from != GF_NO_NODE)
+        size_take(&map->nodes[from].excess_size, it->size);
 }
 
 void gf_cluster_map_hand_over(struct gf_cluster_map *map, uint16_t partition)

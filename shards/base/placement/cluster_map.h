@@ -41,12 +41,16 @@ struct gf_map_node {
     bool is_leaving;      /* it stops once it has given its partitions away */
     bool is_drained;      /* CLUSTER DRAIN: it is to hold nothing */
     bool is_full;         /* it has no memory or disk for another partition or copy */
-    uint64_t room_size;   /* for an outsized partition; only the map's leader has this */
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
-    bool is_broken;   /* and loading: it cannot apply its log; only the map's leader has this */
-    bool is_tight;    /* further copies would fill it; only the map's leader has this */
     bool is_given_up; /* it has been down for cluster-replace-after, or is going for good */
+    /* Only the map's leader has these (ownership/room.h): */
+    uint64_t room_size;   /* for an outsized partition */
+    uint64_t ease_size;   /* for partitions that need not move */
+    uint64_t excess_size; /* that it is to give to nodes with such room */
+    bool is_tight;        /* further copies would fill it */
+    bool is_broken;       /* and loading: it cannot apply its log */
+    bool has_full_disk;   /* and is full: it can serve no write that needs memory */
 };
 
 /* The nodes that are to keep a partition's log. This is a wish: the log itself says who its members
@@ -68,12 +72,13 @@ struct gf_map_copies {
 /* A move is known by the version of the map that began it. With copies, it brings no keys: the
  * owner hands over to a node that has them. */
 struct gf_map_partition {
-    uint16_t owner;   /* or GF_NO_NODE */
-    uint16_t target;  /* of `move`; or GF_NO_NODE */
-    uint64_t since;   /* the version that began this ownership */
-    uint64_t came_by; /* the move that brought its keys; 0: it began empty */
-    uint64_t move;    /* under way; or 0 */
-    uint64_t outsize; /* its bytes, if far above the mean; or 0. Only the map's leader has this */
+    uint16_t owner;              /* or GF_NO_NODE */
+    uint16_t target;             /* of `move`; or GF_NO_NODE */
+    uint64_t since;              /* the version that began this ownership */
+    uint64_t came_by;            /* the move that brought its keys; 0: it began empty */
+    uint64_t move;               /* under way; or 0 */
+    uint64_t size;               /* its bytes, about. Only the map's leader has this ... */
+    uint64_t outsize;            /* ... and this: the same, if far above the mean; or 0 */
     struct gf_map_copies copies; /* count 0: the owner has the only one */
 };
 
@@ -92,6 +97,7 @@ struct gf_cluster_map {
     uint16_t nodes_count;  /* free places included */
     uint8_t copies_count;  /* that each partition is to have, 3 or 5; 0: there are no logs */
     uint32_t partitions_count;
+    uint64_t mean_size;      /* of those that are not outsized; only the map's leader has this */
     uint8_t cluster_version; /* partitions/release.h; 0: below GF_MAP_VERSIONED */
     struct gf_buf modules;   /* with that: those that may be used, as peers/module_list.h; owned */
     struct gf_map_node *nodes;           /* owned */
@@ -153,17 +159,28 @@ static inline bool gf_map_node_takes(const struct gf_map_node *node)
     return gf_map_node_stays(node) && !node->is_drained && !node->is_given_up && !node->is_broken;
 }
 
-/* gf_cluster_map_fits - the planner may send the partition to that node.
- * gf_cluster_map_book - it has done so. */
+/* gf_cluster_map_fits - the planner may send the partition to that node, if it has to move.
+ * gf_cluster_map_suits - also if it does not. */
 static inline bool gf_cluster_map_fits(const struct gf_cluster_map *map, uint32_t id, uint16_t node)
 {
     return map->partitions[id].outsize <= map->nodes[node].room_size;
 }
 
-static inline void gf_cluster_map_book(struct gf_cluster_map *map, uint32_t id, uint16_t node)
+static inline bool gf_cluster_map_suits(const struct gf_cluster_map *map, uint32_t id,
+                                        uint16_t node)
 {
-    map->nodes[node].room_size -= map->partitions[id].outsize;
+    return gf_cluster_map_fits(map, id, node) &&
+           map->partitions[id].size <= map->nodes[node].ease_size;
 }
+
+/* gf_cluster_map_has_ease - a partition of the mean size suits the node. */
+static inline bool gf_cluster_map_has_ease(const struct gf_cluster_map *map, uint16_t node)
+{
+    return map->mean_size <= map->nodes[node].ease_size;
+}
+
+/* gf_cluster_map_book - the planner sends the partition to `to`. `from` may be GF_NO_NODE. */
+void gf_cluster_map_book(struct gf_cluster_map *map, uint32_t id, uint16_t from, uint16_t to);
 
 /* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53.
  * The upper 17 bits tell the node. The lower ones keep the ids of two nodes apart if those

@@ -36,6 +36,7 @@ struct gf_node_set {
 
 struct gf_directory {
     struct gf_cluster_map map;
+    uint32_t owned_count;  /* of the partitions that the map gives this node */
     uint16_t self;         /* GF_NO_NODE: the map lacks this node */
     uint8_t *states;       /* enum gf_partition_state, by partition; owned */
     uint16_t *homes;       /* the core of each SERVED partition, else GF_NOT_HERE; owned */

@@ -39,6 +39,18 @@ bool gf_majority_is_lost(const struct gf_cluster_map *map, uint32_t partition)
            gf_majority_running(map, partition) < majority_of(&map->partitions[partition].copies);
 }
 
+bool gf_majority_has_disks(const struct gf_cluster_map *map, const struct gf_map_copies *copies)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < copies->count; i++) {
+        const struct gf_map_node *node = &map->nodes[copies->nodes[i]];
+
+        count += !(copies->lacking >> i & 1) && node->life != 0 && !node->has_full_disk;
+    }
+    return count >= majority_of(copies);
+}
+
 /* ---- nodes that ask to stop ------------------------------------------------------------------ */
 
 struct census {
@@ -70,6 +82,7 @@ bool gf_majority_shrinks(const struct gf_cluster_map *map, const bool *asks)
     return census.going_count > 1 && census.takers_count >= map->copies_count;
 }
 
+/* A node with a full disk may always stop for a larger one, as far as the disks are concerned. */
 static bool partition_needs(const struct gf_cluster_map *map, uint32_t partition, uint16_t node)
 {
     struct voters voters = voters_running(map, partition);
@@ -80,7 +93,8 @@ static bool partition_needs(const struct gf_cluster_map *map, uint32_t partition
         const struct gf_map_node *other = &map->nodes[voters.nodes[i]];
 
         votes |= voters.nodes[i] == node;
-        able_count += voters.nodes[i] != node && !other->is_leaving && !other->is_loading;
+        able_count += voters.nodes[i] != node && !other->is_leaving && !other->is_loading &&
+                      (!other->has_full_disk || map->nodes[node].has_full_disk);
     }
     return votes && !gf_majority_is_lost(map, partition) &&
            able_count < majority_of(&map->partitions[partition].copies);

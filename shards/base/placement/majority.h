@@ -15,6 +15,9 @@ static inline bool gf_majority_is_short(const struct gf_cluster_map *map, uint32
     return gf_majority_running(map, partition) < map->copies_count;
 }
 
+/* gf_majority_has_disks - there is a majority without the nodes whose disks are full. */
+bool gf_majority_has_disks(const struct gf_cluster_map *map, const struct gf_map_copies *copies);
+
 /* ---- nodes that ask to stop ------------------------------------------------------------------ */
 
 /* `asks` is by node: it has got SIGTERM, and waits for the permission to stop.

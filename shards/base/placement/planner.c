@@ -31,6 +31,7 @@ struct planner {
     uint32_t orphans_count;
     uint32_t takers_count;
     bool needs_drained; /* all other nodes are leaving or gone */
+    bool needs_any;     /* a node must go empty, and no partition of the mean size suits another */
     bool has_changed;
 };
 
@@ -103,13 +104,30 @@ static void partition_count(struct planner *planner, uint32_t id)
         move_count(planner, id);
 }
 
-/* `from` has partitions, and all are too large for `to`. */
-static bool has_only_misfits(const struct gf_cluster_map *map, uint16_t from, uint16_t to)
+/* It is to get no more partitions. */
+static bool is_closed(const struct planner *planner, uint16_t node)
 {
+    return planner->map->nodes[node].is_full ||
+           !(planner->needs_any || gf_cluster_map_has_ease(planner->map, node));
+}
+
+static bool may_send(const struct planner *planner, uint32_t id, uint16_t to)
+{
+    const struct gf_cluster_map *map = planner->map;
+
+    return takes(planner, &map->nodes[map->partitions[id].owner])
+               ? gf_cluster_map_suits(map, id, to)
+               : gf_cluster_map_fits(map, id, to);
+}
+
+/* `from` has partitions, and all are too large for `to`. */
+static bool has_only_misfits(const struct planner *planner, uint16_t from, uint16_t to)
+{
+    const struct gf_cluster_map *map = planner->map;
     bool has_misfit = false;
 
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == from && gf_cluster_map_fits(map, id, to))
+        if (map->partitions[id].owner == from && may_send(planner, id, to))
             return false;
         has_misfit |= map->partitions[id].owner == from;
     }
@@ -127,9 +145,10 @@ static uint16_t taker_find(const struct planner *planner, uint16_t from)
         const struct gf_map_node *node = &planner->map->nodes[i];
 
         if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
-            (!is_move || (planner->loads[i].incoming_count < GF_MOVES_IN_MAX && !node->is_full)) &&
+            (!is_move || (i != from && planner->loads[i].incoming_count < GF_MOVES_IN_MAX &&
+                          !is_closed(planner, i))) &&
             (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count) &&
-            !(is_move && has_only_misfits(planner->map, from, i)))
+            !(is_move && has_only_misfits(planner, from, i)))
             best = i;
     }
     return best;
@@ -174,7 +193,7 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
     uint64_t best_cost = UINT64_MAX;
 
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == from && gf_cluster_map_fits(map, id, to) &&
+        if (map->partitions[id].owner == from && may_send(planner, id, to) &&
             cost_of(planner, id, from, to) < best_cost) {
             best = id;
             best_cost = cost_of(planner, id, from, to);
@@ -220,7 +239,7 @@ struct imbalance {
     uint32_t deficit;
 };
 
-/* A full node keeps what it has if that is below the mean, which raises the mean of the others. */
+/* A closed node keeps what it has if that is below the mean, which raises the mean of the others. */
 static struct imbalance mean_of(const struct planner *planner)
 {
     const struct gf_cluster_map *map = planner->map;
@@ -229,7 +248,7 @@ static struct imbalance mean_of(const struct planner *planner)
         uint32_t count = map->partitions_count, sharers_count = planner->takers_count;
 
         for (uint16_t i = 0; i < map->nodes_count; i++) {
-            if (map->nodes[i].is_full && takes(planner, &map->nodes[i]) &&
+            if (is_closed(planner, i) && takes(planner, &map->nodes[i]) &&
                 planner->loads[i].count < high) {
                 count -= planner->loads[i].count;
                 sharers_count--;
@@ -255,7 +274,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
             it.surplus += count;
         else if (count > it.high)
             it.surplus += count - it.high;
-        else if (count < it.low && !map->nodes[i].is_full)
+        else if (count < it.low && !is_closed(planner, i))
             it.deficit += it.low - count;
     }
     return it;
@@ -270,7 +289,7 @@ static void move_set(struct planner *planner, uint32_t id, uint16_t to)
         move_call_off(planner, &map->partitions[refused - 1]);
     map->partitions[id].target = to;
     map->partitions[id].move = map->version;
-    gf_cluster_map_book(map, id, to);
+    gf_cluster_map_book(map, id, map->partitions[id].owner, to);
     move_count(planner, id);
 }
 
@@ -304,6 +323,40 @@ static bool move_begin(struct planner *planner)
     return false;
 }
 
+/* A node with an excess gives a partition, however few it has. */
+static bool relief_begin(struct planner *planner)
+{
+    struct gf_cluster_map *map = planner->map;
+
+    for (uint16_t from = 0; from < map->nodes_count; from++) {
+        bool gives = map->nodes[from].life != 0 && map->nodes[from].excess_size > 0 &&
+                     takes(planner, &map->nodes[from]) && !planner->loads[from].sends;
+        uint16_t to = gives ? taker_find(planner, from) : GF_NO_NODE;
+        uint32_t id =
+            to != GF_NO_NODE ? partition_choose(planner, from, to) : map->partitions_count;
+
+        if (id < map->partitions_count) {
+            move_set(planner, id, to);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool needs_any(const struct planner *planner)
+{
+    const struct gf_cluster_map *map = planner->map;
+    bool has_giver = false;
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (!takes(planner, &map->nodes[i]))
+            has_giver |= planner->loads[i].count > 0;
+        else if (!map->nodes[i].is_full && gf_cluster_map_has_ease(map, i))
+            return false;
+    }
+    return has_giver;
+}
+
 static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
@@ -322,7 +375,9 @@ static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *rou
     }
     for (uint32_t id = 0; id < map->partitions_count; id++)
         partition_count(planner, id);
-    while (orphan_place(planner) || (planner->takers_count > 0 && move_begin(planner)))
+    planner->needs_any = needs_any(planner);
+    while (orphan_place(planner) ||
+           (planner->takers_count > 0 && (relief_begin(planner) || move_begin(planner))))
         planner->has_changed = true;
     has_changed = planner->has_changed;
     for (uint32_t i = 0; i < map->nodes_count; i++)
@@ -348,4 +403,16 @@ bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
 {
     return map->copies_count == 0 ? run_without_copies(map, routers)
                                   : run_with_copies(map, routers);
+}
+
+bool gf_planner_has_work(const struct gf_cluster_map *map, struct gf_router *routers)
+{
+    struct gf_cluster_map trial = {0};
+    bool has_work;
+
+    gf_cluster_map_copy(&trial, map);
+    trial.version++;
+    has_work = gf_planner_run(&trial, routers);
+    gf_cluster_map_deinit(&trial);
+    return has_work;
 }

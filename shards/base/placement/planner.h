@@ -11,7 +11,9 @@
  * A node that has refused a partition is full, and no move to it begins. The others share what it
  * cannot take. A move to it is called off as soon as the giver has another; until then it is tried.
  *
- * Partitions count as equally large. An outsized one only goes to a node that has the room for it.
+ * The shares go by numbers of partitions, within the limits that bytes set (ownership/room.h). A
+ * partition that need not move goes only to a node that it suits, and an outsized one only where it
+ * fits. A node with an excess gives partitions away, even below its share.
  *
  * With copies, planner_copies.h chooses their nodes, and planner_owners.h the owner among them. A
  * node then receives GF_MOVES_IN_MAX copies at a time.
@@ -29,3 +31,6 @@ struct gf_router;
  * routers    as gf_directory.routers; it makes those that are missing, which takes long
  */
 bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers);
+
+/* gf_planner_has_work - a run would change the map. */
+bool gf_planner_has_work(const struct gf_cluster_map *map, struct gf_router *routers);

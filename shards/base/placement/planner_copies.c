@@ -194,6 +194,8 @@ static void wish_change(struct planner *planner, uint32_t id, uint32_t out, uint
 {
     struct gf_map_copies *copies = &planner->map->partitions[id].copies;
 
+    if (to != GF_NO_NODE)
+        gf_cluster_map_book(planner->map, id, out != NO_COPY ? copies->nodes[out] : GF_NO_NODE, to);
     if (copies->leaver == to)
         copies->leaver = GF_NO_NODE;
     if (out != NO_COPY)
@@ -203,13 +205,12 @@ static void wish_change(struct planner *planner, uint32_t id, uint32_t out, uint
         copies->nodes[copies->count++] = to;
         gf_load_add(&planner->loads.nodes[to], id, 1);
         planner->nodes[to].incoming_count++;
-        gf_cluster_map_book(planner->map, id, to);
     }
     copies->change = planner->map->version;
     planner->has_changed = true;
 }
 
-enum { RANK_LEAVER, RANK_TEAM, RANK_OTHER };
+enum { RANK_LEAVER, RANK_TEAM, RANK_OTHER, RANK_WITHOUT_EASE = 1 << 15 };
 
 /* For a new copy; lower is better. The leaver may still have the log. */
 static uint16_t rank_of(const struct planner *planner, const struct gf_map_copies *copies,
@@ -219,6 +220,8 @@ static uint16_t rank_of(const struct planner *planner, const struct gf_map_copie
 
     if (node == copies->leaver)
         return RANK_LEAVER;
+    if (!gf_cluster_map_has_ease(planner->map, node))
+        return (uint16_t)(RANK_WITHOUT_EASE + count);
     if (count < planner->share && gf_team_count(planner->teams, copies, node) > 0)
         return RANK_TEAM;
     return (uint16_t)(RANK_OTHER + count);
@@ -258,6 +261,7 @@ static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
         return;
     if (free_rank == best_rank ||
         (free_rank >> 16 == best_rank >> 16 && (uint16_t)best_rank != RANK_TEAM &&
+         (uint16_t)free_rank < RANK_WITHOUT_EASE &&
          planner->loads.nodes[to].count < planner->share))
         wish_change(planner, id, out, to);
     else
@@ -435,9 +439,14 @@ static bool may_replace(const struct planner *planner, uint32_t id, uint32_t out
 {
     const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
 
-    return !gf_map_copies_have(copies, to) && gf_cluster_map_fits(planner->map, id, to) &&
+    return !gf_map_copies_have(copies, to) && gf_cluster_map_suits(planner->map, id, to) &&
            mates_count(planner, copies, out, planner->nodes[to].zone) <=
                own_mates_count(planner, copies, out);
+}
+
+static bool has_ease(const struct planner *planner, uint16_t node)
+{
+    return planner->nodes[node].receives && gf_cluster_map_has_ease(planner->map, node);
 }
 
 /* A single new node cannot make a team; it can only complete one. And a core that gets more than
@@ -480,7 +489,8 @@ static void offer_improve(const struct planner *planner, struct offer *offer, ui
 
         if (giver->count == offer->load && offer->seen_count == COPIES_SEEN)
             return;
-        if (copies->change != 0 || !may_replace(planner, id, out, offer->to))
+        if (copies->change != 0 || !has_majority(planner, copies) ||
+            !may_replace(planner, id, out, offer->to))
             continue;
         if (giver->count > offer->load)
             *offer = (struct offer){.to = offer->to, .load = giver->count, .cost = UINT64_MAX};
@@ -578,17 +588,43 @@ static void nodes_even(struct planner *planner)
     gf_loads_sort(&planner->loads);
     for (uint32_t i = 0; i < planner->map->nodes_count; i++)
         planner->short_count +=
-            planner->nodes[i].receives && planner->loads.nodes[i].count < planner->share_low;
+            has_ease(planner, (uint16_t)i) && planner->loads.nodes[i].count < planner->share_low;
     for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
         uint16_t to = planner->loads.order[i];
         struct zone *zone = &planner->zones[planner->nodes[to].zone];
 
-        if (!planner->nodes[to].receives)
+        if (!has_ease(planner, to))
             continue;
         while (!zone->is_even && is_free(planner, to) &&
                !(is_emptier_busy && planner->loads.nodes[to].count >= planner->share))
             zone->is_even = !team_follow(planner, to) && !copy_take(planner, to);
         is_emptier_busy |= !is_free(planner, to);
+    }
+}
+
+/* Gives one of the node's copies to the emptiest node that can take one now. false: none can. */
+static bool copy_give(struct planner *planner, uint16_t from)
+{
+    gf_loads_sort(&planner->loads);
+    for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
+        struct offer offer = {.to = planner->loads.order[i], .from = GF_NO_NODE};
+
+        if (has_ease(planner, offer.to) && is_free(planner, offer.to))
+            offer_improve(planner, &offer, from);
+        if (offer.from != GF_NO_NODE) {
+            offer_accept(planner, &offer);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One copy in a pass, so that several such nodes take turns. */
+static void nodes_relieve(struct planner *planner)
+{
+    for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
+        if (planner->map->nodes[i].excess_size > 0 && gf_map_node_takes(&planner->map->nodes[i]))
+            (void)copy_give(planner, i); /* it keeps what no node can take */
     }
 }
 
@@ -680,6 +716,8 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
     if (!planner.is_calm)
         partitions_repair(&planner, true);
     partitions_repair(&planner, false);
+    if (planner.waits_count == 0)
+        nodes_relieve(&planner);
     if (planner.is_calm && partitions_trim(&planner) && planner.waits_count == 0 &&
         zones_spread(&planner))
         balance(&planner);

@@ -2,15 +2,17 @@
  *
  * In this order:
  *   1. Repairs. Copies on drained and given-up nodes are replaced, and missing ones are added.
- *   2. Copies beyond the wanted number are removed.
- *   3. A copy moves to a zone that has fewer copies of its partition.
- *   4. A copy moves to a node that has at least two fewer, unless the zones would suffer.
- *   5. A node with a crowded core swaps a copy with another node, on the same condition.
+ *   2. A node with an excess gives copies away, unless the zones would suffer.
+ *   3. Copies beyond the wanted number are removed.
+ *   4. A copy moves to a zone that has fewer copies of its partition.
+ *   5. A copy moves to a node that has at least two fewer, unless the zones would suffer.
+ *   6. A node with a crowded core swaps a copy with another node, on the same condition.
  *
- * Steps 2 to 5 wait while a node with copies restarts, and each waits for the steps before it.
- * Step 3 lowers the number of pairs of copies that share a zone. Step 4 lowers the sum of the
- * squares of the nodes' loads, and step 5 that of the cores. No step undoes the gain of an earlier
- * one. So the changes end, however uneven the zones are.
+ * Steps 3 to 6 wait while a node with copies restarts, and each waits for the steps before it.
+ * Step 4 lowers the number of pairs of copies that share a zone. Step 5 lowers the sum of the
+ * squares of the nodes' loads, and step 6 that of the cores. Steps 2, 5 and 6 send a copy only to a
+ * node that it suits, and so cause no excess. No step undoes the gain of an earlier one. So the
+ * changes end, however uneven the zones are.
  *
  * Where it has a choice, it keeps a partition within a team (planner_teams.h).
  *

@@ -2,6 +2,7 @@
 #include "shards/base/placement/planner_owners.h"
 
 #include "core/alloc.h"
+#include "shards/base/placement/majority.h"
 #include "shards/base/placement/planner_loads.h"
 
 /* A move that could begin. */
@@ -11,7 +12,8 @@ struct step {
 };
 
 struct node {
-    bool is_fit; /* it may be the target of any move */
+    bool is_fit;  /* it may be the target of any move */
+    bool vacates; /* it is to hand a partition over, however few it owns */
     bool sends;
     bool is_reached;  /* by the search for a chain */
     uint16_t through; /* the partition that it would get in that chain */
@@ -28,7 +30,8 @@ struct planner {
     bool has_changed;
 };
 
-/* A drained node is better than an owner that is about to stop, or is broken. */
+/* A drained node is better than an owner that is about to stop, or is broken. An owner with a full
+ * disk keeps a partition that no other could write to, or the last node to fill would own all. */
 static bool may_take_over(const struct planner *planner, const struct gf_map_partition *it,
                           uint32_t index)
 {
@@ -37,6 +40,9 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
     const struct gf_map_node *owner = &planner->map->nodes[it->owner];
 
     if (number == it->owner || gf_map_copies_lack(&it->copies, index))
+        return false;
+    if (owner->has_full_disk && gf_map_node_takes(owner) &&
+        !gf_majority_has_disks(planner->map, &it->copies))
         return false;
     return planner->nodes[number].is_fit || ((owner->is_leaving || owner->is_broken) &&
                                              gf_map_node_stays(node) && !node->is_loading);
@@ -77,7 +83,8 @@ static void orphan_place(struct planner *planner, uint32_t id)
         const struct gf_map_node *node = &planner->map->nodes[it->copies.nodes[i]];
         const struct gf_load *load = &planner->loads.nodes[it->copies.nodes[i]];
         uint64_t flaws = 16u * node->is_broken + 8u * gf_map_copies_lack(&it->copies, i) +
-                         4u * node->is_leaving + 2u * node->is_loading + node->is_drained;
+                         4u * node->is_leaving + 2u * (node->is_loading || node->has_full_disk) +
+                         node->is_drained;
         uint64_t cost =
             flaws << 59 | (uint64_t)load->count << 44 | gf_load_cost(load, NULL, id) >> 4;
 
@@ -140,7 +147,7 @@ static void move_try(struct planner *planner, uint16_t from, uint32_t limit)
 static void nodes_vacate(struct planner *planner)
 {
     for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
-        if (!gf_map_node_takes(&planner->map->nodes[i]) && !planner->nodes[i].sends)
+        if (planner->nodes[i].vacates && !planner->nodes[i].sends)
             move_try(planner, i, UINT32_MAX);
     }
 }
@@ -318,6 +325,19 @@ static void balance(struct planner *planner)
         cores_even(planner, i);
 }
 
+/* An owner's copy cannot move. So a node with an excess keeps one copy that it does not own. */
+static struct node node_judge(const struct gf_cluster_map *map, uint16_t number)
+{
+    const struct gf_map_node *node = &map->nodes[number];
+    bool is_able = gf_map_node_takes(node) && !node->has_full_disk;
+    uint32_t unowned_count =
+        node->excess_size > 0 ? gf_cluster_map_held(map, number) - gf_cluster_map_owned(map, number)
+                              : UINT32_MAX;
+
+    return (struct node){.is_fit = is_able && !node->is_loading && unowned_count > 1,
+                         .vacates = !is_able || unowned_count == 0};
+}
+
 bool gf_planner_owners_run(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner planner = {
@@ -328,7 +348,7 @@ bool gf_planner_owners_run(struct gf_cluster_map *map, struct gf_router *routers
 
     gf_loads_init(&planner.loads, map, routers);
     for (uint32_t i = 0; i < map->nodes_count; i++) {
-        planner.nodes[i].is_fit = gf_map_node_takes(&map->nodes[i]) && !map->nodes[i].is_loading;
+        planner.nodes[i] = node_judge(map, (uint16_t)i);
         planner.fit_count += planner.nodes[i].is_fit;
     }
     for (uint32_t id = 0; id < map->partitions_count; id++)

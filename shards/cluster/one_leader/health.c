@@ -20,7 +20,9 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *di
         disk->written_ns = worker->core->now_ns;
     disk->waiting = waiting;
     disk->written = gf_journal_written(journal);
+    /* Only a sole leader can do without its reserve (gf_view.has_roomy_followers). */
     return gf_journal_room(journal) != SIZE_MAX ||
+           (worker->durable.serving && worker->durable.disk[GF_DISK_FULL]) ||
            worker->core->now_ns - disk->written_ns > limit_ns;
 }
 

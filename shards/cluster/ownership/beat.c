@@ -42,6 +42,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->speaks);
     gf_save_u64(&saver, beat->flags);
     gf_save_bytes(&saver, gf_module_list_format(&beat->modules, modules));
+    gf_save_u64(&saver, beat->memory.loaded_count);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -52,6 +53,7 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->speaks = GF_MAP_VERSIONED - 1;
     beat->flags = 0;
     beat->modules = (struct gf_module_list){0};
+    beat->memory.loaded_count = GF_ROOM_UNCOUNTED;
     if (gf_loader_left(loader) == 0)
         return;
     beat->speaks = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
@@ -59,6 +61,8 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->modules = gf_module_list_parse(gf_load_bytes(loader));
     beat->node.is_broken = beat->node.id != 0 && (beat->flags & GF_NODE_BROKEN);
     beat->node.is_loading |= beat->node.is_broken;
+    beat->node.has_full_disk = beat->node.is_full && (beat->flags & GF_NODE_BAD_DISK);
+    beat->memory.loaded_count = (uint32_t)gf_load_up_to(loader, UINT32_MAX);
 }
 
 /* A later release may add fields at the end. */
@@ -95,6 +99,7 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     }
     beat->holdings = gf_load_bytes(&loader);
     beat->memory.unweighed_size = gf_load_u64(&loader);
+    beat->memory.measured_ns = beat->asked_ns;
     health_load(beat, &loader);
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cut_life == 0 &&
            beat->node.cores <= partitions_count;

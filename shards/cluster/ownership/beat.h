@@ -29,7 +29,7 @@ struct gf_beat {
     struct gf_bytes holdings; /* holdings.h; borrowed */
     struct gf_missed missed;
     bool has_strays; /* gf_strays_are_several */
-    /* The beats of release 0.2 lack these three. */
+    /* The beats of release 0.2 lack these three, and memory.loaded_count. */
     uint8_t speaks; /* the newest version of its release */
     uint32_t flags; /* one_leader/health.h */
     struct gf_module_list modules;

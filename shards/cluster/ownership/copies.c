@@ -247,6 +247,8 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
                                   ? gf_recovery_end(worker->durable.replicas, id)
                                   : (struct gf_log_end){0};
     report->is_behind |= is_behind(directory, id, standing.is_current);
+    report->loaded_count +=
+        gf_map_copies_have(&it->copies, directory->self) ? standing.is_current : standing.is_held;
     report->is_pending |=
         is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
     return state != GF_SERVING_FOLLOWED && standing.lacks_quorum;
@@ -292,6 +294,7 @@ void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *
     sum->is_ending |= core->is_ending;
     sum->is_behind |= core->is_behind;
     sum->is_pending |= core->is_pending;
+    sum->loaded_count += core->loaded_count;
     sum->wave.has_outcomes |= core->wave.has_outcomes;
     if (core->wave.number != sum->wave.number || core->wave.version != sum->wave.version)
         sum->wave.number = 0;

@@ -46,10 +46,11 @@ struct gf_copies_report {
     const char *loss; /* why the node must be deposed; or NULL */
     bool is_open;
     bool has_resumed;
-    bool is_stale;   /* the directory is an old copy */
-    bool is_ending;  /* a partition that it has given up has uncommitted entries */
-    bool is_behind;  /* a copy that a partition needs has not caught up */
-    bool is_pending; /* something is about to happen, so the next look should come soon */
+    bool is_stale;         /* the directory is an old copy */
+    bool is_ending;        /* a partition that it has given up has uncommitted entries */
+    bool is_behind;        /* a copy that a partition needs has not caught up */
+    bool is_pending;       /* something is about to happen, so the next look should come soon */
+    uint32_t loaded_count; /* of copies that are whole in memory, or have not been dropped yet */
     struct gf_pause_wish wish;
     struct gf_wave_report wave;
     uint32_t agreements_count;

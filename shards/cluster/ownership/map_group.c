@@ -141,10 +141,12 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     if (standing->first_leader != GF_NO_SEAT) /* a log is short, and soon up to date */
         status.flags |= GF_NODE_CURRENT;
     status.flags |= gf_health_of_process(worker);
+    if (group->is_open && gf_journal_room(group->journal) != SIZE_MAX)
+        status.flags |= GF_NODE_BAD_DISK;
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
-    if ((status.flags & GF_NODE_STOPPING) || cannot_found(group))
+    if ((status.flags & (GF_NODE_STOPPING | GF_NODE_BAD_DISK)) || cannot_found(group))
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
                       ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats)

@@ -147,8 +147,10 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
     directory->paused_generation = order->paused_generation;
     directory->dismisses = order->dismisses;
     directory->is_settled = true;
+    directory->owned_count = 0;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
         directory->states[id] = (uint8_t)state_of(order, id);
+        directory->owned_count += directory->states[id] != GF_PARTITION_AWAY;
         directory->homes[id] = directory->states[id] == GF_PARTITION_SERVED
                                    ? worker->server->router.owners[id]
                                    : GF_NOT_HERE;
@@ -376,10 +378,12 @@ static void phases_advance(struct gf_ownership *ownership)
     }
     order->is_draining = order->is_swapping = false;
     ownership->report.holds_keys = false;
+    ownership->report.loaded_count = 0;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
         begins |= phase_advance(ownership, id, is_drained);
         order->is_draining |= ownership->phases[id] == DRAINING;
         order->is_swapping |= ownership->phases[id] == SWAPPING;
+        ownership->report.loaded_count += ownership->held[id] != 0;
         ownership->report.holds_keys |=
             order->held[id] != 0 || ownership->held[id] != 0 || ownership->phases[id] == SWAPPING;
     }
@@ -489,6 +493,7 @@ static void copies_advance(struct gf_ownership *ownership)
     ownership->order.tenure = tenure_next(ownership);
     ownership->is_due |= ownership->order.tenure != tenure;
     report->holds_keys |= report->copies.is_ending;
+    report->loaded_count = report->copies.loaded_count;
     report->has_given_up = ownership->order.gives_up && !report->holds_keys;
     report->has_caught_up |= !report->copies.is_behind;
     if (report->copies.is_stale && atomic_load(&worker->server->stopping) == 0)

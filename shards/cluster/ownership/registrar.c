@@ -291,7 +291,7 @@ static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *
     return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
            a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
            a->is_loading != b->is_loading || a->is_full != b->is_full ||
-           a->is_broken != b->is_broken;
+           a->is_broken != b->is_broken || a->has_full_disk != b->has_full_disk;
 }
 
 /* It counts only if the node has the partition's latest wish. */
@@ -565,7 +565,8 @@ void gf_registrar_tick(struct gf_worker *worker)
     }
     registrar->tick_ns = worker->core->now_ns;
     cuts_look(registrar);
-    if (gf_rooms_judge(&registrar->rooms, &registrar->next) ||
+    if ((gf_rooms_judge(&registrar->rooms, &registrar->next) &&
+         gf_planner_has_work(&registrar->next, worker->directory->routers)) ||
         gf_releases_judge(&registrar->releases, &registrar->next, worker))
         (void)change(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);

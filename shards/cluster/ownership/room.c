@@ -2,7 +2,6 @@
 #include "shards/cluster/ownership/room.h"
 
 #include "core/alloc.h"
-#include "core/hash.h"
 #include "shards/base/placement/planner.h"
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/server.h"
@@ -14,6 +13,9 @@
 #define DISK_PER_DATA 3 /* the log, its rewrite, and deletions (log/compact_reserve.h) */
 #define MARGIN_PART 16u /* of what a node can hold: it is left for its clients' writes */
 #define OUTSIZE_MEANS 2u
+#define CROWDED_TIMEOUTS 2u /* above 7/8, until a node is crowded: large requests come and go */
+#define FULL_TIMEOUTS 8u    /* of a full disk, until copies go: a rewrite may make room */
+#define RETRY_COUNT 5u      /* of calls that judge the rooms, for each that has the planner try */
 
 struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
 {
@@ -24,6 +26,7 @@ struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
         .data_size = data_size > 0 ? (uint64_t)data_size : 0,
         .disk_size = headroom > 0 ? (uint64_t)headroom / DISK_PER_DATA : 0,
         .unweighed_size = gf_ownership_report(worker)->unweighed_size,
+        .loaded_count = gf_ownership_report(worker)->loaded_count,
         .is_limited = worker->settings.maxmemory != 0 &&
                       (has_copies ? !gf_eviction_takes_all(worker)
                                   : worker->settings.maxmemory_policy == GF_NOEVICTION),
@@ -37,10 +40,44 @@ struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
     return room;
 }
 
+/* So many eighths of what the node could hold if it were empty. */
+static uint64_t eighths(uint64_t data_size, uint64_t free_size, uint32_t count)
+{
+    return (data_size / 8 + free_size / 8) * count;
+}
+
+static bool has_lasted(const struct gf_map_node *node, const struct gf_node_room *room,
+                       uint64_t since_ns, uint64_t timeouts)
+{
+    return room->measured_ns - since_ns > timeouts * node->timeout_ms * 1000000;
+}
+
+static void crowding_follow(struct gf_crowding *it, const struct gf_map_node *node,
+                            const struct gf_node_room *room)
+{
+    if (!node->has_full_disk)
+        it->sound_ns = room->measured_ns;
+    if (!room->is_limited || room->free_size > eighths(room->data_size, room->free_size, 1))
+        it->roomy_ns = room->measured_ns;
+    if (!room->is_limited || room->free_size > eighths(room->data_size, room->free_size, 2)) {
+        it->is_crowded = false;
+    } else if (!it->is_crowded && has_lasted(node, room, it->roomy_ns, CROWDED_TIMEOUTS)) {
+        gf_log_line(GF_LOG_NOTICE,
+                    "cluster: %s is short of memory, and gives partitions to nodes with room",
+                    node->name);
+        it->is_crowded = it->was_crowded = true;
+    }
+}
+
 void gf_rooms_hear(struct gf_rooms *rooms, const struct gf_cluster_map *map, uint16_t node,
                    const struct gf_node_room *room, struct gf_bytes holdings)
 {
-    rooms->is_warned_of[node] &= rooms->lives[node] == map->nodes[node].life;
+    if (rooms->lives[node] != map->nodes[node].life) {
+        rooms->is_warned_of[node] = false;
+        rooms->crowdings[node] =
+            (struct gf_crowding){.roomy_ns = room->measured_ns, .sound_ns = room->measured_ns};
+    }
+    crowding_follow(&rooms->crowdings[node], &map->nodes[node], room);
     rooms->lives[node] = map->nodes[node].life;
     rooms->nodes[node] = *room;
     gf_holdings_parse(&rooms->holdings[node], holdings, map->partitions_count);
@@ -96,17 +133,16 @@ static uint64_t mean_size(const struct gf_node_room *rooms, const struct gf_clus
 {
     uint64_t size = 0, count = 0;
 
-    for (uint16_t i = 0; i < map->nodes_count; i++)
-        size += map->nodes[i].life != 0 ? rooms[i].data_size : 0;
-    for (uint32_t id = 0; id < map->partitions_count; id++) {
-        const struct gf_map_copies *copies = &map->partitions[id].copies;
-
-        count += copies->count == 0;
-        for (uint32_t i = 0; i < copies->count; i++)
-            count +=
-                map->nodes[copies->nodes[i]].life != 0 && rooms[copies->nodes[i]].data_size > 0;
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (map->nodes[i].life == 0 || rooms[i].data_size == 0)
+            continue;
+        size += rooms[i].data_size;
+        if (rooms[i].loaded_count != GF_ROOM_UNCOUNTED)
+            count += rooms[i].loaded_count;
+        else
+            count += (map->copies_count > 0 ? gf_cluster_map_held : gf_cluster_map_owned)(map, i);
     }
-    return 1 + (count > 0 ? size / count : 0);
+    return 1 + size / (count > 0 ? count : 1);
 }
 
 /* What may be filled of a node's free memory or disk. */
@@ -264,8 +300,17 @@ static uint64_t untold_size(const struct gf_rooms *rooms, const struct gf_cluste
     return size;
 }
 
-static void outsizes_set(const struct gf_rooms *rooms, struct gf_cluster_map *map,
-                         const struct survey *survey)
+/* Small partitions are not told. */
+static uint64_t size_of(const struct gf_rooms *rooms, const struct gf_cluster_map *map, uint32_t id)
+{
+    uint16_t owner = map->partitions[id].owner;
+    uint64_t size = owner != GF_NO_NODE ? gf_holdings_find(&rooms->holdings[owner], id).size : 0;
+
+    return size != 0 ? size : map->mean_size;
+}
+
+static void sizes_set(const struct gf_rooms *rooms, struct gf_cluster_map *map,
+                      const struct survey *survey)
 {
     uint64_t untold = untold_size(rooms, map);
 
@@ -283,6 +328,7 @@ static void outsizes_set(const struct gf_rooms *rooms, struct gf_cluster_map *ma
             it->outsize += untold;
         else if (it->owner != GF_NO_NODE && rooms->nodes[it->owner].unweighed_size > survey->limit)
             it->outsize += rooms->nodes[it->owner].unweighed_size;
+        it->size = it->outsize != 0 ? it->outsize : size_of(rooms, map, id);
     }
 }
 
@@ -301,47 +347,117 @@ static void misfit_warn(struct gf_rooms *rooms, const struct gf_cluster_map *map
                 (unsigned long long)(map->nodes[node].room_size >> 20));
 }
 
-/* Returns their digest. */
-static uint64_t misfits_find(struct gf_rooms *rooms, const struct gf_cluster_map *map,
-                             const struct survey *survey)
+static void misfits_warn(struct gf_rooms *rooms, const struct gf_cluster_map *map,
+                         const struct survey *survey)
 {
-    uint64_t digest = 0;
-
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         for (uint16_t i = 0; map->partitions[id].outsize != 0 && i < map->nodes_count; i++) {
             if (map->partitions[id].copies.outgrown != i + 1 &&
                 (gf_cluster_map_fits(map, id, i) || is_keeper(&map->partitions[id], i)))
                 continue;
-            digest += gf_hash64(&id, sizeof(id), i);
             misfit_warn(rooms, map, i, id, survey->needs[id]);
         }
     }
-    return digest;
 }
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
 
+/* By node: the partitions that it is to have when the moves under way have ended. Owned. */
+static uint32_t *goals_count(const struct gf_cluster_map *map)
+{
+    uint32_t *counts = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(*counts));
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        for (uint32_t i = 0; i < it->copies.count; i++)
+            counts[it->copies.nodes[i]]++;
+        if (it->copies.count == 0 && it->owner != GF_NO_NODE)
+            counts[it->move != 0 ? it->target : it->owner]++;
+    }
+    return counts;
+}
+
+/* `room` is the node's, less all that is on its way there. */
+static uint64_t ease_size(const struct gf_rooms *rooms, const struct gf_cluster_map *map,
+                          uint16_t node, const struct gf_node_room *room)
+{
+    const struct gf_node_room *told = &rooms->nodes[node];
+    uint32_t kept = rooms->crowdings[node].was_crowded ? 3 : 2;
+    uint64_t memory = less(room->free_size, eighths(told->data_size, told->free_size, kept));
+    uint64_t disk = less(room->disk_size, eighths(told->data_size, told->disk_size, 2));
+
+    if (!told->is_limited)
+        memory = UINT64_MAX;
+    return map->copies_count > 0 && disk < memory ? disk : memory;
+}
+
+static uint64_t excess_size(const struct gf_rooms *rooms, const struct gf_cluster_map *map,
+                            uint16_t node, uint64_t going_size)
+{
+    const struct gf_node_room *told = &rooms->nodes[node];
+
+    if (map->nodes[node].has_full_disk &&
+        has_lasted(&map->nodes[node], told, rooms->crowdings[node].sound_ns, FULL_TIMEOUTS))
+        return UINT64_MAX;
+    if (!rooms->crowdings[node].is_crowded)
+        return 0;
+    return less(eighths(told->data_size, told->free_size, 2), told->free_size + going_size);
+}
+
+/* A beat can be half a timeout old, and many partitions move in that time. */
+static void node_judge(const struct gf_rooms *rooms, struct gf_cluster_map *map, uint16_t number,
+                       struct gf_node_room room, uint32_t goal_count)
+{
+    struct gf_map_node *node = &map->nodes[number];
+    bool has_copies = map->copies_count > 0;
+    bool is_known = is_heard(rooms, map, number);
+    uint32_t count =
+        is_known && room.loaded_count != GF_ROOM_UNCOUNTED ? room.loaded_count : goal_count;
+    uint64_t coming_size = less(goal_count, count) * map->mean_size;
+
+    room.free_size = less(room.free_size, coming_size);
+    room.disk_size = less(room.disk_size, coming_size);
+    node->is_tight =
+        has_copies && node->life != 0 && fitting_count(&room, map->mean_size, true) == 0;
+    node->room_size = room_size(&room, has_copies);
+    node->ease_size = ease_size(rooms, map, number, &room);
+    node->excess_size =
+        is_known ? excess_size(rooms, map, number, less(count, goal_count) * map->mean_size) : 0;
+}
+
+/* Some partition may not go to some node, or has to leave one. */
+static bool is_constrained(const struct gf_cluster_map *map)
+{
+    uint64_t largest = map->mean_size;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        largest = map->partitions[id].size > largest ? map->partitions[id].size : largest;
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        const struct gf_map_node *node = &map->nodes[i];
+
+        if (node->life != 0 && (node->is_tight || node->excess_size > 0 ||
+                                node->ease_size < largest || node->room_size < largest))
+            return true;
+    }
+    return false;
+}
+
 bool gf_rooms_judge(struct gf_rooms *rooms, struct gf_cluster_map *map)
 {
     struct survey survey = survey_take(rooms, map);
-    uint64_t size = mean_size(survey.rooms, map);
-    uint64_t misfits = rooms->misfits;
-    bool has_copies = map->copies_count > 0;
-    bool has_relief = false;
+    uint32_t *goal_counts = goals_count(map);
+    bool was_constrained = rooms->is_constrained;
 
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        struct gf_map_node *node = &map->nodes[i];
-        bool is_tight =
-            has_copies && node->life != 0 && fitting_count(&survey.rooms[i], size, true) == 0;
-
-        has_relief |= node->is_tight && !is_tight;
-        node->is_tight = is_tight;
-        node->room_size = room_size(&survey.rooms[i], has_copies);
-    }
-    outsizes_set(rooms, map, &survey);
-    rooms->misfits = misfits_find(rooms, map, &survey);
+    map->mean_size = mean_size(survey.rooms, map);
+    for (uint16_t i = 0; i < map->nodes_count; i++)
+        node_judge(rooms, map, i, survey.rooms[i], goal_counts[i]);
+    sizes_set(rooms, map, &survey);
+    misfits_warn(rooms, map, &survey);
+    gf_free(GF_MEMORY_OTHER, goal_counts);
     survey_deinit(&survey);
-    return has_relief || rooms->misfits != misfits;
+    rooms->is_constrained = is_constrained(map);
+    return rooms->is_constrained ? ++rooms->judged_count % RETRY_COUNT == 0 : was_constrained;
 }
 
 /* Each outsized partition of the node fits on some other. */

@@ -10,6 +10,7 @@
 #include "core/log.h"
 #include "core/reserve.h"
 #include "shards/base/partitions/command_run.h"
+#include "shards/base/placement/directory.h"
 #include "shards/server.h"
 #include "shards/storage/log/archive.h"
 #include "shards/storage/log/compact.h"
@@ -169,6 +170,7 @@ static void advise_deleting(const struct gf_worker *worker, char *text, size_t s
 static void say_full(struct gf_worker *worker, bool full)
 {
     bool blocked = is_blocked(worker);
+    const char *effect = "writes that need memory are refused (MISCONF), reads go on";
     char advice[128] = "";
 
     if (!full) {
@@ -181,12 +183,16 @@ static void say_full(struct gf_worker *worker, bool full)
         return;
     }
     gf_compact_measure(worker);
-    if (!blocked)
+    if (worker->durable.serving || worker->view.has_roomy_followers)
+        effect = "writes go on where most copies have room, and are refused (MISCONF) elsewhere";
+    else if (blocked)
+        effect = "writes are refused (MISCONF), reads go on";
+    else
         advise_deleting(worker, advice, sizeof(advice));
     gf_log_line(GF_LOG_WARNING,
-                "the disk is full: writes%s are refused (MISCONF), reads go on; %.1f MiB are free, "
-                "each core needs %.1f MiB; make room where %s is%s",
-                blocked ? "" : " that need memory", (double)worker->compact.disk_free / (1 << 20),
+                "the disk is full: %s; %.1f MiB are free, each core needs %.1f MiB; make room "
+                "where %s is%s",
+                effect, (double)worker->compact.disk_free / (1 << 20),
                 (double)gf_compact_needed_size(worker) / (1 << 20), worker->settings.dir, advice);
 }
 
@@ -361,9 +367,16 @@ void gf_durable_tick(struct gf_worker *worker)
         gf_journal_give_room(worker->durable.journal);
 }
 
+/* It passes all writes on, so its own disk does not matter. */
+static bool runs_no_writes(const struct gf_worker *worker)
+{
+    return worker->view.role == GF_ROLE_FOLLOWER ||
+           (worker->directory && worker->directory->owned_count == 0);
+}
+
 static enum gf_durable_verdict verdict_of(struct gf_worker *worker, uint32_t flags)
 {
-    if (!(flags & (GF_WRITE | GF_GROWS)) || worker->view.role == GF_ROLE_FOLLOWER)
+    if (!(flags & (GF_WRITE | GF_GROWS)) || runs_no_writes(worker))
         return GF_DURABLE_GO;
     if (followers_lack_disk(worker) && (flags & GF_GROWS))
         return GF_DURABLE_FULL;

@@ -164,7 +164,7 @@ static void needs_take(struct gf_worker *worker, uint64_t own_amount)
         struct gf_need need = {0};
 
         if (is_served(worker, id)) {
-            need = gf_needs_of_group(shortage->replicas, id);
+            need = gf_needs_of_group(shortage->replicas, id, GF_SHORTAGE_DISK);
             need.amount = need.amount > own_amount ? need.amount : own_amount;
         }
         it->is_asked = need.amount > 0;

@@ -6,7 +6,8 @@
  *   is near its limit, and may evict  bytes for each key   evicts that from the shared partitions
  *   is far over it                    GF_SHORTAGE_WAIT     lets writes wait
  *   is over it, and may not evict     GF_SHORTAGE_MEMORY   refuses growth with OOM
- *   has only its disk's reserve left  GF_SHORTAGE_DISK     refuses growth with MISCONF
+ *   has only its disk's reserve left  GF_SHORTAGE_DISK     refuses growth with MISCONF, if the
+ *                                                          partition has no majority without it
  *
  * Each partition gives in proportion to its keys, and to the neediest of its voters. So a full node
  * does not empty the partitions that it leads. A node asks every 10 ms for half of what it lacks,
