@@ -212,14 +212,15 @@ static void shared_on_core(struct gf_worker *worker, struct gf_fanout_command *f
 {
     struct slot *slot = slot_of(fanout, worker->core->id);
 
-    if (worker->core->id != 0 || !worker->directory)
+    if (worker->core->id != 0)
         return;
-    slot->number = gf_adoption_version(worker);
+    slot->number = worker->directory ? gf_adoption_version(worker) : 1;
     if (slot->number > archive_of(fanout)->number)
         gf_archive_shared(worker, &slot->bytes);
 }
 
-/* Answers their version; and the entry, if that is later than the one that the client has. */
+/* Answers their version; and the entry, if that is later than the one that the client has. Outside
+ * a spread cluster the version is always 1. */
 static void archive_shared(struct gf_exec *x)
 {
     static const struct gf_fanout_command_kind kind = {ARCHIVE_KIND, .on_core = shared_on_core,
@@ -290,7 +291,7 @@ static const struct gf_command subcommands[] = {
     {
         .name = "SHARED", .run = archive_shared, .flags = ARCHIVE_FLAGS | GF_HOME, .arity = 3,
         ARCHIVE_ROW, .complexity = "O(N), N = their bytes",
-        .summary = "The settings and libraries of a spread cluster, if they are newer.",
+        .summary = "A spread cluster's settings and libraries, if newer; elsewhere the indexes.",
         GF_ARGS({.name = "version", .type = GF_ARG_INTEGER}),
     },
     {

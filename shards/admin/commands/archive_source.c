@@ -88,18 +88,37 @@ static void settings_add(struct gf_buf *entry, struct gf_entry_state *state,
     }
 }
 
-void gf_archive_shared(const struct gf_worker *worker, struct gf_chain *entry)
+static void adopted_add(struct gf_buf *entry, const struct gf_worker *worker)
 {
     struct gf_bytes list = gf_adoption_list(worker);
     struct gf_entry_state state = {0};
     struct gf_shared_command command;
-    struct gf_buf steps = {0};
 
-    gf_library_record_into(&steps, &state, &worker->catalog->libraries);
+    gf_library_record_into(entry, &state, &worker->catalog->libraries);
     while (gf_shared_next(&list, &command)) {
         if (gf_text_take(&command.subject, GF_SHARED_SETTINGS))
-            settings_add(&steps, &state, command.request);
+            settings_add(entry, &state, command.request);
     }
+}
+
+static void indexes_add(struct gf_buf *entry, const struct gf_worker *worker)
+{
+    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"),
+                                     GF_BYTES("search-indexes"),
+                                     gf_bytes_of(worker->settings.search_indexes)};
+
+    gf_entry_add_words(entry, &(struct gf_entry_state){0}, &(struct gf_entry_seen){0}, words,
+                       GF_COUNT(words));
+}
+
+void gf_archive_shared(const struct gf_worker *worker, struct gf_chain *entry)
+{
+    struct gf_buf steps = {0};
+
+    if (worker->directory)
+        adopted_add(&steps, worker);
+    else
+        indexes_add(&steps, worker);
     gf_chain_append(entry, gf_buf_bytes(&steps));
     gf_buf_deinit(&steps);
 }
