@@ -25,8 +25,10 @@ add_executable(backup backup.c backup_archive.c backup_catalog.c backup_file.c b
                       backup_text.c backup_write.c backup_xml.c
                       backup_http.c backup_keys.c backup_sign.c)
 target_link_libraries(backup PRIVATE tools_backup CURL::libcurl OpenSSL::Crypto)
-target_sources(backup PRIVATE backup_replay.c)
-add_dependencies(backup gofish) # verify starts it
+target_sources(backup PRIVATE backup_marks.c backup_replay.c backup_scratch.c backup_claim.c
+                              backup_copy.c backup_link.c backup_load.c backup_room.c
+                              backup_shared.c backup_spool.c)
+add_dependencies(backup gofish) # verify and restore start it
 if(NOT GF_TESTS)
   return()
 endif()

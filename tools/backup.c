@@ -16,6 +16,8 @@ static const char usage[] =
     "PLACE is a folder, s3://BUCKET/PREFIX, or - for standard output or input.\n\n"
     "  take PLACE         take one full backup, and print its name\n"
     "  archive PLACE      take a full backup, and then store all changes until it is stopped\n"
+    "  restore PLACE      fill the empty node or cluster that --host or --port names;\n"
+    "                     after an interruption, the same command goes on\n"
     "  restore PLACE DIR  make a data directory; DIR must be new or empty\n"
     "  list PLACE         show the backups, and the times that each can restore\n"
     "  verify PLACE       check that the backups are whole, and replay each in TMPDIR\n"
@@ -24,7 +26,8 @@ static const char usage[] =
     "                     in UTC unless an offset follows; or Unix seconds\n"
     "  --backup NAME      restore, list or verify only this backup\n"
     "  --without-settings  restore without what CONFIG SET and ACL have stored\n"
-    "  --load-module PATHS  verify with the server's modules, separated by spaces\n"
+    "  --load-module PATHS  verify, restore without DIR: the server's modules, with spaces\n"
+    "  --slice MB         restore without DIR: replay about so much at once (256, or less)\n"
     "  --without-replay   verify only the checksums and the format\n"
     "  --keep N           take, archive, prune: keep the newest N backups (all)\n"
     "  --keep-for SPAN    and what is needed to go back so far: 30s, 15m, 12h, 7d\n"
@@ -43,7 +46,8 @@ static const char usage[] =
     "  --s3-region NAME   (AWS_REGION, or else us-east-1)\n"
     "  --s3-cacert FILE   the CA of the endpoint (AWS_CA_BUNDLE, or else the system's)";
 
-enum { TAKE = 1, ARCHIVE = 2, RESTORE = 4, LIST = 8, VERIFY = 16, PRUNE = 32, ANY = 63 };
+enum { TAKE = 1, ARCHIVE = 2, INTO_DIR = 4, INTO_SERVER = 8, LIST = 16, VERIFY = 32, PRUNE = 64 };
+enum { RESTORE = INTO_DIR | INTO_SERVER, ANY = 127 };
 
 static const struct action {
     const char *name;
@@ -52,7 +56,8 @@ static const struct action {
 } actions[] = {
     {"take", TAKE, backup_take},
     {"archive", ARCHIVE, backup_archive},
-    {"restore", RESTORE, backup_restore_dir},
+    {"restore", INTO_DIR, backup_restore_dir},
+    {"restore", INTO_SERVER, backup_restore_running},
     {"list", LIST, backup_list},
     {"verify", VERIFY, backup_verify},
     {"prune", PRUNE, backup_prune},
@@ -94,10 +99,10 @@ static bool option_take(struct option *option, char **argv, int *place)
     return true;
 }
 
-static const struct action *action_find(const char *name)
+static const struct action *action_find(const char *name, bool has_dir)
 {
     for (size_t i = 0; name && i < GF_COUNT(actions); i++) {
-        if (strcmp(name, actions[i].name) == 0)
+        if (strcmp(name, actions[i].name) == 0 && (has_dir || actions[i].bit != INTO_DIR))
             return &actions[i];
     }
     client_fail(CLIENT_USAGE, "say take, archive, restore, list, verify or prune; see --help");
@@ -111,6 +116,7 @@ static const struct action *request_parse(struct backup_request *request, struct
 
     for (int i = 1; argv[i]; i++) {
         about_answer(argv, i, usage);
+        request->names_server |= strcmp(argv[i], "--host") == 0 || strcmp(argv[i], "--port") == 0;
         if (client_option(&request->server, argv, &i) || option_take(options, argv, &i))
             continue;
         if (!argv[i][0] || (argv[i][0] == '-' && argv[i][1]) || count == GF_COUNT(words))
@@ -119,7 +125,7 @@ static const struct action *request_parse(struct backup_request *request, struct
     }
     request->location.text = words[1];
     request->dir = words[2];
-    return action_find(words[0]);
+    return action_find(words[0], request->dir != NULL);
 }
 
 static void request_check(const struct backup_request *request, const struct option *option,
@@ -127,13 +133,15 @@ static void request_check(const struct backup_request *request, const struct opt
 {
     bool is_pipe;
 
-    if (!request->location.text || (action->bit == RESTORE) != (request->dir != NULL))
+    if (!request->location.text || (request->dir && action->bit != INTO_DIR) ||
+        (action->bit == INTO_SERVER && !request->names_server))
         client_fail(CLIENT_USAGE, "%s takes PLACE%s; see --help", action->name,
-                    action->bit == RESTORE ? " and DIR" : "");
+                    action->bit & RESTORE ? ", and DIR or --host or --port" : "");
     is_pipe = backup_location_is_pipe(&request->location);
     for (; option->name; option++) {
         if (option->is_given && !(option->actions & action->bit))
-            client_fail(CLIENT_USAGE, "%s does not go with %s", option->name, action->name);
+            client_fail(CLIENT_USAGE, "%s does not go with %s%s", option->name, action->name,
+                        action->bit == INTO_DIR ? " into DIR" : "");
         if (option->is_given && option->needs_store && is_pipe)
             client_fail(CLIENT_USAGE, "%s does not go with a pipe", option->name);
     }
@@ -159,7 +167,8 @@ int main(int argc, char **argv)
         {"--time", RESTORE, .number = &request.time_ms, .parse = backup_time_parse},
         {"--backup", RESTORE | LIST | VERIFY, .text = &request.name, .needs_store = true},
         {"--without-settings", RESTORE, .flag = &request.without_settings},
-        {"--load-module", VERIFY, .text = &request.modules},
+        {"--load-module", VERIFY | INTO_SERVER, .text = &request.modules},
+        {"--slice", INTO_SERVER, .number = &request.slice_size, .parse = count_parse},
         {"--without-replay", VERIFY, .flag = &request.without_replay},
         {"--keep", TAKE | ARCHIVE | PRUNE, .number = &request.keep_count, .parse = count_parse,
          .needs_store = true},

@@ -11,13 +11,15 @@
 struct backup_request {
     struct client_options server;
     struct backup_location location;
-    const char *dir;              /* to restore into */
+    const char *dir;              /* to restore into; or NULL */
     const char *name;             /* of one backup, or NULL */
     uint64_t time_ms;             /* or BACKUP_LATEST */
     uint64_t keep_count, keep_ms; /* 0 = no such rule */
     uint64_t full_every_ms, sync_every_ms;
     uint64_t rate;       /* MB a second, and so bytes a microsecond; 0 = any */
-    const char *modules; /* for the server that verify starts, or NULL */
+    uint64_t slice_size; /* MB that a restore replays at once; 0 = by the target */
+    const char *modules; /* for the server that the tool starts, or NULL */
+    bool names_server;   /* --host or --port is given */
     bool without_replay;
     bool without_settings;
     bool is_quiet;
@@ -37,6 +39,7 @@ int backup_archive(const struct backup_request *request);
 int backup_list(const struct backup_request *request);
 int backup_verify(const struct backup_request *request);
 int backup_restore_dir(const struct backup_request *request);
+int backup_restore_running(const struct backup_request *request);
 
 /* backup_prune.c. Without a rule it does nothing. */
 int backup_prune(const struct backup_request *request);

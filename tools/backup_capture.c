@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "core/alloc.h"
 #include "shards/base/placement/wire_format.h"
@@ -47,14 +46,6 @@ struct capture {
     uint64_t shared_version;
     struct gf_buf chunk;
 };
-
-static void rest(uint64_t time_ms)
-{
-    const struct timespec pause = {.tv_sec = (time_t)(time_ms / 1000),
-                                   .tv_nsec = (long)(time_ms % 1000) * 1000000};
-
-    (void)nanosleep(&pause, NULL); /* a signal: the next cut comes sooner */
-}
 
 /* The next node with logs; NULL gives the first. */
 static struct backup_node *source_next(const struct capture *capture, struct backup_node *node)
@@ -293,7 +284,7 @@ static bool cut_read(struct capture *capture)
 
         waited_ms = state == GF_TAIL_WAITING ? waited_ms + pause_ms : 0;
         if (state == GF_TAIL_WAITING)
-            rest(pause_ms);
+            progress_rest(pause_ms);
         state = readers_step(capture, false);
     }
     capture->are_open &= state != GF_TAIL_WAITING;
@@ -329,7 +320,7 @@ static bool capture_run(struct capture *capture)
         while (!cut_capture(capture)) {
             if (!may_retry(capture))
                 return false;
-            rest(RETRY_MS);
+            progress_rest(RETRY_MS);
         }
         capture->failing_since_ms = 0;
         capture->renewals_count = 0;
@@ -337,7 +328,7 @@ static bool capture_run(struct capture *capture)
         if (!capture->sink->mark(capture->sink, capture->cut_ms))
             return true;
         now_ms = progress_now_ms();
-        rest(next_ms > now_ms ? next_ms - now_ms : 0);
+        progress_rest(next_ms > now_ms ? next_ms - now_ms : 0);
     }
 }
 

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <libgen.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,6 +13,8 @@
 #include "core/error.h"
 #include "core/text.h"
 #include "tools/client.h"
+
+#define OPEN_FOLDERS_MAX 8
 
 void backup_file_fail(const char *verb, const char *name)
 {
@@ -57,6 +60,30 @@ void backup_file_read(int fd, struct gf_buf *buf, size_t size, const char *name)
             return;
         buf->size += (size_t)got;
     }
+}
+
+int backup_file_open_nameless(const char *dir)
+{
+    char path[PATH_MAX];
+    int fd = open(backup_file_path(path, "%s/spool", dir), O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC,
+                  0600);
+
+    if (fd < 0 || unlink(path) != 0)
+        backup_file_fail("make", path);
+    return fd;
+}
+
+static int file_remove(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void)status;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+void backup_file_remove_all(const char *dir)
+{
+    (void)nftw(dir, file_remove, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS); /* it may be gone */
 }
 
 bool backup_file_list(const char *path, struct gf_buf *names)

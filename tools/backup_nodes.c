@@ -121,6 +121,12 @@ bool backup_node_receive(struct backup_node *node, char type)
            backup_node_refuse(node, BACKUP_NONSENSE);
 }
 
+bool backup_node_ask_info(struct backup_node *node)
+{
+    gf_resp_put_request(&node->request, &GF_BYTES("INFO"), 1);
+    return node_try(node, send_step) && backup_node_receive(node, '$');
+}
+
 /* ---- all of them ----------------------------------------------------------------------------- */
 
 static void nodes_forget(struct backup_nodes *nodes)

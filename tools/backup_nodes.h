@@ -52,6 +52,9 @@ bool backup_node_send(struct backup_node *node, struct gf_chain *last, const cha
 /* backup_node_receive - the next element of this type, into node->answer. */
 bool backup_node_receive(struct backup_node *node, char type);
 
+/* backup_node_ask_info - INFO, into node->answer. */
+bool backup_node_ask_info(struct backup_node *node);
+
 /* Both return false. After backup_node_refuse, the backup cannot go on. */
 bool backup_node_fail(struct backup_node *node, const char *why);
 bool backup_node_refuse(struct backup_node *node, const char *why);

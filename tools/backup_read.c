@@ -9,6 +9,7 @@
 #include "tools/backup_catalog.h"
 #include "tools/backup_chunks.h"
 #include "tools/backup_file.h"
+#include "tools/backup_load.h"
 #include "tools/backup_replay.h"
 #include "tools/backup_target.h"
 #include "tools/progress.h"
@@ -17,10 +18,10 @@
 
 struct reader {
     const struct backup_request *request;
-    struct backup_store *store;   /* NULL = standard input */
-    struct backup_target *target; /* NULL = only verify */
-    struct backup_chunks chunks;  /* without a target */
-    struct backup_replay replay;  /* the same; zeroed: there is none */
+    struct backup_store *store;  /* NULL = standard input */
+    struct backup_marks *target; /* NULL = only verify */
+    struct backup_chunks chunks; /* without a target */
+    struct backup_replay replay; /* the same; zeroed: there is none */
     int chunks_error;
     struct backup_entry entry;
     struct backup_header header; /* of the last good part */
@@ -62,7 +63,7 @@ static void reader_use(struct reader *reader, struct gf_bytes part)
         if (record.time_ms > 0)
             reader->reached_ms = record.time_ms;
         if (reader->target)
-            backup_target_add(reader->target, record);
+            backup_marks_add(reader->target, record);
         else if (record.time_ms == 0 && reader->chunks_error == GF_OK)
             reader->chunks_error = backup_chunks_add(&reader->chunks, record.chunk);
         if (reader->replay.child != 0 && reader->chunks_error == GF_OK)
@@ -201,7 +202,7 @@ int backup_verify(const struct backup_request *request)
     return has_good && !has_bad ? EXIT_SUCCESS : CLIENT_FAILED;
 }
 
-static void restore_tell(const struct reader *reader)
+static void restore_tell(const struct reader *reader, const char *target)
 {
     const struct backup_request *request = reader->request;
     uint64_t gap_ms = request->time_ms - reader->reached_ms;
@@ -210,14 +211,14 @@ static void restore_tell(const struct reader *reader)
         fprintf(stderr, "warning: nothing is stored of the %" PRIu64 " s before %s\n",
                 gap_ms / 1000, backup_time_text(request->time_ms).text);
     if (!request->is_quiet)
-        printf("%s has the data of %s, from %s\n", request->dir,
+        printf("%s has the data of %s, from %s\n", target,
                backup_time_text(reader->reached_ms).text, reader->entry.name.text);
 }
 
 int backup_restore_dir(const struct backup_request *request)
 {
     struct backup_target target;
-    struct reader reader = {.request = request, .target = &target, .entry = input_entry};
+    struct reader reader = {.request = request, .target = &target.marks, .entry = input_entry};
 
     reader.store = backup_store_open(&request->location);
     if (reader.store) {
@@ -231,6 +232,50 @@ int backup_restore_dir(const struct backup_request *request)
         client_fail(CLIENT_FAILED, "nothing was restored");
     backup_target_finish(&target);
     backup_store_close(reader.store);
-    restore_tell(&reader);
+    restore_tell(&reader, request->dir);
+    return EXIT_SUCCESS;
+}
+
+/* An unfinished restore goes on with its own backup and time, also if there are later ones now. */
+static void reader_choose(struct reader *reader, struct backup_request *request,
+                          const struct backup_claim *claim)
+{
+    struct backup_catalog catalog = {0};
+    bool goes_on = claim->time_ms != 0 && request->time_ms == BACKUP_LATEST;
+    size_t i = 0;
+
+    if (reader->store) {
+        catalog = backup_catalog_read(reader->store, request->name);
+        while (goes_on && i < catalog.count && catalog.entries[i].head.id != claim->id)
+            i++;
+        goes_on &= i < catalog.count;
+        reader->entry =
+            goes_on ? catalog.entries[i] : backup_catalog_choose(&catalog, request->time_ms);
+        backup_catalog_deinit(&catalog);
+        backup_claim_demand(claim, reader->entry.head.id, claim->time_ms);
+    }
+    if (goes_on)
+        request->time_ms = claim->time_ms;
+    if (claim->time_ms != 0 && !request->is_quiet)
+        fprintf(stderr, "the target has an unfinished restore of %s\n",
+                backup_time_text(claim->time_ms).text);
+}
+
+int backup_restore_running(const struct backup_request *request)
+{
+    struct backup_request chosen = *request;
+    struct backup_load load;
+    struct reader reader = {.request = &chosen, .target = &load.spool.marks, .entry = input_entry};
+    char target[PATH_MAX];
+
+    reader.store = backup_store_open(&request->location);
+    backup_load_open(&load, request, reader.entry.name.text);
+    reader_choose(&reader, &chosen, &load.target);
+    if (!reader_run(&reader))
+        client_fail(CLIENT_FAILED, "nothing was restored");
+    backup_store_close(reader.store);
+    backup_load_finish(&load, reader.header.id, reader.reached_ms);
+    restore_tell(&reader,
+                 backup_file_path(target, "%s:%s", request->server.host, request->server.port));
     return EXIT_SUCCESS;
 }

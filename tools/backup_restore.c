@@ -26,6 +26,7 @@ struct log {
 
 struct backup_restore {
     struct backup_chunks chunks;
+    const struct backup_chunks *source; /* of the records: those chunks, or the caller's */
     char dir[GF_DATADIR_PATH_MAX / 2];
     struct gf_core core;
     struct gf_core *peers[1];
@@ -71,7 +72,7 @@ static void log_open(struct backup_restore *restore, uint16_t core)
     struct log *log = &restore->logs[core];
     char dir[GF_DATADIR_PATH_MAX];
     const struct gf_wal_options options = {.dir = dir,
-                                           .node = restore->chunks.node,
+                                           .node = restore->source->node,
                                            .segment_size = SEGMENT_SIZE,
                                            .version = GF_SEGMENT_VERSION};
 
@@ -95,14 +96,14 @@ static void log_write(struct gf_core *core, struct gf_wal *wal)
 
 /* ---- the directory --------------------------------------------------------------------------- */
 
-static void record_write(struct backup_chunks *chunks, const struct gf_record *record)
+void backup_restore_record(struct backup_restore *restore, const struct gf_record *record)
 {
-    struct backup_restore *restore = gf_container(chunks, struct backup_restore, chunks);
+    const struct gf_archive_origin *origin = &restore->source->origin;
     struct gf_router *router = &restore->router;
     struct gf_wal *wal;
 
     if (!router->owners) {
-        gf_router_init(router, chunks->origin.partitions_count, chunks->origin.cores_count);
+        gf_router_init(router, origin->partitions_count, origin->cores_count);
         for (uint16_t core = 0; core < router->cores_count; core++)
             log_open(restore, core);
     }
@@ -112,11 +113,16 @@ static void record_write(struct backup_chunks *chunks, const struct gf_record *r
         log_write(&restore->core, wal);
 }
 
+static void record_write(struct backup_chunks *chunks, const struct gf_record *record)
+{
+    backup_restore_record(gf_container(chunks, struct backup_restore, chunks), record);
+}
+
 static void datadir_write(struct backup_restore *restore)
 {
-    const struct gf_archive_origin *origin = &restore->chunks.origin;
+    const struct gf_archive_origin *origin = &restore->source->origin;
     const struct gf_settings settings = {.dir = restore->dir};
-    const struct gf_datadir datadir = {.node = restore->chunks.node,
+    const struct gf_datadir datadir = {.node = restore->source->node,
                                        .partitions = origin->partitions_count,
                                        .cores = origin->cores_count,
                                        .hash_seed = origin->hash_seed,
@@ -145,6 +151,7 @@ struct backup_restore *backup_restore_open(const struct backup_restore_options *
 
     *restore = (struct backup_restore){
         .chunks = {.record = record_write, .without_settings = options->without_settings},
+        .source = options->source ? options->source : &restore->chunks,
         .peers = {core}};
     if (snprintf(restore->dir, sizeof(restore->dir), "%s", options->dir) >=
         (int)sizeof(restore->dir))
@@ -166,7 +173,8 @@ void backup_restore_chunk(struct backup_restore *restore, struct gf_bytes chunk)
 
 void backup_restore_finish(struct backup_restore *restore)
 {
-    must_read(backup_chunks_finish(&restore->chunks));
+    if (restore->source == &restore->chunks)
+        must_read(backup_chunks_finish(&restore->chunks));
     for (uint16_t core = 0; core < restore->router.cores_count; core++) {
         log_write(&restore->core, restore->logs[core].wal);
         gf_wal_close(restore->logs[core].wal);

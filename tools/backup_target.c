@@ -3,12 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/list.h"
 #include "core/text.h"
 #include "tools/backup_file.h"
 #include "tools/backup_restore.h"
@@ -16,21 +16,12 @@
 
 #define DRAFT ".gofish-restoring"
 #define IDENTITY "gofish" /* the file that makes a folder a data directory */
-#define OPEN_FOLDERS_MAX 8
 
 static char draft[PATH_MAX]; /* atexit passes no argument */
 
-static int file_remove(const char *path, const struct stat *status, int kind, struct FTW *walk)
-{
-    (void)status;
-    (void)kind;
-    (void)walk;
-    return remove(path);
-}
-
 static void draft_remove(void)
 {
-    (void)nftw(draft, file_remove, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS); /* it may be gone */
+    backup_file_remove_all(draft);
 }
 
 static int draft_lock(void)
@@ -100,38 +91,9 @@ static bool dir_demand_empty(const char *dir)
     return exists;
 }
 
-static int spool_open(void)
+static void chunk_take(struct backup_marks *marks, struct gf_bytes chunk)
 {
-    char path[PATH_MAX];
-    int fd = open(backup_file_path(path, "%s/spool", draft),
-                  O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-
-    if (fd < 0 || unlink(path) != 0)
-        backup_file_fail("make", path);
-    return fd;
-}
-
-static void spool_add(int fd, struct gf_bytes chunk)
-{
-    backup_file_write(fd, (struct gf_bytes){(const char *)&chunk.size, sizeof(chunk.size)}, draft);
-    backup_file_write(fd, chunk, draft);
-}
-
-static void spool_drain(int fd, struct backup_restore *restore)
-{
-    struct gf_buf chunk = {0};
-    ssize_t got;
-    size_t size;
-
-    lseek(fd, 0, SEEK_SET);
-    while ((got = read(fd, &size, sizeof(size))) == sizeof(size)) {
-        chunk.size = 0;
-        backup_file_read(fd, &chunk, size, draft);
-        backup_restore_chunk(restore, gf_buf_bytes(&chunk));
-    }
-    if (got != 0 || ftruncate(fd, 0) != 0)
-        backup_file_fail("use", draft);
-    gf_buf_deinit(&chunk);
+    backup_restore_chunk(gf_container(marks, struct backup_target, marks)->restore, chunk);
 }
 
 void backup_target_open(struct backup_target *target, const char *dir, bool without_settings)
@@ -145,26 +107,13 @@ void backup_target_open(struct backup_target *target, const char *dir, bool with
     backup_file_path(target->dir, "%.*s", (int)size, dir);
     backup_file_path(draft, "%s%s" DRAFT, target->dir, target->exists ? "/" : "");
     target->lock_fd = draft_make();
-    target->spool_fd = spool_open();
+    backup_marks_open(&target->marks, draft, chunk_take);
     target->restore = backup_restore_open(&options);
-}
-
-void backup_target_add(struct backup_target *target, struct backup_record record)
-{
-    if (record.time_ms > 0) {
-        spool_drain(target->spool_fd, target->restore);
-        target->has_mark = true;
-    } else if (target->has_mark) {
-        spool_add(target->spool_fd, record.chunk); /* its mark may be too late, or never come */
-    } else {
-        backup_restore_chunk(target->restore, record.chunk);
-    }
 }
 
 void backup_target_finish(struct backup_target *target)
 {
-    GF_ASSERT(target->has_mark);
-    close(target->spool_fd);
+    backup_marks_close(&target->marks);
     backup_restore_finish(target->restore);
     dir_demand_empty(target->dir); /* a server may have started there meanwhile */
     if (target->exists)

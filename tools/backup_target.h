@@ -7,19 +7,17 @@
 
 #include <limits.h>
 
-#include "tools/backup_part.h"
+#include "tools/backup_marks.h"
 
 struct backup_target {
     char dir[PATH_MAX];
     bool exists; /* the draft is inside `dir` then, which may be a mount point */
-    bool has_mark;
     int lock_fd;
-    int spool_fd; /* the chunks since the last mark: each a size_t, and its bytes */
+    struct backup_marks marks; /* takes the records */
     struct backup_restore *restore;
 };
 
 /* backup_target_open - refuses a directory that has anything in it. */
 void backup_target_open(struct backup_target *target, const char *dir, bool without_settings);
-void backup_target_add(struct backup_target *target, struct backup_record record);
 /* backup_target_finish - with the data of the last mark that was added. There must be one. */
 void backup_target_finish(struct backup_target *target);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,42 +24,62 @@
 #define READ_SIZE 65536
 #define PROBE_TRIES_MAX 10
 
-/* Of the client_try that is running. */
-static _Thread_local struct {
+struct attempt {
     jmp_buf way_out;
-    char *why; /* NULL: there is none */
-} attempt;
+    char *why;
+    struct attempt *outer;
+};
+
+static _Thread_local struct attempt *attempt; /* the innermost client_try, or NULL */
 
 bool client_try(void (*step)(void *context), void *context, char ret_why[CLIENT_WHY_MAX])
 {
-    GF_ASSERT(!attempt.why);
-    attempt.why = ret_why;
-    if (setjmp(attempt.way_out) != 0) {
-        attempt.why = NULL;
+    struct attempt own = {.outer = attempt};
+
+    own.why = ret_why;
+    attempt = &own;
+    if (setjmp(own.way_out) != 0) {
+        attempt = own.outer;
         return false;
     }
     step(context);
-    attempt.why = NULL;
+    attempt = own.outer;
     return true;
+}
+
+static void complain(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));
+
+static void complain(const char *format, va_list arguments)
+{
+    fprintf(stderr, "%s%s: ", isatty(STDERR_FILENO) ? PROGRESS_CLEAR : "",
+            program_invocation_short_name);
+    vfprintf(stderr, format, arguments);
+    fputc('\n', stderr);
 }
 
 void client_fail(int status, const char *format, ...)
 {
     va_list arguments;
 
-    if (attempt.why && status == CLIENT_FAILED) {
-        va_start(arguments, format);
-        vsnprintf(attempt.why, CLIENT_WHY_MAX, format, arguments);
-        va_end(arguments);
-        longjmp(attempt.way_out, 1);
-    }
-    fprintf(stderr, "%s%s: ", isatty(STDERR_FILENO) ? PROGRESS_CLEAR : "",
-            program_invocation_short_name);
     va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
+    if (attempt && status == CLIENT_FAILED) {
+        vsnprintf(attempt->why, CLIENT_WHY_MAX, format, arguments);
+        va_end(arguments);
+        longjmp(attempt->way_out, 1);
+    }
+    complain(format, arguments);
     va_end(arguments);
-    fputc('\n', stderr);
     exit(status);
+}
+
+void client_stop(const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    complain(format, arguments);
+    va_end(arguments);
+    exit(CLIENT_FAILED);
 }
 
 bool client_option(struct client_options *options, char **argv, int *place)
@@ -133,6 +154,22 @@ static int connect_any(const struct client_options *options)
                     strerror(errno));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* only faster */
     return fd;
+}
+
+static int connect_local(const struct client_options *options)
+{
+    const struct addrinfo kind = {.ai_family = AF_UNIX, .ai_socktype = SOCK_STREAM};
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int fd = socket_open(&kind, options->timeout_s);
+    int error;
+
+    snprintf(address.sun_path, sizeof(address.sun_path), "%s", options->socket);
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+        return fd;
+    error = errno;
+    if (fd >= 0)
+        close(fd);
+    client_fail(CLIENT_FAILED, "no server at %s: %s", options->socket, strerror(error));
 }
 
 /* Returns the events that have come; none after a signal. */
@@ -286,7 +323,7 @@ static void client_connect(struct client *client, const struct client_options *o
         (struct client){.fd = -1,
                         .failure = CLIENT_FAILED,
                         .timeout_ms = options->timeout_s > 0 ? options->timeout_s * 1000 : -1};
-    client->fd = connect_any(options);
+    client->fd = options->socket ? connect_local(options) : connect_any(options);
     if (options->uses_tls)
         client_tls_open(client, options);
 }

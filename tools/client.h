@@ -17,6 +17,7 @@
 struct client_options {
     const char *host;
     const char *port;
+    const char *socket;   /* a Unix socket in their place; or NULL */
     const char *user;     /* or NULL */
     const char *password; /* or NULL */
     bool uses_tls;
@@ -84,6 +85,7 @@ void client_skip(struct client *client, const struct client_element *element);
 const char *client_quote(struct gf_bytes key, char text[CLIENT_QUOTED_MAX + 4]);
 
 /* client_try - a CLIENT_FAILED within `step` ends only the step. Its client must be closed then.
+ * A step may try steps of its own.
  *
  * Returns    false: it has failed, and ret_why has the line
  */
@@ -93,3 +95,6 @@ bool client_try(void (*step)(void *context), void *context, char ret_why[CLIENT_
 /* client_fail - end the program with this status: its name, and why. */
 _Noreturn void client_fail(int status, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* client_stop - the same with CLIENT_FAILED, also within a client_try. */
+_Noreturn void client_stop(const char *format, ...) __attribute__((format(printf, 1, 2)));

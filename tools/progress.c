@@ -17,6 +17,14 @@ uint64_t progress_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+void progress_rest(uint64_t time_ms)
+{
+    const struct timespec pause = {.tv_sec = (time_t)(time_ms / 1000),
+                                   .tv_nsec = (long)(time_ms % 1000) * 1000000};
+
+    (void)nanosleep(&pause, NULL);
+}
+
 void progress_start(struct progress *progress, bool is_quiet)
 {
     progress->is_quiet = is_quiet;

@@ -24,3 +24,6 @@ void progress_end(const struct progress *progress);
 
 /* progress_now_ms - some clock that never goes back. */
 uint64_t progress_now_ms(void);
+
+/* progress_rest - sleeps so long, or until a signal. */
+void progress_rest(uint64_t time_ms);

@@ -1,0 +1,293 @@
+/* Checks the target, keeps the claim, and outlasts failures. See backup_claim.h. */
+#include "tools/backup_claim.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/text.h"
+#include "tools/backup_text.h"
+#include "tools/progress.h"
+#include "tools/server_facts.h"
+
+#define TIMEOUT_S 60 /* for an answer */
+#define PEER_TIMEOUT_S 5
+#define PATIENCE_MS 60000u
+#define RETRY_MS 200u
+#define COPY_WAIT_MS 5000u
+#define BULK_SIZE_DEFAULT (512u << 20)
+#define REQUEST_OVERHEAD 65536u /* bytes of a RESTORE beside its value */
+
+struct attempt {
+    struct backup_claim *claim;
+    void (*step)(void *context);
+    void *context;
+};
+
+struct census {
+    struct backup_claim *claim;
+    uint64_t keys_count;
+};
+
+/* ---- trying ---------------------------------------------------------------------------------- */
+
+/* Returns the rest of the value. The time is 0 if it is no claim. */
+static struct gf_bytes value_parse(struct client_element value, uint64_t *id, uint64_t *time_ms)
+{
+    struct gf_bytes rest = value.type == '$' && value.number > 0 ? value.text : GF_BYTES("");
+
+    if (!gf_bytes_parse_u64(gf_text_cut(&rest, ' '), id) ||
+        !gf_bytes_parse_u64(gf_text_cut(&rest, ' '), time_ms))
+        *id = *time_ms = 0;
+    return rest;
+}
+
+/* From here, an address that the cluster names may lead to another server. */
+static void attempt_run(void *context)
+{
+    const struct attempt *attempt = context;
+    struct backup_claim *claim = attempt->claim;
+    uint64_t id, time_ms;
+
+    if (!claim->link.is_open && claim->link.options.host == claim->host) {
+        backup_link_add(&claim->link, "GET " BACKUP_CLAIM_KEY);
+        (void)value_parse(backup_link_read_any(&claim->link), &id, &time_ms);
+        if (time_ms == 0 || time_ms != claim->time_ms || id != claim->id)
+            client_fail(CLIENT_FAILED, "%s:%s does not have this restore", claim->host,
+                        claim->port);
+    }
+    attempt->step(attempt->context);
+}
+
+/* Every second try goes to the node that the user has named. */
+static void contact_change(struct backup_claim *claim, uint32_t tries)
+{
+    const struct backup_nodes *peers = &claim->peers;
+    const struct backup_node *peer =
+        peers->count > 1 && tries % 2 == 0 ? &peers->all[tries / 2 % (peers->count - 1)] : NULL;
+
+    claim->link.options.host = peers->options.host;
+    claim->link.options.port = peers->options.port;
+    if (peer && peer->runs && claim->time_ms != 0) {
+        claim->link.options.host = memcpy(claim->host, peer->host, sizeof(claim->host));
+        claim->link.options.port = memcpy(claim->port, peer->port, sizeof(claim->port));
+    }
+}
+
+void backup_claim_try(struct backup_claim *claim, void (*step)(void *context), void *context)
+{
+    struct attempt attempt = {.claim = claim, .step = step, .context = context};
+    char why[CLIENT_WHY_MAX];
+    uint64_t end_ms = 0;
+
+    for (uint32_t tries = 1; !client_try(attempt_run, &attempt, why); tries++) {
+        backup_link_close(&claim->link);
+        claim->failures_count++;
+        claim->room.allowance_size = 0;
+        if (tries == 1)
+            end_ms = progress_now_ms() + PATIENCE_MS;
+        if (tries == 1 && !claim->is_quiet)
+            fprintf(stderr, "trying again: %s\n", why);
+        if (tries % 2 == 0 && progress_now_ms() >= end_ms)
+            client_stop("%s", why);
+        progress_rest(RETRY_MS);
+        contact_change(claim, tries);
+    }
+}
+
+/* Waits until the writes so far are on the disk, and on a follower. UNBLOCKED says that a failover
+ * may have lost some. A server without a log refuses. */
+static void writes_await(struct backup_claim *claim)
+{
+    struct client_element answer;
+
+    backup_link_add(&claim->link, "WAITAOF 1 %u %u", (uint64_t)claim->has_copies,
+                    (uint64_t)COPY_WAIT_MS);
+    backup_link_drain(&claim->link, 1);
+    answer = backup_link_read_any(&claim->link);
+    client_skip(&claim->link.client, &answer);
+}
+
+/* ---- opening --------------------------------------------------------------------------------- */
+
+static uint64_t keys_count(struct backup_claim *claim)
+{
+    uint64_t count = 0;
+
+    for (uint64_t db = 0; db < claim->databases_count; db++) {
+        backup_link_add(&claim->link, "SELECT %u", db);
+        count += (uint64_t)backup_link_ask(&claim->link, "DBSIZE").number;
+    }
+    return count;
+}
+
+/* A user who may not see the option gets `otherwise`. */
+static uint64_t option_ask(struct backup_link *link, const char *name, uint64_t otherwise)
+{
+    struct client_element answer;
+    uint64_t value;
+
+    backup_link_add(link, "CONFIG GET %b", gf_bytes_of(name));
+    answer = backup_link_read_any(link);
+    if (answer.type != '*' || answer.number != 2)
+        return otherwise;
+    (void)client_read(&link->client);
+    return gf_bytes_parse_u64(client_read(&link->client).text, &value) ? value : otherwise;
+}
+
+static void facts_step(void *context)
+{
+    struct backup_claim *claim = context;
+    struct backup_link *link = &claim->link;
+    struct gf_bytes info = backup_link_ask(link, "INFO").text;
+    uint64_t request_size_max;
+
+    if (backup_field(info, "\ngofish_version:").size == 0)
+        client_stop("the target is no go-fish: restore into a directory, and export an RDB file");
+    if (backup_field(info, "\nport_of_core:").size > 0)
+        client_stop("this port shows the keys of one core: use the node's main port");
+    claim->room.is_spread = backup_field(info, "\ncluster_map_version:").size > 0;
+    claim->has_copies = claim->room.is_spread || backup_field(info, "\ncluster_version:").size > 0;
+    claim->room.peers = claim->has_copies && !claim->room.is_spread ? &claim->peers : NULL;
+    claim->bulk_size_max = option_ask(link, "proto-max-bulk-len", BULK_SIZE_DEFAULT);
+    request_size_max = option_ask(link, "client-query-buffer-limit", UINT64_MAX);
+    if (request_size_max > REQUEST_OVERHEAD &&
+        request_size_max - REQUEST_OVERHEAD < claim->bulk_size_max)
+        claim->bulk_size_max = request_size_max - REQUEST_OVERHEAD;
+    for (claim->databases_count = 1; claim->databases_count < SERVER_DATABASES_MAX;
+         claim->databases_count++) {
+        backup_link_add(link, "SELECT %u", claim->databases_count);
+        if (backup_link_read_any(link).type == '-')
+            break;
+    }
+    backup_room_look(&claim->room);
+}
+
+static void claim_read_step(void *context)
+{
+    struct backup_claim *claim = context;
+    struct gf_bytes torn;
+    uint64_t count;
+
+    backup_link_add(&claim->link, "SELECT 0");
+    torn = value_parse(backup_link_ask(&claim->link, "GET " BACKUP_CLAIM_KEY), &claim->id,
+                       &claim->time_ms);
+    claim->torn.size = 0;
+    gf_buf_add(&claim->torn, torn);
+    count = claim->time_ms == 0 ? keys_count(claim) : 0;
+    if (count > 0)
+        client_stop("the target is not empty: it has %" PRIu64
+                    " keys, and a restore overwrites nothing",
+                    count);
+}
+
+void backup_claim_open(struct backup_claim *claim, const struct client_options *options,
+                       bool is_quiet)
+{
+    *claim = (struct backup_claim){.room = {.link = &claim->link}, .is_quiet = is_quiet};
+    backup_link_init(&claim->link, "the target", *options);
+    claim->link.options.timeout_s = TIMEOUT_S;
+    backup_nodes_init(&claim->peers, options, PEER_TIMEOUT_S);
+    client_wait(backup_link_connect(&claim->link), is_quiet);
+    backup_claim_try(claim, facts_step, claim);
+    backup_claim_try(claim, claim_read_step, claim);
+    if (claim->room.is_spread)
+        (void)backup_nodes_describe(&claim->peers); /* a cache does not; then none stands in */
+    backup_link_close(&claim->link);                /* it would be idle for long */
+}
+
+void backup_claim_close(struct backup_claim *claim)
+{
+    backup_link_close(&claim->link);
+    backup_room_deinit(&claim->room);
+    backup_nodes_deinit(&claim->peers);
+    gf_buf_deinit(&claim->torn);
+}
+
+/* ---- the claim ------------------------------------------------------------------------------- */
+
+void backup_claim_demand(const struct backup_claim *claim, uint64_t id, uint64_t time_ms)
+{
+    if (claim->time_ms != 0 && (claim->id != id || claim->time_ms != time_ms))
+        client_stop("the target is not empty: it has an unfinished restore of other data, of %s. "
+                    "Finish that one, or send FLUSHALL",
+                    backup_time_text(claim->time_ms).text);
+}
+
+void backup_claim_note(struct backup_claim *claim, uint64_t db, const struct gf_bytes *key)
+{
+    struct gf_buf value = {0};
+
+    if (!key)
+        writes_await(claim);
+    gf_text_format(&value, "%" PRIu64 " %" PRIu64, claim->id, claim->time_ms);
+    if (key) {
+        gf_text_format(&value, " %" PRIu64 " ", db);
+        gf_buf_add(&value, *key);
+    }
+    backup_link_add(&claim->link, "SELECT 0");
+    backup_link_add(&claim->link, "SET " BACKUP_CLAIM_KEY " %b", gf_buf_bytes(&value));
+    backup_link_add(&claim->link, "SELECT %u", db);
+    gf_buf_deinit(&value);
+    writes_await(claim);
+}
+
+static void begin_step(void *context)
+{
+    struct backup_claim *claim = context;
+    struct gf_bytes key = gf_buf_bytes(&claim->torn);
+
+    if (key.size > 0) {
+        backup_link_add(&claim->link, "SELECT %b", gf_text_cut(&key, ' '));
+        backup_link_add(&claim->link, "UNLINK %b", key);
+    }
+    backup_claim_note(claim, 0, NULL);
+}
+
+/* Reading the backup has taken time, so the first call looks at the target again. */
+void backup_claim_begin(struct backup_claim *claim, uint64_t id, uint64_t time_ms)
+{
+    if (!claim->room.forbids_evictions)
+        backup_claim_try(claim, claim_read_step, claim);
+    backup_claim_demand(claim, id, time_ms);
+    claim->id = id;
+    claim->time_ms = time_ms;
+    claim->room.forbids_evictions = true;
+    backup_claim_try(claim, begin_step, claim);
+    claim->torn.size = 0;
+}
+
+static void count_step(void *context)
+{
+    struct census *census = context;
+    struct backup_claim *claim = census->claim;
+    uint64_t own_count, count;
+
+    writes_await(claim);
+    backup_room_look(&claim->room);
+    backup_link_add(&claim->link, "SELECT 0");
+    own_count = (uint64_t)backup_link_ask(&claim->link, "EXISTS " BACKUP_CLAIM_KEY).number;
+    count = keys_count(claim);
+    census->keys_count = count > own_count ? count - own_count : 0;
+}
+
+uint64_t backup_claim_count(struct backup_claim *claim)
+{
+    struct census census = {.claim = claim};
+
+    backup_claim_try(claim, count_step, &census);
+    return census.keys_count;
+}
+
+static void end_step(void *context)
+{
+    struct backup_claim *claim = context;
+
+    backup_link_add(&claim->link, "SELECT 0");
+    backup_link_add(&claim->link, "DEL " BACKUP_CLAIM_KEY);
+    writes_await(claim);
+}
+
+void backup_claim_end(struct backup_claim *claim)
+{
+    backup_claim_try(claim, end_step, claim);
+}
