@@ -396,6 +396,7 @@ gf_library(shards
   storage/log/replay_joint.c
   storage/log/replay_pieces.c
   storage/log/replay_steps.c
+  storage/log/restored.c
   storage/log/retrieval.c
   storage/log/salvage.c
   storage/log/salvage_folder.c

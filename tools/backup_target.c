@@ -10,6 +10,7 @@
 
 #include "core/list.h"
 #include "core/text.h"
+#include "shards/storage/log/restored.h"
 #include "tools/backup_file.h"
 #include "tools/backup_restore.h"
 #include "tools/client.h"
@@ -91,6 +92,19 @@ static bool dir_demand_empty(const char *dir)
     return exists;
 }
 
+static void note_write(void)
+{
+    char path[PATH_MAX];
+    int fd = open(backup_file_path(path, "%s/" GF_RESTORED_FILE, draft),
+                  O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        backup_file_fail("make", path);
+    backup_file_write(
+        fd, GF_BYTES("While this file is here, gofish refuses to evict at its start.\n"), path);
+    close(fd);
+}
+
 static void chunk_take(struct backup_marks *marks, struct gf_bytes chunk)
 {
     backup_restore_chunk(gf_container(marks, struct backup_target, marks)->restore, chunk);
@@ -114,6 +128,7 @@ void backup_target_open(struct backup_target *target, const char *dir, bool with
 void backup_target_finish(struct backup_target *target)
 {
     backup_marks_close(&target->marks);
+    note_write();
     backup_restore_finish(target->restore);
     dir_demand_empty(target->dir); /* a server may have started there meanwhile */
     if (target->exists)

@@ -22,6 +22,7 @@
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/replay.h"
 #include "shards/storage/log/replay_flat.h"
+#include "shards/storage/log/restored.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/worker.h"
 
@@ -172,6 +173,7 @@ static void serve(struct gf_worker *worker)
     if (atomic_fetch_sub(&worker->server->loading, 1) > 1)
         return;
     gf_pages_hurry(worker->server->pages, false);
+    gf_restored_accept(worker);
     gf_progress_say_end(worker);
     gf_server_say_ready(worker->server);
 }
@@ -237,7 +239,7 @@ static void loading_move(struct gf_worker *worker)
 static bool is_decided(const struct gf_worker *worker)
 {
     return former_cores(worker) == 0 && gf_list_empty(&worker->replay.aside) &&
-           worker->replay.held_count == 0;
+           worker->replay.held_count == 0 && !gf_restored_is_at_risk(worker);
 }
 
 /* Cores wait for each other twice: until all have read, and can say what they know of commands over
@@ -251,6 +253,7 @@ static void loading_meet(struct gf_timer *timer)
         (is_decided(worker) || atomic_load(&worker->server->reading) == 0)) {
         if (!gf_replay_finish(worker))
             give_up_replay(worker);
+        gf_restored_check(worker);
         loading_begin(worker);
     }
     if (loading->moves)
@@ -354,6 +357,7 @@ void gf_loading_logs_opened(struct gf_worker *worker)
     struct gf_datadir datadir = worker->server->datadir;
     char why[512];
 
+    gf_restored_accept(worker);
     if (datadir.has_logs)
         return;
     datadir.has_logs = true;

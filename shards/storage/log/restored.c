@@ -1,0 +1,65 @@
+/* Keeps a first start from evicting restored keys. See restored.h. */
+#include "shards/storage/log/restored.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/error.h"
+#include "core/log.h"
+#include "shards/server.h"
+#include "shards/storage/memory/reclaim.h"
+#include "shards/worker.h"
+
+static const char *path_of(const struct gf_worker *worker, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/" GF_RESTORED_FILE, worker->settings.dir);
+    return path;
+}
+
+static bool has_file(const struct gf_worker *worker)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+    char *text;
+    size_t size;
+
+    if (driver->ops->file_read(driver, path_of(worker, path), &text, &size) != GF_OK)
+        return false;
+    gf_free(GF_MEMORY_OTHER, text);
+    return true;
+}
+
+bool gf_restored_is_at_risk(const struct gf_worker *worker)
+{
+    return worker->settings.maxmemory != 0 && worker->settings.maxmemory_policy != GF_NOEVICTION &&
+           has_file(worker);
+}
+
+void gf_restored_check(struct gf_worker *worker)
+{
+    char reason[GF_LOG_LINE_MAX];
+
+    if (!gf_restored_is_at_risk(worker))
+        return;
+    while (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
+        continue;
+    gf_maxmemory_tick(worker);
+    if (gf_maxmemory_free_size(worker) > 0)
+        return;
+    snprintf(reason, sizeof(reason),
+             "maxmemory is too small for the %" PRId64 " MB of restored keys, and some would be "
+             "evicted. Raise it, or restore into a running cluster. To let them go, remove the "
+             "file `" GF_RESTORED_FILE "` from the data directory",
+             gf_server_memory_of(worker->server, GF_MEMORY_DATA) >> 20);
+    gf_durable_give_up(worker, reason);
+}
+
+void gf_restored_accept(const struct gf_worker *worker)
+{
+    struct gf_driver *driver = worker->core->driver;
+    char path[GF_DATADIR_PATH_MAX];
+
+    if (has_file(worker)) /* if it stays, the next start checks again */
+        (void)driver->ops->file_remove(driver, path_of(worker, path));
+}
