@@ -74,6 +74,15 @@ class Chart(Case):
                      "mountPath: /identity", "serviceAccountToken: {path: token"):
             self.assertEqual(text.count(part), 2, part)
 
+    def test_a_live_restore_is_a_job_beside_the_usual_pods(self):
+        values = "spread=true,copies=3,replicas=9,clusterSecret=s,password=p,backup.archive=true,backup.secretName=s3"
+        text = self.render(CHART, values + ",restore.from=s3://b,restore.live=true,restore.time=1700000000")
+        pods, job = text.split("kind: Job")
+        self.assertTrue(pods.startswith(self.render(CHART, values)))
+        for part in ('[gofish-backup, restore, "s3://b"]', '"--time","1700000000","--without-settings"]',
+                     "restartPolicy: Never", "mountPath: /tmp"):
+            self.assertIn(part, job)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -67,11 +67,15 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 # A new release starts with the data of a backup. It reaches the place as `backup` says.
-# Empty `from` again when the pods are ready; with `spread`, only after `gofish-cluster spread`.
 restore:
   from: "" # like `backup.to`
   time: "" # such as 2026-01-31T23:59:59Z; empty = the latest
-  withSettings: false # true = also users and CONFIG SET; a password set that way replaces the chart's
+  # true = a Job fills the running pods, of any number and kind. It needs a release after 0.3.0.
+  # false = the first pod starts on the data, which must fit there. Empty `from` again when the pods
+  # are ready; with `spread`, only after `gofish-cluster spread`.
+  live: false
+  withSettings: false # true = also users; without `live`, also CONFIG SET, whose password replaces the chart's
+  args: [] # with `live`: more options of gofish-backup
 
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.
 options:

@@ -50,6 +50,7 @@ serviceAccount: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* With `.restore` beside `.Values` and `.Release`, it restores that. */}}
 {{- define "gofish.backupPod" -}}
 {{- $name := .Release.Name }}
 {{- $backup := .Values.backup }}
@@ -57,7 +58,7 @@ serviceAccount: {{ . }}
 metadata:
   labels: {app: {{ $name }}-backup}
 spec:
-  restartPolicy: {{ if $backup.archive }}Always{{ else }}Never{{ end }}
+  restartPolicy: {{ if and $backup.archive (not .restore) }}Always{{ else }}Never{{ end }}
   {{- include "gofish.backupAccount" . | nindent 2 }}
   automountServiceAccountToken: false
   enableServiceLinks: false
@@ -75,10 +76,20 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: backup
-      command: [gofish-backup, {{ if $backup.archive }}archive{{ else }}take{{ end }}, {{ quote $backup.to }}]
       {{- $args := list "--host" (printf "%s-client" $name) }}
-      {{- with $backup.keepFor }}
-        {{- $args = concat $args (list "--keep-for" (toString .)) }}
+      {{- if .restore }}
+      command: [gofish-backup, restore, {{ quote .restore.from }}]
+        {{- with .restore.time }}
+          {{- $args = concat $args (list "--time" (toString .)) }}
+        {{- end }}
+        {{- if not .restore.withSettings }}
+          {{- $args = append $args "--without-settings" }}
+        {{- end }}
+      {{- else }}
+      command: [gofish-backup, {{ if $backup.archive }}archive{{ else }}take{{ end }}, {{ quote $backup.to }}]
+        {{- with $backup.keepFor }}
+          {{- $args = concat $args (list "--keep-for" (toString .)) }}
+        {{- end }}
       {{- end }}
       {{- if $tls.secretName }}
         {{- $args = concat $args (list "--cacert" "/tls/ca.crt" "--sni" (printf "%s-client" $name)) }}
@@ -86,7 +97,7 @@ spec:
           {{- $args = concat $args (list "--cert" "/tls/tls.crt" "--key" "/tls/tls.key") }}
         {{- end }}
       {{- end }}
-      args: {{ concat $args ($backup.args | default list) | toStrings | toJson }}
+      args: {{ concat $args ((.restore | default $backup).args | default list) | toStrings | toJson }}
       env:
         - name: REDISCLI_AUTH
           valueFrom:
@@ -96,7 +107,13 @@ spec:
         {{- if $tls.secretName }}
         - {name: tls, mountPath: /tls, readOnly: true}
         {{- end }}
+        {{- if .restore }}
+        - {name: scratch, mountPath: /tmp}
+        {{- end }}
   volumes:
+    {{- if .restore }}
+    - {name: scratch, emptyDir: {}}
+    {{- end }}
     {{- include "gofish.backupVolume" . | nindent 4 }}
     {{- with $tls.secretName }}
     - name: tls

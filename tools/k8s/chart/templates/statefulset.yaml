@@ -19,10 +19,11 @@
 {{- if and $cache (.Values.backup).to }}
   {{- fail "a cache has no log to back up" }}
 {{- end }}
-{{- /* Restored data founds a cluster with one leader, which CLUSTER SPREAD converts. */}}
-{{- $converts := and $spread (.Values.restore).from }}
+{{- /* Without restore.live, restored data founds a cluster with one leader, which CLUSTER SPREAD converts. */}}
+{{- $founds := and (.Values.restore).from (not (.Values.restore).live) }}
+{{- $converts := and $spread $founds }}
 {{- if and $converts (ne $copies $size) }}
-  {{- fail "restore.from with spread needs copies equal to size" }}
+  {{- fail "restore.from with spread needs copies equal to size, or restore.live" }}
 {{- end }}
 {{- $least := max $size $copies }}
 {{- $replicas := $least }}
@@ -114,7 +115,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         # If the profile forbids io_uring, gofish uses epoll.
         seccompProfile: {{- toYaml .Values.seccompProfile | nindent 10 }}
-      {{- if (.Values.restore).from }}
+      {{- if $founds }}
       {{- include "gofish.backupAccount" . | nindent 6 }}
       initContainers:
         - name: restore # the first pod founds the cluster with this data
@@ -262,7 +263,7 @@ spec:
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
       volumes:
-        {{- if (.Values.restore).from }}
+        {{- if $founds }}
         {{- include "gofish.backupVolume" . | nindent 8 }}
         {{- end }}
         {{- with $tls.secretName }}
