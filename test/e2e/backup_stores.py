@@ -260,8 +260,9 @@ class Folder(AnyStore, Case):
 
     def test_wrong_arguments(self):
         restore = ("restore", self.place, self.data)
-        for words in ((), ("take",), ("take", ""), restore[:2], ("list", "-"), ("prune", self.place),
+        for words in ((), ("take",), ("take", ""), restore[:1], ("list", "-"), ("prune", self.place),
                       ("take", "-", "--keep", 1), (*restore, "--keep", 1), (*restore, "--time"),
+                      (*restore, "--slice", 1), (*restore[:2], "--slice", 0),
                       ("prune", self.place, "--keep", 0), ("prune", self.place, "--keep-for", 7),
                       (*restore, "--time", "2026-02-30T00:00:00"), (*restore, "--time", 1700000000000)):
             self.assertEqual(self.tool(*words, status=2).count("\n"), 1, words)

@@ -1,0 +1,288 @@
+#!/usr/bin/python3
+"""A backup is restored into a running node or cluster: whole, within its memory, and through interruptions."""
+
+import contextlib
+import os
+import random
+import select
+import socket
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+import backup_cuts                                                     # noqa: E402
+from backup_cuts import NO_REWRITES, OPTIONS, Bank, tool_line          # noqa: E402
+from cluster_nodes import Cluster                                      # noqa: E402
+from spread_nodes import Spread, info                                  # noqa: E402
+from support import certificates, resp                                 # noqa: E402
+from support.fixture import run, shell                                 # noqa: E402
+from support.resp import OK, plain                                     # noqa: E402
+from support.server import PATIENCE, free_port                         # noqa: E402
+
+MB = 1 << 20
+CLAIM = "gofish-backup:unfinished-restore"
+FAR_MS = 4000000000000
+MAY_LEAK = {"LSAN_OPTIONS": "detect_leaks=0"}   # a tool that fails ends where it is
+
+
+class Tripwire:
+    """A proxy in front of a node. Once so many bytes have come for the node, it calls `action`, and hangs up."""
+
+    def __init__(self, node, size, action):
+        self.node, self.left, self.action = node, size, action
+        self.has_tripped = False
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        self.threads = [threading.Thread(target=self.accept)]
+
+    def __enter__(self):
+        self.threads[0].start()
+        return self
+
+    def __exit__(self, *unused):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        for thread in self.threads:
+            thread.join()
+        self.listener.close()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                self.threads.append(threading.Thread(target=self.relay, args=(self.listener.accept()[0],)))
+                self.threads[-1].start()
+
+    def relay(self, tool):
+        with contextlib.suppress(OSError), tool, socket.create_connection(("127.0.0.1", self.node.port)) as node:
+            while data := (sender := select.select([tool, node], [], [])[0][0]).recv(65536):
+                self.left -= len(data) if sender is tool else 0
+                if self.left < 0 and not self.has_tripped:
+                    self.has_tripped = True
+                    self.action()
+                    return
+                (node if sender is tool else tool).sendall(data)
+
+
+class Case(backup_cuts.Case):
+    def setUp(self):
+        super().setUp()
+        self.temporary = os.path.join(self.scratch, "tmp")
+        os.mkdir(self.temporary)
+
+    def load(self, port, *flags, status=0):
+        """Returns what the tool has said."""
+        with subprocess.Popen(tool_line("restore", self.folder, "--port", port, "--slice", 1, *flags), text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env={**os.environ, "TMPDIR": self.temporary,
+                                   **(MAY_LEAK if status else {})}) as self.process:
+            try:
+                said = self.process.communicate(timeout=300 * PATIENCE)[0]
+            finally:
+                self.process.kill()
+        self.assertEqual(self.process.returncode, status, said)
+        self.assertNotRegex(said, "Sanitizer|runtime error")
+        self.wait(lambda: not os.listdir(self.temporary))
+        return said
+
+    def fill(self, node, size, *options):
+        """With values that do not compress."""
+        for first in range(0, size // 20_000, 50):
+            keys = [f"fill:{number}" for number in range(first, first + 50)]
+
+            def stores():
+                with contextlib.suppress(OSError, resp.Closed), node.client(60) as client:
+                    return set(map(plain, client.pipeline(
+                        [("SET", key, random.randbytes(20_000), *options) for key in keys]))) == {plain(OK)}
+                return False
+            self.wait(stores)
+
+    def digest(self, node):
+        replies = []
+
+        def answers():
+            with contextlib.suppress(OSError, resp.Closed):
+                replies.append(node.call("DEBUG", "DIGEST"))
+                return not replies[-1].is_error()
+            return False
+        self.wait(answers)
+        return replies[-1]
+
+    def backed_up(self, size, *options):
+        source = self.single()
+        self.fill(source, size, *options)
+        self.take(source)
+        return source
+
+    def leave_room(self, node, size):
+        """Sets maxmemory, however much the process itself needs in this build."""
+        for _ in range(4):
+            fields = info(node, "memory")
+            limit = int(fields["maxmemory"]) - int(fields["free_memory"]) + size if int(fields["free_memory"]) else \
+                int(fields["used_memory_rss"]) + 2 * size
+            self.assertEqual(node.call("CONFIG", "SET", "maxmemory", limit), OK)
+
+
+class Whole(Case):
+    def test_six_nodes_under_load_go_into_nine_with_other_partitions(self):
+        with Spread(*OPTIONS, size=6, partitions=8, copies_count=3, secret=True) as source:
+            source.wait_settled()
+            self.share_something(source[0])
+            self.fill(source[0], 3 * MB)
+            with Bank(source.nodes, rewrites=False):
+                self.wait(lambda: source[0].call("EXISTS", "effect") == resp.number(1))
+                self.must(source[0], "BGREWRITEAOF")
+                self.take(source[5])
+        with self.restored() as single:
+            expected = self.digest(single)
+        with Spread(*OPTIONS, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru", size=9, partitions=16,
+                    copies_count=3, secret=True) as target:
+            target.wait_settled()
+            self.load(target[8].port)
+            self.assertEqual(self.digest(target[0]), expected)
+            self.check_shared(target[0])
+            self.assertNotEqual(plain(target[0].call("CONFIG", "GET", "timeout"))[1], b"7000")
+
+    def test_all_kinds_of_data_over_tls(self):
+        source = self.single()
+        self.share_something(source)
+        large = [random.randbytes(100_000) for _ in range(12)]
+        with source.client() as client:
+            for words in (
+                    ("FT.ALIASADD", "other name", "kept"), ("HSET", "hash", "n", "tag", "brief", 1),
+                    ("ACL", "SETUSER", "picky", "on", "nopass", "(~a* +get)", "(~b* +set)"),
+                    ("HPEXPIREAT", "hash", FAR_MS, "FIELDS", 1, "brief"), ("SET", b"\0 \r\n", "", "PXAT", FAR_MS),
+                    ("XADD", "stream", "1-1", "a", 1), ("XGROUP", "CREATE", "stream", "group", 0),
+                    ("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", ">"),
+                    ("JSON.SET", "json", "$", '{"a":[1,2.5]}'), ("BF.ADD", "bloom", "a"),
+                    ("REV.SET", "tree", "/path", "value"), ("SET", "gone", 1, "PX", 1), ("SELECT", 15),
+                    ("SADD", "set", 1, "a"), ("RPUSH", "large list", *large), ("PEXPIREAT", "large list", FAR_MS),
+                    ("HSET", "large hash", *(word for pair in enumerate(large) for word in pair)),
+                    ("HPEXPIREAT", "large hash", FAR_MS, "FIELDS", 1, 3), ("SETRANGE", "string", MB - 1, "x")):
+                self.assertFalse(client.call(*words).is_error(), words[:2])
+        self.take(source)
+        tls = certificates.Setup()
+        port = free_port()
+        target = self.single("--partitions", 4, "--proto-max-bulk-len", "1mb", "--tls-port", port, *tls.options)
+        target.call("CONFIG", "SET", "requirepass", "own")
+        target.password = "own"
+        self.assertNotIn("warning", self.load(port, *tls.flags, "--password", "own"))
+        self.assertEqual(self.digest(target), self.digest(source))
+        self.check_shared(target, users=(b"default", b"picky", b"saver"))
+        for words in ("ACL", "GETUSER", "picky"), ("XPENDING", "stream", "group"), ("REV.GET", "tree", "/path"):
+            self.assertEqual(target.call(*words), source.call(*words))
+        self.wait(lambda: target.call("FT.SEARCH", "other name", "@n:{tag}", "NOCONTENT") ==
+                  source.call("FT.SEARCH", "kept", "@n:{tag}", "NOCONTENT"))
+        skipped, next_one = (plain(node.call("REV.SET", "tree", "/path", "new")) for node in (target, source))
+        self.assertGreater(skipped, next_one)
+
+    def test_any_second_of_an_archive_through_a_crash(self):
+        for durability in "async", "sync":
+            self.folder = os.path.join(self.scratch, durability)
+            source = self.single("--durability", durability, *NO_REWRITES)
+            self.share_something(source)
+            self.fill(source, 2 * MB)
+            with self.archiving(source), Bank([source], rewrites=False):
+                source.kill()
+                source.start()
+                self.must(source, "SET", "restarted", 1)
+                moment = f"{self.wait_archived():.3f}"
+                self.must(source, "SET", "too late", 1)
+            target = self.single("--durability", "none")
+            self.load(target.port, "--time", moment, "--without-settings")
+            self.check_shared(target, users=[b"default"])
+            self.assertEqual(target.call("EXISTS", "restarted", "too late"), resp.number(1))
+            with self.restored("--time", moment) as single:
+                self.assertEqual(self.digest(target), self.digest(single))
+
+
+class Interrupted(Case):
+    def test_a_killed_tool_goes_on_with_its_own_backup(self):
+        source, target = self.single(), self.single("--proto-max-bulk-len", "1mb")
+        self.fill(source, MB)
+        source.call("RPUSH", "list", *(random.randbytes(100_000) for _ in range(30)))
+        self.take(source)
+        expected = self.digest(source)
+        with Tripwire(target, 2 * MB, lambda: self.process.kill()) as wire:
+            self.load(wire.port, status=-9)
+        self.assertIn(plain(target.call("LLEN", "list")), range(1, 30))
+        source.call("SET", "later", 1)
+        later = self.tool("take", self.folder, "--port", source.port, "--quiet").strip()
+        self.assertIn("unfinished restore of other data", self.load(target.port, "--backup", later, status=1))
+        self.load(target.port)
+        self.assertEqual(self.digest(target), expected)
+        self.assertIn("is not empty", self.load(target.port, status=1))
+
+    def test_a_node_that_restarts_without_its_keys_gets_them_again(self):
+        starter = self.enterContext(ThreadPoolExecutor(1))   # a server dies with the thread that has started it
+        source, target = self.backed_up(2 * MB), self.single("--durability", "none")
+        with Tripwire(target, 3 * MB // 2, lambda: (target.kill(), starter.submit(target.start).result())) as wire:
+            self.load(wire.port)
+        self.assertTrue(wire.has_tripped)
+        self.assertEqual(self.digest(target), self.digest(source))
+
+    def test_the_other_nodes_stand_in_for_a_dead_leader(self):
+        source = self.backed_up(2 * MB)
+        with Cluster(*OPTIONS, "--partitions", 4, "--durability", "async") as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            with Tripwire(leader, MB, leader.kill) as wire:
+                self.load(wire.port)
+            self.assertTrue(wire.has_tripped)
+            self.assertEqual(self.digest(cluster.others(leader)[0]), self.digest(source))
+
+
+class Room(Case):
+    def test_a_target_that_is_too_small_stays_empty(self):
+        source = self.single()
+        source.call("SETRANGE", "large", 40 * MB, "x")
+        with source.client() as client:
+            client.pipeline([("SELECT", 3), ("SET", "a", 1)])
+        self.take(source)
+        self.assertEqual(shell(tool_line("restore", self.folder))[0], 2)   # the target has no default
+        small = ("--maxmemory", "40mb", "--maxmemory-policy", "allkeys-lru")
+        self.assertIn("see its --databases", self.load(self.single("--databases", 3).port, status=1))
+        with Spread(*OPTIONS, *small, partitions=4, copies_count=3) as cluster:
+            cluster.wait_settled()
+            for target in self.single(*small), cluster[0]:
+                self.assertIn("the data does not fit", self.load(target.port, status=1))
+                self.assertEqual(info(target, "keyspace"), {})
+
+        # The first start on a directory does not evict either.
+        with self.restored(options=small) as node:
+            self.assertEqual(node.wait_exit(30), 1)
+            self.assertIn("maxmemory is too small", node.log())
+            node.start("--maxmemory", "2gb")
+            self.wait(node.is_ready)
+            self.assertEqual(node.call("EXISTS", "large"), resp.number(1))
+            node.end()
+            node.start()
+            self.wait(lambda: node.is_ready() and node.call("EXISTS", "large") == resp.number(0))
+
+    def test_it_stops_when_the_target_evicts_and_goes_on_with_more_room(self):
+        source = self.backed_up(2 * MB, "PXAT", FAR_MS)
+        target = self.single("--maxmemory-policy", "volatile-lru")
+
+        def squeeze():
+            target.call("SET", "victim", 1, "PXAT", FAR_MS)
+            target.call("CONFIG", "SET", "maxmemory", 1)
+            self.wait(lambda: target.call("EXISTS", "victim") == resp.number(0))
+            target.call("CONFIG", "SET", "maxmemory", 0)
+
+        with Tripwire(target, MB, squeeze) as wire:
+            self.assertIn("has evicted", self.load(wire.port, status=1))
+        self.assertEqual(target.call("EXISTS", CLAIM), resp.number(1))
+        self.load(target.port)
+        self.assertEqual(self.digest(target), self.digest(source))
+
+    def test_it_stops_before_the_target_would_evict(self):
+        self.backed_up(24 * MB)
+        target = self.single("--maxmemory-policy", "allkeys-lru", "--durability", "none")
+        with Tripwire(target, 100_000, lambda: self.leave_room(target, 6 * MB)) as wire:
+            self.assertIn("has no room for more keys", self.load(wire.port, "--slice", 100, status=1))
+        self.assertEqual(info(target, "stats")["evicted_keys"], "0")
+
+
+if __name__ == "__main__":
+    run()
