@@ -190,6 +190,8 @@ e2e_part(tree_copies     300 asan ForRedis NEEDS compare rdb_export)
 e2e_once(backup_cuts     600 release NEEDS backup)
 e2e_part(backup_cuts     300 asan -k slow_archive -k wrong_requests -k after_a_crash NEEDS backup)
 e2e_part(backup_cuts     300 tsan SpreadOut.test_every_second NEEDS backup)
+e2e_once(backup_running  900 release NEEDS backup)
+e2e_part(backup_running  600 asan -k all_kinds NEEDS backup)
 e2e_test(backup_cuts_long backup_cuts 3600 full -k every_second -k many_faults NEEDS backup)
 set_property(TEST backup_cuts_long APPEND PROPERTY ENVIRONMENT GF_BACKUP_SECONDS=60)
 
