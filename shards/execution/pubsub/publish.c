@@ -438,7 +438,7 @@ void gf_publish_run(struct gf_exec *x)
     bool fenced = fence_acquire(worker, wanted);
     struct gf_publication *publication;
 
-    if (!wanted && !fenced && !worker->pubsub->deliveries.to_nodes) {
+    if (!wanted && !fenced && !worker->pubsub->deliveries.to_nodes && !gf_embargo_is_on(worker)) {
         gf_reply_int(x->reply, 0);
         return;
     }
