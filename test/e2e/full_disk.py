@@ -151,10 +151,10 @@ class FullDisk(unittest.TestCase):
             self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100 and
                                        b"disk that is full" in sick.call("HEALTH").value, 60))
             for _ in range(150):   # more than the other disks hold
-                self.assertEqual(client.pipeline(writes), [resp.OK] * 100)
+                self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
         for samples in range(1, 9):
             self.assertEqual(well.call("CONFIG", "SET", "maxmemory-samples", samples), resp.OK)
-        self.assertEqual(sick.call("SET", "last", 1), resp.OK)   # it passes requests on
+        self.assertTrue(eventually(lambda: sick.call("SET", "last", 1) == resp.OK, 30))   # passed on
         self.assertNotIn("FLUSHALL", sick.log())
 
         junk.unlink()

@@ -31,7 +31,7 @@ struct planner {
     uint32_t orphans_count;
     uint32_t takers_count;
     bool needs_drained; /* all other nodes are leaving or gone */
-    bool needs_any;     /* a node must go empty, and no partition of the mean size suits another */
+    bool needs_any;     /* a partition has to move, and fits on no node with ease */
     bool has_changed;
 };
 
@@ -134,6 +134,13 @@ static bool has_only_misfits(const struct planner *planner, uint16_t from, uint1
     return has_misfit;
 }
 
+/* Lower is better. An orphan is empty, but fills up. */
+static uint32_t rank_of(const struct planner *planner, uint16_t node)
+{
+    return (uint32_t)!gf_cluster_map_has_ease(planner->map, node) << 31 |
+           planner->loads[node].count;
+}
+
 /* The emptiest node that can be the target of a move, or without `from` the owner of an orphan; or
  * GF_NO_NODE. While no node takes partitions, any must do for an orphan. */
 static uint16_t taker_find(const struct planner *planner, uint16_t from)
@@ -147,7 +154,7 @@ static uint16_t taker_find(const struct planner *planner, uint16_t from)
         if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
             (!is_move || (i != from && planner->loads[i].incoming_count < GF_MOVES_IN_MAX &&
                           !is_closed(planner, i))) &&
-            (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count) &&
+            (best == GF_NO_NODE || rank_of(planner, i) < rank_of(planner, best)) &&
             !(is_move && has_only_misfits(planner, from, i)))
             best = i;
     }
@@ -343,18 +350,28 @@ static bool relief_begin(struct planner *planner)
     return false;
 }
 
+static bool has_open_target(const struct planner *planner, uint32_t id)
+{
+    for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
+        if (takes(planner, &planner->map->nodes[i]) && !is_closed(planner, i) &&
+            gf_cluster_map_fits(planner->map, id, i))
+            return true;
+    }
+    return false;
+}
+
 static bool needs_any(const struct planner *planner)
 {
     const struct gf_cluster_map *map = planner->map;
-    bool has_giver = false;
 
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (!takes(planner, &map->nodes[i]))
-            has_giver |= planner->loads[i].count > 0;
-        else if (!map->nodes[i].is_full && gf_cluster_map_has_ease(map, i))
-            return false;
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        uint16_t owner = map->partitions[id].owner;
+
+        if (owner != GF_NO_NODE && !takes(planner, &map->nodes[owner]) &&
+            !has_open_target(planner, id))
+            return true;
     }
-    return has_giver;
+    return false;
 }
 
 static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)

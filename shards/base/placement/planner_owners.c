@@ -12,6 +12,7 @@ struct step {
 };
 
 struct node {
+    bool is_able; /* it may take over from a node that cannot go on */
     bool is_fit;  /* it may be the target of any move */
     bool vacates; /* it is to hand a partition over, however few it owns */
     bool sends;
@@ -44,8 +45,11 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
     if (owner->has_full_disk && gf_map_node_takes(owner) &&
         !gf_majority_has_disks(planner->map, &it->copies))
         return false;
-    return planner->nodes[number].is_fit || ((owner->is_leaving || owner->is_broken) &&
-                                             gf_map_node_stays(node) && !node->is_loading);
+    if (planner->nodes[number].is_fit)
+        return true;
+    if (owner->is_leaving || owner->is_broken)
+        return gf_map_node_stays(node) && !node->is_loading;
+    return planner->nodes[number].is_able && (!gf_map_node_takes(owner) || owner->has_full_disk);
 }
 
 static void move_call_off(struct planner *planner, struct gf_map_partition *it)
@@ -244,7 +248,7 @@ static bool search_follow(struct planner *planner, struct search *search, uint32
         struct step step = {(uint16_t)id, it->copies.nodes[i]};
         struct node *taker = &planner->nodes[step.to];
 
-        if (!taker->is_fit || step.to == it->owner || gf_map_copies_lack(&it->copies, i))
+        if (!taker->is_fit || !may_take_over(planner, it, i))
             continue;
         if (search_ends(planner, search, step)) {
             chain_begin(planner, search->start, step);
@@ -325,17 +329,30 @@ static void balance(struct planner *planner)
         cores_even(planner, i);
 }
 
-/* An owner's copy cannot move. So a node with an excess keeps one copy that it does not own. */
+/* The node's copies that could go to another node: no owner's can, and an outsized one seldom. */
+static uint32_t movable_count(const struct gf_cluster_map *map, uint16_t node)
+{
+    uint32_t count = 0;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        count += it->owner != node && it->outsize == 0 &&
+                 (gf_map_copies_have(&it->copies, node) || it->copies.leaver == node);
+    }
+    return count;
+}
+
+/* A node with an excess keeps one copy that it can give away. */
 static struct node node_judge(const struct gf_cluster_map *map, uint16_t number)
 {
     const struct gf_map_node *node = &map->nodes[number];
-    bool is_able = gf_map_node_takes(node) && !node->has_full_disk;
-    uint32_t unowned_count =
-        node->excess_size > 0 ? gf_cluster_map_held(map, number) - gf_cluster_map_owned(map, number)
-                              : UINT32_MAX;
+    bool goes_on = gf_map_node_takes(node) && !node->has_full_disk;
+    uint32_t count = node->excess_size > 0 ? movable_count(map, number) : UINT32_MAX;
 
-    return (struct node){.is_fit = is_able && !node->is_loading && unowned_count > 1,
-                         .vacates = !is_able || unowned_count == 0};
+    return (struct node){.is_able = goes_on && !node->is_loading,
+                         .is_fit = goes_on && !node->is_loading && count > 1,
+                         .vacates = !goes_on || count == 0};
 }
 
 bool gf_planner_owners_run(struct gf_cluster_map *map, struct gf_router *routers)

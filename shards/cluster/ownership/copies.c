@@ -34,6 +34,7 @@ struct gf_copies {
     uint64_t move;        /* that `wish` is for */
     struct gf_pause_wish wish;
     struct gf_wave_core wave;
+    bool is_loaded[]; /* by partition: its copy has been current since the map last gave it one */
 };
 
 /* ---- wishes ---------------------------------------------------------------------------------- */
@@ -222,6 +223,18 @@ static void agreement_report(struct gf_copies_report *report, uint16_t id,
             (struct gf_agreement){id, 0, copies->agreed_index, copies->agreed_term};
 }
 
+/* The keys of a copy that lags are still in memory. */
+static bool is_loaded(struct gf_worker *worker, uint16_t id,
+                      const struct gf_group_standing *standing)
+{
+    const struct gf_directory *directory = worker->directory;
+    bool is_wanted = gf_map_copies_have(&directory->map.partitions[id].copies, directory->self);
+    bool *it = &worker->nodes->copies->is_loaded[id];
+
+    *it = is_wanted && (*it || standing->is_current);
+    return is_wanted ? *it : standing->is_held;
+}
+
 /* Returns whether the partition is served, and lacks its majority. */
 static bool partition_look(struct gf_worker *worker, uint16_t id,
                            const struct gf_copies_order *order, struct gf_copies_report *report)
@@ -247,8 +260,7 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
                                   ? gf_recovery_end(worker->durable.replicas, id)
                                   : (struct gf_log_end){0};
     report->is_behind |= is_behind(directory, id, standing.is_current);
-    report->loaded_count +=
-        gf_map_copies_have(&it->copies, directory->self) ? standing.is_current : standing.is_held;
+    report->loaded_count += is_loaded(worker, id, &standing);
     report->is_pending |=
         is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
     return state != GF_SERVING_FOLLOWED && standing.lacks_quorum;
@@ -345,7 +357,9 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
 
 void gf_copies_start(struct gf_worker *worker)
 {
-    worker->nodes->copies = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_copies));
+    worker->nodes->copies =
+        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_copies) +
+                                           worker->server->router.partitions_count * sizeof(bool));
     gf_durable_init(worker);
     gf_apply_start(worker);
     gf_serving_start(worker);

@@ -421,7 +421,10 @@ static void node_judge(const struct gf_rooms *rooms, struct gf_cluster_map *map,
     node->is_tight =
         has_copies && node->life != 0 && fitting_count(&room, map->mean_size, true) == 0;
     node->room_size = room_size(&room, has_copies);
-    node->ease_size = ease_size(rooms, map, number, &room);
+    node->ease_size = is_known ? ease_size(rooms, map, number, &room) : 0;
+    if (!is_known && has_copies && node->life != 0 &&
+        node->is_full) /* as a former leader left it */
+        node->has_full_disk = gf_cluster_map_owned(map, number) == 0;
     node->excess_size =
         is_known ? excess_size(rooms, map, number, less(count, goal_count) * map->mean_size) : 0;
 }

@@ -210,6 +210,35 @@ Test(room, crowded_node_gives_even_the_copies_that_it_owns)
     cr_expect_geq(used_size(0), 4 * MB);
 }
 
+Test(room, nodes_of_a_huge_partition_keep_no_other_and_can_be_drained)
+{
+    uint16_t owner;
+
+    found(7, true, 64, MB / 4);
+    sizes[0] = 88 * MB;
+    settle();
+    for (uint32_t i = 0; i < 3; i++)
+        cr_expect_eq(gf_cluster_map_held(&map, map.partitions[0].copies.nodes[i]), 1);
+    owner = map.partitions[0].owner;
+    start(7, 200 * MB);
+    map.nodes[owner].is_drained = true;
+    settle();
+    cr_expect_eq(gf_cluster_map_held(&map, owner), 0);
+}
+
+Test(room, new_leader_moves_nothing_before_it_has_heard_the_nodes)
+{
+    for (uint32_t has_copies = 0; has_copies < 2; has_copies++) {
+        found(3, has_copies, 64, MB);
+        start(3, 12 * MB);
+        settle();
+        gf_rooms_deinit(&rooms);
+        rooms = (struct gf_rooms){0};
+        (void)gf_rooms_judge(&rooms, &map);
+        cr_expect_not(gf_planner_has_work(&map, routers));
+    }
+}
+
 Test(room, drain_of_a_cache_goes_on_where_no_node_has_ease)
 {
     found(8, false, 64, 78 * MB / 8);
@@ -231,6 +260,12 @@ Test(room, node_with_a_full_disk_hands_over_while_that_helps)
     cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
     disk_fill(1);
     cr_expect_eq(gf_cluster_map_owned(&map, 1), 32);
+    disk_fill(2);
+    map.nodes[0].is_full = map.nodes[0].has_full_disk = false;
+    settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
+    map.nodes[2].is_full = map.nodes[2].has_full_disk = false;
+    disk_fill(0);
     start(3, 100 * MB);
     start(4, 100 * MB);
     settle();
@@ -239,7 +274,7 @@ Test(room, node_with_a_full_disk_hands_over_while_that_helps)
 
 Test(room, moves_end_whatever_the_sizes_are)
 {
-    for (uint32_t trial = 0; trial < 24; trial++) {
+    for (uint32_t trial = 0; trial < 60; trial++) {
         uint32_t nodes_count = 4 + (uint32_t)test_random_below(&chance, NODES_MAX - 3);
         uint32_t count = 8u << test_random_below(&chance, 4);
         bool has_copies = trial % 2;
@@ -251,5 +286,11 @@ Test(room, moves_end_whatever_the_sizes_are)
         for (uint32_t node = 0; node < nodes_count; node++)
             capacities[node] = (40 + test_random_below(&chance, 120)) * MB;
         settle();
+        for (uint32_t step = 0; step < 4 && has_copies; step++) {
+            struct gf_map_node *node = &map.nodes[test_random_below(&chance, nodes_count)];
+
+            node->is_full = node->has_full_disk = !node->has_full_disk;
+            settle();
+        }
     }
 }
