@@ -371,8 +371,8 @@ static inline bool is_own_client(const struct gf_conn *conn)
 static inline void reply_time_begin(struct gf_conn *conn, const struct gf_command *command)
 {
     if (conn->session.asked_ns != 0 || is_under_way(conn) || !gf_chain_empty(&conn->out) ||
-        conn->sending || !is_own_client(conn) || conn->session.reply_mode != GF_REPLY_ON ||
-        !command || (command->flags & GF_BLOCKING))
+        !gf_link_is_free(&conn->settle.link) || !is_own_client(conn) ||
+        conn->session.reply_mode != GF_REPLY_ON || !command || (command->flags & GF_BLOCKING))
         return;
     if ((command->flags & (GF_READ | GF_WRITE)) ||
         (command->traits & (GF_RUNS_SCRIPT | GF_BEGINS_TRANSACTION | GF_RUNS_TRANSACTION)))
