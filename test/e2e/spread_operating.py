@@ -259,13 +259,15 @@ class LostFounders(Case):
         return [value for value in plain(node.call("MGET", *KEYS)) if value is not None]
 
     def test_a_cache_goes_on_by_itself_if_they_are_back_within_a_lease(self):
-        cluster = self.filled(size=4)
-        kept = sum(map(keys_count, cluster[2:]))
-        self.lose(cluster)
-        cluster.start()
-        self.wait(lambda: "most founders are back empty" in cluster[2].log())
-        if "run gofish-cluster recover" in cluster[2].log():
-            self.skipTest("the founders took longer than a lease to start")
+        for _ in range(3):   # on a busy machine, they may start too late
+            self.doCleanups()
+            cluster = self.filled(size=4, election_ms=2500)
+            kept = sum(map(keys_count, cluster[2:]))
+            self.lose(cluster)
+            cluster.start()
+            self.assertTrue(eventually(lambda: "most founders are back empty" in cluster[2].log(), 90))
+            if "run gofish-cluster recover" not in cluster[2].log():
+                break
         cluster.wait_settled()
         self.assertEqual(len(self.values(cluster[0])), kept)
 

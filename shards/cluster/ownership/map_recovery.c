@@ -97,7 +97,8 @@ bool gf_map_recovery_is_overtaken(const struct gf_worker *worker)
     return false;
 }
 
-const char *gf_map_recovery_why_not(const struct gf_worker *worker)
+/* `deposed` is the seat of a leader that does not count; or GF_NO_SEAT. */
+static const char *why_not(const struct gf_worker *worker, uint32_t deposed)
 {
     const struct gf_view *view;
     uint32_t voters_count = 0;
@@ -108,13 +109,19 @@ const char *gf_map_recovery_why_not(const struct gf_worker *worker)
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         const struct gf_seat_view *node = &view->seats[seat];
 
-        if (node->connected && node->status.first_leader != GF_NO_SEAT)
+        if (node->connected && node->status.first_leader != GF_NO_SEAT &&
+            node->status.first_leader != deposed)
             return "the map has a leader";
         voters_count += votes(node);
     }
     if (2 * voters_count > view->seats_count)
         return "a majority of the founders is connected";
     return gf_map_recovery_is_overtaken(worker) ? "another founder recovers the map" : NULL;
+}
+
+const char *gf_map_recovery_why_not(const struct gf_worker *worker)
+{
+    return why_not(worker, GF_NO_SEAT);
 }
 
 static void voters_note(struct gf_map_recovery *recovery, const struct gf_standing *standing)
@@ -262,9 +269,13 @@ static void replacement_begin(struct gf_map_recovery *recovery)
     gf_survivors_poll(&recovery->survivors);
 }
 
-static void phase_advance(struct gf_map_recovery *recovery)
+/* A leader without its majority may step down only after the nodes' leases have ended. */
+static void phase_advance(struct gf_map_recovery *recovery, const struct gf_standing *standing)
 {
-    if (gf_map_recovery_why_not(recovery->worker)) {
+    bool is_deposed = !standing->has_quorum && recovery->phase != SEIZED;
+    uint32_t self = gf_map_group_view(recovery->worker)->self;
+
+    if (why_not(recovery->worker, is_deposed ? self : GF_NO_SEAT)) {
         recovery->phase = WHOLE;
         return;
     }
@@ -307,8 +318,8 @@ void gf_map_recovery_look(struct gf_worker *worker, const struct gf_standing *st
 
     standstill_note(recovery);
     voters_note(recovery, standing);
-    phase_advance(recovery);
-    if (is_due(recovery))
+    phase_advance(recovery, standing);
+    if (is_due(recovery) && !gf_map_recovery_why_not(worker))
         seize(recovery, true);
     advice = advice_of(recovery);
     if (advice && advice != recovery->advice)
