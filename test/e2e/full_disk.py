@@ -142,9 +142,11 @@ class FullDisk(unittest.TestCase):
         return cluster
 
     def test_a_spread_cluster_goes_on_without_one_full_disk(self):
-        cluster = self.spread(3, 16)
+        cluster = self.spread(3, 64)   # for what the full node has received meanwhile
         sick = cluster.map_leader()
         well, other = cluster.others(sick)
+        for node in well, other:
+            pathlib.Path(node.options[-1], "junk").write_bytes(bytes(48 << 20))
         junk = take_room(sick.options[-1])
         writes = [("SET", f"key:{i}", os.urandom(2000)) for i in range(100)]
         with well.client(60) as client:
@@ -152,8 +154,10 @@ class FullDisk(unittest.TestCase):
                                        b"disk that is full" in sick.call("HEALTH").value, 60))
             for _ in range(150):   # more than the other disks hold
                 self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
-        for samples in range(1, 9):
-            self.assertEqual(well.call("CONFIG", "SET", "maxmemory-samples", samples), resp.OK)
+        for _ in range(30):   # more than the map's log has room for
+            self.assertFalse(well.call("SCRIPT", "LOAD", f"return '{os.urandom(50000).hex()}'").is_error())
+            self.assertEqual(well.call("SCRIPT", "FLUSH"), resp.OK)
+        self.assertTrue(eventually(lambda: cluster.map_leader() is not sick, 30))
         self.assertTrue(eventually(lambda: sick.call("SET", "last", 1) == resp.OK, 30))   # passed on
         self.assertNotIn("FLUSHALL", sick.log())
 

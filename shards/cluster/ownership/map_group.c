@@ -141,7 +141,8 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     if (standing->first_leader != GF_NO_SEAT) /* a log is short, and soon up to date */
         status.flags |= GF_NODE_CURRENT;
     status.flags |= gf_health_of_process(worker);
-    if (group->is_open && gf_journal_room(group->journal) != SIZE_MAX)
+    if ((group->is_open && gf_journal_room(group->journal) != SIZE_MAX) ||
+        atomic_load(&worker->server->disk[GF_DISK_FULL]) > 0)
         status.flags |= GF_NODE_BAD_DISK;
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
