@@ -260,6 +260,21 @@ class Room(Case):
             node.start()
             self.wait(lambda: node.is_ready() and node.call("EXISTS", "large") == resp.number(0))
 
+    def test_the_first_start_is_refused_only_if_a_key_may_be_evicted(self):
+        source = self.single()
+        source.call("SETRANGE", "large", 40 * MB, "x")
+        self.take(source)
+        small = ("--maxmemory", "40mb", "--maxmemory-policy", "volatile-lru")
+        with self.restored(options=small) as node:
+            self.assertEqual(node.call("EXISTS", "large"), resp.number(1))
+        source.call("SET", "brief", 1, "PXAT", FAR_MS)
+        self.take(source)
+        with self.restored(options=small) as node:
+            self.assertEqual(node.wait_exit(30), 1)
+            self.assertRegex(node.log(), "maxmemory is too small.*from the data directory")
+            node.start("--maxmemory", "2gb")
+            self.wait(node.is_ready)
+
     def test_it_stops_when_the_target_evicts_and_goes_on_with_more_room(self):
         source = self.backed_up(2 * MB, "PXAT", FAR_MS)
         target = self.single("--maxmemory-policy", "volatile-lru")

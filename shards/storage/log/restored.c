@@ -45,11 +45,13 @@ void gf_restored_check(struct gf_worker *worker)
     while (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
         continue;
     gf_maxmemory_tick(worker);
-    if (gf_maxmemory_free_size(worker) > 0)
+    /* Each core answers for its own keys, which the tick has counted. */
+    if (atomic_load(&worker->maxmemory.keys) == 0 || gf_maxmemory_free_size(worker) > 0)
         return;
     snprintf(reason, sizeof(reason),
              "maxmemory is too small for the %" PRId64 " MB of restored keys, and some would be "
-             "evicted. Raise it, or restore into a running cluster. To let them go, remove the "
+             "evicted. Keys that have expired since the backup count, too. Raise it, or restore "
+             "into a running cluster. To let keys go, remove the "
              "file `" GF_RESTORED_FILE "` from the data directory",
              gf_server_memory_of(worker->server, GF_MEMORY_DATA) >> 20);
     gf_durable_give_up(worker, reason);
