@@ -57,7 +57,8 @@ static void nothing_add(struct gf_buf *entry)
     gf_entry_add_epoch(entry, &(struct gf_entry_state){0}, GF_ENTRY_SAFE, 0);
 }
 
-/* A restored node that went on following a Redis would replace its data at once. */
+/* A restored node that went on following a Redis would replace its data at once. One that
+ * took the backup's memory limit could evict keys after its first start was checked. */
 static bool is_unwanted_setting(const struct backup_chunks *chunks)
 {
     const struct gf_entry_reader *reader = &chunks->reader;
@@ -66,7 +67,8 @@ static bool is_unwanted_setting(const struct backup_chunks *chunks)
     if (chunks->without_settings)
         return !gf_bytes_is(name, "SEARCH-INDEXES"); /* indexes belong to the data */
     return gf_bytes_is(name, "REPLICAOF") || gf_bytes_is(name, "REPLICAOF-STATUS") ||
-           gf_bytes_is(name, "CLIENT-PAUSE-STATUS");
+           gf_bytes_is(name, "CLIENT-PAUSE-STATUS") || gf_bytes_is(name, "MAXMEMORY") ||
+           gf_bytes_is(name, "MAXMEMORY-POLICY");
 }
 
 /* Of the command that was read last, in the partition of shards/storage/log/hooks.h.

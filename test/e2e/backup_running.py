@@ -275,6 +275,19 @@ class Room(Case):
             node.start("--maxmemory", "2gb")
             self.wait(node.is_ready)
 
+    def test_a_cluster_on_a_restored_directory_keeps_its_own_limit(self):
+        with Cluster(*OPTIONS, "--partitions", 4) as source:
+            source.wait_ready()
+            self.must(source[0], "CONFIG", "SET", "maxmemory", "3gb", "maxmemory-policy", "allkeys-lru", "timeout", 7000)
+            self.take(source[0])
+        with Cluster(*OPTIONS, "--partitions", 4, "--maxmemory", "4gb", start=False) as target:
+            self.restore_into(target[0])
+            target.start()
+            target.wait_ready()
+            self.wait(lambda: plain(target[0].call("CONFIG", "GET", "timeout"))[1] == b"7000")
+            fields = info(target[0], "memory")
+            self.assertEqual((int(fields["maxmemory"]), fields["maxmemory_policy"]), (4096 * MB, "noeviction"))
+
     def test_it_stops_when_the_target_evicts_and_goes_on_with_more_room(self):
         source = self.backed_up(2 * MB, "PXAT", FAR_MS)
         target = self.single("--maxmemory-policy", "volatile-lru")
