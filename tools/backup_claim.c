@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "core/list.h"
 #include "core/text.h"
 #include "tools/backup_text.h"
 #include "tools/progress.h"
@@ -51,6 +52,8 @@ static void attempt_run(void *context)
     if (!claim->link.is_open && claim->link.options.host == claim->host) {
         backup_link_add(&claim->link, "GET " BACKUP_CLAIM_KEY);
         (void)value_parse(backup_link_read_any(&claim->link), &id, &time_ms);
+        if (time_ms == 0 && claim->is_ending)
+            return;
         if (time_ms == 0 || time_ms != claim->time_ms || id != claim->id)
             client_fail(CLIENT_FAILED, "%s:%s does not have this restore", claim->host,
                         claim->port);
@@ -95,16 +98,54 @@ void backup_claim_try(struct backup_claim *claim, void (*step)(void *context), v
 }
 
 /* Waits until the writes so far are on the disk, and on a follower. UNBLOCKED says that a failover
- * may have lost some. A server without a log refuses. */
+ * may have lost some. A server without a log refuses, or answers 0. A follower may be down for
+ * long, so only the disk is a must. */
 static void writes_await(struct backup_claim *claim)
 {
     struct client_element answer;
+    bool is_stored;
 
     backup_link_add(&claim->link, "WAITAOF 1 %u %u", (uint64_t)claim->has_copies,
                     (uint64_t)COPY_WAIT_MS);
     backup_link_drain(&claim->link, 1);
     answer = backup_link_read_any(&claim->link);
-    client_skip(&claim->link.client, &answer);
+    if (answer.type != '*' || answer.number != 2) {
+        client_skip(&claim->link.client, &answer);
+        return;
+    }
+    is_stored = client_read(&claim->link.client).number > 0;
+    (void)client_read(&claim->link.client);
+    if (claim->has_log && !is_stored)
+        client_fail(CLIENT_FAILED, "the target has not confirmed that the keys are on its disk");
+}
+
+static void value_set(struct backup_claim *claim)
+{
+    struct gf_buf value = {0};
+
+    gf_text_format(&value, "%" PRIu64 " %" PRIu64, claim->id, claim->time_ms);
+    if (claim->torn.size > 0) {
+        gf_buf_add_text(&value, " ");
+        gf_buf_add(&value, gf_buf_bytes(&claim->torn));
+    }
+    backup_link_add(&claim->link, "SELECT 0");
+    backup_link_add(&claim->link, "SET " BACKUP_CLAIM_KEY " %b", gf_buf_bytes(&value));
+    gf_buf_deinit(&value);
+}
+
+static void renew_step(void *context)
+{
+    value_set(context);
+    writes_await(context);
+}
+
+/* The claim may be among the evicted keys, and the next run needs it. One try will do: a target
+ * that refuses the write for lack of memory evicts only keys with an expiry. */
+static void room_evicted(struct backup_room *room)
+{
+    char why[CLIENT_WHY_MAX];
+
+    (void)client_try(renew_step, gf_container(room, struct backup_claim, room), why);
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -146,6 +187,7 @@ static void facts_step(void *context)
     if (backup_field(info, "\nport_of_core:").size > 0)
         client_stop("this port shows the keys of one core: use the node's main port");
     claim->room.is_spread = backup_field(info, "\ncluster_map_version:").size > 0;
+    claim->has_log = backup_field_number(info, "\naof_enabled:") > 0;
     claim->has_copies = claim->room.is_spread || backup_field(info, "\ncluster_version:").size > 0;
     claim->room.peers = claim->has_copies && !claim->room.is_spread ? &claim->peers : NULL;
     claim->bulk_size_max = option_ask(link, "proto-max-bulk-len", BULK_SIZE_DEFAULT);
@@ -183,7 +225,8 @@ static void claim_read_step(void *context)
 void backup_claim_open(struct backup_claim *claim, const struct client_options *options,
                        bool is_quiet)
 {
-    *claim = (struct backup_claim){.room = {.link = &claim->link}, .is_quiet = is_quiet};
+    *claim = (struct backup_claim){.room = {.link = &claim->link, .evicted = room_evicted},
+                                   .is_quiet = is_quiet};
     backup_link_init(&claim->link, "the target", *options);
     claim->link.options.timeout_s = TIMEOUT_S;
     backup_nodes_init(&claim->peers, options, PEER_TIMEOUT_S);
@@ -213,21 +256,23 @@ void backup_claim_demand(const struct backup_claim *claim, uint64_t id, uint64_t
                     backup_time_text(claim->time_ms).text);
 }
 
+void backup_claim_touch(struct backup_claim *claim)
+{
+    backup_link_add(&claim->link, "SELECT 0");
+    backup_link_add(&claim->link, "TOUCH " BACKUP_CLAIM_KEY);
+}
+
 void backup_claim_note(struct backup_claim *claim, uint64_t db, const struct gf_bytes *key)
 {
-    struct gf_buf value = {0};
-
     if (!key)
         writes_await(claim);
-    gf_text_format(&value, "%" PRIu64 " %" PRIu64, claim->id, claim->time_ms);
+    claim->torn.size = 0;
     if (key) {
-        gf_text_format(&value, " %" PRIu64 " ", db);
-        gf_buf_add(&value, *key);
+        gf_text_format(&claim->torn, "%" PRIu64 " ", db);
+        gf_buf_add(&claim->torn, *key);
     }
-    backup_link_add(&claim->link, "SELECT 0");
-    backup_link_add(&claim->link, "SET " BACKUP_CLAIM_KEY " %b", gf_buf_bytes(&value));
+    value_set(claim);
     backup_link_add(&claim->link, "SELECT %u", db);
-    gf_buf_deinit(&value);
     writes_await(claim);
 }
 
@@ -253,7 +298,6 @@ void backup_claim_begin(struct backup_claim *claim, uint64_t id, uint64_t time_m
     claim->time_ms = time_ms;
     claim->room.forbids_evictions = true;
     backup_claim_try(claim, begin_step, claim);
-    claim->torn.size = 0;
 }
 
 static void count_step(void *context)
@@ -289,5 +333,6 @@ static void end_step(void *context)
 
 void backup_claim_end(struct backup_claim *claim)
 {
+    claim->is_ending = true;
     backup_claim_try(claim, end_step, claim);
 }

@@ -24,9 +24,11 @@ struct backup_claim {
 
     uint64_t databases_count;
     uint64_t bulk_size_max; /* of a word of a request */
+    bool has_log;
     bool has_copies;
+    bool is_ending;       /* the claim may have been removed already */
     uint64_t id, time_ms; /* of the restore that has begun; time 0: there is none */
-    struct gf_buf torn;   /* "DATABASE KEY" as an earlier run has left it; owned */
+    struct gf_buf torn;   /* "DATABASE KEY" of the claim, or empty; owned */
 };
 
 /* backup_claim_open - refuses a target that has keys without a claim. `claim` stays where it is. */
@@ -48,6 +50,10 @@ void backup_claim_end(struct backup_claim *claim);
 
 /* backup_claim_count - the target's keys without the claim, once all writes so far are safe. */
 uint64_t backup_claim_count(struct backup_claim *claim);
+
+/* backup_claim_touch - within a step: keeps the claim from being the first key that is evicted.
+ * Database 0 is selected afterwards. */
+void backup_claim_touch(struct backup_claim *claim);
 
 /* backup_claim_note - within a step: this key is about to be made by several commands; with NULL,
  * it is whole. The database is selected afterwards. */

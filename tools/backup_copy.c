@@ -23,6 +23,14 @@
 #define BATCH_PART 16             /* of the target's spare memory, at most */
 #define WHOLE_SIZE_MAX (8u << 20) /* a larger collection would need too much buffer on a node */
 #define SEND_SIZE (256u << 10)    /* of its commands, before their answers are awaited */
+#define CLOCK_SKEW_MS 60000u      /* between the nodes of the target, at most */
+
+/* A Bloom filter needs none: it refuses a piece if its first one is lost. */
+static const char *const length_formats[GF_RDB_KIND_MODULE] = {
+    [GF_RDB_KIND_LIST] = "LLEN %b",   [GF_RDB_KIND_SET] = "SCARD %b",
+    [GF_RDB_KIND_ZSET] = "ZCARD %b",  [GF_RDB_KIND_HASH] = "HLEN %b",
+    [GF_RDB_KIND_STREAM] = "XLEN %b",
+};
 
 /* Bytes of a buffer that may still move. */
 struct span {
@@ -48,6 +56,9 @@ struct page {
 
     /* A value that goes by commands. */
     const struct key *large;
+    enum gf_rdb_kind kind;
+    uint64_t length_min, length_max; /* of the whole value */
+    uint64_t horizon_ms;             /* fields that expire by then may be gone */
     struct gf_rdb_reader reader;
     struct gf_rdb_requests requests;
     char why[CLIENT_WHY_MAX]; /* those were stopped */
@@ -82,11 +93,12 @@ static _Noreturn void too_large(const struct page *page, const struct key *key)
 
 static void element_check(void *context, const struct gf_rdb_element *element)
 {
-    const struct page *page = context;
+    struct page *page = context;
     uint64_t size_max = page->copy->target->bulk_size_max;
 
     if (element->text.size > size_max || element->value.size > size_max)
         too_large(page, page->large);
+    page->length_min = ++page->length_max;
 }
 
 /* GF_RDB_KIND_UNKNOWN: the value has go-fish's own format. */
@@ -114,13 +126,19 @@ static bool goes_by_commands(struct page *page, const struct key *key)
         gf_stream_rdb_has_marks(&page->reader))
         too_large(page, key);
     page->large = key;
-    if (kind == GF_RDB_KIND_STREAM)
-        fprintf(stderr,
-                "warning: stream '%s' is above the target's proto-max-bulk-len, and loses the idle "
-                "times of its consumers\n",
-                client_quote(name_of(page, key), text));
-    else
+    page->kind = kind;
+    page->length_min = page->length_max = 0;
+    if (kind != GF_RDB_KIND_STREAM) {
         gf_rdb_elements_read(&page->reader, element_check, page);
+        return true;
+    }
+    fprintf(stderr,
+            "warning: stream '%s' is above the target's proto-max-bulk-len, and loses the idle "
+            "times of its consumers\n",
+            client_quote(name_of(page, key), text));
+    page->length_min =
+        (uint64_t)backup_link_ask(page->copy->source, "XLEN %b", name_of(page, key)).number;
+    page->length_max = UINT64_MAX; /* it may just have expired here; no entry goes in twice */
     return true;
 }
 
@@ -148,11 +166,52 @@ static bool command_done(struct gf_rdb_requests *requests)
            client_try(commands_flush, page, page->why);
 }
 
+static void field_count(void *context, const struct gf_rdb_element *field)
+{
+    struct page *page = context;
+
+    page->length_min += field->expire_ms == 0 || field->expire_ms > page->horizon_ms;
+}
+
+/* Leaves out of length_min what may have expired by the target's clock. */
+static void fields_count(struct page *page)
+{
+    struct backup_link *link = &page->copy->target->link;
+    uint64_t now_s;
+
+    if (backup_link_ask(link, "TIME").number != 2 ||
+        !gf_bytes_parse_u64(client_read(&link->client).text, &now_s))
+        client_stop("TIME: " BACKUP_NONSENSE);
+    (void)client_read(&link->client);
+    page->horizon_ms = now_s * 1000 + CLOCK_SKEW_MS;
+    page->length_min = 0;
+    (void)reader_open(page, page->large);
+    gf_rdb_elements_read(&page->reader, field_count, page);
+}
+
+/* If the target loses the key between two pieces, the later ones make it anew without an error. */
+static bool large_is_torn(struct page *page)
+{
+    struct backup_link *link = &page->copy->target->link;
+    struct gf_bytes name = name_of(page, page->large);
+    uint64_t length;
+
+    if (!length_formats[page->kind])
+        return false;
+    length = (uint64_t)backup_link_ask(link, length_formats[page->kind], name).number;
+    if (page->kind == GF_RDB_KIND_HASH && length < page->length_max)
+        fields_count(page);
+    if (length >= page->length_min && length <= page->length_max)
+        return false;
+    return page->large->expire_ms == 0 || backup_link_ask(link, "EXISTS %b", name).number > 0;
+}
+
 static void large_step(void *context)
 {
     struct page *page = context;
     struct backup_claim *target = page->copy->target;
     struct gf_bytes name = name_of(page, page->large);
+    char text[CLIENT_QUOTED_MAX + 4];
 
     backup_claim_note(target, page->db, &name);
     (void)backup_link_ask(&target->link, "UNLINK %b", name);
@@ -166,6 +225,9 @@ static void large_step(void *context)
     if (!gf_rdb_ok(&page->reader.cursor))
         client_stop("a value of the backup does not read: %s", page->reader.cursor.problem);
     commands_flush(page);
+    if (large_is_torn(page))
+        client_fail(CLIENT_FAILED, "the target has lost a part of key '%s'",
+                    client_quote(name, text));
     backup_claim_note(target, page->db, NULL);
 }
 
@@ -213,6 +275,7 @@ static void batch_step(void *context)
     struct backup_claim *target = page->copy->target;
 
     backup_room_take(&target->room, page->batch_size);
+    backup_claim_touch(target);
     backup_link_add(&target->link, "SELECT %u", page->db);
     for (const struct key *key = page->first; key < page->end; key++) {
         if (key->value.size > 0)

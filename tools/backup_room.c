@@ -39,12 +39,14 @@ static struct backup_room_node *node_find(struct backup_room *room, struct gf_by
     return node;
 }
 
-static void node_update(const struct backup_room *room, struct backup_room_node *node,
+static void node_update(struct backup_room *room, struct backup_room_node *node,
                         uint64_t evicted_count)
 {
-    if (room->forbids_evictions && evicted_count > node->evicted_count)
+    if (room->forbids_evictions && evicted_count > node->evicted_count) {
+        room->evicted(room);
         client_stop("%s has evicted %" PRIu64 " keys during the restore: raise its maxmemory",
                     node->name, evicted_count - node->evicted_count);
+    }
     node->evicted_count = evicted_count;
     node->has_answered = true;
 }

@@ -19,11 +19,12 @@ struct backup_room_node {
     uint64_t evicted_count; /* keys */
 };
 
-/* The owner sets the first three fields, and zeroes the rest. */
+/* The owner sets the first four fields, and zeroes the rest. */
 struct backup_room {
     struct backup_link *link;   /* to any node; borrowed */
     struct backup_nodes *peers; /* with one leader, or else NULL; borrowed */
     bool is_spread;
+    void (*evicted)(struct backup_room *room); /* before the program ends for that */
 
     struct backup_room_node *nodes; /* owned */
     uint32_t count;

@@ -29,10 +29,11 @@ MAY_LEAK = {"LSAN_OPTIONS": "detect_leaks=0"}   # a tool that fails ends where i
 
 
 class Tripwire:
-    """A proxy in front of a node. Once so many bytes have come for the node, it calls `action`, and hangs up."""
+    """A proxy in front of a node. Once so many bytes have come for the node, or the bytes `sign`, it calls
+    `action`, and hangs up or goes on."""
 
-    def __init__(self, node, size, action):
-        self.node, self.left, self.action = node, size, action
+    def __init__(self, node, size, action, sign=None, hangs_up=True):
+        self.node, self.left, self.action, self.sign, self.hangs_up = node, size, action, sign, hangs_up
         self.has_tripped = False
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
@@ -58,10 +59,11 @@ class Tripwire:
         with contextlib.suppress(OSError), tool, socket.create_connection(("127.0.0.1", self.node.port)) as node:
             while data := (sender := select.select([tool, node], [], [])[0][0]).recv(65536):
                 self.left -= len(data) if sender is tool else 0
-                if self.left < 0 and not self.has_tripped:
+                if (self.left < 0 or self.sign and self.sign in data) and not self.has_tripped:
                     self.has_tripped = True
                     self.action()
-                    return
+                    if self.hangs_up:
+                        return
                 (node if sender is tool else tool).sendall(data)
 
 
@@ -177,6 +179,15 @@ class Whole(Case):
         skipped, next_one = (plain(node.call("REV.SET", "tree", "/path", "new")) for node in (target, source))
         self.assertGreater(skipped, next_one)
 
+    def test_a_cache_takes_a_value_in_pieces(self):
+        source = self.single()
+        source.call("SADD", "set", *(random.randbytes(100_000) for _ in range(12)))
+        self.take(source)
+        with Spread("--proto-max-bulk-len", "1mb", partitions=4, copies_count=1) as target:
+            target.wait_settled()
+            self.load(target[0].port)
+            self.assertEqual(target[0].call("SCARD", "set"), resp.number(12))
+
     def test_any_second_of_an_archive_through_a_crash(self):
         for durability in "async", "sync":
             self.folder = os.path.join(self.scratch, durability)
@@ -213,6 +224,33 @@ class Interrupted(Case):
         self.load(target.port)
         self.assertEqual(self.digest(target), expected)
         self.assertIn("is not empty", self.load(target.port, status=1))
+
+    def test_a_value_that_is_lost_between_two_pieces_is_sent_again(self):
+        large = [random.randbytes(100_000) for _ in range(20)]
+        for name, commands in (
+                ("list", [("RPUSH", "key", *large)]),
+                ("stream", [("XADD", "key", "*", "a", value) for value in large]),
+                ("hash", [("HSET", "key", *(word for pair in enumerate(large) for word in pair)),
+                          ("HPEXPIREAT", "key", FAR_MS, "FIELDS", 1, 3), ("PEXPIREAT", "key", FAR_MS)])):
+            self.folder = os.path.join(self.scratch, name)
+            source, target = self.single(), self.single("--proto-max-bulk-len", "1mb")
+            for words in commands:
+                self.must(source, *words)
+            self.take(source)
+            with Tripwire(target, MB, lambda: target.call("DEL", "key"), hangs_up=False) as wire:
+                self.assertIn("has lost a part of key", self.load(wire.port))
+            self.assertEqual(self.digest(target), self.digest(source))
+
+    def test_the_leader_dies_when_it_has_removed_the_claim(self):
+        source = self.backed_up(MB)
+        with Cluster(*OPTIONS, "--partitions", 4, "--durability", "sync") as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            with Tripwire(leader, float("inf"), lambda: (self.must(leader, "DEL", CLAIM), leader.kill()),
+                          sign=f"\nDEL\r\n${len(CLAIM)}\r\n{CLAIM}".encode()) as wire:
+                self.load(wire.port)
+            self.assertTrue(wire.has_tripped)
+            self.assertEqual(self.digest(cluster.others(leader)[0]), self.digest(source))
 
     def test_a_node_that_restarts_without_its_keys_gets_them_again(self):
         starter = self.enterContext(ThreadPoolExecutor(1))   # a server dies with the thread that has started it
@@ -289,13 +327,19 @@ class Room(Case):
             self.assertEqual((int(fields["maxmemory"]), fields["maxmemory_policy"]), (4096 * MB, "noeviction"))
 
     def test_it_stops_when_the_target_evicts_and_goes_on_with_more_room(self):
+        self.check_eviction("volatile-lru", "victim")
+
+    def test_it_goes_on_after_the_claim_was_evicted(self):
+        self.check_eviction("allkeys-lru", CLAIM)
+
+    def check_eviction(self, policy, awaited):
         source = self.backed_up(2 * MB, "PXAT", FAR_MS)
-        target = self.single("--maxmemory-policy", "volatile-lru")
+        target = self.single("--maxmemory-policy", policy)
 
         def squeeze():
             target.call("SET", "victim", 1, "PXAT", FAR_MS)
             target.call("CONFIG", "SET", "maxmemory", 1)
-            self.wait(lambda: target.call("EXISTS", "victim") == resp.number(0))
+            self.wait(lambda: target.call("EXISTS", "victim", awaited) == resp.number(0))
             target.call("CONFIG", "SET", "maxmemory", 0)
 
         with Tripwire(target, MB, squeeze) as wire:
