@@ -51,6 +51,9 @@ sim_test(sim_pieces        101..110 101..102 --kind pieces)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 gf_add_test(sim_scripts_crowd BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim --seed 203857 --kind splits --kind scripts)
+gf_add_test(sim_scripts_long_queue BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim --seed 603704 --kind scripts --kind crashes --kind slices)
+gf_add_test(sim_pubsub_first BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim --seed 600437)
 gf_add_test(sim_scripts_queue BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim --seeds 201951,204476,204676 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)

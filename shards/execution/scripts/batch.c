@@ -16,6 +16,7 @@
 #define BATCH_JOBS_MAX 256u
 #define PATIENCE_NS 2000000u
 #define RESTART_NS 500000u        /* the longest pause before the first restart */
+#define LEARNT_RESTARTS 2u        /* then a job locks the keys that it has learnt */
 #define TOKEN_LOSSES_MAX 3u       /* then a job takes the token before its keys ... */
 #define TOKEN_FIRST_NS 100000000u /* ... and waits so long for them */
 #define STARTS_MAX 32u            /* batches in one turn */
@@ -167,14 +168,22 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
 }
 
 /* A job that has often had to give up its keys while it waited for the token waits without them.
- * Otherwise each holder of the token would have to outwait all such jobs in the queue of a key. */
+ * Otherwise each holder of the token would have to outwait all such jobs in the queue of a key.
+ *
+ * One that has begun again locks the keys of its last attempt in order, as if it had declared them.
+ * In a crowd, it would otherwise close a cycle with each script that is ahead of it in a queue. */
 static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job *job)
 {
     struct gf_hold *hold = &batch->hold;
     enum gf_txn_verdict verdict;
 
-    if (job->is_over_nodes || hold->token_losses < TOKEN_LOSSES_MAX)
-        return gf_hold_lock(hold, job->keys, job->is_over_nodes ? 0 : job->keys_count);
+    if (job->is_over_nodes)
+        return gf_hold_lock(hold, job->keys, 0);
+    if (hold->token_losses < TOKEN_LOSSES_MAX)
+        return hold->restarts >= LEARNT_RESTARTS && hold->learnt_count > 0 &&
+                       !hold->worker->directory
+                   ? gf_hold_lock(hold, hold->learnt, hold->learnt_count)
+                   : gf_hold_lock(hold, job->keys, job->keys_count);
     hold->may_restart = true;
     hold->token_losses = 0;
     hold->stuck_ns_max = TOKEN_FIRST_NS;
@@ -218,6 +227,8 @@ static void jobs_run(struct gf_batch *batch)
         goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
                   !must_serve_waiters(worker, job, readied);
         hold->restarts = 0;
+        hold->first_stuck_ns = 0;
+        hold->learnt_count = 0;
         hold->token_losses = 0;
         job = goes_on ? job_next(batch) : NULL;
         batch->job = job;

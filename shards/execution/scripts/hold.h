@@ -24,6 +24,8 @@
 
 #define GF_HOLD_RESTARTS_PATIENT 63u /* after so many, a stuck hold's patience grows faster */
 
+#define GF_HOLD_LEARNT_MAX 32u
+
 struct gf_hold_key {
     uint64_t hash;
     uint16_t partition;
@@ -69,8 +71,12 @@ struct gf_hold {
     bool acts_for_token; /* it is a participant of the transaction with a spread cluster's token */
     struct gf_participant *stuck_at;
     uint64_t stuck_since_ns;
-    uint64_t waited_ns;  /* by the running script, in all, while it could have begun again */
-    uint64_t refused_ns; /* when it last made another back off, or else got stuck */
+    uint64_t first_stuck_ns; /* the same, in its first attempt that got stuck; or 0 */
+    uint64_t waited_ns;      /* by the running script, in all, while it could have begun again */
+    uint64_t refused_ns;     /* when it last made another back off, or else got stuck */
+    /* The keys that it had and wanted when it last got stuck; none if they were too many. */
+    struct gf_hold_key learnt[GF_HOLD_LEARNT_MAX];
+    uint32_t learnt_count;
 };
 
 /* ---- on the core's stack --------------------------------------------------------------------- */

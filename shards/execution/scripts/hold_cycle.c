@@ -37,12 +37,13 @@ static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_
     return false;
 }
 
-/* Whoever has not written gives way first, and of those the one that has done so least often. */
+/* Whoever has not written gives way first, and of those the youngest. A rank that rose with each
+ * restart would let the losers overtake a script that needs several keys, again and again. */
 static uint64_t rank_of(const struct gf_hold *hold)
 {
     uint64_t token = hold->acts_for_token ? 2 : hold->has_token;
 
-    return (uint64_t)!hold->may_restart << 34 | token << 32 | hold->restarts;
+    return (uint64_t)!hold->may_restart << 63 | token << 61 | ~hold->first_stuck_ns >> 3;
 }
 
 /* Returns the last hold of a cycle, from which `from` leads back to the newcomer; or NULL. Holds
@@ -108,6 +109,8 @@ void gf_hold_waiter_add(struct gf_hold_waiter *waiter, struct gf_hold *hold,
         .wanted = step == GF_STEP_GRAB ? p->hashes + p->keys_had : NULL,
         .wanted_count = p->keys_count - p->keys_had,
     };
+    if (hold->restarts == 0 || hold->first_stuck_ns == 0)
+        hold->first_stuck_ns = hold->worker->core->now_ns;
     recent_collect(waiter);
     shared = list_lock(waiter->hold);
     cycles_break(waiter, shared->waiters);

@@ -206,10 +206,27 @@ static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
     return verdict;
 }
 
+static void keys_learn(struct gf_hold *hold)
+{
+    uint32_t count = 0;
+
+    hold->learnt_count = 0;
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        const struct gf_participant *p = &hold->txn.participants[i];
+
+        if (count + p->keys_count > GF_HOLD_LEARNT_MAX)
+            return;
+        for (uint32_t k = 0; k < p->keys_count; k++)
+            hold->learnt[count++] = (struct gf_hold_key){p->hashes[k], p->key_partitions[k]};
+    }
+    hold->learnt_count = count;
+}
+
 static enum gf_txn_verdict grab_wanted(struct gf_hold *hold, enum gf_txn_step step)
 {
     enum gf_txn_verdict verdict = GF_TXN_GO;
 
+    keys_learn(hold);
     (void)gf_hold_call(hold, gf_txn_pause);
     for (uint32_t i = 0; i < hold->worker->core->count && verdict == GF_TXN_GO; i++) {
         struct gf_participant *p = &hold->txn.participants[i];
