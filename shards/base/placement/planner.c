@@ -246,7 +246,7 @@ struct imbalance {
     uint32_t deficit;
 };
 
-/* A closed node keeps what it has if that is below the mean, which raises the mean of the others. */
+/* A closed node keeps what it has if that is below the mean. That raises the others' mean. */
 static struct imbalance mean_of(const struct planner *planner)
 {
     const struct gf_cluster_map *map = planner->map;

@@ -3,7 +3,7 @@
  * In this order:
  *   1. A move whose target is no longer fit is called off.
  *   2. A partition without an owner gets the best of its running copies.
- *   3. Leaving, drained and broken nodes hand their partitions over, and so do those with full disks.
+ *   3. Nodes that leave, are drained or broken, or have full disks hand their partitions over.
  *   4. A node hands a partition to a node that owns at least two fewer.
  *   5. If no move is under way, a chain of moves does what no single move can.
  *   6. If no copy changes either, a ring of moves evens out the cores of a node.
