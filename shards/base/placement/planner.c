@@ -300,8 +300,8 @@ static void move_set(struct planner *planner, uint32_t id, uint16_t to)
     move_count(planner, id);
 }
 
-/* Each move lowers the larger of surplus and deficit, so none is spent in vain. Only an outsized
- * partition that has to go may put its target above the mean. */
+/* Each move lowers the larger of surplus and deficit, so none is spent in vain. Only a partition
+ * that has to go may put its target above the mean: an outsized one, or any if room is short. */
 static bool move_begin(struct planner *planner)
 {
     struct gf_cluster_map *map = planner->map;
@@ -318,7 +318,8 @@ static bool move_begin(struct planner *planner)
             planner->loads[from].sends = true;
             continue;
         }
-        must_go = map->partitions[id].outsize != 0 && !takes(planner, &map->nodes[from]);
+        must_go = !takes(planner, &map->nodes[from]) &&
+                  (map->partitions[id].outsize != 0 || planner->needs_any);
         if (planner->loads[to].count < limit || must_go) {
             move_set(planner, id, to);
             return true;

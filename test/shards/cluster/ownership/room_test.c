@@ -247,6 +247,18 @@ Test(room, drain_of_a_cache_goes_on_where_no_node_has_ease)
     cr_expect_eq(gf_cluster_map_owned(&map, 7), 0);
 }
 
+Test(room, drain_of_a_cache_goes_on_if_a_partition_fits_only_on_a_filled_node)
+{
+    found(4, false, 64, MB);
+    sizes[owned_by(3)] = 90 * MB;
+    capacities[2] = capacities[3] = 1000 * MB;
+    for (uint32_t id = 0; id < 64; id++)
+        sizes[id] = map.partitions[id].owner == 2 ? 50 * MB : sizes[id];
+    map.nodes[3].is_drained = true;
+    settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 3), 0);
+}
+
 static void disk_fill(uint16_t node)
 {
     map.nodes[node].is_full = map.nodes[node].has_full_disk = true;
