@@ -218,8 +218,11 @@ static void jobs_run(struct gf_batch *batch)
             verdict = gf_batch_want_token(batch);
         if (verdict == GF_TXN_GO)
             verdict = job_run(batch, job);
-        if (verdict == GF_TXN_RESTART)
+        if (verdict == GF_TXN_RESTART) {
+            if (count > 1) /* it has learnt the keys of the earlier jobs, too */
+                hold->learnt_count = 0;
             return;
+        }
         if (verdict != GF_TXN_GO)
             gf_request_refuse(worker, job->request, gf_txn_verdict_message(verdict));
         gf_list_push_back(&batch->ran, &job->link);
