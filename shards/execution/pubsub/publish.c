@@ -271,7 +271,7 @@ static bool fence_acquire(struct gf_worker *worker, bool wanted)
 
     if (worker->core->count == 1)
         return false;
-    if (wanted)
+    if (wanted || gf_embargo_is_on(worker)) /* then an earlier message may still be held */
         deliveries->in_use_until_ns = now_ns + SECOND_NS;
     if (now_ns < deliveries->in_use_until_ns)
         return true;

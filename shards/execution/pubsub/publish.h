@@ -15,7 +15,8 @@
  * Clients send SUBSCRIBE on one connection and PUBLISH on another without waiting in between. The
  * SUBSCRIBE may then lie unread in a socket of any core. So a PUBLISH is *fenced*: every core gets
  * a leg, and reads its sockets before it queues that leg. A server without subscribers fences only
- * GF_IDLE_FENCES_MAX messages a second on each core, and answers the others at once.
+ * GF_IDLE_FENCES_MAX messages a second on each core, and answers the others at once. In a cluster
+ * with `sync` it fences all.
  *
  * In a cluster with `sync`, a message waits until the write that caused it is committed. A plain
  * PUBLISH waits for the earlier writes of its connection.
