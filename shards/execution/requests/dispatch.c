@@ -374,6 +374,8 @@ static inline void reply_time_begin(struct gf_conn *conn, const struct gf_comman
         !gf_link_is_free(&conn->settle.link) || !is_own_client(conn) ||
         conn->session.reply_mode != GF_REPLY_ON || !command || (command->flags & GF_BLOCKING))
         return;
+    if (conn->sending && conn->leaving.first && conn->leaving.first->next) /* a large reply */
+        return;
     if ((command->flags & (GF_READ | GF_WRITE)) ||
         (command->traits & (GF_RUNS_SCRIPT | GF_BEGINS_TRANSACTION | GF_RUNS_TRANSACTION)))
         conn->session.asked_ns = conn->worker->core->now_ns;
