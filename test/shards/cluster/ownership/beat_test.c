@@ -7,7 +7,7 @@
 #include "shards/cluster/transport/resp.h"
 
 #define PARTITIONS 64
-#define HEALTH_SIZE 3 /* the last fields, which release 0.2 does not send */
+#define HEALTH_SIZE 4 /* the last fields, which release 0.2 does not send */
 
 static struct gf_buf request;
 static struct gf_beat parsed;
@@ -68,12 +68,14 @@ Test(beat, without_its_last_fields_is_of_version_2)
     beat.node.id = 1;
     beat.speaks = 3;
     beat.flags = GF_NODE_BROKEN;
+    beat.memory.loaded_count = 7;
     bytes = written();
     cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
-    cr_expect(parsed.speaks == 3 && parsed.node.is_broken);
+    cr_expect(parsed.speaks == 3 && parsed.node.is_broken && parsed.memory.loaded_count == 7);
     bytes.size -= HEALTH_SIZE;
     cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
     cr_expect(parsed.speaks == 2 && !parsed.node.is_broken);
+    cr_expect_eq(parsed.memory.loaded_count, GF_ROOM_UNCOUNTED);
 }
 
 Test(beat, must_fit_the_cluster)
