@@ -61,12 +61,12 @@ class Lint(unittest.TestCase):
         for words in ("init", "add .", "-c user.name=a -c user.email=a@example.com commit -m first"):
             subprocess.run(["git", *words.split()], cwd=self.root, capture_output=True, check=True)
         self.lint(0, "--since", "HEAD", "test")
-        self.write("core/one.h", MISTAKES["core/one.h"][0])
-        self.assertIn("core/one.h", self.lint(1, "--since", "HEAD", "core"))
         subprocess.run(["git", "mv", "test/one_test.c", "test/two_test.c"], cwd=self.root, check=True)
         self.lint(0, "--since", "HEAD", "test")
         self.write("test/two_test.c", MISTAKES["test/one_test.c"][0] + "/* changed */\n")
         self.assertIn("two_test.c", self.lint(1, "--since", "HEAD", "test"))
+        self.write("core/one.h", MISTAKES["core/one.h"][0])
+        self.assertIn("core/one.h", self.lint(1, "--since", "HEAD", "core"))
 
     def test_a_missing_file_is_an_error(self):
         self.assertIn("core/none.c", self.lint(2, "core/none.c"))
