@@ -107,7 +107,34 @@ BAD_ROOMS = {
 }
 
 # rule -> changes that must be reported as that rule, and nothing else
+def asking(ceiling, text):
+    """A tree with this ceiling, and this text in a source of shards/."""
+    return {"tools/layouts.py": f"CEILING = {ceiling}\n",
+            "shards/CMakeLists.txt": "gf_library(shards main.c)\n", "shards/README.md": "`main`\n",
+            "shards/main.c": text}
+
+
+def in_function(statements):
+    return "void f(void)\n{\n" + "".join(f"    {it}\n" for it in statements) + "}\n"
+
+
+QUESTIONS = [
+    "if (worker->directory)", "a = !conn->worker->directory;", "a = directory ? 1 : 0;",
+    "a = b && gf_session_of(x)->worker->directory;", "use(worker->directory != NULL);",
+    "a = worker->durable.serving || b;", "if (!serving)", "if (!server->identity)",
+    "if (worker->spread)", "use(gf_view_is_cluster(view));", "a = charter.seats_count > 0;",
+    "return membership->is_spread;", "use(gf_identity_is_spread(server));",
+    "a = settings->cluster_leaders == GF_LEADERS_ONE;", "a = settings->peers[0];",
+    "a = worker->directory && gf_view_is_cluster(view); /* one line */",
+]
+NO_QUESTIONS = [
+    "use(worker->directory);", "if (worker->directory->is_settled)", "a = worker->directory;",
+    "if (gf_serving_has(worker->durable.serving, id))", "if (waiting->serving)",
+    "/* if (worker->directory) */", "membership->is_spread = true;", "bool is_spread;",
+]
+
 BAD = {
+    "layouts": [asking(1, in_function(QUESTIONS[:2])), asking(3, in_function(QUESTIONS[:2]))],
     "text": [
         thing("int a(void);\t\n"), thing("int a(void); \n"), thing("int a(void);"),
         thing("/* " + "long " * 20 + "*/\n"), {"tools/some.py": "a = 1 \n"},
@@ -257,6 +284,24 @@ class TidyTest(unittest.TestCase):
         code, output = tidy({**HOUSE, **low("gf_worker_of", "gf_high")}, "--rooms")
         self.assertEqual(code, 1)
         self.assertIn("upward: 1\n  shards/base/partitions/low.c:4: gf_high (shards/storage/log/high.c)", output)
+
+    def lines_that_ask(self, text):
+        _, output = tidy(asking(0, text), "--layouts")
+        return [it.split(": ", 2)[2] for it in output.splitlines() if it.startswith("shards/")]
+
+    def test_each_spelling_of_the_layout_is_counted(self):
+        self.assertEqual(self.lines_that_ask(in_function(QUESTIONS + NO_QUESTIONS)), QUESTIONS)
+
+    def test_an_alias_of_the_layout_is_counted_and_a_property_is_not(self):
+        text = ("bool gf_is_wide(void)\n{\n    return worker->directory != NULL;\n}\n"
+                "bool has_copies(void)\n{\n    return serving || gf_view_is_cluster(view);\n}\n" +
+                in_function(["bool has_logs = !serving;", "use(has_logs);", "use(gf_is_wide());",
+                             "use(has_copies());"]))
+        self.assertEqual(self.lines_that_ask(text)[2:],
+                         ["bool has_logs = !serving;", "use(has_logs);", "use(gf_is_wide());"])
+
+    def test_a_count_at_the_ceiling_is_accepted(self):
+        self.assertEqual(tidy(asking(2, in_function(QUESTIONS[:2]))), (0, ""))
 
     def test_a_closed_pipe_gives_no_traceback(self):
         reader, writer = os.pipe()
