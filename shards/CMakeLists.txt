@@ -98,6 +98,7 @@ gf_library(shards
   admin/commands/script_command.c
   admin/commands/sentinel_command.c
   admin/commands/server_command.c
+  admin/commands/shared_state.c
   admin/commands/slowlog_command.c
   admin/commands/slot_stats.c
   admin/commands/spread_status.c
@@ -142,6 +143,7 @@ gf_library(shards
   services/outbound/bridge.c
   services/outbound/migration.c
   services/outbound/outbound.c
+  cluster/routing/admin_request.c
   cluster/routing/announcement.c
   cluster/routing/blocked.c
   cluster/routing/calls.c
@@ -178,7 +180,6 @@ gf_library(shards
   cluster/routing/walk.c
   cluster/routing/watches.c
   cluster/routing/where.c
-  cluster/routing/wishes.c
   cluster/routing/writes.c
 
   cluster/ownership/adoption.c

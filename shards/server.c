@@ -269,6 +269,25 @@ static bool runs_spread(const struct gf_server *server)
     return gf_identity_is_spread(server) && server->move == GF_MOVE_NONE;
 }
 
+/* The one place that turns a layout into its properties. */
+static struct gf_node_layout layout_choose(const struct gf_server *server)
+{
+    if (runs_spread(server))
+        return (struct gf_node_layout){.has_peers = true,
+                                       .has_copies = gf_identity_has_copies(server),
+                                       .splits_keys = true,
+                                       .needs_lease = true};
+    if (server->charter.seats_count > 0)
+        return (struct gf_node_layout){.has_peers = true,
+                                       .has_copies = true,
+                                       .reads_on_followers = true,
+                                       .logs_shared_state = true,
+                                       .replicates_settings = true};
+    /* A single node, or a member that only moves its logs in this run. */
+    return (struct gf_node_layout){.has_peers = server->identity != NULL,
+                                   .logs_shared_state = true};
+}
+
 /* A node of a spread cluster passes requests on while it reads its logs. */
 static bool loads_first(const struct gf_server *server)
 {
@@ -302,7 +321,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
-    if (error == GF_OK && server->identity)
+    server->layout = layout_choose(server);
+    if (error == GF_OK && server->layout.has_peers)
         error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
@@ -313,6 +333,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
         error = gf_salvage_folder_open(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
+    server->layout = layout_choose(server); /* the directory may need a move first */
     if (error == GF_OK)
         error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
                                      ret_why, why_size);

@@ -51,6 +51,7 @@ struct gf_server {
     struct gf_settings *next_settings;
     const struct gf_daemon *daemon; /* tells a supervisor; NULL: there is none; borrowed  */
     const struct gf_build *build;   /* NULL: not known; borrowed */
+    struct gf_node_layout layout;
     struct gf_router router;
     uint16_t cores_count;
     struct gf_core *cores;            /* owned                                            */

@@ -301,6 +301,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     *worker = (struct gf_worker){.core = core,
                                  .server = server,
                                  .plugins = server->plugins,
+                                 .layout = server->layout,
                                  .homes = server->router.owners,
                                  .requests_generation = 1};
     core->owner = worker;

@@ -69,6 +69,7 @@
 #include "shards/storage/memory/hooks.h"
 #include "shards/storage/memory/maxmemory.h"
 #include "shards/storage/memory/pressure.h"
+#include "shards/base/partitions/node_layout.h"
 
 struct gf_server;
 
@@ -89,6 +90,7 @@ struct gf_worker {
     struct gf_server *server;            /* what is the same on every core; read only        */
     const struct gf_plugin_set *plugins; /* the modules there are, as this core knows them */
     uint32_t attention;                  /* enum gf_attention: checks beyond the usual       */
+    struct gf_node_layout layout;        /* the server's                                     */
     struct gf_settings settings;         /* this core's copy; CONFIG SET changes all copies  */
     struct gf_parser_limits parser_limits;
     struct gf_limits limits;    /* what commands obey                               */

@@ -2,7 +2,7 @@
 
 The layouts are a single node, a cluster with one leader, and a spread cluster with or without
 copies. Code that asks for the layout is right for some of them by accident. It should ask for the
-property that it needs, or be reached through a hook.
+property that it needs (shards/base/partitions/node_layout.h), or be reached through a hook.
 
 A line asks for the layout if it has one of
 
@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-CEILING = 325  # lower it with each line that goes; never raise it
+CEILING = 303  # lower it with each line that goes; never raise it
 
 PATH = r"(?:\w+(?:\(\w*\))?(?:\[[^\]]*\])?(?:->|\.))*"
 POINTERS = {

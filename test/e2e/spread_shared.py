@@ -6,6 +6,8 @@ import contextlib
 import os
 import select
 import shlex
+import socket
+import struct
 import sys
 import tempfile
 import threading
@@ -81,6 +83,21 @@ class Sharing(SharedCase):
         cluster.start()
         cluster.wait_settled()
         self.check_all(b"9", {"one": 3})
+
+    def test_a_change_reaches_all_nodes_or_none_if_its_client_has_gone(self):
+        a, _, _ = cluster = self.start()
+        slow = "\nfor i = 1, 1000000 do end"
+        names = [f"lib{i}" for i in range(5)]
+        for name in names:
+            with a.client() as client:
+                client.send_raw(resp.encode(["PING"]) +
+                                resp.encode(["FUNCTION", "LOAD", library(name, 1) + slow]))
+                client.read()
+                client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.assertEqual(a.call("FUNCTION", "LOAD", library("last", 1)), bulk("last"))
+        self.assertTrue(eventually(lambda: all(state_of(it) == state_of(a) for it in cluster)),
+                        [state_of(it) for it in cluster])
+        self.assertGreater(len(state_of(a)[1]), 1)
 
     def test_of_two_changes_in_conflict_one_is_refused(self):
         """They arrive while the map's leader stands still, so neither is shared before the other."""

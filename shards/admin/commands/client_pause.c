@@ -1,9 +1,10 @@
 /* CLIENT PAUSE, UNPAUSE and UNBLOCK. Each takes effect on every core. */
+#include <string.h>
+
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/client_command.h"
-#include "shards/admin/commands/config_apply.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/routing/pause_call.h"
 #include "shards/cluster/routing/quiescence.h"
@@ -11,6 +12,7 @@
 #include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/requests/session.h"
 #include "shards/worker.h"
+#include "shards/admin/commands/shared_state.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
 
@@ -19,7 +21,7 @@ struct pause_fanout {
     bool ends;
     bool writes_only;
     uint64_t timeout_ms; /* from when a core hears of it: its clock may differ from this one's */
-    bool is_logged;      /* by the leader of a cluster */
+    bool is_shared;      /* by GF_PAUSE_OPTION */
     char end_status[GF_PAUSE_STATUS_MAX];
     bool begun;
     struct gf_quiescence wave;
@@ -35,12 +37,26 @@ static void pause_change(struct gf_worker *worker, const struct pause_fanout *pa
     else
         gf_pause_start(worker, gf_core_now_ms(worker->core) + pause->timeout_ms,
                        pause->writes_only);
-    if (!pause->is_logged)
+    if (!pause->is_shared)
         return;
     gf_pause_format(worker, status);
-    gf_worker_set_option(worker, gf_settings_find(GF_BYTES(GF_PAUSE_OPTION)),
-                         gf_bytes_of(pause->ends ? pause->end_status : status), 0);
-    gf_pause_apply_settings(worker);
+    if (gf_shared_note_status(worker, GF_PAUSE_OPTION, pause->ends ? pause->end_status : status))
+        gf_pause_apply_settings(worker);
+}
+
+/* Sharing the same pause again could undo another client's UNPAUSE. */
+static void pause_propose(struct pause_fanout *pause)
+{
+    const struct gf_worker *worker = pause->fanout.worker;
+    char status[GF_PAUSE_STATUS_MAX];
+
+    if (pause->ends)
+        gf_pause_format_end(worker, status);
+    else
+        gf_pause_format(worker, status);
+    if (pause->ends ||
+        (worker->pause.until_ms != 0 && strcmp(status, worker->settings.client_pause_status) != 0))
+        gf_shared_propose_status(&pause->fanout, GF_PAUSE_OPTION, status);
 }
 
 static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -52,9 +68,9 @@ static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
     gf_quiescence_look(&pause->wave, worker);
 }
 
-static bool pause_again(struct gf_fanout_command *fanout)
+static bool awaits_writes(struct pause_fanout *pause)
 {
-    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+    struct gf_fanout_command *fanout = &pause->fanout;
     int64_t result = gf_quiescence_result(&pause->wave);
     bool is_quiet = pause->begun && result != GF_QUIESCENCE_BUSY && result == pause->last_result;
 
@@ -66,6 +82,17 @@ static bool pause_again(struct gf_fanout_command *fanout)
     if (fanout->queued)
         gf_pause_call_delay_exec(fanout->conn);
     return !fanout->queued;
+}
+
+static bool pause_again(struct gf_fanout_command *fanout)
+{
+    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+
+    if (awaits_writes(pause))
+        return true;
+    if (pause->is_shared)
+        pause_propose(pause);
+    return false;
 }
 
 static const struct gf_fanout_command_kind pause_kind = {
@@ -81,16 +108,15 @@ static const struct gf_fanout_command_kind logged_pause_kind = {
     .again = pause_again,
 };
 
-/* A spread cluster shares it afterwards (routing/pause_call.h). */
 static struct pause_fanout *pause_create(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
-    bool is_logged = gf_pause_is_shared(worker) && !worker->directory;
-    struct gf_fanout_command *fanout =
-        gf_fanout_command_create(x, is_logged ? &logged_pause_kind : &pause_kind);
+    bool is_shared = gf_pause_is_shared(worker);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(
+        x, is_shared && gf_shared_awaits_log(worker) ? &logged_pause_kind : &pause_kind);
     struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
 
-    pause->is_logged = is_logged;
+    pause->is_shared = is_shared;
     return pause;
 }
 

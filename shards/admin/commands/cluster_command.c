@@ -346,7 +346,7 @@ static void cluster_refuse(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_FIXED);
 }
 
-/* It only checks the words. routing/wishes.c brings them to the map's leader. */
+/* It only checks the words. routing/admin_request.c brings them to the map's leader. */
 static void cluster_drain(struct gf_exec *x)
 {
     if (!gf_session_of(x)->worker->directory)

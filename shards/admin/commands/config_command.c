@@ -9,8 +9,8 @@
  * changes. It then loads the files of TLS, which can fail as well. Only one such change runs at a
  * time. It is answered when the old sockets are closed.
  *
- * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
- * For a password it also waits until the followers ask for it: the client's next command is AUTH.
+ * In a cluster, shared settings (shared_state.h) are answered when they are committed. For a
+ * password the leader also waits until the followers ask for it: the client's next command is AUTH.
  */
 #include "shards/base/settings/secret.h"
 #include "shards/execution/clients/baseline_file.h"
@@ -39,6 +39,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
+#include "shards/admin/commands/shared_state.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
 
@@ -316,11 +317,6 @@ static bool may_share(struct gf_exec *x)
     return false;
 }
 
-static bool has_peers(const struct gf_worker *worker)
-{
-    return gf_view_is_cluster(&worker->view) || worker->directory;
-}
-
 /* Opens the sockets that `settings` ask for, if they differ from the current ones. */
 static int rebind_open(struct rebind *rebind, struct gf_worker *worker,
                        const struct gf_settings *settings, char *ret_why, size_t why_size)
@@ -330,7 +326,7 @@ static int rebind_open(struct rebind *rebind, struct gf_worker *worker,
 
     if (keeps_address && settings->port == old->port && settings->tls_port == old->tls_port)
         return GF_OK;
-    if (has_peers(worker) && !keeps_address)
+    if (worker->layout.has_peers && !keeps_address)
         snprintf(ret_why, why_size, "peers use this address; change it with a restart");
     else
         rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
@@ -384,7 +380,7 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
             break;
         }
         error = gf_settings_check(&settings, conflict, sizeof(conflict));
-        if (error == GF_OK && has_peers(gf_session_of(x)->worker))
+        if (error == GF_OK && gf_session_of(x)->worker->layout.has_peers)
             error = gf_access_check(&settings, conflict, sizeof(conflict));
         if (strcmp(conflict, why) != 0) /* this value has caused it */
             name = x->args->words[i];
@@ -414,7 +410,7 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
 static struct config_pair pair_make(const struct gf_worker *worker, const struct gf_bytes *words)
 {
     const struct gf_option *row = option_of(words[0]);
-    bool hides = has_peers(worker) && gf_view_has_version(&worker->view, 2);
+    bool hides = worker->layout.has_peers && gf_view_has_version(&worker->view, 2);
     char hidden[GF_PASSWORD_HIDDEN_SIZE];
 
     return (struct config_pair){
@@ -462,7 +458,7 @@ static void config_set(struct gf_exec *x)
     struct gf_server *server = gf_session_of(x)->worker->server;
     uint32_t count = (x->args->count - 2) / 2;
     bool is_of_source = GF_USER_IS_SOURCE(gf_session_of(x)->conn->session.user);
-    bool is_shared = (gf_view_is_cluster(&gf_session_of(x)->worker->view) || is_of_source) &&
+    bool is_shared = (gf_shared_awaits_log(gf_session_of(x)->worker) || is_of_source) &&
                      gf_config_set_is_shared(x->args->words, x->args->count);
     struct gf_change_scope *scope = gf_session_of(x)->worker->catalog->scope;
     struct rebind rebind = {0};
@@ -493,6 +489,7 @@ static void config_set(struct gf_exec *x)
         else if (!is_of_source)
             log_pair(fanout->conn, &set->pairs[i]);
     }
+    gf_shared_propose_settings(fanout, x->args->words, x->args->count);
     gf_fanout_command_start(fanout);
 }
 
@@ -553,7 +550,7 @@ static void config_rewrite(struct gf_exec *x)
     gf_buf_add(&users, GF_BYTES("\0"));
     settings.user = users.data;
     settings.client_pause_status = settings.replicaof_status = (char[]){""};
-    if (has_peers(worker))
+    if (worker->layout.has_peers)
         settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);
     if (error == GF_OK)

@@ -99,9 +99,9 @@ static bool is_logged_alone(const struct gf_option *row)
 
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
 {
-    if (gf_view_is_cluster(&worker->view))
+    if (worker->layout.replicates_settings)
         return gf_settings_is_shared(row);
-    return is_logged_alone(row) && !worker->server->identity;
+    return is_logged_alone(row) && !worker->layout.has_peers;
 }
 
 void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
@@ -217,7 +217,7 @@ static void rows_adopt(struct gf_worker *worker, const struct gf_worker *keeper,
             setting_copy(&worker->settings, wanted, row);
         gf_access_note(worker, row, gf_config_log_find(keeper, row) != NULL);
         has_changed |= differs;
-        if (differs && worker == keeper && gf_view_is_cluster(&worker->view))
+        if (differs && worker == keeper && worker->layout.replicates_settings)
             gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
                         gf_option_public_name(row, name));
     }
@@ -252,7 +252,7 @@ void gf_config_log_share(struct gf_worker *keeper)
 {
     struct gf_change *change;
 
-    if (keeper->server->identity || (!keeper->config_log && keeper->access.logged == 0))
+    if (keeper->layout.has_peers || (!keeper->config_log && keeper->access.logged == 0))
         return;
     rows_adopt(keeper, keeper, is_logged_alone);
     change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));

@@ -3,6 +3,9 @@
  *     LOAD, RESTORE --> library_load: run the texts --> library_change --> answer
  *     DELETE, FLUSH ------------------------------------^
  */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/command/command.h"
@@ -17,10 +20,13 @@
 #include "shards/execution/script_store/library_change.h"
 #include "shards/execution/script_store/library_load.h"
 #include "shards/worker.h"
+#include "core/hash.h"
+#include "shards/admin/commands/shared_state.h"
 
 struct edit {
     struct gf_fanout_command fanout; /* first */
-    struct gf_bytes *word;           /* the text, dump or name; owned */
+    struct gf_bytes *words;          /* of the request; owned */
+    uint32_t words_count;
     struct gf_library_load load;
     struct gf_library_change change;
 };
@@ -63,7 +69,7 @@ static void edit_deinit(struct gf_fanout_command *fanout)
 
     gf_library_change_deinit(&edit->change);
     gf_buf_deinit(&edit->load.detail);
-    gf_free(GF_MEMORY_BUFFERS, edit->word);
+    gf_free(GF_MEMORY_BUFFERS, edit->words);
 }
 
 static const struct gf_fanout_command_kind edit_kind = {
@@ -72,21 +78,52 @@ static const struct gf_fanout_command_kind edit_kind = {
     .deinit = edit_deinit,
 };
 
-static void change_done(struct gf_worker *worker, struct gf_change *change)
+/* What adds libraries is proposed with REPLACE, because this node may run it again. */
+static void edit_propose(struct edit *edit)
 {
-    (void)worker;
-    gf_fanout_command_finish(&gf_container(change, struct edit, change.change)->fanout);
+    const struct gf_library_change *change = &edit->change;
+    const struct gf_bytes *words = edit->words;
+    struct gf_bytes input = edit->load.input;
+    char digest[sizeof("-ffffffffffffffff")];
+
+    if (change->action == GF_LIBRARY_DELETE || change->action == GF_LIBRARY_FLUSH) {
+        gf_shared_propose_libraries(&edit->fanout,
+                                    change->action == GF_LIBRARY_DELETE ? words[2] : GF_BYTES(""),
+                                    words, edit->words_count);
+    } else if (edit->load.is_dump) {
+        const struct gf_bytes restore[] = {words[0], words[1], input, GF_BYTES("REPLACE")};
+
+        snprintf(digest, sizeof(digest), "-%" PRIx64, gf_hash64(input.data, input.size, 0));
+        gf_shared_propose_libraries(&edit->fanout, gf_bytes_of(digest), restore, GF_COUNT(restore));
+    } else {
+        const struct gf_bytes load[] = {words[0], words[1], GF_BYTES("REPLACE"), input};
+
+        gf_shared_propose_libraries(&edit->fanout,
+                                    gf_library_set_next(&change->added, NULL)->library->name, load,
+                                    GF_COUNT(load));
+    }
 }
 
-static struct edit *edit_create(struct gf_exec *x, enum gf_library_action action,
-                                struct gf_bytes word)
+static void change_done(struct gf_worker *worker, struct gf_change *change)
+{
+    struct edit *edit = gf_container(change, struct edit, change.change);
+
+    (void)worker;
+    if (edit->change.refusal == GF_MSG_NONE)
+        edit_propose(edit);
+    gf_fanout_command_finish(&edit->fanout);
+}
+
+static struct edit *edit_create(struct gf_exec *x, enum gf_library_action action)
 {
     struct edit *edit = gf_container(gf_fanout_command_create(x, &edit_kind), struct edit, fanout);
 
-    edit->word = gf_words_copy(&word, 1);
+    edit->words = gf_words_copy(x->args->words, x->args->count);
+    edit->words_count = x->args->count;
     gf_library_change_init(&edit->change, edit->fanout.worker, action, change_done);
-    edit->change.may_repeat = gf_conn_sees_one_core(edit->fanout.conn) &&
-                              (edit->fanout.cores_count > 1 || edit->fanout.worker->directory);
+    edit->change.may_repeat =
+        gf_conn_sees_one_core(edit->fanout.conn) &&
+        (edit->fanout.cores_count > 1 || edit->fanout.worker->layout.splits_keys);
     gf_fanout_command_hold(&edit->fanout);
     return edit;
 }
@@ -133,22 +170,23 @@ static void load_done(struct gf_worker *worker, struct gf_library_load *load)
     gf_fanout_command_finish(&edit->fanout);
 }
 
-static void load_start(struct gf_exec *x, enum gf_library_action action, struct gf_bytes input,
-                       bool is_dump)
+/* LOAD has its text in the last word, and RESTORE its dump in the third. */
+static void load_start(struct gf_exec *x, enum gf_library_action action, bool is_dump)
 {
+    uint32_t input = is_dump ? 2 : x->args->count - 1;
     const struct gf_session_exec *session = gf_session_of(x);
     struct edit *edit;
 
     /* EXEC has checked the memory for all its commands. A circuit brings a library that the
      * cluster has taken already. */
     if (!session->queued && !session->conn->session.is_circuit &&
-        !gf_worker_has_room(session->worker, input.size)) {
+        !gf_worker_has_room(session->worker, x->args->words[input].size)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    edit = edit_create(x, action, input);
+    edit = edit_create(x, action);
     edit->load = (struct gf_library_load){
-        .input = *edit->word,
+        .input = edit->words[input],
         .is_dump = is_dump,
         .into = &edit->change.added,
         .done = load_done,
@@ -166,7 +204,7 @@ static void function_load(struct gf_exec *x)
     if (gf_args_left(x->args) > 1)
         reply_refusal(x->reply, GF_MSG_FUNCTION_LOAD_OPTION, gf_args_next(x->args));
     else
-        load_start(x, action, gf_args_next(x->args), false);
+        load_start(x, action, false);
 }
 
 static void function_restore(struct gf_exec *x)
@@ -176,28 +214,28 @@ static void function_restore(struct gf_exec *x)
     if (x->args->count > 4)
         reply_too_many_words(x);
     else if (x->args->count == 3 || gf_bytes_is(words[3], "APPEND"))
-        load_start(x, GF_LIBRARY_APPEND, words[2], true);
+        load_start(x, GF_LIBRARY_APPEND, true);
     else if (gf_bytes_is(words[3], "REPLACE"))
-        load_start(x, GF_LIBRARY_REPLACE, words[2], true);
+        load_start(x, GF_LIBRARY_REPLACE, true);
     else if (gf_bytes_is(words[3], "FLUSH"))
-        load_start(x, GF_LIBRARY_FLUSH, words[2], true);
+        load_start(x, GF_LIBRARY_FLUSH, true);
     else
         gf_reply_error(x->reply, GF_MSG_RESTORE_POLICY);
 }
 
 /* ---- DELETE, FLUSH ------------------------------------------------------------------------- */
 
-static void removal_start(struct gf_exec *x, enum gf_library_action action, struct gf_bytes name)
+static void removal_start(struct gf_exec *x, enum gf_library_action action)
 {
-    struct edit *edit = edit_create(x, action, name);
+    struct edit *edit = edit_create(x, action);
 
-    edit->change.name = *edit->word;
+    edit->change.name = action == GF_LIBRARY_DELETE ? edit->words[2] : GF_BYTES("");
     gf_change_start(edit->fanout.worker, &edit->change.change);
 }
 
 static void function_delete(struct gf_exec *x)
 {
-    removal_start(x, GF_LIBRARY_DELETE, x->args->words[2]);
+    removal_start(x, GF_LIBRARY_DELETE);
 }
 
 static void function_flush(struct gf_exec *x)
@@ -207,7 +245,7 @@ static void function_flush(struct gf_exec *x)
     if (x->args->count > 3)
         reply_too_many_words(x);
     else if (x->args->count == 2 || gf_bytes_is(words[2], "ASYNC") || gf_bytes_is(words[2], "SYNC"))
-        removal_start(x, GF_LIBRARY_FLUSH, GF_BYTES(""));
+        removal_start(x, GF_LIBRARY_FLUSH);
     else
         gf_reply_error(x->reply, GF_MSG_FUNCTION_FLUSH_MODE);
 }

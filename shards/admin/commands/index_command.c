@@ -1,64 +1,39 @@
 /* The commands that change and list indexes and aliases.
  *
- * Each change replaces the setting `search-indexes`, like a change of users (acl_change.c):
- * one core decides them in turn, and in a spread cluster it only proposes the new value.
+ * Each change is an edit of the setting `search-indexes` (shared_state.h).
  */
 #include "core/text.h"
 #include "modules/trait.h"
-#include "shards/admin/commands/config_apply.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
-#include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
-#include "shards/execution/script_store/change.h"
-#include "shards/server.h"
 #include "shards/services/indexes/edit.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/storage/log/upkeep.h"
+#include "shards/admin/commands/shared_state.h"
+#include "shards/worker.h"
 
 #define OPTION_NAME "search-indexes"
 
 struct indexes_change {
-    struct gf_fanout_command fanout; /* first */
-    struct gf_change change;
+    struct gf_shared_edit shared; /* first */
     void (*run)(struct gf_indexes_edit *edit);
-    struct gf_bytes *words; /* of the request; owned */
     struct gf_indexes_edit edit;
-    uint64_t version; /* of the settings; 0: nothing changes */
 };
 
-static void change_apply(struct gf_worker *worker, const struct gf_change *base)
+static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *shared)
 {
-    const struct indexes_change *it = gf_container((uintptr_t)base, struct indexes_change, change);
-
-    if (it->version == 0)
-        return;
-    gf_worker_set_option(worker, gf_settings_find(GF_BYTES(OPTION_NAME)),
-                         gf_buf_bytes(&it->edit.setting), it->version);
-    gf_indexes_apply_settings(worker);
-}
-
-static void change_decide(struct gf_worker *keeper, struct gf_change *base)
-{
-    struct indexes_change *it = gf_container(base, struct indexes_change, change);
+    struct indexes_change *it = gf_container(shared, struct indexes_change, shared);
 
     it->edit.worker = keeper;
-    if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
+    if (gf_worker_follows(keeper))
         gf_indexes_edit_fail(&it->edit, "ERR only the leader can change the cluster's indexes");
     else
         it->run(&it->edit);
-    if (!it->edit.error[0] && !keeper->directory)
-        it->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
-    base->awaits_commit = !keeper->directory; /* "already exists" is a promise, too */
-    change_apply(keeper, base);
-    gf_change_spread(keeper, base);
-}
-
-static void change_done(struct gf_worker *home, struct gf_change *base)
-{
-    (void)home;
-    gf_fanout_command_finish(&gf_container(base, struct indexes_change, change)->fanout);
+    if (!it->edit.error[0])
+        gf_shared_propose(shared, OPTION_NAME, gf_buf_bytes(&it->edit.setting));
+    return true; /* "already exists" is a promise, too */
 }
 
 static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn,
@@ -77,32 +52,28 @@ static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn
 
 static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct indexes_change *it = gf_container(fanout, struct indexes_change, fanout);
+    const struct indexes_change *it = gf_container(fanout, struct indexes_change, shared.fanout);
 
-    if (it->edit.error[0]) {
+    if (it->edit.error[0])
         edit_refuse(&it->edit, fanout->conn, reply);
-        return;
-    }
-    if (fanout->worker->directory) {
-        gf_reply_array(reply, 3);
-        gf_reply_bulk_text(reply, OPTION_NAME);
-        gf_reply_bulk(reply, gf_buf_bytes(&it->edit.setting));
-    }
-    gf_reply_ok(reply);
+    else
+        gf_reply_ok(reply);
 }
 
 static void change_deinit(struct gf_fanout_command *fanout)
 {
-    struct indexes_change *it = gf_container(fanout, struct indexes_change, fanout);
+    struct indexes_change *it = gf_container(fanout, struct indexes_change, shared.fanout);
 
     gf_buf_deinit(&it->edit.setting);
-    gf_free(GF_MEMORY_BUFFERS, it->words);
+    gf_shared_edit_deinit(&it->shared);
 }
 
-static const struct gf_fanout_command_kind change_kind = {
-    .size = sizeof(struct indexes_change),
-    .answer = change_answer,
-    .deinit = change_deinit,
+static const struct gf_shared_edit_kind change_kind = {
+    .fanout = {.size = sizeof(struct indexes_change),
+               .answer = change_answer,
+               .deinit = change_deinit},
+    .decide = change_decide,
+    .apply_settings = gf_indexes_apply_settings,
 };
 
 static struct gf_indexes_edit edit_of(struct gf_exec *x, const struct gf_bytes *words)
@@ -119,6 +90,7 @@ static struct gf_indexes_edit edit_of(struct gf_exec *x, const struct gf_bytes *
 static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *edit))
 {
     struct gf_worker *worker = gf_session_of(x)->worker;
+    struct gf_shared_edit *shared;
     struct indexes_change *it;
 
     if (x->args->count > GF_SCHEMA_WORDS_MAX ||
@@ -130,13 +102,12 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    it = gf_container(gf_fanout_command_create(x, &change_kind), struct indexes_change, fanout);
+    if (!(shared = gf_shared_edit_create(x, &change_kind)))
+        return;
+    it = gf_container(shared, struct indexes_change, shared);
     it->run = run;
-    it->words = gf_words_copy(x->args->words, x->args->count);
-    it->edit = edit_of(x, it->words);
-    it->change =
-        (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
-    gf_change_start_for(&it->fanout, &it->change);
+    it->edit = edit_of(x, shared->words);
+    gf_shared_edit_start(shared);
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */

@@ -479,7 +479,7 @@ static bool map_recover(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
-/* For partitions, routing/wishes.c goes on from here. A cache has only its map to recover. */
+/* For partitions, routing/admin_request.c goes on. A cache has only its map to recover. */
 static void recover_spread(struct gf_exec *x, struct errand plan)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;

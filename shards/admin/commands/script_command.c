@@ -7,6 +7,7 @@
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/script_change.h"
 #include "shards/worker.h"
+#include "shards/admin/commands/shared_state.h"
 
 struct load_fanout {
     struct gf_fanout_command fanout; /* first */
@@ -36,6 +37,7 @@ static void script_load(struct gf_exec *x)
         return;
     fanout = gf_fanout_command_create(x, &load_kind);
     memcpy(gf_container(fanout, struct load_fanout, fanout)->sha, script->sha, GF_SHA_TEXT_SIZE);
+    gf_shared_propose_scripts(fanout, x->args->words, x->args->count);
     gf_script_change_pin(fanout, script);
     gf_script_text_release(script);
 }
@@ -44,13 +46,18 @@ static const struct gf_fanout_command_kind flush_kind = {.size = sizeof(struct g
 
 static void script_flush(struct gf_exec *x)
 {
+    struct gf_fanout_command *fanout;
+
     x->args->index = 2;
     if (!gf_args_skip_if(x->args, "ASYNC"))
         (void)gf_args_skip_if(x->args, "SYNC"); /* both free the memory in slices */
-    if (gf_args_left(x->args) > 0)
+    if (gf_args_left(x->args) > 0) {
         gf_reply_error(x->reply, GF_MSG_SCRIPT_FLUSH_MODE);
-    else
-        gf_script_change_flush(gf_fanout_command_create(x, &flush_kind));
+        return;
+    }
+    fanout = gf_fanout_command_create(x, &flush_kind);
+    gf_shared_propose_scripts(fanout, x->args->words, x->args->count);
+    gf_script_change_flush(fanout);
 }
 
 /* In a cluster, a script does not count before a majority has it. */
@@ -61,7 +68,7 @@ static const struct gf_cached_script *find_word(struct gf_exec *x, uint32_t inde
         gf_script_cache_find_sha(&worker->catalog->scripts, x->args->words[index]);
 
     gf_answer_confirm(gf_session_of(x)->conn);
-    if (cached && gf_view_is_cluster(&worker->view))
+    if (cached && gf_shared_awaits_log(worker))
         return atomic_load(&cached->script->program.everywhere) ? cached : NULL;
     return cached;
 }

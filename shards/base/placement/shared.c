@@ -6,6 +6,12 @@
 #include "core/text.h"
 #include "shards/base/placement/wire_format.h"
 
+void gf_proposal_deinit(struct gf_proposal *proposal)
+{
+    gf_buf_deinit(&proposal->subject);
+    gf_buf_deinit(&proposal->request);
+}
+
 void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name)
 {
     gf_buf_add_text(subject, kind);

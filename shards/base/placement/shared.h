@@ -25,6 +25,22 @@ struct gf_shared_command {
     struct gf_bytes request; /* in RESP */
 };
 
+enum gf_proposal_kind {
+    GF_PROPOSAL_NONE,
+    GF_PROPOSAL_APPLIED,   /* for the list; this node has made the change already */
+    GF_PROPOSAL_EDIT,      /* for the list; a new value that follows from this node's old one */
+    GF_PROPOSAL_BROADCAST, /* for each other node, and stored nowhere; it has no subject */
+};
+
+/* What a command that has run on one node wants all nodes to run. Zeroed at first. */
+struct gf_proposal {
+    enum gf_proposal_kind kind;
+    struct gf_buf subject;
+    struct gf_buf request; /* in RESP */
+};
+
+void gf_proposal_deinit(struct gf_proposal *proposal);
+
 /* gf_shared_subject - appends the subject for a name of that kind. It ends with a zero byte, so
  * that it replaces no longer name. That of the empty name replaces all of the kind. */
 void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name);

@@ -111,7 +111,7 @@ static bool replaces_options(const struct gf_users_edit *edit, const struct gf_u
         return differs_from_options(edit, user);
     for (uint32_t i = 1; i < count; i++)
         has_own |= gf_bytes_is(words[i], "nopass");
-    return edit->is_spread && has_own;
+    return edit->meets_other_options && has_own;
 }
 
 /* A node sends its line of `default` as: reset RULES resetpass PASSWORDS-IN-FORCE. Returns the user

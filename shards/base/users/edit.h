@@ -11,10 +11,10 @@ struct gf_users_edit {
     const struct gf_settings *start_settings; /* for gf_users_edit_set */
     const struct gf_users *users;             /* those of the settings; none at the start */
     const struct gf_registry *registry;
-    uint64_t salt;    /* for the ids of new users; 0 at the start, so that all nodes agree */
-    bool is_spread;   /* other nodes take the result, and their requirepass may differ */
-    bool is_own;      /* a node sends a line of its configuration (commands/acl_edits.h) */
-    bool has_history; /* a cluster that keeps one (history.h) */
+    uint64_t salt; /* for the ids of new users; 0 at the start, so that all nodes agree */
+    bool meets_other_options; /* other nodes take the result, and their requirepass may differ */
+    bool is_own;              /* a node sends a line of its configuration (commands/acl_edits.h) */
+    bool has_history;         /* a cluster that keeps one (history.h) */
 
     /* The result. */
     struct gf_buf setting;

@@ -1,13 +1,11 @@
 /* See pause_call.h. */
 #include "shards/cluster/routing/pause_call.h"
 
-#include <string.h>
-
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/quiescence.h"
 #include "shards/cluster/routing/round.h"
 #include "shards/cluster/routing/state.h"
-#include "shards/cluster/routing/wishes.h"
+#include "shards/cluster/routing/admin_request.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
@@ -88,14 +86,14 @@ static bool is_followed_by_write(const struct gf_job *job)
 static enum gf_message_id writes_await(struct gf_batch *batch)
 {
     struct gf_worker *worker = batch->hold.worker;
-    bool is_spread = worker->directory && gf_pause_is_shared(worker);
+    bool asks_nodes = worker->layout.splits_keys && gf_pause_is_shared(worker);
     int64_t last = GF_QUIESCENCE_BUSY;
 
     while (worker->pause.until_ms != 0 && batch->job->conn->state <= GF_CONN_DRAINING &&
            !is_followed_by_write(batch->job)) {
-        int64_t result = is_spread ? nodes_wave_run(batch) : cores_wave_run(&batch->hold);
+        int64_t result = asks_nodes ? nodes_wave_run(batch) : cores_wave_run(&batch->hold);
 
-        if (is_spread && gf_spread_is_down(worker))
+        if (asks_nodes && gf_spread_is_down(worker))
             return GF_MSG_CLUSTER_DOWN;
         if (result == GF_QUIESCENCE_BUSY)
             gf_hold_yield(&batch->hold, GF_QUIESCENCE_REST_NS);
@@ -106,25 +104,15 @@ static enum gf_message_id writes_await(struct gf_batch *batch)
     return GF_MSG_NONE;
 }
 
-/* Sharing the same pause again could undo another client's UNPAUSE. */
-static bool is_news(const struct gf_worker *worker, const char *status)
-{
-    return worker->pause.until_ms != 0 && strcmp(status, worker->settings.client_pause_status) != 0;
-}
-
-void gf_pause_call_share(struct gf_batch *batch, const struct gf_call *call)
+void gf_pause_call_share(struct gf_batch *batch, const struct gf_call *call,
+                         const struct gf_proposal *proposal)
 {
     bool ends = gf_bytes_is(call->words[1], "UNPAUSE");
     enum gf_message_id error = GF_MSG_NONE;
-    char status[GF_PAUSE_STATUS_MAX];
     struct gf_reply reply;
 
-    if (ends)
-        gf_pause_format_end(batch->hold.worker, status);
-    else
-        gf_pause_format(batch->hold.worker, status);
-    if ((ends || is_news(batch->hold.worker, status)) &&
-        !gf_wishes_set(batch, GF_BYTES(GF_PAUSE_OPTION), gf_bytes_of(status)))
+    if (proposal->kind != GF_PROPOSAL_NONE &&
+        gf_admin_request_propose(batch, proposal, 0) != GF_MSG_NONE)
         error = GF_MSG_NOT_SHARED;
     else if (!ends && !batch->job->transaction) /* see gf_pause_call_delay_exec */
         error = writes_await(batch);

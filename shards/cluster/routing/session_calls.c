@@ -13,7 +13,7 @@
 #include "shards/cluster/routing/round.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/watches.h"
-#include "shards/cluster/routing/wishes.h"
+#include "shards/cluster/routing/admin_request.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/server.h"
@@ -29,20 +29,29 @@ struct span {
     struct gf_conn *conn;
     struct gf_bytes own;            /* this node's reply */
     struct gf_round_of_nodes round; /* has the others' */
+    struct gf_proposal proposal;    /* of a command that changes shared state */
     uint64_t adopted_version;       /* before it ran here */
 };
 
-static void nodes_ask(struct span *span, bool with_self)
+static void nodes_send(struct span *span, struct gf_bytes request, bool with_self)
 {
-    const struct gf_call *call = span->call;
-
-    span->round.terms.flags = call->resp == 3 ? GF_CIRCUIT_RESP3 : 0;
+    span->round.terms.flags = span->call->resp == 3 ? GF_CIRCUIT_RESP3 : 0;
     gf_round_add_all(&span->round, with_self);
     for (uint32_t i = 0; i < span->round.count; i++)
-        gf_resp_put_request(gf_party_request(span->round.parties[i]), call->words,
-                            call->words_count);
+        gf_chain_append(gf_party_request(span->round.parties[i]), request);
     (void)gf_round_await(&span->round,
                          gf_directory_timeouts_ns(span->batch->hold.worker, ANSWER_TIMEOUTS));
+}
+
+static void nodes_ask(struct span *span, bool with_self)
+{
+    struct gf_chain words = {0};
+    struct gf_buf request = {0};
+
+    gf_resp_put_request(&words, span->call->words, span->call->words_count);
+    gf_buf_take_chain(&request, &words);
+    nodes_send(span, gf_buf_bytes(&request), with_self);
+    gf_buf_deinit(&request);
 }
 
 static void others_ask(struct span *span)
@@ -250,14 +259,25 @@ static void refuse(const struct gf_call *call, enum gf_message_id error)
     gf_reply_error(&reply, error);
 }
 
-static void wish(struct span *span)
+static void send_to_map(struct span *span)
 {
-    gf_wishes_send(span->batch, span->call, span->own);
+    gf_admin_request_send(span->batch, span->call, span->own);
 }
 
-static void propose(struct span *span)
+/* Submits what the command has proposed (admin/commands/shared_state.h). */
+static void share(struct span *span)
 {
-    gf_wishes_propose(span->batch, span->call, span->own, span->adopted_version);
+    const struct gf_proposal *proposal = &span->proposal;
+    enum gf_message_id error = GF_MSG_NONE;
+
+    if (proposal->kind == GF_PROPOSAL_BROADCAST)
+        nodes_send(span, gf_buf_bytes(&proposal->request), false);
+    else if (proposal->kind != GF_PROPOSAL_NONE)
+        error = gf_admin_request_propose(span->batch, proposal, span->adopted_version);
+    if (error != GF_MSG_NONE)
+        refuse(span->call, error);
+    else if (span->own.size > 0)
+        gf_call_reply_with(span->call, span->own);
 }
 
 /* The answer is an error unless all nodes agree. */
@@ -281,7 +301,7 @@ static void need_all(struct span *span)
 static void pause_all(struct span *span)
 {
     if (gf_pause_is_shared(span->batch->hold.worker))
-        gf_pause_call_share(span->batch, span->call);
+        gf_pause_call_share(span->batch, span->call, &span->proposal);
     else
         need_all(span);
 }
@@ -396,27 +416,27 @@ static const struct row {
     {.name = "CLIENT", .subcommand = "PAUSE", .run = pause_all, .check = adoption_await},
     {.name = "CLIENT", .subcommand = "UNPAUSE", .run = pause_all},
     {.name = "CLIENT", .subcommand = "TRACKING", .run = track, .check = track_check},
-    {.name = "SCRIPT", .subcommand = "LOAD", .run = tell_all},
-    {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
+    {.name = "SCRIPT", .subcommand = "LOAD", .run = share},
+    {.name = "SCRIPT", .subcommand = "FLUSH", .run = share},
     {.name = "SCRIPT", .subcommand = "KILL", .run = take_any},
     {.name = "FUNCTION", .subcommand = "KILL", .run = take_any},
-    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish, .check = adoption_await},
-    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = adoption_await},
-    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = adoption_await},
-    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = adoption_await},
-    {.name = "ACL", .subcommand = "SETUSER", .run = propose, .check = adoption_await},
-    {.name = "ACL", .subcommand = "DELUSER", .run = propose, .check = adoption_await},
-    {.name = "ACL", .subcommand = "LOAD", .run = propose, .check = adoption_await},
-    {.name = "FT.CREATE", .run = propose, .check = adoption_await},
-    {.name = "FT.ALTER", .run = propose, .check = adoption_await},
-    {.name = "FT.DROPINDEX", .run = propose, .check = adoption_await, .applies = keeps_documents},
-    {.name = "FT.DROP", .run = propose, .check = adoption_await, .applies = keeps_documents},
-    {.name = "FT._DROPALL", .run = propose, .check = adoption_await},
-    {.name = "FT.ALIASADD", .run = propose, .check = adoption_await},
-    {.name = "FT.ALIASUPDATE", .run = propose, .check = adoption_await},
-    {.name = "FT.ALIASDEL", .run = propose, .check = adoption_await},
-    {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
-    {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+    {.name = "FUNCTION", .subcommand = "LOAD", .run = share, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "DELETE", .run = share, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "FLUSH", .run = share, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "RESTORE", .run = share, .check = adoption_await},
+    {.name = "ACL", .subcommand = "SETUSER", .run = share, .check = adoption_await},
+    {.name = "ACL", .subcommand = "DELUSER", .run = share, .check = adoption_await},
+    {.name = "ACL", .subcommand = "LOAD", .run = share, .check = adoption_await},
+    {.name = "FT.CREATE", .run = share, .check = adoption_await},
+    {.name = "FT.ALTER", .run = share, .check = adoption_await},
+    {.name = "FT.DROPINDEX", .run = share, .check = adoption_await, .applies = keeps_documents},
+    {.name = "FT.DROP", .run = share, .check = adoption_await, .applies = keeps_documents},
+    {.name = "FT._DROPALL", .run = share, .check = adoption_await},
+    {.name = "FT.ALIASADD", .run = share, .check = adoption_await},
+    {.name = "FT.ALIASUPDATE", .run = share, .check = adoption_await},
+    {.name = "FT.ALIASDEL", .run = share, .check = adoption_await},
+    {.name = "CONFIG", .subcommand = "SET", .run = share, .applies = sets_shared},
+    {.name = "CLUSTER", .subcommand = "DRAIN", .run = send_to_map},
     {.name = "REPLCONF", .run = add_up, .applies = asks_count},
     {.name = "REPLICAOF", .run = ask_leader},
     {.name = "SLAVEOF", .run = ask_leader},
@@ -425,7 +445,10 @@ static const struct row {
     {.name = "BGSAVE", .run = tell_all, .applies = has_logs, .is_per_port = true},
     {.name = "BGREWRITEAOF", .run = tell_all, .applies = has_logs, .is_per_port = true},
     {.name = "CLUSTER", .subcommand = "COMPARE", .run = need_all, .applies = has_logs},
-    {.name = "CLUSTER", .subcommand = "RECOVER", .run = wish, .applies = recovers_partitions},
+    {.name = "CLUSTER",
+     .subcommand = "RECOVER",
+     .run = send_to_map,
+     .applies = recovers_partitions},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
     {.name = "CLUSTER", .subcommand = "FIGURES", .run = join_figures, .needs_no_lease = true},
 };
@@ -472,7 +495,7 @@ bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_comman
             gf_bytes_is(words[0], "ACL"));
 }
 
-/* The reply is needed even if the client wants none. */
+/* The reply is needed even if the client wants none. It is empty if the client has gone. */
 static void span_run(struct span *span, const struct row *row)
 {
     struct gf_conn *conn = span->conn;
@@ -484,15 +507,20 @@ static void span_run(struct span *span, const struct row *row)
     here.reply = &chain;
     here.budget = GF_BUDGET_CLIENT;
     conn->reply.discard = false;
+    GF_ASSERT(!conn->proposal);
+    conn->proposal = &span->proposal;
     (void)gf_call_on_conn_here(span->batch, &here, conn); /* none of them counts keys */
+    conn->proposal = NULL;
     conn->reply.discard = discard && conn->session.reply_mode == GF_REPLY_OFF;
     gf_buf_take_chain(&own, &chain);
     span->own = gf_buf_bytes(&own);
-    if (own.size > 0 && (!gf_resp_is(span->own, '-') || row->run == take_any))
+    if (span->proposal.kind != GF_PROPOSAL_NONE ||
+        (own.size > 0 && (!gf_resp_is(span->own, '-') || row->run == take_any)))
         row->run(span);
     else if (own.size > 0)
         gf_call_reply_with(span->call, span->own);
     gf_buf_deinit(&own);
+    gf_proposal_deinit(&span->proposal);
 }
 
 bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,

@@ -2,11 +2,14 @@
  * reply decides what the others are told:
  *
  *   CLIENT UNBLOCK, CLIENT KILL ID, PUBSUB           all nodes; the counts are added up
- *   SCRIPT LOAD and FLUSH, CLIENT PAUSE, UNPAUSE     all nodes
+ *   CLIENT PAUSE, UNPAUSE, before version 3          all nodes
  *   SAVE, BGSAVE, BGREWRITEAOF                       all nodes; SAVE needs all their answers
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
- *   CONFIG SET, FUNCTION LOAD, DELETE, FLUSH, RESTORE, CLUSTER DRAIN, RECOVER     the map's leader
+ *   CLUSTER DRAIN, RECOVER                           the map's leader
  *   WATCH, CLIENT TRACKING                           watches.h, listeners.h
+ *
+ * A command that changes shared state says itself what the others must run: its proposal goes to
+ * the map's leader, or for scripts to all nodes.
  *
  * A node that does not answer within two election timeouts is left out.
  */

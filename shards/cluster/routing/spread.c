@@ -26,7 +26,7 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/testimony.h"
 #include "shards/cluster/routing/watches.h"
-#include "shards/cluster/routing/wishes.h"
+#include "shards/cluster/routing/admin_request.h"
 #include "shards/cluster/routing/writes.h"
 #include "shards/execution/pubsub/tracking.h"
 #include "shards/execution/scripts/scripts.h"
@@ -71,7 +71,7 @@ static const struct {
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},
     {"@part", gf_testimony_answer},
-    {"@wish", gf_wishes_receive},
+    {"@wish", gf_admin_request_receive},
     {"@writes", gf_quiescence_answer},
     {"@scout", gf_blocked_scout},
     {"@pass", gf_blocked_pass},

@@ -2,8 +2,7 @@
  *
  * Happy path: a receive brings bytes; all whole requests in them are parsed, up to
  * GF_CONN_AHEAD at a time, their buckets and objects prefetched, and run; the answers collect in
- * `out` and leave in one send at the end of the turn. Bytes of an unfinished request are kept in
- * `in`.
+ * `out` and leave in one send at the end of the turn. An unfinished request is kept in `in`.
  *
  * Order: an answer goes straight to `out` only when nothing is in `requests`; otherwise it waits in
  * a request of its own, behind the ones before it.
@@ -144,6 +143,7 @@ struct gf_conn {
 
     /* In a cluster (one_leader/, routing/). */
     struct gf_remote *remote;     /* what it has on other nodes; or NULL */
+    struct gf_proposal *proposal; /* what its running command wants all nodes to run; or NULL */
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */
     struct gf_link gate_link;     /* it is held for another node */

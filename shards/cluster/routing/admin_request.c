@@ -1,15 +1,12 @@
-/* Words the wishes, and repeats them until they are done. See wishes.h. */
-#include "shards/cluster/routing/wishes.h"
+/* Words the requests, and repeats them until they are done. See admin_request.h. */
+#include "shards/cluster/routing/admin_request.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "core/alloc.h"
-#include "core/hash.h"
 #include "shards/base/placement/directory.h"
-#include "shards/base/placement/shared.h"
 #include "shards/base/placement/wire_format.h"
-#include "shards/base/settings/scope.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/round.h"
@@ -25,7 +22,7 @@
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-static enum gf_wish_result wish_ask(struct gf_batch *batch, struct gf_wish *wish)
+static enum gf_wish_result request_ask(struct gf_batch *batch, struct gf_wish *wish)
 {
     struct gf_worker *worker = batch->hold.worker;
     const struct gf_cluster_map *map = &worker->directory->map;
@@ -57,98 +54,35 @@ static enum gf_wish_result wish_ask(struct gf_batch *batch, struct gf_wish *wish
     return result > 0 && result <= GF_WISH_LAST_NODE ? (enum gf_wish_result)result : GF_WISH_WAITS;
 }
 
-static enum gf_wish_result wish_send(struct gf_batch *batch, struct gf_wish wish)
+static enum gf_wish_result request_send(struct gf_batch *batch, struct gf_wish wish)
 {
     struct gf_worker *worker = batch->hold.worker;
     uint64_t since_ns = worker->core->now_ns;
     enum gf_wish_result result;
 
-    while ((result = wish_ask(batch, &wish)) == GF_WISH_WAITS &&
+    while ((result = request_ask(batch, &wish)) == GF_WISH_WAITS &&
            !gf_directory_is_overdue(worker, since_ns) && !gf_spread_is_down(worker))
         gf_hold_yield(&batch->hold, AGAIN_NS);
     return result;
 }
 
-static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
-                                 const struct gf_bytes *words, uint32_t count,
-                                 uint64_t known_version)
+enum gf_message_id gf_admin_request_propose(struct gf_batch *batch,
+                                            const struct gf_proposal *proposal,
+                                            uint64_t known_version)
 {
-    struct gf_buf subject = {0}, request = {0};
-    struct gf_chain chain = {0};
+    bool is_edit = proposal->kind == GF_PROPOSAL_EDIT;
     enum gf_wish_result result;
 
-    gf_shared_subject(&subject, kind, name);
-    gf_resp_put_request(&chain, words, count);
-    gf_buf_take_chain(&request, &chain);
-    result = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
-                                               .subject = gf_buf_bytes(&subject),
-                                               .request = gf_buf_bytes(&request),
-                                               .known_version = known_version});
-    gf_buf_deinit(&subject);
-    gf_buf_deinit(&request);
-    return result;
-}
-
-/* Options that are set together may be valid only together. So their names are one subject. */
-static enum gf_wish_result settings_share(struct gf_batch *batch, const struct gf_call *call,
-                                          uint64_t known_version)
-{
-    char(*hidden)[GF_PASSWORD_HIDDEN_SIZE] =
-        gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*hidden));
-    struct gf_bytes *words = gf_words_copy(call->words, call->words_count);
-    struct gf_buf names = {0};
-    uint32_t count = 2;
-    enum gf_wish_result result;
-
-    for (uint32_t i = 2; i + 1 < call->words_count; i += 2) {
-        const struct gf_option *row = gf_settings_find(call->words[i]);
-
-        if (!gf_settings_is_shared(row))
-            continue;
-        gf_buf_add_text(&names, row->name);
-        gf_buf_add_text(&names, " ");
-        words[count++] = call->words[i];
-        words[count++] = gf_password_hide(row, call->words[i + 1], hidden[i]);
-    }
-    result = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count, known_version);
-    gf_buf_deinit(&names);
-    gf_free(GF_MEMORY_OTHER, hidden);
-    gf_free(GF_MEMORY_BUFFERS, words);
-    return result;
-}
-
-bool gf_wishes_set(struct gf_batch *batch, struct gf_bytes name, struct gf_bytes value)
-{
-    struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), name, value};
-    struct gf_call set = {.words = words, .words_count = GF_COUNT(words)};
-
-    return settings_share(batch, &set, 0) == GF_WISH_DONE;
-}
-
-static enum gf_wish_result library_share(struct gf_batch *batch, struct gf_bytes name,
-                                         const struct gf_bytes *words, uint32_t count)
-{
-    return share(batch, GF_SHARED_LIBRARIES, name, words, count, 0);
-}
-
-/* This node runs them again, too, so they must not fail for what is there. */
-static enum gf_wish_result libraries_share(struct gf_batch *batch, const struct gf_call *call,
-                                           struct gf_bytes reply)
-{
-    const struct gf_bytes *words = call->words;
-    struct gf_bytes last = words[call->words_count - 1];
-    char digest[sizeof("-ffffffffffffffff")];
-
-    if (gf_bytes_is(words[1], "LOAD"))
-        return library_share(batch, gf_resp_body(reply),
-                             (struct gf_bytes[]){words[0], words[1], GF_BYTES("REPLACE"), last}, 4);
-    if (gf_bytes_is(words[1], "DELETE"))
-        return library_share(batch, words[2], words, call->words_count);
-    if (gf_bytes_is(words[1], "FLUSH") || (call->words_count == 4 && gf_bytes_is(last, "FLUSH")))
-        return library_share(batch, GF_BYTES(""), words, call->words_count);
-    snprintf(digest, sizeof(digest), "-%" PRIx64, gf_hash64(words[2].data, words[2].size, 0));
-    return library_share(batch, gf_bytes_of(digest),
-                         (struct gf_bytes[]){words[0], words[1], words[2], GF_BYTES("REPLACE")}, 4);
+    GF_ASSERT(is_edit || proposal->kind == GF_PROPOSAL_APPLIED);
+    result = request_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
+                                                  .subject = gf_buf_bytes(&proposal->subject),
+                                                  .request = gf_buf_bytes(&proposal->request),
+                                                  .known_version = is_edit ? known_version : 0});
+    if (result == GF_WISH_DONE)
+        return GF_MSG_NONE;
+    if (result == GF_WISH_TOO_LARGE)
+        return is_edit ? GF_MSG_USERS_NO_ROOM : GF_MSG_SHARED_TOO_LARGE;
+    return is_edit || result == GF_WISH_OVERTAKEN ? GF_MSG_USERS_IN_DOUBT : GF_MSG_NOT_SHARED;
 }
 
 /* CLUSTER DRAIN [name] [CANCEL] */
@@ -158,7 +92,7 @@ static enum gf_wish_result drain(struct gf_batch *batch, const struct gf_call *c
         call->words_count > 2 && gf_bytes_is(call->words[call->words_count - 1], "CANCEL");
     struct gf_bytes own = gf_bytes_of(batch->hold.worker->server->identity->self.text);
 
-    return wish_send(
+    return request_send(
         batch, (struct gf_wish){.kind = cancels ? GF_WISH_UNDRAIN : GF_WISH_DRAIN,
                                 .subject = call->words_count > 2u + cancels ? call->words[2] : own,
                                 .request = GF_BYTES("")});
@@ -169,18 +103,19 @@ static enum gf_wish_result recover(struct gf_batch *batch, const struct gf_call 
 {
     struct gf_bytes partition = call->words_count == 5 ? call->words[4] : GF_BYTES("");
 
-    return wish_send(
+    return request_send(
         batch,
         (struct gf_wish){.kind = GF_WISH_RECOVER, .subject = partition, .request = GF_BYTES("")});
 }
 
-void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply)
+void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
+                           struct gf_bytes reply)
 {
     static const struct {
         enum gf_message_id error;
         const char *why;
     } refusals[] = {
-        [GF_WISH_WAITS] = {.error = GF_MSG_NOT_SHARED},
+        [GF_WISH_WAITS] = {.error = GF_MSG_CLUSTER_DOWN},
         [GF_WISH_TOO_LARGE] = {.error = GF_MSG_SHARED_TOO_LARGE},
         [GF_WISH_NO_NODE] = {.error = GF_MSG_DRAIN_NO_NODE},
         [GF_WISH_NO_ROOM] = {.error = GF_MSG_DRAIN_NO_ROOM},
@@ -191,16 +126,10 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         [GF_WISH_OVERTAKEN] = {.error = GF_MSG_USERS_IN_DOUBT},
         [GF_WISH_LAST_NODE] = {.error = GF_MSG_DRAIN_LAST_NODE},
     };
-    bool is_shared = !gf_bytes_is(call->words[0], "CLUSTER");
-    enum gf_wish_result result;
+    enum gf_wish_result result =
+        gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
     struct gf_reply to;
 
-    if (!is_shared)
-        result = gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
-    else if (gf_bytes_is(call->words[0], "CONFIG"))
-        result = settings_share(batch, call, 0);
-    else
-        result = libraries_share(batch, call, reply);
     if (result == GF_WISH_DONE) {
         gf_call_reply_with(call, reply);
         return;
@@ -209,33 +138,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
     if (refusals[result].why)
         gf_reply_error_explain(&to, GF_MSG_OFFICE_FAILED, call->command->name,
                                refusals[result].why);
-    else if (result == GF_WISH_WAITS && !is_shared)
-        gf_reply_error(&to, GF_MSG_CLUSTER_DOWN);
     else
         gf_reply_error(&to, refusals[result].error);
-}
-
-void gf_wishes_propose(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
-                       uint64_t known_version)
-{
-    struct gf_bytes words[8] = {GF_BYTES("CONFIG"), GF_BYTES("SET")};
-    struct gf_call set = {.words = words, .words_count = 2};
-    enum gf_wish_result result = GF_WISH_DONE;
-    struct gf_reply to;
-
-    if (gf_resp_is(reply, '*')) {
-        for (reply = gf_resp_body(reply); gf_resp_is(reply, '$'); set.words_count++) {
-            GF_ASSERT(set.words_count < GF_COUNT(words));
-            words[set.words_count] = gf_resp_body(gf_resp_next(&reply));
-        }
-        result = settings_share(batch, &set, known_version);
-    }
-    if (result == GF_WISH_DONE) {
-        gf_call_reply_with(call, reply);
-        return;
-    }
-    gf_reply_init(&to, call->reply, call->resp);
-    gf_reply_error(&to, result == GF_WISH_TOO_LARGE ? GF_MSG_USERS_NO_ROOM : GF_MSG_USERS_IN_DOUBT);
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */
@@ -269,7 +173,7 @@ static void arrival_done(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_free(GF_MEMORY_OTHER, arrival);
 }
 
-void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+void gf_admin_request_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_wish wish;
     struct arrival *arrival;

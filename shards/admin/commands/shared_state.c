@@ -1,0 +1,215 @@
+/* Brings each proposal to the store that this node's layout has. See shared_state.h. */
+#include "shards/admin/commands/shared_state.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "shards/admin/commands/config_apply.h"
+#include "shards/base/placement/shared.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/scope.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/requests/words.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define REST_NS 1000000u /* between two looks at the followers */
+
+/* ---- for the map ----------------------------------------------------------------------------- */
+
+static void proposal_fill(struct gf_proposal *proposal, enum gf_proposal_kind kind,
+                          const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_chain request = {0};
+
+    GF_ASSERT(proposal->kind == GF_PROPOSAL_NONE);
+    proposal->kind = kind;
+    gf_resp_put_request(&request, words, count);
+    gf_buf_take_chain(&proposal->request, &request);
+}
+
+/* Options that are set together may be valid only together. So their names are one subject. */
+static void settings_propose(struct gf_proposal *proposal, enum gf_proposal_kind kind,
+                             const struct gf_bytes *words, uint32_t count)
+{
+    char(*hidden)[GF_PASSWORD_HIDDEN_SIZE] = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*hidden));
+    struct gf_bytes *shared = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*shared));
+    struct gf_buf names = {0};
+    uint32_t shared_count = 2;
+
+    shared[0] = words[0];
+    shared[1] = words[1];
+    for (uint32_t i = 2; i + 1 < count; i += 2) {
+        const struct gf_option *row = gf_settings_find(words[i]);
+
+        if (!gf_settings_is_shared(row))
+            continue;
+        gf_buf_add_text(&names, row->name);
+        gf_buf_add_text(&names, " ");
+        shared[shared_count++] = words[i];
+        shared[shared_count++] = gf_password_hide(row, words[i + 1], hidden[i]);
+    }
+    if (names.size > 0) { /* the empty name would replace all settings */
+        gf_shared_subject(&proposal->subject, GF_SHARED_SETTINGS, gf_buf_bytes(&names));
+        proposal_fill(proposal, kind, shared, shared_count);
+    }
+    gf_buf_deinit(&names);
+    gf_free(GF_MEMORY_OTHER, hidden);
+    gf_free(GF_MEMORY_OTHER, shared);
+}
+
+/* ---- changes that this node makes first ------------------------------------------------------ */
+
+/* A connection has no place for a proposal if the log is the store, or if it brings what has been
+ * proposed before. */
+void gf_shared_propose_settings(struct gf_fanout_command *fanout, const struct gf_bytes *words,
+                                uint32_t count)
+{
+    if (fanout->conn->proposal)
+        settings_propose(fanout->conn->proposal, GF_PROPOSAL_APPLIED, words, count);
+}
+
+void gf_shared_propose_libraries(struct gf_fanout_command *fanout, struct gf_bytes name,
+                                 const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_proposal *proposal = fanout->conn->proposal;
+
+    if (!proposal)
+        return;
+    gf_shared_subject(&proposal->subject, GF_SHARED_LIBRARIES, name);
+    proposal_fill(proposal, GF_PROPOSAL_APPLIED, words, count);
+}
+
+void gf_shared_propose_scripts(struct gf_fanout_command *fanout, const struct gf_bytes *words,
+                               uint32_t count)
+{
+    if (fanout->conn->proposal)
+        proposal_fill(fanout->conn->proposal, GF_PROPOSAL_BROADCAST, words, count);
+}
+
+void gf_shared_propose_status(struct gf_fanout_command *fanout, const char *option,
+                              const char *status)
+{
+    const struct gf_bytes set[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(option),
+                                   gf_bytes_of(status)};
+
+    gf_shared_propose_settings(fanout, set, GF_COUNT(set));
+}
+
+bool gf_shared_note_status(struct gf_worker *worker, const char *option, const char *status)
+{
+    if (!gf_shared_awaits_log(worker))
+        return false;
+    gf_worker_set_option(worker, gf_settings_find(gf_bytes_of(option)), gf_bytes_of(status), 0);
+    return true;
+}
+
+bool gf_shared_awaits_log(const struct gf_worker *worker)
+{
+    return worker->layout.replicates_settings;
+}
+
+/* ---- edits ----------------------------------------------------------------------------------- */
+
+static bool has_values(const struct gf_shared_edit *edit)
+{
+    return edit->set_count > 2;
+}
+
+static void edit_apply(struct gf_worker *worker, const struct gf_change *change)
+{
+    const struct gf_shared_edit *edit =
+        gf_container((uintptr_t)change, struct gf_shared_edit, change);
+
+    if (edit->version == 0)
+        return;
+    for (uint32_t i = 2; i < edit->set_count; i += 2)
+        gf_worker_set_option(worker, gf_settings_find(edit->set[i]), edit->set[i + 1],
+                             edit->version);
+    edit->kind->apply_settings(worker);
+}
+
+static void edit_decide(struct gf_worker *keeper, struct gf_change *change)
+{
+    struct gf_shared_edit *edit = gf_container(change, struct gf_shared_edit, change);
+    bool is_promise = edit->kind->decide(keeper, edit);
+
+    if (keeper->layout.logs_shared_state) {
+        change->awaits_commit = is_promise;
+        if (has_values(edit))
+            edit->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
+    }
+    edit_apply(keeper, change);
+    gf_change_spread(keeper, change);
+}
+
+/* A transaction holds keys, and cannot wait. */
+static void followers_await(struct gf_timer *timer)
+{
+    struct gf_shared_edit *edit = gf_container(timer, struct gf_shared_edit, fanout.rest);
+    struct gf_fanout_command *fanout = &edit->fanout;
+
+    if (edit->kind->awaits_followers && !fanout->queued && gf_conn_is_open(fanout->conn) &&
+        fanout->worker->core->now_ns < edit->patient_until_ns &&
+        gf_access_is_spreading(fanout->worker))
+        gf_timer_start(fanout->worker->core, timer, REST_NS);
+    else
+        gf_fanout_command_finish(fanout);
+}
+
+static void edit_done(struct gf_worker *home, struct gf_change *change)
+{
+    struct gf_shared_edit *edit = gf_container(change, struct gf_shared_edit, change);
+
+    if (edit->version == 0 && has_values(edit))
+        settings_propose(edit->fanout.conn->proposal, GF_PROPOSAL_EDIT, edit->set, edit->set_count);
+    edit->patient_until_ns =
+        home->core->now_ns + home->settings.cluster_election_timeout * 1000000u;
+    edit->fanout.rest.fired = followers_await;
+    followers_await(&edit->fanout.rest);
+}
+
+struct gf_shared_edit *gf_shared_edit_create(struct gf_exec *x,
+                                             const struct gf_shared_edit_kind *kind)
+{
+    const struct gf_conn *conn = gf_session_of(x)->conn;
+    struct gf_shared_edit *edit;
+
+    /* No node sends an edit over a circuit, where nobody would submit it. */
+    if (!conn->worker->layout.logs_shared_state && !conn->proposal) {
+        gf_reply_error_text(x->reply, "ERR another node cannot pass this change on");
+        return NULL;
+    }
+    GF_ASSERT(kind->fanout.size >= sizeof(*edit));
+    edit = gf_container(gf_fanout_command_create(x, &kind->fanout), struct gf_shared_edit, fanout);
+    edit->kind = kind;
+    edit->words = gf_words_copy(x->args->words, x->args->count);
+    edit->words_count = x->args->count;
+    edit->set[edit->set_count++] = GF_BYTES("CONFIG");
+    edit->set[edit->set_count++] = GF_BYTES("SET");
+    return edit;
+}
+
+void gf_shared_edit_start(struct gf_shared_edit *edit)
+{
+    edit->change =
+        (struct gf_change){.decide = edit_decide, .apply = edit_apply, .done = edit_done};
+    gf_change_start_for(&edit->fanout, &edit->change);
+}
+
+void gf_shared_edit_deinit(struct gf_shared_edit *edit)
+{
+    gf_free(GF_MEMORY_BUFFERS, edit->words);
+}
+
+void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct gf_bytes value)
+{
+    GF_ASSERT(edit->set_count < GF_COUNT(edit->set));
+    edit->set[edit->set_count++] = gf_bytes_of(option);
+    edit->set[edit->set_count++] = value;
+}
+
+bool gf_shared_edits_meet_other_options(const struct gf_worker *keeper)
+{
+    return !keeper->layout.logs_shared_state;
+}
