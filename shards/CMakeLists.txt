@@ -471,6 +471,7 @@ gf_library(shards
   base/placement/cluster_map.c
   base/placement/cuts.c
   base/placement/directory.c
+  base/placement/local_map.c
   base/placement/losses.c
   base/placement/majority.c
   base/placement/planner.c

@@ -160,7 +160,7 @@ static int serve(struct gf_settings *settings, struct start *start)
         fprintf(stderr, "gofish: %s\n", why);
         return error;
     }
-    if (server.settings.durability == GF_DURABILITY_NONE && !server.identity)
+    if (server.settings.durability == GF_DURABILITY_NONE && !server.layout.has_peers)
         gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
     server.next_settings = settings;
     server.config_path = start->config_path;

@@ -128,7 +128,8 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
     const struct gf_settings *settings = &server->settings;
     const char *why = NULL;
 
-    if (settings->sentinel_port != 0 && (!server->identity || !settings->sentinel_master_name[0]))
+    if (settings->sentinel_port != 0 &&
+        (!server->layout.has_peers || !settings->sentinel_master_name[0]))
         why = "sentinel-port: it needs peers, and a sentinel-master-name";
     else if (settings->sentinel_port != 0 && gf_identity_is_spread(server))
         why = "sentinel-port: a spread cluster has no master; give clients any node's port";
@@ -231,7 +232,7 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     struct gf_datadir *datadir = &server->datadir;
     int error;
 
-    if (server->settings.cluster_witness && !server->identity)
+    if (server->settings.cluster_witness && !server->layout.has_peers)
         return witness_refuse("a single node cannot be a witness; name its cluster with --peers",
                               ret_why, why_size);
     if (server->settings.cluster_witness && gf_identity_is_spread(server))
@@ -247,11 +248,11 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         return GF_OK;
     error =
         gf_datadir_open(&server->settings, server->cores_count, driver, datadir, ret_why, why_size);
-    if (error == GF_OK && server->identity)
+    if (error == GF_OK && server->layout.has_peers)
         error = server_take_seat(server, driver, ret_why, why_size);
     else if (error == GF_OK)
         gf_move_plan(server, GF_MOVE_SINGLE);
-    if (error == GF_OK && !server->identity)
+    if (error == GF_OK && !server->layout.has_peers)
         error = gf_access_read(server, driver, ret_why, why_size);
     if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE && !is_blank(server)) {
         datadir->is_flat = false; /* this run appends to the logs */
@@ -383,7 +384,7 @@ int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret
     int error = GF_OK;
 
     /* As one member's option, it would replace the data whenever that member came to lead. */
-    if (server->identity && server->settings.replicaof[0]) {
+    if (server->layout.has_peers && server->settings.replicaof[0]) {
         snprintf(ret_why, why_size, "replicaof: in a cluster, send REPLICAOF instead");
         return GF_EINVAL;
     }
@@ -568,7 +569,7 @@ int gf_server_run(struct gf_server *server)
         threads[core] = gf_server_thread(server, core);
         threads[core].pin = pin;
     }
-    if (server->identity)
+    if (server->layout.has_peers)
         server->beacon =
             gf_beacon_create(gf_identity_is_spread(server) ? GF_NODES_MAX : GF_SEATS_MAX,
                              server->settings.cluster_election_timeout * 1000000u);

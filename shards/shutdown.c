@@ -11,7 +11,6 @@
 #include "core/thread.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/one_leader/node.h"
-#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/spread.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/listener.h"
@@ -62,8 +61,7 @@ bool gf_shutdown_wait(struct gf_server *server)
             return false;
         gf_log_follow(server->log);
     }
-    if (server->settings.sigterm_keeps_majority &&
-        (server->charter.seats_count > 0 || gf_identity_is_spread(server)))
+    if (server->settings.sigterm_keeps_majority && server->layout.has_peers)
         wait_until_spared(server);
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");

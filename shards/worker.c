@@ -17,7 +17,6 @@
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/one_leader/node.h"
 #include "shards/cluster/one_leader/tunnel_request.h"
-#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/routing/events.h"
 #include "shards/cluster/routing/route.h"
@@ -349,7 +348,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_source_init(worker);
     gf_balance_init(worker);
     gf_borrow_init(worker);
-    if (!gf_identity_is_spread(server))
+    if (!worker->layout.splits_keys)
         gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);

@@ -37,6 +37,7 @@ void follower_start(struct follower *follower, struct gf_worker *worker)
 {
     *follower = (struct follower){.worker = worker};
     followers[worker->core->id] = follower;
+    worker->layout.reads_on_followers = true;
     gf_apply_start(worker);
 }
 

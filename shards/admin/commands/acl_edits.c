@@ -6,7 +6,6 @@
 #include "core/alloc.h"
 #include "core/text.h"
 #include "shards/admin/commands/acl_command.h"
-#include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/base/users/history.h"
 #include "shards/execution/clients/baseline_file.h"
@@ -15,6 +14,7 @@
 #include "shards/services/outbound/bridge.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 #define LOOK_NS 2000000u
 #define RETRY_NS 250000000u
@@ -107,7 +107,7 @@ static bool must_clear_options(const struct gf_acl_edits *it)
     const struct gf_worker *worker = it->worker;
     struct gf_bytes entry = it->users;
 
-    return !it->has_cleared && gf_view_is_cluster(&worker->view) &&
+    return !it->has_cleared && worker->layout.replicates_settings &&
            gf_text_take(&entry, "default ") && !worker->server->edits.has_passwords &&
            !worker->settings.requirepass[0] && !worker->users.default_user->takes_any_password;
 }
@@ -191,11 +191,10 @@ static bool is_current(const struct gf_acl_edits *it)
     const struct gf_worker *worker = it->worker;
     uint64_t now_ns = worker->core->now_ns;
 
-    if (worker->directory)
-        return now_ns < worker->directory->lease_end_ns;
-    return !gf_view_is_cluster(&worker->view) ||
-           (!worker->access.is_unconfirmed &&
-            now_ns > it->answered_ns + worker->settings.cluster_election_timeout * 1000000u);
+    if (!worker->layout.replicates_settings)
+        return now_ns < gf_local_lease_end_ns(worker);
+    return !worker->access.is_unconfirmed &&
+           now_ns > it->answered_ns + worker->settings.cluster_election_timeout * 1000000u;
 }
 
 static void look_fired(struct gf_timer *timer)
@@ -218,7 +217,7 @@ static void edit_pop(struct gf_acl_edits *it)
     if (!it->has_passwords)
         (void)gf_text_cut(&it->users, '\t');
     it->has_passwords = false;
-    it->step = it->worker->server->identity ? ASK : MAKE;
+    it->step = it->worker->layout.has_peers ? ASK : MAKE;
 }
 
 /* Returns whether the next command can follow. */
@@ -235,7 +234,7 @@ static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
         it->step = MAKE;
     else if (it->step == MAKE && it->is_clearing)
         it->has_cleared = true;
-    else if (it->step == MAKE && it->worker->server->identity)
+    else if (it->step == MAKE && it->worker->layout.has_peers)
         it->step = MARK;
     else
         edit_pop(it);
@@ -293,7 +292,7 @@ void gf_acl_edits_init(struct gf_worker *worker)
         .worker = worker,
         .has_passwords = worker->server->edits.has_passwords,
         .users = gf_buf_bytes(&worker->server->edits.users),
-        .step = worker->server->identity ? ASK : MAKE,
+        .step = worker->layout.has_peers ? ASK : MAKE,
         .seen_count = gf_baseline_file_seen(worker),
         .wake.done = bridge_woken,
         .rest.fired = rest_fired,

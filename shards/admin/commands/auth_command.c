@@ -19,7 +19,7 @@ static bool log_in(struct gf_conn *conn, struct gf_bytes name, struct gf_bytes p
 
     if (!gf_auth_log_in(conn, name, password))
         return false;
-    if (conn->session.user != before && conn->tracking && conn->worker->directory)
+    if (conn->session.user != before && conn->tracking && conn->worker->layout.splits_keys)
         gf_listeners_change(conn);
     return true;
 }

@@ -73,7 +73,7 @@ void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAG
         *p++ = 'x';
     if (conn->session.on_unix_socket)
         *p++ = 'U';
-    if (conn->session.read_only && gf_view_is_cluster(&conn->worker->view))
+    if (conn->session.read_only && conn->worker->layout.reads_on_followers)
         *p++ = 'r';
     if (conn->session.from_peer)
         *p++ = 'F';

@@ -138,13 +138,6 @@ static int64_t read_timeout(struct gf_args *args)
     return timeout_ms;
 }
 
-static bool is_in_cluster(struct gf_exec *x)
-{
-    const struct gf_worker *worker = gf_session_of(x)->worker;
-
-    return gf_view_is_cluster(&worker->view) || worker->durable.serving;
-}
-
 static void wait_in_cluster(struct gf_exec *x, struct gf_copies_wanted wanted)
 {
     if (gf_session_of(x)->worker->durable.serving)
@@ -162,7 +155,7 @@ static void wait_replicas(struct gf_exec *x)
     wanted.timeout_ms = read_timeout(x->args);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if (is_in_cluster(x) && gf_session_of(x)->conn->handle >= 0)
+    if (gf_session_of(x)->worker->layout.has_copies && gf_session_of(x)->conn->handle >= 0)
         wait_in_cluster(x, wanted);
     else
         gf_reply_int(x->reply, 0);
@@ -236,7 +229,8 @@ static void wait_disks(struct gf_exec *x)
 
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if (is_in_cluster(x) && gf_session_of(x)->conn->driver) /* not in a script, as above */
+    if (gf_session_of(x)->worker->layout.has_copies &&
+        gf_session_of(x)->conn->driver) /* not in a script, as above */
         wait_in_cluster(x, (struct gf_copies_wanted){.followers = followers,
                                                      .own_disk = local > 0,
                                                      .is_waitaof = true,

@@ -84,7 +84,8 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "process_supervised:%s", gf_daemon_supervisor(server->daemon));
     gf_info_line(text, "run_id:%s", server->run_id);
     gf_info_number(text, "tcp_port", gf_settings_main_port(report->settings));
-    if (report->shown != &report->sum && (report->cores_count > 1 || report->worker->directory))
+    if (report->shown != &report->sum &&
+        (report->cores_count > 1 || report->worker->layout.splits_keys))
         gf_info_number(text, "port_of_core", report->worker->core->id);
     gf_info_number(text, "server_time_usec", report->worker->core->wall_us);
     gf_info_number(text, "uptime_in_seconds", uptime_s);
@@ -266,7 +267,7 @@ static void info_spread(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "cluster_map_version", map->version);
     gf_info_number(text, "partitions_served", served);
     gf_info_number(text, "partitions_held",
-                   worker->durable.serving ? report->sum.copies_held : owned);
+                   worker->layout.has_copies ? report->sum.copies_held : owned);
     gf_info_number(text, "partitions_moving", moving);
     gf_info_number(text, "partitions_short_of_copies", short_count);
     gf_info_number(text, "partitions_without_majority", lost);

@@ -189,7 +189,7 @@ static bool change_begin(struct gf_exec *x, enum gf_message_id error)
         gf_reply_error(x->reply, GF_MSG_MODULE_NOT_ALLOWED);
         return false;
     }
-    if (gf_view_is_cluster(&conn->worker->view) || conn->worker->directory) {
+    if (conn->worker->layout.has_peers) {
         gf_reply_error_explain(
             x->reply, error, "all nodes of a cluster need the same modules; use --load-module", "");
         return false;

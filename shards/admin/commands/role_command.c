@@ -45,7 +45,7 @@ bool gf_role_says_master(const struct gf_conn *conn)
 /* A member of a cluster keeps its role there, because its clients find the leader by that. */
 static bool is_sources_replica(const struct gf_conn *conn)
 {
-    return conn->worker->settings.replicaof[0] && !conn->worker->server->identity &&
+    return conn->worker->settings.replicaof[0] && !conn->worker->layout.has_peers &&
            !conn->session.on_balancer_port;
 }
 

@@ -116,7 +116,7 @@ static enum gf_message_id shutdown_check(const struct gf_worker *worker, uint32_
     if (words & SHUTDOWN_ABORT)
         return atomic_load(&worker->server->stopping) ? GF_MSG_SHUTDOWN_GOES_ON
                                                       : GF_MSG_NO_SHUTDOWN;
-    if ((words & SHUTDOWN_FAILOVER) && !gf_view_is_cluster(&worker->view) && !worker->directory)
+    if ((words & SHUTDOWN_FAILOVER) && !worker->layout.has_peers)
         return GF_MSG_SHUTDOWN_NO_CLUSTER;
     if (words & SHUTDOWN_FORCE)
         return GF_MSG_NONE;

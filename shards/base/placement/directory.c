@@ -25,8 +25,6 @@ struct gf_directory *gf_directory_create(uint32_t partitions_count)
 
 void gf_directory_destroy(struct gf_directory *directory)
 {
-    if (!directory)
-        return;
     gf_cluster_map_deinit(&directory->map);
     for (uint32_t cores = 1; cores <= GF_CORES_MAX; cores++)
         gf_router_deinit(&directory->routers[cores]);

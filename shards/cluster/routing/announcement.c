@@ -29,7 +29,7 @@ static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct question *q = gf_container(fanout, struct question, fanout);
 
-    if (!worker->spread || !gf_events_reach(worker, q->life))
+    if (!gf_events_reach(worker, q->life))
         atomic_store(&q->is_unknown, true);
 }
 

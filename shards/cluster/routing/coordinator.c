@@ -29,7 +29,7 @@ struct gf_coordinator *gf_coordinator_begin(struct gf_batch *batch, bool has_own
     gf_undo_init(&c->own_undo, batch);
     if (has_own)
         c->own = gf_round_add(&c->round, GF_NO_NODE);
-    if (batch->hold.worker->durable.serving)
+    if (batch->hold.worker->layout.has_copies)
         gf_txn_keep(&batch->hold.txn);
     batch->coordinator = c;
     return c;
@@ -46,7 +46,7 @@ void gf_coordinator_use(struct gf_coordinator *c, uint32_t partition, struct gf_
 {
     const struct gf_worker *worker = c->batch->hold.worker;
 
-    if (!worker->durable.serving)
+    if (!worker->layout.has_copies)
         return;
     if (!c->holders)
         c->holders = (struct gf_party **)gf_alloc_zero(
@@ -404,7 +404,7 @@ static void own_abort(struct gf_coordinator *c)
 {
     struct gf_hold *hold = &c->batch->hold;
 
-    if (!hold->worker->durable.serving)
+    if (!hold->worker->layout.has_copies)
         hold->worker->spread->dropped_count += gf_undo_restore(&c->own_undo) > 0;
     else if (hold->txn.is_prepared || gf_undo_has_changes(&c->own_undo))
         gf_logged_abort(hold, &c->own_undo);
@@ -414,7 +414,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
 {
     struct gf_coordinator *c = batch->coordinator;
     struct gf_request *request = batch->job->request;
-    bool has_logs = batch->hold.worker->durable.serving != NULL;
+    bool has_logs = batch->hold.worker->layout.has_copies;
     bool is_known = true;
 
     c->round.token = NULL;

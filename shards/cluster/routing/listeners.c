@@ -2,13 +2,13 @@
 #include "shards/cluster/routing/listeners.h"
 
 #include "core/alloc.h"
-#include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/pubsub/tracking.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 #define UNSENT_MAX (8u << 20) /* bytes of invalidations for a target */
 
@@ -237,12 +237,12 @@ void gf_listeners_leave(struct gf_remote *remote)
 
 uint16_t gf_listeners_node_of(const struct gf_worker *worker, uint64_t client)
 {
-    const struct gf_directory *directory = worker->directory;
+    const struct gf_cluster_map *map = gf_local_map(worker);
 
-    for (uint16_t node = 0; directory && client != 0 && node < directory->map.nodes_count; node++) {
-        uint64_t life = directory->map.nodes[node].life;
+    for (uint16_t node = 0; client != 0 && node < map->nodes_count; node++) {
+        uint64_t life = map->nodes[node].life;
 
-        if (life != 0 && node != directory->self && gf_life_has_client(life, client))
+        if (life != 0 && node != worker->directory->self && gf_life_has_client(life, client))
             return node;
     }
     return GF_NO_NODE;

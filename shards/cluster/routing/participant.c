@@ -242,7 +242,7 @@ static bool still_serves(const struct gf_node_participant *p)
 
 static bool has_logs(const struct gf_node_participant *p)
 {
-    return p->batch->hold.worker->durable.serving != NULL;
+    return p->batch->hold.worker->layout.has_copies;
 }
 
 static bool prepare_step(struct gf_node_participant *p)

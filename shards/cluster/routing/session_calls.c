@@ -357,7 +357,7 @@ static bool has_logs(const struct gf_conn *conn, const struct gf_bytes *words, u
 {
     (void)words;
     (void)count;
-    return conn->worker->durable.serving != NULL;
+    return conn->worker->layout.has_copies;
 }
 
 static bool cancels_save(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)

@@ -96,7 +96,7 @@ void gf_testimony_answer(struct gf_conn *conn, const struct gf_bytes *words, uin
     uint64_t partition, number;
     struct question *q;
 
-    if (count != 3 || !worker->durable.serving || !gf_bytes_parse_u64(words[1], &partition) ||
+    if (count != 3 || !worker->layout.has_copies || !gf_bytes_parse_u64(words[1], &partition) ||
         partition >= worker->server->router.partitions_count ||
         !gf_bytes_parse_u64(words[2], &number) || number == 0) {
         gf_served_refuse(conn);

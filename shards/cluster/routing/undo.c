@@ -168,7 +168,7 @@ static bool may_lose_keys(const struct gf_undo *undo, const struct gf_call *call
 {
     const struct gf_worker *worker = undo->batch->hold.worker;
 
-    return !worker->durable.serving && worker->settings.maxmemory != 0 &&
+    return !worker->layout.has_copies && worker->settings.maxmemory != 0 &&
            worker->maxmemory.evictor.policy != GF_NOEVICTION && gf_command_is_sum(call->command) &&
            (call->command->key_flags & GF_KEY_RM);
 }
@@ -257,7 +257,7 @@ static bool key_undo(struct gf_undo *undo, const struct gf_undo_record *record, 
         parcel = (struct gf_parcel){.key = place.key};
     restores = gf_parcel_store(&parcel, &place, NULL) && parcel.kind == GF_PARCEL_WHOLE;
     is_lost = record->had_value && !restores;
-    is_evicted = is_lost && !hold->worker->durable.serving;
+    is_evicted = is_lost && !hold->worker->layout.has_copies;
     hold->worker->counters.keys_evicted += is_evicted;
     gf_events_gone(&hold->worker->events, place.db, place.key, is_evicted ? GF_EVENT_EVICTED : 0,
                    is_evicted ? "evicted" : NULL);
@@ -280,7 +280,7 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
             it->is_lost = key_undo(undo, it, restores);
         lost_count += it->is_lost;
     }
-    if (lost_count > 0 && !hold->worker->durable.serving)
+    if (lost_count > 0 && !hold->worker->layout.has_copies)
         gf_incident_log(hold->worker, GF_INCIDENT_PEER,
                         "cluster: a command over several nodes was cut short; %llu of its keys "
                         "could not be restored, and are deleted",

@@ -238,7 +238,7 @@ static void group_ended(void *owner)
 static bool group_take(struct group *group, struct gf_conn_writes *own)
 {
     struct gf_request *write = own->last_taken ? own->last_taken->together : own->first;
-    uint32_t keys_max = own->conn->worker->durable.serving ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX;
+    uint32_t keys_max = own->conn->worker->layout.has_copies ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX;
 
     if (!write || group->keys_count >= keys_max || group->size >= GROUP_SIZE_MAX)
         return false;

@@ -188,7 +188,7 @@ int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret
     if (error == GF_OK && !content_apply(server, &trial, &logged))
         error = GF_ECORRUPT;
     if (error == GF_OK || error == GF_ENOENT)
-        error = server->identity ? gf_access_check(&trial, ret_why, why_size) : GF_OK;
+        error = server->layout.has_peers ? gf_access_check(&trial, ret_why, why_size) : GF_OK;
     else
         snprintf(ret_why, why_size, "dir: cannot read %s/access: %s", trial.dir,
                  gf_error_text(error));
@@ -198,7 +198,7 @@ int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret
 
 void gf_access_drop_replaced(struct gf_worker *worker)
 {
-    if (!worker->server->identity && gf_users_drop_replaced_option(&worker->settings) &&
+    if (!worker->layout.has_peers && gf_users_drop_replaced_option(&worker->settings) &&
         worker->core->id == 0)
         gf_log_line(GF_LOG_WARNING,
                     "requirepass is ignored: ACL SETUSER has replaced that password");
@@ -213,7 +213,7 @@ void gf_access_init(struct gf_worker *worker)
     digest_renew(worker);
     access->stored = gf_access_digest(worker);
     access->has_edits = gf_baseline_has_edits(&worker->server->edits);
-    access->is_unconfirmed = gf_view_is_cluster(&worker->view);
+    access->is_unconfirmed = worker->layout.replicates_settings;
 }
 
 uint64_t gf_access_digest(const struct gf_worker *worker)
@@ -346,7 +346,7 @@ void gf_access_review(struct gf_worker *worker)
          link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if ((!conn->session.is_provisional && gf_view_is_cluster(&worker->view)) ||
+        if ((!conn->session.is_provisional && worker->layout.replicates_settings) ||
             !gf_conn_is_open(conn) || !gf_auth_is_stranger(conn))
             continue;
         if (gf_auth_keeps_out(conn))
@@ -361,7 +361,7 @@ void gf_access_review(struct gf_worker *worker)
 
 bool gf_access_may_review(const struct gf_conn *conn)
 {
-    if (gf_view_is_cluster(&conn->worker->view))
+    if (conn->worker->layout.replicates_settings)
         return conn->session.is_provisional;
     return gf_loading_is_on(conn->worker);
 }

@@ -5,12 +5,12 @@
 #include "core/core.h"
 #include "core/hash.h"
 #include "core/text.h"
-#include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 #define PASSWORD_SIZE_MAX (1u << 20) /* bytes that are hashed; no longer one can be right */
 
@@ -23,8 +23,8 @@ bool gf_auth_has_password(const struct gf_conn *conn)
 /* A client that gets in now may do so by an outdated password. */
 static bool is_behind(const struct gf_worker *worker)
 {
-    if (worker->directory)
-        return gf_core_clock_ns(worker->core) >= worker->directory->lease_end_ns;
+    if (worker->layout.needs_lease)
+        return gf_core_clock_ns(worker->core) >= gf_local_lease_end_ns(worker);
     return worker->access.is_unconfirmed;
 }
 
@@ -36,7 +36,7 @@ static void session_become(struct gf_conn *conn, uint64_t user, bool authenticat
 
     if (is_new && user != GF_USER_UNCHECKED && !session->from_peer)
         session->is_provisional = is_behind(conn->worker);
-    if (session->is_provisional && conn->worker->directory)
+    if (session->is_provisional && conn->worker->layout.needs_lease)
         conn->attention |= GF_ATTENTION_ROUTE;
     session->authenticated = conn->parser.authenticated = authenticated || session->from_peer;
     session->password_digest = 0;

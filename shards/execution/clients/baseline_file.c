@@ -21,7 +21,7 @@ static const char *path_of(const struct gf_server *server, char path[GF_DATADIR_
 
 static bool has_directory(const struct gf_server *server)
 {
-    return server->identity || server->settings.durability != GF_DURABILITY_NONE;
+    return server->layout.has_peers || server->settings.durability != GF_DURABILITY_NONE;
 }
 
 static int file_read(struct gf_driver *driver, const char *path, struct gf_buf *ret_text)
@@ -133,8 +133,8 @@ int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
 {
     char path[GF_DATADIR_PATH_MAX];
     struct gf_buf baseline = {0};
-    bool is_needed =
-        server->access.size > 0 || (server->identity && server->settings.cluster_secret_file[0]);
+    bool is_needed = server->access.size > 0 ||
+                     (server->layout.has_peers && server->settings.cluster_secret_file[0]);
     int error =
         has_directory(server) ? file_read(driver, path_of(server, path), &baseline) : GF_ENOENT;
 
@@ -142,7 +142,7 @@ int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
         return error;
     if (error == GF_OK)
         gf_baseline_compare(gf_buf_bytes(&baseline), &server->settings, logged, &server->edits);
-    if (!server->identity)
+    if (!server->layout.has_peers)
         idle_edits_drop(&server->edits.users, logged);
     if (!gf_baseline_has_edits(&server->edits) && (error == GF_OK || is_needed))
         gf_baseline_file_renew(server, driver, logged);

@@ -65,7 +65,7 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
         conn->attention |= GF_ATTENTION_REPLY;
     if (session->on_sentinel_port)
         conn->attention |= GF_ATTENTION_SENTINEL;
-    if (session->is_provisional && worker->directory)
+    if (session->is_provisional && worker->layout.needs_lease)
         conn->attention |= GF_ATTENTION_ROUTE;
     if (session->no_touch)
         conn->attention |= GF_ATTENTION_NO_TOUCH;

@@ -84,8 +84,7 @@ bool gf_pause_spares(const struct gf_conn *conn, const struct gf_command *comman
 
 bool gf_pause_is_shared(const struct gf_worker *worker)
 {
-    return (gf_view_is_cluster(&worker->view) || worker->directory) &&
-           gf_view_has_version(&worker->view, 3);
+    return worker->layout.has_peers && gf_view_has_version(&worker->view, 3);
 }
 
 void gf_pause_format(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX])

@@ -32,7 +32,7 @@ static void notify_take(struct gf_event_sink *sink, const struct gf_event *event
 {
     struct gf_notify *notify = gf_container(sink, struct gf_notify, sink);
 
-    if (!event->name || !(notify->worker->directory ||
+    if (!event->name || !(notify->worker->layout.splits_keys ||
                           gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL)))
         return;
     if (notify->flags & GF_NOTIFY_KEYSPACE)

@@ -101,7 +101,7 @@ static bool lacks_cluster(const struct gf_worker *worker, const struct gf_comman
 
     if (worker->settings.cluster_enabled || !group || strcmp(group, "cluster") != 0)
         return false;
-    return !worker->peers || !(command->traits & GF_ABOUT_REPLICAS);
+    return !worker->layout.has_peers || !(command->traits & GF_ABOUT_REPLICAS);
 }
 
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
@@ -289,7 +289,7 @@ static bool runs_trait(const struct gf_admission *a, uint32_t trait)
  * and a node's own edits wait for room. */
 static bool users_lack_disk(const struct gf_admission *a)
 {
-    return runs_trait(a, GF_CHANGES_USERS) && !a->worker->directory &&
+    return runs_trait(a, GF_CHANGES_USERS) && a->worker->layout.logs_shared_state &&
            a->conn->session.user != GF_USER_UNCHECKED &&
            gf_durable_admits(a->worker, GF_WRITE | GF_ALL_KEYS) == GF_DURABLE_FULL;
 }

@@ -20,7 +20,7 @@ void gf_answer_parked(struct gf_conn *conn, struct gf_request *request)
 {
     request->state = GF_REQUEST_DONE;
     request->answered = true;
-    if (GF_UNLIKELY(conn->worker->directory != NULL))
+    if (GF_UNLIKELY(conn->worker->layout.splits_keys))
         gf_request_retire(conn->worker, request); /* it may wait behind one of another node */
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;

@@ -219,7 +219,7 @@ void gf_balance_init(struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
 
-    if (!settings->gather_load || worker->core->count == 1 || settings->peers[0] != '\0')
+    if (!settings->gather_load || worker->core->count == 1 || worker->layout.has_peers)
         return;
     worker->balance.round = 1;
     worker->balance.tick_ns = gf_core_clock_ns(worker->core);

@@ -70,7 +70,7 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
         return;
     key = words[command->key_first];
     ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
-    if (GF_UNLIKELY(worker->directory != NULL) && !gf_command_has_one_key(command))
+    if (GF_UNLIKELY(worker->layout.splits_keys) && !gf_command_has_one_key(command))
         return;
     ahead->partition = gf_router_partition(&server->router, key);
     ahead->here = worker->homes[ahead->partition] == worker->core->id;
@@ -236,8 +236,8 @@ static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahe
         owner = worker;
     if (GF_LIKELY(owner != NULL))
         return gf_execute(conn, owner, ahead, words, conn->order.waves ? 1 : count);
-    return GF_UNLIKELY(worker->directory != NULL) ? run_routed(conn, ahead, words)
-                                                  : gf_route(conn, ahead, words);
+    return GF_UNLIKELY(worker->layout.splits_keys) ? run_routed(conn, ahead, words)
+                                                   : gf_route(conn, ahead, words);
 }
 
 /* No further command follows for now. */
@@ -435,7 +435,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     (void)gf_multicast_catch_up(worker->core); /* the client may have seen more of them */
     gf_timing_turn(worker);
     gf_durable_hear(worker);
-    if (GF_UNLIKELY(worker->directory != NULL))
+    if (GF_UNLIKELY(worker->layout.needs_lease))
         (void)gf_directory_look(worker);
     while (result == GF_PARSE_REQUEST && !conn->held && conn->state == GF_CONN_OPEN) {
         uint64_t began_ns = worker->timing.since_ns;

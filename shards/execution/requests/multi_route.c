@@ -30,7 +30,7 @@ static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead
     return (gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
                               ahead->parsed.words_count) ||
             gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first])) &&
-           gf_command_is_sum(ahead->command) && !conn->worker->directory;
+           gf_command_is_sum(ahead->command) && !conn->worker->layout.splits_keys;
 }
 
 static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,

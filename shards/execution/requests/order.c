@@ -233,7 +233,7 @@ static uint64_t script_hash(const struct gf_conn *conn, const struct gf_ahead *a
 {
     const struct gf_worker *worker = conn->worker;
 
-    if (!worker->directory || ahead->parsed.words_count < 2)
+    if (!worker->layout.splits_keys || ahead->parsed.words_count < 2)
         return 0;
     return ~gf_keyspace_hash(worker->server->hash_seed,
                              worker->words.items[ahead->parsed.words_first + 1]);
@@ -242,7 +242,7 @@ static uint64_t script_hash(const struct gf_conn *conn, const struct gf_ahead *a
 /* The scripts of one node keep their order by themselves. */
 static bool follows_scripts(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    if (!conn->worker->directory)
+    if (!conn->worker->layout.splits_keys)
         return conn->jobs_count > 0;
     return conn->order.key_hash != 0 && conn->order.key_hash == script_hash(conn, ahead);
 }

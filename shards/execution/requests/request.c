@@ -410,7 +410,7 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
     held = request_holds(request);
     request->errand = NULL;
     request->answered = true;
-    if (GF_UNLIKELY(worker->directory != NULL)) {
+    if (GF_UNLIKELY(worker->layout.splits_keys)) {
         gf_request_retire(worker, request); /* it may wait behind one of another node */
         if (request->passed_ns != 0)
             request->duration_ns = gf_request_passed_duration_ns(request, worker->core->now_ns);

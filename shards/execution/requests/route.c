@@ -244,7 +244,8 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
         (void)gf_execute(conn, worker, ahead, words, 1);
         return true;
     }
-    if (GF_UNLIKELY(gf_may_drop_indexes(worker, ahead->command)) && !worker->directory)
+    if (GF_UNLIKELY(gf_may_drop_indexes(worker, ahead->command)) &&
+        worker->layout.logs_shared_state)
         return start_as_job(conn, ahead, words);
     if (joins_without_plan(conn, ahead))
         return true;

@@ -211,7 +211,7 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
     admitted.here = admitted.here && admitted.located;
     if (GF_UNLIKELY(gf_transaction_takes(conn, a->command)))
         keep(a);
-    else if (GF_UNLIKELY(a->worker->directory != NULL) &&
+    else if (GF_UNLIKELY(a->worker->layout.splits_keys) &&
              (verdict = a->worker->request_hooks->route(conn, &admitted, a->words)) != GF_ADMIT_GO)
         ran = verdict == GF_ADMIT_PASSED;
     else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a->command))

@@ -1,13 +1,13 @@
 /* See source_mode.h. */
 #include "shards/execution/requests/source_mode.h"
 
-#include "shards/base/placement/directory.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 uint64_t gf_source_mode_user(const struct gf_worker *worker)
 {
-    return GF_USER_SOURCE(worker->directory ? worker->directory->map.leader_life : 0);
+    return GF_USER_SOURCE(gf_local_map(worker)->leader_life);
 }
 
 bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user)

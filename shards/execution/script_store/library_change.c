@@ -103,7 +103,7 @@ static bool change_begin(struct gf_worker *keeper, struct gf_library_change *cha
         change_record(keeper, change);
         return true;
     }
-    if (!keeper->record.on || keeper->directory) /* a spread cluster keeps them with its map */
+    if (!keeper->record.on || !keeper->layout.logs_shared_state)
         return true;
     gf_record_tie(keeper, GF_LIBRARIES_PARTITION);
     change_record(keeper, change);

@@ -12,7 +12,7 @@
 
 static bool is_replicated(const struct gf_worker *keeper)
 {
-    return keeper->record.on && gf_view_is_cluster(&keeper->view) &&
+    return keeper->record.on && keeper->layout.replicates_settings &&
            gf_view_has_version(&keeper->view, FIRST_VERSION);
 }
 
@@ -102,7 +102,7 @@ void gf_script_record_flush(struct gf_worker *keeper)
 
 uint64_t gf_script_record_size(const struct gf_worker *keeper)
 {
-    return gf_view_is_cluster(&keeper->view) ? keeper->catalog->scripts.shared_size : 0;
+    return keeper->layout.replicates_settings ? keeper->catalog->scripts.shared_size : 0;
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */

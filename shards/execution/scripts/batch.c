@@ -181,7 +181,7 @@ static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job 
         return gf_hold_lock(hold, job->keys, 0);
     if (hold->token_losses < TOKEN_LOSSES_MAX)
         return hold->restarts >= LEARNT_RESTARTS && hold->learnt_count > 0 &&
-                       !hold->worker->directory
+                       !hold->worker->layout.splits_keys
                    ? gf_hold_lock(hold, hold->learnt, hold->learnt_count)
                    : gf_hold_lock(hold, job->keys, job->keys_count);
     hold->may_restart = true;
@@ -214,7 +214,7 @@ static void jobs_run(struct gf_batch *batch)
         hold->may_restart = true;
         time_begin(batch);
         job->wants_token |= gf_job_is_timed(worker, job);
-        if (verdict == GF_TXN_GO && job->wants_token && !worker->directory)
+        if (verdict == GF_TXN_GO && job->wants_token && !worker->layout.splits_keys)
             verdict = gf_batch_want_token(batch);
         if (verdict == GF_TXN_GO)
             verdict = job_run(batch, job);

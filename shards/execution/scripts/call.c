@@ -222,12 +222,11 @@ void gf_call_report(const struct gf_call *call, struct gf_conn *conn)
 
 /* ---- on a connection ----------------------------------------------------------------------- */
 
-/* A spread cluster keeps such changes with its map. */
 static struct gf_change_scope *scope_of(struct gf_batch *batch)
 {
     const struct gf_worker *worker = batch->hold.worker;
 
-    if (!worker->record.on || worker->directory)
+    if (!worker->record.on || !worker->layout.logs_shared_state)
         return NULL;
     if (!batch->changes.scope.has_libraries)
         batch->changes.scope.staged =

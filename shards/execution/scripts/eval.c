@@ -50,14 +50,16 @@ static bool keys_share_tag(const struct gf_bytes *keys, uint32_t count)
 /* In a spread cluster, it has declared no key of this node. */
 static bool passes_through(const struct gf_worker *worker, const struct gf_eval *script)
 {
-    for (uint32_t i = 0; worker->directory && i < script->keys_count; i++) {
+    if (!worker->layout.splits_keys)
+        return false;
+    for (uint32_t i = 0; i < script->keys_count; i++) {
         struct gf_bytes key = script->words[GF_EVAL_KEY_FIRST + i];
 
         if (worker->directory->states[gf_router_partition(&worker->server->router, key)] !=
             GF_PARTITION_AWAY)
             return false;
     }
-    return worker->directory != NULL;
+    return true;
 }
 
 static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval *script)

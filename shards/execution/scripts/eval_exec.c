@@ -241,7 +241,7 @@ static void job_add_command(struct gf_job *job, struct gf_queued *queued)
         job->roams |= plan.keys_count == 0;
     }
     gf_plan_deinit(&plan);
-    if (changes_libraries(queued->command) && !job->conn->worker->directory)
+    if (changes_libraries(queued->command) && job->conn->worker->layout.logs_shared_state)
         job->keys[job->keys_count++] =
             (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
     job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);

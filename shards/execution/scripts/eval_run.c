@@ -330,7 +330,7 @@ static void program_await(struct gf_hold *hold, struct gf_program *program)
     const uint64_t commit_look_ns = 250000;
 
     while (!atomic_load(&program->everywhere))
-        gf_hold_yield(hold, gf_view_is_cluster(&hold->worker->view) ? commit_look_ns : 0);
+        gf_hold_yield(hold, hold->worker->layout.replicates_settings ? commit_look_ns : 0);
 }
 
 enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,

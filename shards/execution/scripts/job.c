@@ -56,7 +56,7 @@ static void delivery_done(struct gf_op *op, int result)
  * answer waits until they have arrived. */
 void gf_job_finish(struct gf_worker *worker, struct gf_job *job, uint64_t position)
 {
-    if (job->has_published && worker->directory && gf_embargo_is_on(worker)) {
+    if (job->has_published && worker->layout.splits_keys && gf_embargo_is_on(worker)) {
         GF_ASSERT(job->request->owner == worker->core->id);
         job->delivery.done = delivery_done;
         gf_publish_await(worker, position, &job->delivery);
@@ -71,7 +71,8 @@ void gf_job_finish(struct gf_worker *worker, struct gf_job *job, uint64_t positi
 bool gf_job_is_timed(const struct gf_worker *worker, const struct gf_job *job)
 {
     return job->script.program && (gf_eval_habits(&job->script) & GF_HABIT_TIMED) &&
-           (job->is_over_nodes || !worker->directory) && gf_eval_needs_token(worker, &job->script);
+           (job->is_over_nodes || !worker->layout.splits_keys) &&
+           gf_eval_needs_token(worker, &job->script);
 }
 
 struct gf_call gf_job_call(const struct gf_job *job)

@@ -200,7 +200,7 @@ void gf_scripts_abort(struct gf_worker *worker)
         struct gf_hold *hold = &run->batch->hold;
 
         hold->killed |=
-            !worker->durable.serving || hold->touched.count > 0 || hold->all_since_ms != 0;
+            !worker->layout.splits_keys || hold->touched.count > 0 || hold->all_since_ms != 0;
     }
 }
 

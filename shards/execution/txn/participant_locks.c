@@ -75,7 +75,7 @@ static void loan_end(struct gf_worker *worker, const struct gf_participant *p)
     if (!gf_participant_is_remote(p))
         return;
     gf_heap_return(worker->heap);
-    worker->stamps.knows_keys = worker->directory && !p->has_all && !p->has_whole;
+    worker->stamps.knows_keys = worker->layout.splits_keys && !p->has_all && !p->has_whole;
     worker->txn_hooks->take_back(worker, p->partitions, p->partitions_count);
     worker->stamps.knows_keys = false;
     if (p->uses && p->partitions_count > worker->owned_count / 2)
@@ -337,7 +337,7 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
     struct gf_claim held = p->has_whole ? whole_claim(p) : keys_claim(p, 0, p->keys_locked);
     bool holds = p->has_whole || p->keys_locked > 0;
 
-    if (worker->directory && !p->terms->reads)
+    if (worker->layout.splits_keys && !p->terms->reads)
         release_stamp(worker, p);
     if (p->is_pinned)
         gf_heap_unpin(worker->heap);

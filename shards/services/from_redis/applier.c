@@ -86,8 +86,8 @@ static void group_begin(struct stream *stream, struct gf_bytes rest)
     struct gf_source_group_limits limits = {
         .parser = &worker->parser_limits,
         .reply_size_max = worker->output_limits[GF_OUTPUT_NORMAL].hard_size,
-        .is_spread = worker->directory != NULL,
-        .is_cache = worker->directory && !worker->durable.serving,
+        .crosses_nodes = worker->layout.splits_keys,
+        .is_cache = worker->layout.splits_keys && !worker->layout.has_copies,
     };
     size_t size = gf_source_group_size(translator_of(stream), &limits, rest);
 

@@ -107,7 +107,7 @@ size_t gf_source_group_size(const struct gf_translator *translator,
                             const struct gf_source_group_limits *limits, struct gf_bytes stream)
 {
     struct gf_bytes rest = gf_text_head(stream, GROUP_SIZE_MAX);
-    uint32_t gap_max = limits->is_spread ? SPREAD_GAP_MAX : GROUP_KEYS_MAX;
+    uint32_t gap_max = limits->crosses_nodes ? SPREAD_GAP_MAX : GROUP_KEYS_MAX;
     uint32_t keys_count = 0, stalls_count = 0, gap = 0;
     bool is_in_transaction = false;
     struct gf_words words = {0};

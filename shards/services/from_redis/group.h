@@ -19,7 +19,7 @@ struct gf_parser_limits;
 struct gf_source_group_limits {
     const struct gf_parser_limits *parser;
     uint64_t reply_size_max; /* bytes that the writer's connection may get; 0: any */
-    bool is_spread;
+    bool crosses_nodes;
     bool is_cache; /* spread, without copies */
 };
 

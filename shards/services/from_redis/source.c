@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "shards/base/placement/directory.h"
 #include "shards/base/placement/losses.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/execution/clients/conn_log.h"
@@ -12,6 +11,7 @@
 #include "shards/server.h"
 #include "shards/services/from_redis/copy.h"
 #include "shards/services/from_redis/writer.h"
+#include "shards/base/placement/local_map.h"
 
 #define REST_MIN_NS (GF_SECOND_NS / 4)  /* between two copies */
 #define REST_MAX_NS (32 * GF_SECOND_NS) /* ... if each makes the source save, and fails */
@@ -44,31 +44,25 @@ struct gf_source {
 /* Whether this node is the one that talks to the source. */
 static bool is_in_charge(const struct gf_worker *worker)
 {
-    const struct gf_directory *directory = worker->directory;
-
-    if (worker->source->has_left || atomic_load(&worker->server->stopping) != 0 ||
-        worker->view.role != GF_ROLE_LEADER)
-        return false;
-    return !directory || (directory->self != GF_NO_NODE &&
-                          directory->map.nodes[directory->self].life == directory->map.leader_life);
+    return !worker->source->has_left && atomic_load(&worker->server->stopping) == 0 &&
+           worker->view.role == GF_ROLE_LEADER && gf_local_leads_map(worker);
 }
 
 /* Whether its settings are the latest ones. */
 static bool is_current(struct gf_worker *worker)
 {
-    return !gf_loading_is_on(worker) &&
-           (!worker->directory ||
-            (gf_directory_look(worker) && !atomic_load(&worker->server->is_adopting)));
+    return !gf_loading_is_on(worker) && gf_local_has_lease(worker) &&
+           !atomic_load(&worker->server->is_adopting);
 }
 
 /* Whether another node of a spread cluster has failed, and may have taken writes with it. */
 static bool has_lost_writes(const struct gf_source *source)
 {
-    const struct gf_directory *directory = source->routines.worker->directory;
+    const struct gf_cluster_map *map = gf_local_map(source->routines.worker);
 
-    if (!directory || !source->copy->may_flush || directory->map.version == source->map_version)
+    if (!source->copy->may_flush || map->version == source->map_version)
         return false;
-    return gf_losses_any_after(&directory->map, source->map_version);
+    return gf_losses_any_after(map, source->map_version);
 }
 
 static uint64_t now_ns(const struct gf_source *source)
@@ -112,7 +106,7 @@ static bool state_publish(struct gf_source *source)
     struct gf_source_writer writer;
 
     if (source->is_published || !is_in_charge(attempt.worker) ||
-        (attempt.worker->directory && !gf_directory_look(attempt.worker)))
+        !gf_local_has_lease(attempt.worker))
         return source->is_published;
     if (source->address.host[0]) {
         snprintf(address, sizeof(address), "%s %u", source->address.host, source->address.port);
@@ -177,7 +171,6 @@ static void copy_ended(struct gf_source *source)
 
 static void copy_watch(struct gf_source *source)
 {
-    const struct gf_directory *directory = source->routines.worker->directory;
     struct gf_source_copy *copy = source->copy;
     enum gf_source_state state = gf_source_copy_state(copy);
 
@@ -197,7 +190,7 @@ static void copy_watch(struct gf_source *source)
         source->full_count++;
         gf_routines_wake(&source->routines);
     }
-    source->map_version = directory ? directory->map.version : 0;
+    source->map_version = gf_local_map(source->routines.worker)->version;
     if (now_ns(source) >= source->report_ns)
         progress_log(source);
 }
@@ -358,7 +351,7 @@ bool gf_source_order(struct gf_worker *worker, struct gf_source_order *order)
             order->refusal = source->refusals[order->ticket % RESULTS_MAX];
         return order->ticket <= source->done_ticket;
     }
-    if (!is_in_charge(worker) || (worker->directory && !gf_directory_look(worker)))
+    if (!is_in_charge(worker) || !gf_local_has_lease(worker))
         return true;
     if (!has_order(source) && is_current(worker)) {
         order->ticket = source->done_ticket + 1;

@@ -26,12 +26,12 @@ uint64_t gf_layout_of_self(const struct gf_directory *directory)
 
 bool gf_layout_is_held(const struct gf_worker *worker, uint64_t layout)
 {
-    return !worker->directory ||
+    return !worker->layout.splits_keys ||
            (worker->directory->is_settled && gf_layout_of_self(worker->directory) == layout);
 }
 
 bool gf_layout_is_served(struct gf_worker *worker, uint64_t layout)
 {
-    return !worker->directory ||
+    return !worker->layout.splits_keys ||
            (gf_directory_lets_use_all(worker, UINT64_MAX) && gf_layout_is_held(worker, layout));
 }

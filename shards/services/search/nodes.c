@@ -77,9 +77,9 @@ bool gf_search_nodes_choose(struct gf_search_nodes *nodes)
     struct gf_origin *origin = nodes->origin;
     const struct gf_worker *worker = origin->conn->worker;
 
-    nodes->has_self = !worker->directory;
-    origin->order.parts_count = worker->directory ? 0 : worker->core->count;
-    if (worker->directory && !owners_add(nodes, &worker->directory->map))
+    nodes->has_self = !worker->layout.splits_keys;
+    origin->order.parts_count = nodes->has_self ? worker->core->count : 0;
+    if (!nodes->has_self && !owners_add(nodes, &worker->directory->map))
         return gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
     nodes->answers =
         gf_work_alloc(&origin->runner.work, origin->order.parts_count, sizeof(*nodes->answers));

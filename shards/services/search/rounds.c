@@ -5,12 +5,12 @@
 
 #include "core/text.h"
 #include "modules/aggregate/aggregate.h"
-#include "shards/base/placement/directory.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/commands.h"
 #include "shards/services/search/cursor.h"
 #include "shards/services/search/nodes.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 #define REST_MIN_NS 1000000u /* between two attempts; it doubles */
 #define REST_MAX_NS 32000000u
@@ -48,7 +48,7 @@ static void fail_unknown(struct gf_origin *origin)
     struct gf_worker *worker = origin->conn->worker;
     const struct gf_search_engine *engine = origin->order.engine;
 
-    if (worker->directory && !gf_directory_look(worker))
+    if (!gf_local_has_lease(worker))
         gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
     else if (engine == &gf_search_engine || engine == &gf_aggregate_engine)
         gf_work_fail(&origin->runner.work, "%.*s: no such index", GF_WORK_QUOTE(origin->words[1]));

@@ -84,7 +84,7 @@ static void report_take(struct rounds *rounds, struct gf_bytes fields, struct ne
     int64_t age_ns = gf_resp_number(gf_resp_next(&fields));
     struct gf_bytes db;
 
-    if (worker->directory && ownership != rounds->sources->ownership)
+    if (worker->layout.splits_keys && ownership != rounds->sources->ownership)
         gf_feed_fail(rounds->feed, GF_TAP_MOVED);
     if (has_libraries || databases.size > 0 || gf_resp_count(pairs) > 0)
         progress_show(rounds, true);

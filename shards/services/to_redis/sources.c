@@ -52,14 +52,14 @@ static void circuits_open(struct gf_export_sources *sources, struct gf_worker *w
 void gf_export_sources_open(struct gf_export_sources *sources, struct gf_feed *feed)
 {
     struct gf_worker *worker = feed->worker;
-    size_t count_max = worker->directory ? GF_NODES_MAX : 1;
+    size_t count_max = worker->layout.splits_keys ? GF_NODES_MAX : 1;
 
     *sources = (struct gf_export_sources){
         .feed = feed,
         .items = gf_alloc_zero(GF_MEMORY_OTHER, count_max * sizeof(*sources->items)),
         .ownership = gf_tap_ownership(worker),
     };
-    if (worker->directory)
+    if (worker->layout.splits_keys)
         circuits_open(sources, worker);
     else
         sources->count = 1;

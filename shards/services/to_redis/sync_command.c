@@ -62,7 +62,7 @@ static const char *why_no_feed(const struct gf_conn *conn)
     if (session->is_replica || session->from_peer || session->on_http_port ||
         session->is_internal || gf_client_state(conn) != 0)
         return "this connection cannot become a replica";
-    if (conn->worker->directory && session->is_provisional)
+    if (conn->worker->layout.needs_lease && session->is_provisional)
         return "this node has not joined its cluster yet";
     return NULL;
 }

@@ -3,12 +3,12 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
-#include "shards/base/placement/directory.h"
 #include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/key_queue.h"
 #include "shards/worker.h"
+#include "shards/base/placement/local_map.h"
 
 #define REPORT_SIZE (128u << 10) /* bytes, after which a report takes no further key */
 #define SWEEP_COUNT 1024u        /* notes that are freed in one turn */
@@ -95,8 +95,7 @@ static void database_cleared(struct gf_event_sink *sink, struct gf_partition *pa
                              uint32_t db)
 {
     struct gf_tap_notes *notes = gf_container(sink, struct gf_tap_notes, sink);
-    const struct gf_directory *directory = notes->worker->directory;
-    uint8_t state = directory ? directory->states[partition->id] : GF_PARTITION_SERVED;
+    enum gf_partition_state state = gf_local_state(notes->worker, partition->id);
 
     if (state == GF_PARTITION_CLOSED)
         notes_give_up(notes, GF_TAP_MOVED);
@@ -229,7 +228,7 @@ static int64_t notes_age_ns(const struct gf_tap_notes *notes)
 {
     const struct gf_queued_key *oldest = gf_key_queue_next(&notes->keys, NULL);
     const struct gf_worker *worker = notes->worker;
-    uint64_t since_ns = worker->directory ? worker->directory->lease_end_ns : UINT64_MAX;
+    uint64_t since_ns = gf_local_lease_end_ns(worker);
 
     if (oldest && oldest->time_ns < since_ns)
         since_ns = oldest->time_ns;

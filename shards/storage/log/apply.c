@@ -181,7 +181,7 @@ static bool play_pull(struct gf_applier *applier)
 
 static bool has_readers(const struct gf_applier *applier)
 {
-    return !applier->worker->durable.serving;
+    return applier->worker->layout.reads_on_followers;
 }
 
 static bool play_needs_hiding(const struct gf_applier *applier)

@@ -26,6 +26,18 @@
 #define FLOW_LOOK_NS 1000000u       /* ... and at whether a slow follower allows more */
 #define FLOW_YIELD_NS 20000000u     /* ... if writers may go first: they look twice as often */
 
+/* Who decides when a partition is rewritten. */
+struct schedule {
+    /* The core rewrites all of its partitions in a round, and then releases its old files. */
+    bool has_rounds;
+    uint16_t (*next)(const struct gf_worker *worker);
+    void (*tick)(struct gf_worker *worker);                             /* only with copies */
+    void (*request)(struct gf_worker *worker);                          /* of all partitions */
+    void (*refused)(struct gf_claim *claim, enum gf_claim_refusal why); /* NULL: it waits on */
+};
+
+static const struct schedule *schedule_of(const struct gf_worker *worker);
+
 static void compact_defer(struct gf_worker *worker)
 {
     if (!gf_op_is_deferred(&worker->compact.op))
@@ -33,13 +45,11 @@ static void compact_defer(struct gf_worker *worker)
 }
 
 /* The partition whose beginning is the oldest. */
-static uint16_t partition_next(const struct gf_worker *worker)
+static uint16_t round_next(const struct gf_worker *worker)
 {
     const uint64_t *marks = worker->compact.marks;
     uint16_t oldest = worker->owned[0];
 
-    if (worker->durable.serving)
-        return (uint16_t)gf_compact_asked_partition(worker);
     for (uint32_t i = 1; i < worker->owned_count; i++) {
         if (marks[worker->owned[i]] < marks[oldest])
             oldest = worker->owned[i];
@@ -49,7 +59,7 @@ static uint16_t partition_next(const struct gf_worker *worker)
 
 static void log_rewrite(struct gf_worker *worker, const char *event)
 {
-    if (!worker->durable.serving)
+    if (schedule_of(worker)->has_rounds)
         gf_incident_log(worker, GF_INCIDENT_REWRITE, "rewrite %s: this core's log has %.1f MiB",
                         event, (double)gf_journal_size(worker->durable.journal) / (1 << 20));
 }
@@ -83,7 +93,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     gf_record_anew(worker, partition);
     if (worker->durable.replicas)
         gf_promise_restate(worker, partition);
-    if (partition == GF_LIBRARIES_PARTITION && !worker->durable.serving)
+    if (partition == GF_LIBRARIES_PARTITION && worker->layout.logs_shared_state)
         libraries_write(worker);
 }
 
@@ -139,7 +149,7 @@ static bool file_begin(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
     bool rolls = (compact->asked || gf_compact_has_long_command(worker)) &&
-                 !gf_compact_is_scarce(worker) && !worker->durable.serving &&
+                 !gf_compact_is_scarce(worker) && schedule_of(worker)->has_rounds &&
                  gf_compact_partitions_left(worker) == worker->owned_count;
 
     if (rolls && !compact->rolls) {
@@ -170,7 +180,7 @@ static bool round_is_over(const struct gf_worker *worker)
 /* Some file holds nothing that a partition needs, once the disk has what was written. */
 static bool file_can_go(const struct gf_worker *worker)
 {
-    uint64_t oldest = worker->compact.marks[partition_next(worker)];
+    uint64_t oldest = worker->compact.marks[schedule_of(worker)->next(worker)];
 
     return gf_journal_before(worker->durable.journal, oldest) > 0;
 }
@@ -196,11 +206,11 @@ static enum step compact_step(struct gf_worker *worker)
         return STEP_NOTHING;
     if (!compact->active) {
         if ((worker->attention & GF_ATTENTION_LIBRARIES) &&
-            partition_next(worker) == GF_LIBRARIES_PARTITION)
+            schedule_of(worker)->next(worker) == GF_LIBRARIES_PARTITION)
             return STEP_EXEC;
         if (!file_begin(worker))
             return STEP_BEGIN;
-        partition_begin(worker, partition_next(worker));
+        partition_begin(worker, schedule_of(worker)->next(worker));
         compact->wanted -= compact->wanted > 0;
     }
     /* One slice for each batch at least: what waits may be that of clients. */
@@ -245,7 +255,7 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         compact_defer(worker);
         return;
     }
-    if (!compact->active && !compact->released && !worker->durable.serving) {
+    if (!compact->active && !compact->released && schedule_of(worker)->has_rounds) {
         uint64_t start = gf_journal_appended(journal);
 
         if (waits_for_epoch(worker))
@@ -268,7 +278,8 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         gf_compact_measure_log(worker);
         log_rewrite(worker, "is done");
     }
-    if (round_is_over(worker) && compact->asked && compact->wanted == 0 && !worker->durable.serving)
+    if (round_is_over(worker) && compact->asked && compact->wanted == 0 &&
+        schedule_of(worker)->has_rounds)
         compact_asked(worker);
     compact->released = false;
     compact->has_waited = true;
@@ -327,7 +338,7 @@ static void compact_queue(struct gf_worker *worker)
         .count = 1,
         .reads = true,
         .granted = compact_granted,
-        .refused = worker->durable.serving ? compact_refused : NULL,
+        .refused = schedule_of(worker)->refused,
     };
     is_free = gf_locks_claim(&worker->locks, &compact->claim);
     GF_ASSERT(!is_free);
@@ -423,27 +434,67 @@ void gf_compact_look(struct gf_worker *worker)
         compact_defer(worker);
 }
 
-void gf_compact_tick(struct gf_worker *worker)
+static void round_tick(struct gf_worker *worker)
 {
     struct gf_replicas *replicas = worker->durable.replicas;
 
-    if (!replicas)
-        return;
-    if (worker->durable.serving) {
-        uint64_t old_size = gf_compact_old_size(worker);
-
-        gf_groups_ask_rewrites(replicas, old_size);
-        if (old_size > 0)
-            gf_groups_carry(replicas, gf_compact_room_for_round(worker));
-        if (worker->compact.asked && round_is_over(worker) && !gf_compact_may_write(worker))
-            compact_asked(worker);
-        return;
-    }
     if (!worker->record.on && gf_compact_is_overdue(worker))
         gf_replicas_ask_rewrite(replicas);
     if (gf_replicas_rewrite_asked(replicas) && worker->record.on && round_is_over(worker) &&
         compact_is_idle(&worker->compact))
         worker->compact.wanted = worker->owned_count;
+}
+
+static void round_request(struct gf_worker *worker)
+{
+    /* One that runs already is enough, and ends with all of them. */
+    worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;
+    if (worker->compact.is_running && worker->compact.is_resumed) /* that keeps older entries */
+        worker->compact.wanted += worker->owned_count;
+    if (compact_is_idle(&worker->compact))
+        compact_defer(worker);
+}
+
+static uint16_t groups_next(const struct gf_worker *worker)
+{
+    return (uint16_t)gf_compact_asked_partition(worker);
+}
+
+static void groups_tick(struct gf_worker *worker)
+{
+    struct gf_replicas *replicas = worker->durable.replicas;
+    uint64_t old_size = gf_compact_old_size(worker);
+
+    gf_groups_ask_rewrites(replicas, old_size);
+    if (old_size > 0)
+        gf_groups_carry(replicas, gf_compact_room_for_round(worker));
+    if (worker->compact.asked && round_is_over(worker) && !gf_compact_may_write(worker))
+        compact_asked(worker);
+}
+
+static void groups_request(struct gf_worker *worker)
+{
+    gf_groups_ask_rewrites(worker->durable.replicas, UINT64_MAX);
+}
+
+/* A core that leads only some of the partitions in its log cannot rewrite them all. Each group
+ * then asks its own leader. */
+static const struct schedule *schedule_of(const struct gf_worker *worker)
+{
+    static const struct schedule in_rounds = {
+        .has_rounds = true, .next = round_next, .tick = round_tick, .request = round_request};
+    static const struct schedule by_groups = {.next = groups_next,
+                                              .tick = groups_tick,
+                                              .request = groups_request,
+                                              .refused = compact_refused};
+
+    return worker->durable.serving ? &by_groups : &in_rounds;
+}
+
+void gf_compact_tick(struct gf_worker *worker)
+{
+    if (worker->durable.replicas)
+        schedule_of(worker)->tick(worker);
 }
 
 /* Starts the figures that INFO shows of a save. */
@@ -474,16 +525,7 @@ void gf_compact_now(struct gf_worker *worker)
     if (!worker->compact.asked)
         save_begin(worker);
     worker->compact.asked = true;
-    if (worker->durable.serving) {
-        gf_groups_ask_rewrites(worker->durable.replicas, UINT64_MAX);
-        return;
-    }
-    /* One that runs already is enough, and ends with all of them. */
-    worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;
-    if (worker->compact.is_running && worker->compact.is_resumed) /* that keeps older entries */
-        worker->compact.wanted += worker->owned_count;
-    if (compact_is_idle(&worker->compact))
-        compact_defer(worker);
+    schedule_of(worker)->request(worker);
 }
 
 bool gf_compact_cancel(struct gf_worker *worker)
@@ -511,7 +553,7 @@ void gf_compact_start(struct gf_worker *worker)
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
     gf_compact_measure_start(worker);
-    if (!worker->durable.serving)
+    if (schedule_of(worker)->has_rounds)
         gf_compact_resume(worker);
     gf_compact_measure(worker);
     if (!compact->is_running || !round_is_over(worker))

@@ -200,13 +200,17 @@ static void outcomes_thin(struct gf_outcomes *outcomes)
 void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_open_joints *open = worker->record.open_joints;
-    bool is_spread = worker->durable.serving != NULL;
-    struct gf_outcomes *outcomes = is_spread ? gf_replay_outcomes(&worker->replay, partition)
-                                             : &open->partitions[partition].outcomes;
-    uint64_t floor = is_spread ? 1 : lowest_of_node(worker->server);
+    struct gf_outcomes *outcomes;
+    uint64_t floor = 1;
 
-    if (is_spread && outcomes->count > 0)
-        outcomes_thin(outcomes);
+    if (worker->durable.serving) {
+        outcomes = gf_replay_outcomes(&worker->replay, partition);
+        if (outcomes->count > 0)
+            outcomes_thin(outcomes);
+    } else {
+        outcomes = &open->partitions[partition].outcomes;
+        floor = lowest_of_node(worker->server);
+    }
     for (uint32_t i = 0; i < outcomes->count; i++) {
         if (floor != 0 && outcomes->numbers[i] >= floor)
             gf_record_outcome(worker, partition, GF_ENTRY_DONE, outcomes->numbers[i]);

@@ -777,7 +777,7 @@ void gf_record_start(struct gf_worker *worker)
     record->sink.swapped = record_swapped;
     gf_events_add(&worker->events, &record->sink);
     record->on = true;
-    if (gf_view_is_cluster(&worker->view) || worker->durable.serving)
+    if (worker->layout.has_copies)
         gf_open_joints_start(worker);
 }
 

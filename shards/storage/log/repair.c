@@ -83,7 +83,8 @@ static void broken_set(struct gf_worker *worker, uint16_t partition)
                     "cluster: THIS NODE IS BROKEN: it still stores the log and votes, but until it "
                     "has a good copy of partition %u, it will not %s. Remove the cause, and "
                     "restart it. If no node has a good copy, " GF_SALVAGE_ADVICE,
-                    partition, worker->directory ? "serve that partition" : "lead or answer reads");
+                    partition,
+                    worker->layout.splits_keys ? "serve that partition" : "lead or answer reads");
     worker->apply.repairs[partition].is_broken = true;
     worker->apply.is_broken = true;
 }
@@ -228,7 +229,7 @@ static void copy_keep(struct gf_worker *worker, uint16_t partition)
 
 static bool has_better_copy(const struct gf_worker *worker, uint16_t partition)
 {
-    uint32_t witnesses = worker->durable.serving ? 0 : gf_view_witnesses(&worker->view);
+    uint32_t witnesses = gf_view_witnesses(&worker->view);
 
     return (gf_refresh_sound_seats(worker->durable.replicas, partition) & ~witnesses) != 0;
 }

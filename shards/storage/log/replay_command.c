@@ -267,7 +267,7 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
         return command_run(worker, reader, command, space);
     if (partition->id != GF_LIBRARIES_PARTITION)
         return false;
-    if (worker->durable.serving)
+    if (!worker->layout.logs_shared_state)
         return true; /* it is from before CLUSTER SPREAD, and the map has what it made */
     worker->replay.has_news = true;
     return worker->library_hooks->replay(worker, reader->words, reader->words_count);

@@ -165,7 +165,7 @@ bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t
     struct gf_aside *aside = aside_find(&worker->replay, partition, number);
     bool ran;
 
-    if (gf_view_is_cluster(&worker->view) || worker->durable.serving)
+    if (worker->layout.has_copies)
         gf_outcomes_add(gf_replay_outcomes(&worker->replay, partition), number);
     else
         gf_joints_add(&worker->replay.done, number);

@@ -28,7 +28,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     log->walk = (struct gf_entry_walk){0};
     for (uint32_t db = 0; db < worker->replay.partitions[partition]->databases_count; db++)
         gf_partition_clear(worker->replay.partitions[partition], db);
-    if (partition != GF_LIBRARIES_PARTITION || worker->durable.serving)
+    if (partition != GF_LIBRARIES_PARTITION || !worker->layout.logs_shared_state)
         return;
     worker->library_hooks->forget(worker);
     worker->replay.has_news = true;

@@ -41,10 +41,10 @@ static void apply(uint16_t core, struct gf_buf *entry)
 {
     struct gf_worker *worker = node_enter(&node, core);
 
-    worker->view.seats_count = 3;
+    worker->layout.has_copies = true;
     cr_assert(gf_replay_entry(worker, partitions[core],
                               (struct gf_bytes){.data = entry->data, .size = entry->size}));
-    worker->view.seats_count = 0;
+    worker->layout.has_copies = false;
     gf_buf_deinit(entry);
 }
 
