@@ -273,6 +273,12 @@ class OneNode(SharedCase):
         with cluster[0].client() as other:
             self.assertEqual(other.pipeline([("SELECT", 1), ("DBSIZE",)])[1], number(101))
 
+    def test_streams_follow_the_clusters_version_and_not_a_nodes_log_format(self):
+        cluster = self.start("--log-compression", "no", "--stream-idmp-duration", 5000)
+        cluster[0].call("XADD", "s", "IDMP", "p", "i", "*", "f", "v")
+        fields = plain(cluster[0].call("XINFO", "STREAM", "s"))
+        self.assertEqual(fields[fields.index(b"idmp-duration") + 1], 5000)
+
     def test_monitor_and_the_logs_have_each_command_of_the_own_clients_once(self):
         cluster = self.start()
         a, b, c = (cluster.key_on(node) for node in cluster)

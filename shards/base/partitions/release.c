@@ -186,7 +186,7 @@ bool gf_release_set_limits(struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
     bool was_new = worker->limits.stream_counts_trimmed != 0;
-    bool is_new = gf_view_is_cluster(&worker->view)
+    bool is_new = worker->layout.has_peers
                       ? gf_view_has_version(&worker->view, 2)
                       : settings->log_compression && settings->log_piece_size > 0;
 
