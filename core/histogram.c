@@ -13,14 +13,8 @@ static uint64_t bucket_count(const struct gf_histogram *histogram, uint32_t buck
 /* The largest value that falls into the bucket. */
 static uint64_t bucket_edge(uint32_t bucket)
 {
-    uint32_t shift = bucket >> GF_HISTOGRAM_SUB_BITS;
-    uint32_t sub = bucket & ((1u << GF_HISTOGRAM_SUB_BITS) - 1);
-
     GF_ASSERT(bucket < GF_HISTOGRAM_BUCKETS);
-    if (shift <= 1)
-        return bucket;
-    shift -= 1;
-    return ((uint64_t)(sub + (1u << GF_HISTOGRAM_SUB_BITS) + 1) << shift) - 1;
+    return gf_log_linear_limit(bucket, GF_HISTOGRAM_SUB_BITS) - 1;
 }
 
 void gf_histogram_merge(struct gf_histogram *into, const struct gf_histogram *from)

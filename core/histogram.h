@@ -17,10 +17,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GF_HISTOGRAM_SUB_BITS 7                     /* 128 buckets per power of two */
-#define GF_HISTOGRAM_VALUE_BITS 30                  /* values up to 2^30 - 1 have buckets */
-#define GF_HISTOGRAM_VALUE_MAX 1000000000u          /* one second; larger ones count as this */
-#define GF_HISTOGRAM_BUCKETS \
+#define GF_HISTOGRAM_SUB_BITS 7            /* 128 buckets per power of two */
+#define GF_HISTOGRAM_VALUE_BITS 30         /* values up to 2^30 - 1 have buckets */
+#define GF_HISTOGRAM_VALUE_MAX 1000000000u /* one second; larger ones count as this */
+#define GF_HISTOGRAM_BUCKETS                                                                       \
     ((GF_HISTOGRAM_VALUE_BITS - GF_HISTOGRAM_SUB_BITS + 1) << GF_HISTOGRAM_SUB_BITS)
 #define GF_HISTOGRAM_STEPS_MAX 21 /* 1024 ns, doubled until it is more than a second */
 
@@ -28,15 +28,31 @@ struct gf_histogram {
     _Atomic uint64_t counts[GF_HISTOGRAM_BUCKETS]; /* values recorded, by bucket */
 };
 
-/* gf_histogram_bucket - the bucket of a value of at most GF_HISTOGRAM_VALUE_MAX. */
-static inline uint32_t gf_histogram_bucket(uint32_t value)
+/* gf_log_linear_bucket - the bucket of a value, if each power of two has 2^sub_bits of them.
+ * Also for coarser histograms than struct gf_histogram. */
+static inline uint32_t gf_log_linear_bucket(uint64_t value, uint32_t sub_bits)
 {
     uint32_t shift;
 
-    if (value < (2u << GF_HISTOGRAM_SUB_BITS))
-        return value;
-    shift = 31u - GF_HISTOGRAM_SUB_BITS - (uint32_t)__builtin_clz(value);
-    return (shift << GF_HISTOGRAM_SUB_BITS) + (value >> shift);
+    if (value < (2u << sub_bits))
+        return (uint32_t)value;
+    shift = 63 - sub_bits - (uint32_t)__builtin_clzll(value);
+    return (shift << sub_bits) + (uint32_t)(value >> shift);
+}
+
+/* gf_log_linear_limit - the values of the bucket are below this. */
+static inline uint64_t gf_log_linear_limit(uint32_t bucket, uint32_t sub_bits)
+{
+    uint32_t power = bucket >> sub_bits;
+    uint32_t shift = power > 0 ? power - 1 : 0;
+
+    return (uint64_t)(bucket - (shift << sub_bits) + 1) << shift;
+}
+
+/* gf_histogram_bucket - the bucket of a value of at most GF_HISTOGRAM_VALUE_MAX. */
+static inline uint32_t gf_histogram_bucket(uint32_t value)
+{
+    return gf_log_linear_bucket(value, GF_HISTOGRAM_SUB_BITS);
 }
 
 /* gf_histogram_add - count one value `times` times; 0 counts as 1. On the histogram's core. */

@@ -12,6 +12,21 @@ static struct gf_histogram other;
 
 TestSuite(histogram, .timeout = 20);
 
+/* Nodes send each other the limits of coarse buckets, so these must stay what they are. */
+Test(histogram, coarse_buckets_end_at_their_limits)
+{
+    static const uint64_t first[] = {1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 14, 16, 20};
+
+    for (uint32_t bucket = 0; bucket < sizeof(first) / sizeof(*first); bucket++)
+        cr_expect_eq(gf_log_linear_limit(bucket, 2), first[bucket]);
+    for (uint32_t bucket = 0; bucket < 250; bucket++) {
+        uint64_t limit = gf_log_linear_limit(bucket, 2);
+
+        cr_assert_eq(gf_log_linear_bucket(limit - 1, 2), bucket);
+        cr_assert_eq(gf_log_linear_bucket(limit, 2), bucket + 1);
+    }
+}
+
 /* A gap or an overlap between buckets would lose values or count them twice. */
 Test(histogram, buckets_follow_each_other_without_gaps)
 {
