@@ -1,6 +1,8 @@
 /* All groups of a core in a cluster: their start, their ticks and their end. */
 #include "raft/replicas.h"
 
+#include <string.h>
+
 #include "core/alloc.h"
 #include "core/log.h"
 #include "core/random.h"
@@ -12,6 +14,7 @@
 #include "raft/lane_state.h"
 #include "raft/membership.h"
 #include "raft/play.h"
+#include "raft/seating.h"
 #include "raft/serve.h"
 #include "raft/wal.h"
 #include "raft/wish.h"
@@ -418,6 +421,29 @@ void gf_replicas_start(struct gf_replicas *set)
     set->runs = true;
     groups_visit(set, group_start);
     ticker_start(set);
+}
+
+/* No group leads on: it could begin to serve while its followers, which have not heard it for a
+ * while, elect another. */
+void gf_groups_spread(struct gf_replicas *set, const uint64_t founders[GF_SEATS_MAX])
+{
+    GF_ASSERT(!set->options.is_spread);
+    GF_ASSERT(!set->serves);
+    GF_ASSERT(gf_list_empty(&set->lanes));
+    set->options.is_spread = true;
+    set->options.changed = NULL;
+    memcpy(set->options.founders, founders, sizeof(set->options.founders));
+    set->course = (struct gf_course){.tail_size = set->course.tail_size};
+    set->seat = GF_GROUP_SEATS - 1;
+    for (struct gf_replica *it = set->groups; it < set->groups + set->groups_count; it++) {
+        if (it->leads) {
+            gf_consensus_learn_term(it, it->history.term + 1);
+            gf_replica_update(it);
+        }
+        GF_ASSERT(!it->leads);
+        gf_election_set_leader(it, GF_NO_SEAT);
+        gf_seating_follow(it);
+    }
 }
 
 void gf_replicas_leave(struct gf_replicas *set)

@@ -3,6 +3,7 @@ gf_library(shards
   modules.c
   server.c
   shutdown.c
+  spreading.c
   tick.c
   worker.c
 

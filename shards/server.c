@@ -27,6 +27,7 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/shutdown.h"
+#include "shards/spreading.h"
 #include "shards/cluster/routing/spread.h"
 #include "shards/base/users/edit.h"
 
@@ -52,9 +53,8 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
 
     driver->ops->random(driver, bytes, sizeof(bytes));
     format_hex(bytes, sizeof(bytes), server->run_id);
-    if (gf_identity_is_spread(server)) /* CLIENT ID is unique in the cluster, and below 2^53 */
-        atomic_init(&server->next_client, gf_life_first_client(server->identity->life));
-    else if (server->datadir.node == 0)
+    atomic_init(&server->next_client, gf_identity_first_client(server));
+    if (server->datadir.node == 0 && !server->identity)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
     server->started_ms = driver->ops->wall_us(driver) / 1000;
     server->started_ns = driver->ops->now_ns(driver);
@@ -271,7 +271,7 @@ static bool runs_spread(const struct gf_server *server)
 }
 
 /* The one place that turns a layout into its properties. */
-static struct gf_node_layout layout_choose(const struct gf_server *server)
+struct gf_node_layout gf_server_layout(const struct gf_server *server)
 {
     if (runs_spread(server))
         return (struct gf_node_layout){.has_peers = true,
@@ -322,7 +322,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
-    server->layout = layout_choose(server);
+    server->layout = gf_server_layout(server);
     if (error == GF_OK && server->layout.has_peers)
         error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
@@ -334,7 +334,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
         error = gf_salvage_folder_open(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
-    server->layout = layout_choose(server); /* the directory may need a move first */
+    server->layout = gf_server_layout(server); /* the directory may need a move first */
     if (error == GF_OK)
         error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
                                      ret_why, why_size);
@@ -491,7 +491,7 @@ static int core_start(struct gf_core *core, void *context)
         /* In this order: from a log that is being read there is no way back. */
         error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK && gf_view_is_cluster(&worker->view)) {
-            gf_node_start(worker);
+            gf_node_start(worker, gf_spreading_start);
         } else if (error == GF_OK && runs_spread(server)) {
             gf_spread_start(worker);
             gf_listeners_accept(worker);
@@ -571,8 +571,7 @@ int gf_server_run(struct gf_server *server)
     }
     if (server->layout.has_peers)
         server->beacon =
-            gf_beacon_create(gf_identity_is_spread(server) ? GF_NODES_MAX : GF_SEATS_MAX,
-                             server->settings.cluster_election_timeout * 1000000u);
+            gf_beacon_create(GF_NODES_MAX, server->settings.cluster_election_timeout * 1000000u);
     error = gf_threads_start(threads, server->cores_count);
     if (error == GF_OK) {
         if (server->beacon && !gf_beacon_start(server->beacon, threads, server->cores_count))

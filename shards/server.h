@@ -51,7 +51,7 @@ struct gf_server {
     struct gf_settings *next_settings;
     const struct gf_daemon *daemon; /* tells a supervisor; NULL: there is none; borrowed  */
     const struct gf_build *build;   /* NULL: not known; borrowed */
-    struct gf_node_layout layout;
+    struct gf_node_layout layout;   /* as started; workers have their own copies */
     struct gf_router router;
     uint16_t cores_count;
     struct gf_core *cores;            /* owned                                            */
@@ -140,6 +140,9 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
 int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size);
 void gf_server_deinit(struct gf_server *server);
+
+/* gf_server_layout - by its identity, which CLUSTER SPREAD changes. */
+struct gf_node_layout gf_server_layout(const struct gf_server *server);
 
 /* gf_server_thread - what the thread of one core does; gf_server_run starts these, the simulator
  * goes through the same steps without threads. */

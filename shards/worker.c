@@ -49,6 +49,7 @@
 #include "shards/services/search/search.h"
 #include "shards/services/to_redis/sync_command.h"
 #include "shards/services/to_redis/tap.h"
+#include "shards/spreading.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/storage/memory/background.h"
 #include "shards/tick.h"
@@ -387,6 +388,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_source_deinit(worker);
     gf_indexes_deinit(worker);
     gf_incidents_stop(worker);
+    gf_spreading_stop(worker);
     gf_spread_stop(worker);
     gf_node_stop(worker);
     gf_durable_stop(worker);

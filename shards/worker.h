@@ -207,7 +207,8 @@ struct gf_worker {
     struct gf_heat heat;
     struct gf_peers *peers;
     struct gf_gate *gate;
-    struct gf_office *office; /* of core 0 */
+    struct gf_office *office;       /* of core 0 */
+    struct gf_spreading *spreading; /* of core 0, while the node spreads; or NULL */
 
     /* In a spread cluster, which has `peers` too; otherwise NULL. All owned. */
     struct gf_directory *directory;

@@ -279,15 +279,17 @@ static void spread(struct client *client, const struct arguments *arguments,
         if (node->is_connected && node->speaks < SPREAD_VERSION)
             client_fail(CLIENT_FAILED, "%s runs an older release; update it first", node->name);
     }
-    printf("The cluster is to spread, with %" PRId64 " copies of each key. This cannot be undone.\n"
-           "  * All nodes restart at once. Clients wait until the nodes have read their logs.\n"
-           "  * Sentinel clients stop working, because there will be no master.\n"
-           "  * Keys, settings and function libraries stay. Scripts must be loaded again.\n",
-           cluster->count);
+    printf(
+        "The cluster is to spread, with %" PRId64 " copies of each key. This cannot be undone.\n"
+        "  * Clients wait for about a second. Those that subscribe, watch, cache or are blocked\n"
+        "    lose their connections. Nodes of go-fish 0.2.0 restart.\n"
+        "  * Sentinel clients stop working, because there will be no master.\n"
+        "  * Keys, settings and function libraries stay.\n",
+        cluster->count);
     if (!arguments->yes)
         ask_to_confirm("spread");
     ask(client, (const char *[]){"CLUSTER", "SPREAD", NULL});
-    puts("\nIt is decided, and the nodes restart. The action status tells when they serve.");
+    puts("\nIt is decided. The action status tells when all nodes serve.");
 }
 
 static void recover(struct client *client, const struct arguments *arguments,

@@ -25,7 +25,8 @@ LIBRARY = """#!lua name=%s
 redis.register_function{function_name='%s', flags={'no-writes'}, callback=function() return 42 end}"""
 YIELDS = "leaves office for CLUSTER SPREAD"
 PREPARED = "it is to spread"
-RESTARTS = "restarts as a founder"
+COMMITS = "becomes a founder"
+KEEPS_CLIENTS = "has kept its clients"
 KEEPS_MAP = "this node keeps the map"
 
 
@@ -150,6 +151,84 @@ class Orderly(Conversion):
         self.assertNotIn(YIELDS, leader.log())
 
 
+class Live(Conversion, spread_copies.Bank):
+    """No node restarts. The timeout is long, so that a busy machine makes no node late."""
+
+    def start(self, *options):
+        self.cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 16, *options,
+                                                     "--cluster-election-timeout", 1500,
+                                                     cores=(2, 1, 2)))
+        self.cluster.wait_ready()
+        return self.cluster
+
+    def spread(self):
+        follower = self.cluster.others(self.cluster.wait_leader())[0]
+        self.wait(lambda: ask_to_spread(follower))
+        for node in self.cluster:
+            node.wait_log(KEEPS_CLIENTS)
+        self.cluster.wait_settled()
+
+    def test_busy_clients_of_all_nodes_notice_nothing(self):
+        cluster = self.start()
+        self.share_something(cluster.wait_leader())
+        self.start_tellers((spread_copies.Teller,) * 6)
+        self.spread()
+        self.check_shared(cluster)
+        self.check()
+        self.assertEqual([teller.errors for teller in self.tellers], [{}] * 6)
+
+    def test_sessions_go_on_and_other_nodes_find_them_by_their_ids(self):
+        cluster = self.start()
+        clients = [self.enterContext(node.client()) for node in cluster]
+        ids = [client.call("CLIENT", "ID").value for client in clients]
+        for number, client in enumerate(clients):
+            client.pipeline([("SELECT", 3), ("MULTI",), ("MSET", f"a{number}", 1, f"b{number}", 2)])
+        self.spread()
+        for number, client in enumerate(clients):
+            self.assertEqual(resp.plain(client.call("EXEC")), [b"OK"])
+            self.assertEqual(client.call("DBSIZE").value, 2 * number + 2)
+        for number, client in enumerate(clients):
+            self.assertEqual(cluster[number - 1].call("CLIENT", "KILL", "ID", ids[number]).value, 1)
+            self.assertRaises((resp.Closed, OSError), client.call, "PING")
+
+    def test_clients_with_state_on_the_leader_are_disconnected(self):
+        cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 16, start=False))
+        self.cluster, sentinel_port = cluster, free_port()
+        cluster[0].options += ["--sentinel-port", sentinel_port]
+        cluster.start()
+        cluster.wait_ready()
+        clients = [resp.Client(sentinel_port)]
+        self.addCleanup(clients[0].close)
+        for node in cluster:
+            for words in (("SUBSCRIBE", "news"), ("SUBSCRIBE", "+switch-master"), ("WATCH", "key"),
+                          ("REPLCONF", "capa", "eof")):
+                clients.append(self.enterContext(node.client()))
+                self.assertFalse(clients[-1].call(*words).is_error())
+        self.spread()
+        for client in clients:
+            with self.assertRaises((resp.Closed, ConnectionError)):
+                while True:
+                    client.read()
+        self.assertRaises(ConnectionError, resp.Client, sentinel_port)
+
+    def test_keys_keep_their_indexes_and_their_times(self):
+        cluster = self.start("--durability", "async")
+        client = self.enterContext(cluster[1].client())
+        self.assertEqual(client.call("FT.CREATE", "i", "SCHEMA", "t", "TAG"), OK)
+        client.pipeline([("HSET", f"h{number}", "t", number % 2) for number in range(200)])
+        client.pipeline([("SET", f"brief{number}", 1, "PX", 2000) for number in range(200)])
+        self.spread()
+        self.check_error(client.call("WAIT", 1, 0), "UNBLOCKED")   # as after any change of leader
+        self.assertEqual(client.call("WAIT", 2, 0).value, 2)
+        client.pipeline([("DEL", f"h{number}") for number in range(50)])
+        self.wait(lambda: client.call("DBSIZE").value == 150)
+        for victim in None, cluster[0]:
+            if victim:
+                client.call("WAIT", 2, 0)
+                victim.kill()
+            self.wait(lambda: resp.plain(client.call("FT.SEARCH", "i", "@t:{1}", "LIMIT", 0, 0)) == [75])
+
+
 class Crashes(Conversion, spread_copies.Bank):
     def start(self):
         self.cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 16, cores=(2, 1, 2)))
@@ -187,7 +266,7 @@ class Crashes(Conversion, spread_copies.Bank):
     def test_all_are_killed_at_each_step(self):
         cluster = self.start()
         self.spread_until(cluster.wait_leader(), PREPARED)
-        for line in RESTARTS, KEEPS_MAP, None:
+        for line in COMMITS, KEEPS_MAP, None:
             for node in cluster:
                 node.kill()
             cluster.start()
@@ -198,10 +277,11 @@ class Crashes(Conversion, spread_copies.Bank):
     def test_nodes_without_the_settings_make_no_map(self):
         cluster = self.start()
         self.spread_until(cluster.wait_leader(), PREPARED)
-        self.wait(lambda: all("a founder of a spread cluster" in node.log() for node in cluster))
+        self.wait(lambda: all(COMMITS in node.log() or "this node joins" in node.log()
+                              for node in cluster))
         for node in cluster:
             node.kill()
-        unprepared = [node for node in cluster if RESTARTS not in node.log()]
+        unprepared = [node for node in cluster if COMMITS not in node.log()]
         for node in (unprepared + cluster.others(*unprepared))[:2]:
             pathlib.Path(node.directory, "shared").unlink(missing_ok=True)
             node.start()

@@ -259,7 +259,7 @@ static bool may_have_lost(const struct wait *wait)
 {
     const struct gf_session *session = &wait->fanout.conn->session;
 
-    return wait->loss_version > session->failover &&
+    return (wait->loss_version > session->failover || session->failover == GF_FAILOVER_UNKNOWN) &&
            (wait->fanout.worker->settings.durability != GF_DURABILITY_SYNC || session->was_hasty);
 }
 

@@ -2,7 +2,7 @@
  *
  * Code asks for the property that it needs, and not for the layout. So it is right for every layout
  * that has the property, also for a later one. server.c has the table of layouts, and chooses one
- * row before the cores run. Each core has a copy.
+ * row before the cores run. Each core has a copy, which only CLUSTER SPREAD changes.
  */
 #pragma once
 

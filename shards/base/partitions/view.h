@@ -60,6 +60,9 @@ struct gf_node_status {
     uint64_t passwords[2];  /* digests of those that it takes; 0: not known */
     uint64_t data_size;     /* bytes of memory, at least 1; 0: not known */
     uint16_t sentinel_port; /* 0: none */
+    /* Before CLUSTER SPREAD. Of a leader: it asks for that. Of a follower: it passes no request
+     * on, and the leader has answered all that do not block. */
+    bool holds_requests;
 };
 
 struct gf_seat_view {
@@ -104,6 +107,7 @@ struct gf_view {
     bool awaits_copy; /* it alone has a vote, and must not lead for `sync` */
     bool yields_to_rival;     /* a rival is known, and this side must not lead */
     bool serves_sync;         /* fixed when this node takes office */
+    bool is_to_spread;        /* it leads, and has been asked to */
     bool throttled;           /* no follower keeps up: writes wait                  */
     bool lacks_disks;         /* no majority can write: data may not grow           */
     bool has_roomy_followers; /* a majority can do without the leader's disk        */
@@ -119,6 +123,12 @@ static inline bool gf_view_is_cluster(const struct gf_view *view)
 static inline bool gf_view_has_version(const struct gf_view *view, uint8_t version)
 {
     return view->version >= version || (view->version == 0 && !gf_view_is_cluster(view));
+}
+
+/* gf_view_holds_requests - the leader asks its followers to pass no request on. */
+static inline bool gf_view_holds_requests(const struct gf_view *view)
+{
+    return view->leader != GF_NO_SEAT && view->seats[view->leader].status.holds_requests;
 }
 
 /* gf_view_witnesses - a bit for each node that is a witness, or was one when it was last seen. */

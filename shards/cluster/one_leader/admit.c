@@ -86,6 +86,8 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
         return drain(conn);
     if (view->role != GF_ROLE_FOLLOWER || view->leader == GF_NO_SEAT || view->leader == view->self)
         return wait_for_leader(a, a->worker->gate->led_ns);
+    if (gf_view_holds_requests(view))
+        return hold(conn);
     if (gf_gate_lacks_sync(view,
                            gf_conn_is_tunnel(conn) ? conn->session.tunnel.origin : view->self))
         return wait_for_leader(a, a->worker->gate->sync_ns);
@@ -131,6 +133,8 @@ enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
                        !(a->worker->attention & GF_ATTENTION_REBUILD); /* the view comes later */
     enum gf_place place;
 
+    if (a->worker->gate->is_shut)
+        return hold(a->conn);
     if (view->role == GF_ROLE_LEADER)
         return run_here(a);
     place = gf_place_of(a->conn, a->command, a->words, a->words_count);

@@ -82,6 +82,15 @@ bool gf_conversion_is_possible(const struct gf_worker *worker, const struct gf_v
     return !why;
 }
 
+bool gf_conversion_is_awaited(const struct gf_view *view)
+{
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        if (seat != view->self && !view->seats[seat].status.holds_requests)
+            return false;
+    }
+    return true;
+}
+
 void gf_conversion_propose(struct gf_worker *worker)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core)};
@@ -120,7 +129,7 @@ static bool prepare(struct gf_worker *keeper, const uint64_t ids[GF_SEATS_MAX],
                  gf_error_text(error));
         return false;
     }
-    gf_log_line(GF_LOG_NOTICE, "cluster: it is to spread, so no node leads until all restart");
+    gf_log_line(GF_LOG_NOTICE, "cluster: it is to spread, so no node leads until all are ready");
     memcpy(identity->spread_founders, ids, sizeof(identity->spread_founders));
     atomic_store(&identity->is_prepared, true);
     return true;
@@ -158,8 +167,8 @@ bool gf_conversion_is_prepared(const struct gf_worker *worker)
     return atomic_load(&worker->server->identity->is_prepared);
 }
 
-/* A node that has gone counts as it was last seen, because it may have restarted already. */
-void gf_conversion_look(struct gf_worker *worker, const struct gf_view *view, uint64_t age_ns)
+/* A node that has gone counts as it was last seen, because it may have spread already. */
+bool gf_conversion_commit(struct gf_worker *worker, const struct gf_view *view, uint64_t age_ns)
 {
     uint64_t timeout_ns = worker->settings.cluster_election_timeout * 1000000u;
     uint32_t needed_count =
@@ -168,8 +177,8 @@ void gf_conversion_look(struct gf_worker *worker, const struct gf_view *view, ui
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
         count += (view->seats[seat].status.flags & GF_NODE_PREPARED) != 0;
-    if (count >= needed_count && age_ns >= timeout_ns / ANSWER_PART)
-        gf_peers_spread(worker);
+    return (count >= needed_count || gf_peers_have_spread(worker)) &&
+           age_ns >= timeout_ns / ANSWER_PART && gf_peers_spread(worker);
 }
 
 /* ---- in the spread cluster ------------------------------------------------------------------- */

@@ -40,6 +40,14 @@ static bool conns_any(const struct gf_worker *worker, bool (*test)(const struct 
     return false;
 }
 
+static void waiting_wake(struct gf_gate *gate)
+{
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(&gate->waiting)))
+        gf_gate_wake(gf_container(link, struct gf_conn, gate_link));
+}
+
 /* ---- leaving office ------------------------------------------------------------------------ */
 
 /* It has something on this node that only a leader can serve. */
@@ -172,6 +180,49 @@ bool gf_gate_may_stop(const struct gf_worker *worker)
            (gf_list_empty(&worker->gate->waiting) && !conns_any(worker, delays_stop));
 }
 
+/* ---- spreading ----------------------------------------------------------------------------- */
+
+static bool awaits_leader(const struct gf_conn *conn)
+{
+    return conn->upstream && conn->upstream->placeholder &&
+           !(conn->upstream_state & GF_STATE_BLOCKED);
+}
+
+bool gf_gate_holds_requests(const struct gf_worker *worker)
+{
+    return gf_view_holds_requests(&worker->view) && !conns_any(worker, awaits_leader);
+}
+
+/* A Redis that follows this node would get the keys of one node of many. */
+static void close_if_for_one_leader(struct gf_conn *conn)
+{
+    if (!gf_conn_is_open(conn) || !(conn->session.from_peer || conn->session.on_sentinel_port ||
+                                    conn->subscriber || conn->exporting))
+        return;
+    gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: the cluster spreads");
+    gf_conn_close(conn, true);
+}
+
+void gf_gate_shut(struct gf_worker *worker)
+{
+    struct gf_gate *gate = worker->gate;
+    struct gf_link *link;
+
+    GF_ASSERT(gate->role == GF_ROLE_FOLLOWER);
+    gate->is_shut = true;
+    while ((link = gf_list_peek_front(&gate->upstreams)))
+        gf_upstream_end(gf_container(link, struct gf_upstream, link));
+    conns_each(worker, close_if_for_one_leader);
+}
+
+void gf_gate_lift(struct gf_worker *worker)
+{
+    GF_ASSERT(worker->gate->is_shut);
+    worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
+    waiting_wake(worker->gate);
+    gf_gate_stop(worker);
+}
+
 /* ---- the core's calls ---------------------------------------------------------------------- */
 
 void gf_gate_look(struct gf_worker *worker)
@@ -201,8 +252,7 @@ void gf_gate_look(struct gf_worker *worker)
         link = gf_list_next(&gate->upstreams, link);
         gf_upstream_look(upstream);
     }
-    while ((link = gf_list_peek_front(&gate->waiting)))
-        gf_gate_wake(gf_container(link, struct gf_conn, gate_link));
+    waiting_wake(gate);
 }
 
 void gf_gate_leave(struct gf_conn *conn)

@@ -21,6 +21,14 @@ bool gf_gate_is_drained(const struct gf_worker *worker);
  * and no request waits for a leader that is about to come. */
 bool gf_gate_may_stop(const struct gf_worker *worker);
 
+/* gf_gate_holds_requests - as in gf_node_status, of this core. */
+bool gf_gate_holds_requests(const struct gf_worker *worker);
+
+/* gf_gate_shut - the node spreads: every request waits, and the connections that only suit one
+ * leader are closed. It may be repeated. gf_gate_lift - the requests go on, without a gate. */
+void gf_gate_shut(struct gf_worker *worker);
+void gf_gate_lift(struct gf_worker *worker);
+
 /* gf_gate_admit - the check of admission while GF_ATTENTION_GATE is set. */
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a);
 

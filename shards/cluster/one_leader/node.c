@@ -33,9 +33,9 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
                                    reason);
 }
 
-void gf_node_start(struct gf_worker *worker)
+void gf_node_start(struct gf_worker *worker, void (*spread)(struct gf_worker *worker))
 {
-    struct gf_op *changed = worker->core->id == 0 ? gf_office_start(worker) : NULL;
+    struct gf_op *changed = worker->core->id == 0 ? gf_office_start(worker, spread) : NULL;
 
     if (worker->core->id == 0 && worker->settings.cluster_witness)
         gf_log_line(GF_LOG_NOTICE, "cluster: this node is a witness: it stores the log and votes, "
@@ -66,6 +66,17 @@ bool gf_node_is_quiet(const struct gf_worker *worker)
 {
     return !worker->gate ||
            (worker->shutdown.has_left && gf_peers_are_quiet(worker) && gf_apply_is_idle(worker));
+}
+
+void gf_node_retire(struct gf_worker *worker)
+{
+    GF_ASSERT(gf_node_is_quiet(worker));
+    gf_peers_stop(worker);
+    if (worker->office)
+        gf_office_stop(worker);
+    worker->view = (struct gf_view){0};
+    worker->core->follow_ns = 0;
+    worker->access.is_unconfirmed = false;
 }
 
 void gf_node_stop(struct gf_worker *worker)

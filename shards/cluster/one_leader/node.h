@@ -9,11 +9,16 @@ struct gf_worker;
 /* gf_node_init - sets worker->view; before the rooms are built. */
 void gf_node_init(struct gf_worker *worker);
 
-/* gf_node_start - lets clients and peers in, and opens the log unless the node is blank. */
-void gf_node_start(struct gf_worker *worker);
+/* gf_node_start - lets clients and peers in, and opens the log unless the node is blank.
+ * `spread` is called on core 0 when all cores have left in order to spread (conversion.h). */
+void gf_node_start(struct gf_worker *worker, void (*spread)(struct gf_worker *worker));
 
 /* gf_node_leave - the core takes part no more; may be repeated. gf_node_is_quiet - nothing of that
  * is under way. gf_node_stop - when the log is quiet, too. */
 void gf_node_leave(struct gf_worker *worker);
 bool gf_node_is_quiet(const struct gf_worker *worker);
 void gf_node_stop(struct gf_worker *worker);
+
+/* gf_node_retire - in place of gf_node_stop, on a node that spreads. The log, the applier and the
+ * gate stay. */
+void gf_node_retire(struct gf_worker *worker);

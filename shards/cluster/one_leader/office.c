@@ -23,6 +23,7 @@
 #define BLOCK_LIMIT 2u     /* for which a suspended leader may keep followers from an election */
 #define SUSPEND_LIMIT 120u /* for which it keeps its uncommitted changes from READONLY clients */
 #define RETRY_REST 10u     /* of an unfit leader, between two attempts to hand over */
+#define HOLD_LIMIT 2u      /* for followers to hold their requests; older releases never do */
 #define LINKS_LIMIT 10u    /* for which a leader may reach fewer voters than a follower does */
 
 enum state {
@@ -37,7 +38,7 @@ enum state {
     UNWINDING, /* all cores have done so: the commands under way end without a commit */
     CLOSING,   /* no command runs: the last entries are committed or abandoned */
     RESIGNING, /* nothing is in flight: the cores go back to applying the log */
-    LEAVING,   /* the node stops; there is no further round */
+    LEAVING,   /* the node stops, or spreads; there is no further round */
 };
 
 #define ONE(value) (1u << (value))
@@ -72,10 +73,12 @@ struct gf_office {
     uint64_t gave_up_ns;  /* when yielding last failed; or 0 */
     uint64_t alone_ns;    /* while suspended: when the others last could not elect anybody */
     uint64_t linked_ns;   /* while leading: when no follower last reached more voters */
+    uint64_t asked_ns;    /* when it was asked to spread */
     uint64_t prepared_ns; /* since when it is prepared to spread; or 0 */
     uint32_t heir;        /* seat; or GF_NO_SEAT */
     uint64_t forgotten;
     bool spreads;     /* it is to propose that in place of taking office */
+    bool has_spread;  /* the directory has */
     bool was_drained; /* in the round before */
     bool is_poked;    /* during the round */
     struct gf_rebuild rebuild;
@@ -84,6 +87,7 @@ struct gf_office {
     struct gf_timer rest; /* idle during a round */
     struct gf_op poke;
     struct gf_supervisor_notes supervisor;
+    void (*spread)(struct gf_worker *worker);
 };
 
 static uint64_t now_ns(const struct gf_office *office)
@@ -182,10 +186,10 @@ static enum gf_order stay_prepared(struct gf_office *office)
 {
     if (office->prepared_ns == 0)
         office->prepared_ns = now_ns(office);
-    if (office->stopping_ns == 0)
-        gf_conversion_look(office->worker, &office->round.view,
-                           now_ns(office) - office->prepared_ns);
-    return GF_ORDER_REPORT;
+    office->has_spread =
+        office->stopping_ns == 0 && gf_conversion_commit(office->worker, &office->round.view,
+                                                         now_ns(office) - office->prepared_ns);
+    return office->has_spread ? enter(office, LEAVING, GF_ORDER_LEAVE) : GF_ORDER_REPORT;
 }
 
 /* All groups say that they lead. One of them may be out of date, and another node may have served
@@ -277,6 +281,12 @@ static uint32_t better_heir_find(struct gf_office *office)
                : GF_NO_SEAT;
 }
 
+static bool may_spread(const struct gf_office *office)
+{
+    return office->spreads && (gf_conversion_is_awaited(&office->round.view) ||
+                               is_past(office, office->asked_ns, HOLD_LIMIT));
+}
+
 static enum gf_order after_leading(struct gf_office *office)
 {
     bool stops = office->stopping_ns != 0;
@@ -286,7 +296,8 @@ static enum gf_order after_leading(struct gf_office *office)
         office->heir = heir_find(office);
     if (office->heir == GF_NO_SEAT)
         office->heir = better_heir_find(office);
-    if (office->heir == GF_NO_SEAT && !stops && !office->spreads && !must_change_durability(office))
+    if (office->heir == GF_NO_SEAT && !stops && !may_spread(office) &&
+        !must_change_durability(office))
         return GF_ORDER_REPORT;
     if (office->heir != GF_NO_SEAT)
         gf_log_line(GF_LOG_NOTICE, "cluster: handing over to %s:%u",
@@ -420,7 +431,8 @@ static uint64_t rest_ns(const struct gf_office *office)
     uint64_t longest_ns =
         timeout_ns(office) / 10 < REST_MAX_NS ? timeout_ns(office) / 10 : REST_MAX_NS;
     uint64_t rest = REST_MIN_NS + (now_ns(office) - office->hurry_ns) / 16;
-    bool is_calm = office->round.view.leader != GF_NO_SEAT && office->stopping_ns == 0;
+    bool is_calm = office->round.view.leader != GF_NO_SEAT && office->stopping_ns == 0 &&
+                   !gf_view_holds_requests(&office->round.view);
 
     return is_calm || rest > longest_ns ? longest_ns : rest;
 }
@@ -430,6 +442,7 @@ static void round_start(struct gf_timer *timer)
     struct gf_office *office = gf_container(timer, struct gf_office, rest);
     struct gf_round *round = &office->round;
 
+    round->view.is_to_spread = office->spreads && office->state == LEADING;
     gf_outlook_renew(office->worker, &round->view, &office->report);
     round->course = gf_policy_course(&round->view, &office->report.standing, office->heir);
     if (office->forgotten != 0 && round->view.seats[gf_seat_of(office->forgotten)].connected)
@@ -457,7 +470,10 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     uint32_t leader_before = office->round.view.leader;
 
     if (office->state == LEAVING) {
-        atomic_store(&worker->server->has_left, true);
+        if (office->has_spread)
+            office->spread(worker);
+        else
+            atomic_store(&worker->server->has_left, true);
         return;
     }
     if (office->stopping_ns == 0 && atomic_load(&worker->server->stopping) != 0)
@@ -518,12 +534,14 @@ bool gf_office_spread(struct gf_worker *worker)
 
     if (office->state != LEADING || office->heir != GF_NO_SEAT)
         return false;
+    if (!office->spreads)
+        office->asked_ns = now_ns(office);
     office->spreads = true;
     poke_done(&office->poke, GF_OK);
     return true;
 }
 
-struct gf_op *gf_office_start(struct gf_worker *worker)
+struct gf_op *gf_office_start(struct gf_worker *worker, void (*spread)(struct gf_worker *worker))
 {
     struct gf_office *office = gf_alloc(GF_MEMORY_OTHER, sizeof(*office));
     uint16_t cores = worker->core->count;
@@ -539,6 +557,7 @@ struct gf_op *gf_office_start(struct gf_worker *worker)
         .report = {.standing.first_leader = GF_NO_SEAT, .flags = GF_NODE_LOADING},
         .rest.fired = round_start,
         .poke.done = poke_done,
+        .spread = spread,
     };
     worker->office = office;
     gf_timer_start(worker->core, &office->rest, 0);

@@ -30,8 +30,9 @@ struct gf_worker;
 
 /* All on core 0. */
 
-/* gf_office_start - returns the op that brings the next round forward. */
-struct gf_op *gf_office_start(struct gf_worker *worker);
+/* gf_office_start - returns the op that brings the next round forward. `spread` is called after
+ * the last round, if the node leaves in order to spread. */
+struct gf_op *gf_office_start(struct gf_worker *worker, void (*spread)(struct gf_worker *worker));
 /* gf_office_halt - no further round begins. */
 void gf_office_halt(struct gf_worker *worker);
 void gf_office_stop(struct gf_worker *worker);

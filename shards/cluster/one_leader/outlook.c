@@ -12,9 +12,10 @@
 #define AHEAD_MAX_US 100000u   /* a follower's clock that is further ahead is set back */
 #define LEAD_SAID_US 10000000u /* of the log over the clock; far more than a leader promises */
 
-static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_role role,
+static struct gf_node_status status_of(const struct gf_worker *worker, const struct gf_view *view,
                                        const struct gf_round_report *report)
 {
+    enum gf_role role = view->role;
     const struct gf_standing *standing = &report->standing;
     int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     struct gf_node_status status = {
@@ -26,6 +27,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         .access = gf_access_digest(worker),
         .data_size = data_size > 0 ? (uint64_t)data_size : 1,
         .sentinel_port = (uint16_t)worker->settings.sentinel_port,
+        .holds_requests = role == GF_ROLE_FOLLOWER ? report->holds_requests : view->is_to_spread,
     };
 
     if (role == GF_ROLE_LEADER)
@@ -163,7 +165,7 @@ static bool logs_scripts(const struct gf_view *view)
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
                       const struct gf_round_report *report)
 {
-    struct gf_node_status status = status_of(worker, view->role, report);
+    struct gf_node_status status = status_of(worker, view, report);
     uint32_t witnesses = gf_view_witnesses(view);
 
     flags_change(worker, view->seats[view->self].status.flags, status.flags);

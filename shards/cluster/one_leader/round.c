@@ -193,6 +193,7 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         .is_drained =
             role != GF_ROLE_LEADER && role != GF_ROLE_FOLLOWER && gf_gate_is_drained(worker),
         .may_stop = atomic_load(&worker->server->stopping) != 0 && gf_gate_may_stop(worker),
+        .holds_requests = gf_gate_holds_requests(worker),
     };
     if (!worker->durable.open)
         return;
@@ -240,6 +241,7 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
         sum.is_drained &= core->is_drained;
         sum.is_settled &= core->is_settled;
         sum.may_stop &= core->may_stop;
+        sum.holds_requests &= core->holds_requests;
     }
     return sum;
 }

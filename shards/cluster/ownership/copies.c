@@ -345,26 +345,51 @@ struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker)
 
 /* ---- start and end --------------------------------------------------------------------------- */
 
+static void log_take(struct gf_worker *worker)
+{
+    gf_serving_open(worker);
+    gf_shortage_start(worker, worker->durable.replicas);
+}
+
 static void log_opened(struct gf_journal_owner *owner, int error, const char *reason)
 {
     struct gf_worker *worker = gf_container(owner, struct gf_worker, durable.owner);
 
-    if (gf_loading_member_opened(worker, error, reason) && !worker->nodes->has_left) {
-        gf_serving_open(worker);
-        gf_shortage_start(worker, worker->durable.replicas);
+    if (gf_loading_member_opened(worker, error, reason) && !worker->nodes->has_left)
+        log_take(worker);
+}
+
+/* The node has followed one leader until now. Its indexes hear that the keys have gone. */
+static void log_inherit(struct gf_worker *worker, const struct gf_charter *charter)
+{
+    gf_serving_start(worker);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        for (uint32_t db = 0; db < partition->databases_count; db++)
+            gf_events_cleared(&worker->events, partition, db);
     }
+    gf_groups_spread(worker->durable.replicas, charter->founders);
+    gf_apply_go_on(worker);
+    log_take(worker);
 }
 
 void gf_copies_start(struct gf_worker *worker)
 {
+    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+
     worker->nodes->copies =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_copies) +
                                            worker->server->router.partitions_count * sizeof(bool));
+    if (worker->durable.open) {
+        log_inherit(worker, charter);
+        return;
+    }
     gf_durable_init(worker);
     gf_apply_start(worker);
     gf_serving_start(worker);
     worker->durable.owner.opened = log_opened;
-    gf_loading_open_member(worker, &worker->server->identity->membership.charter, NULL);
+    gf_loading_open_member(worker, charter, NULL);
 }
 
 /* In an orderly stop it serves nothing any more. */

@@ -133,10 +133,14 @@ static void state_take(struct state *state, const struct gf_registrar *registrar
 }
 
 /* The founders may have lost their directories, and nodes of their old cluster still have leases.
- * Meanwhile the first nodes enter, so that nothing has to move. */
+ * Meanwhile the first nodes enter, so that nothing has to move. CLUSTER SPREAD leaves no lease. */
 static bool is_too_young(const struct gf_registrar *registrar)
 {
-    return registrar->committed.version == 0 &&
+    bool needs_no_wait = atomic_load(&registrar->worker->server->identity->is_prepared);
+
+    for (uint32_t i = 0; i < registrar->next.nodes_count; i++)
+        needs_no_wait &= registrar->next.nodes[i].life != 0;
+    return registrar->committed.version == 0 && !needs_no_wait &&
            !is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
 }
 

@@ -80,13 +80,14 @@ bool gf_forming_secede(struct gf_peers *peers)
 
 bool gf_forming_spread(struct gf_peers *peers)
 {
-    struct gf_membership next = gf_peers_membership(peers);
+    struct gf_membership next = gf_identity_as_spread(peers->identity);
 
-    memcpy(next.charter.founders, peers->identity->spread_founders, sizeof(next.charter.founders));
-    next.charter.alone = next.charter.has_grown = false;
-    next.is_spread = next.is_converted = true;
-    next.copies = (uint8_t)next.list.count;
-    return restart_as(peers, &next, GF_LOG_NOTICE, "this node restarts as a founder of the spread");
+    if (!store(peers, &next))
+        return false;
+    gf_log_line(GF_LOG_NOTICE,
+                "cluster: this node becomes a founder of the spread cluster %" PRIu64,
+                next.charter.cluster);
+    return true;
 }
 
 bool gf_forming_end_alone(struct gf_peers *peers)

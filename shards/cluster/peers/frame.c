@@ -248,7 +248,10 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     status->sentinel_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
     status->passwords[0] = take_number(&reader, 8, UINT64_MAX);
     status->passwords[1] = take_number(&reader, 8, UINT64_MAX);
-    status->data_size = reader.rest.size >= 8 ? take_number(&reader, 8, UINT64_MAX) : 0;
+    if (reader.rest.size < 8)
+        reader.rest = (struct gf_bytes){.data = no_tail, .size = sizeof(no_tail)};
+    status->data_size = take_number(&reader, 8, UINT64_MAX);
+    status->holds_requests = reader.rest.size > 0 && take_number(&reader, 1, 1);
     return !reader.failed &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
 }
@@ -274,5 +277,6 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 8, pulse->status.passwords[0]);
     put_number(&writer, 8, pulse->status.passwords[1]);
     put_number(&writer, 8, pulse->status.data_size);
+    put_number(&writer, 1, pulse->status.holds_requests);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

@@ -28,7 +28,7 @@
 #define GF_HELLO_PREFIX "*3\r\n$4\r\nPEER\r\n$1\r\n1\r\n$16\r\n"
 #define GF_HELLO_NONCE_AT (sizeof(GF_HELLO_PREFIX) - 1)
 #define GF_HELLO_SIZE (GF_HELLO_NONCE_AT + GF_NONCE_SIZE + 2)
-#define GF_PULSE_TAIL_SIZE 18 /* fields that version 1 lacks, before the optional data_size */
+#define GF_PULSE_TAIL_SIZE 18 /* fields that version 1 lacks, before the optional ones */
 
 enum gf_frame_kind {
     GF_FRAME_CHALLENGE = 1,

@@ -13,7 +13,7 @@
 #include "shards/cluster/peers/host.h"
 #include "shards/server.h"
 
-#define SPREAD_PARTITIONS 256u /* four for each of 64 cores */
+#define IDS_PER_SEAT UINT64_C(1000000000000)
 
 struct why {
     char *text;
@@ -107,7 +107,7 @@ static int choose_as_blank(const struct choice *choice)
     if (charter->id == 0 || gf_seat_of(charter->id) != charter->seat)
         gf_membership_renew_id(membership, choice->driver);
     if (membership->is_spread && settings->partitions == 0)
-        settings->partitions = SPREAD_PARTITIONS;
+        settings->partitions = GF_PARTITIONS_TO_SPREAD;
     return check_copies(choice);
 }
 
@@ -580,8 +580,9 @@ static int logs_open(struct gf_server *server, struct gf_driver *driver, struct 
 
     if (error == GF_OK && !datadir->is_new && !datadir->is_member)
         return refuse(why,
-                      "dir: %s has stored data, which a spread cluster would not read; give "
-                      "this node another directory",
+                      "dir: %s has a single node's data, which a spread cluster would not read. To "
+                      "keep it, form a cluster with only --peers, and then run gofish-cluster "
+                      "spread; or give this node another directory",
                       server->settings.dir);
     if (error != GF_OK || membership->charter.cluster == 0)
         return error;
@@ -660,4 +661,37 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, %s a spread cluster", identity->self.text,
                 is_founder ? "a founder of" : "which joins");
     return GF_OK;
+}
+
+uint64_t gf_identity_first_client(const struct gf_server *server)
+{
+    return gf_identity_is_spread(server) ? gf_life_first_client(server->identity->life)
+                                         : server->charter.seat * IDS_PER_SEAT;
+}
+
+/* ---- CLUSTER SPREAD -------------------------------------------------------------------------- */
+
+struct gf_membership gf_identity_as_spread(const struct gf_identity *identity)
+{
+    struct gf_membership next = identity->membership;
+
+    GF_ASSERT(atomic_load(&identity->is_prepared));
+    GF_ASSERT(!next.is_spread);
+    memcpy(next.charter.founders, identity->spread_founders, sizeof(next.charter.founders));
+    next.version = atomic_load(&identity->version);
+    next.charter.alone = next.charter.has_grown = false;
+    next.is_spread = next.is_converted = true;
+    next.copies = (uint8_t)next.list.count;
+    return next;
+}
+
+/* Other nodes find a client by its id, so the life is one that has the ids given out so far. */
+void gf_identity_spread(struct gf_server *server, struct gf_driver *driver)
+{
+    struct gf_identity *identity = server->identity;
+    uint64_t random;
+
+    identity->membership = gf_identity_as_spread(identity);
+    driver->ops->random(driver, &random, sizeof(random));
+    identity->life = gf_life_of_client(atomic_load(&server->next_client), random);
 }

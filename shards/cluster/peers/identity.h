@@ -15,7 +15,7 @@
 struct gf_server;
 
 struct gf_identity {
-    struct gf_membership membership; /* as at the start */
+    struct gf_membership membership; /* as at the start, or at gf_identity_spread */
     _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
     struct gf_proof_key key;
     struct gf_proof_key second_key;
@@ -49,7 +49,7 @@ bool gf_identity_must_grow(const struct gf_server *server);
 int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                       size_t why_size);
 
-/* gf_identity_is_spread - this is a node of a spread cluster; server->charter stays zeroed.
+/* gf_identity_is_spread - this is a node of a spread cluster; server->charter does not count.
  * gf_identity_has_copies - and a member of one whose partitions have logs. */
 bool gf_identity_is_spread(const struct gf_server *server);
 bool gf_identity_has_copies(const struct gf_server *server);
@@ -61,3 +61,11 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
 /* gf_identity_keep_drained - on core 0. With that file a drain lasts through restarts, although the
  * map forgets a node that has stopped. After a failure the next call tries again. */
 void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained);
+
+/* gf_identity_first_client - CLIENT ID is unique in a cluster. This node's ids follow this one. */
+uint64_t gf_identity_first_client(const struct gf_server *server);
+
+/* gf_identity_as_spread - what the membership of a prepared node is to become.
+ * gf_identity_spread - it becomes that. On core 0, while no core runs a request or has peers. */
+struct gf_membership gf_identity_as_spread(const struct gf_identity *identity);
+void gf_identity_spread(struct gf_server *server, struct gf_driver *driver);

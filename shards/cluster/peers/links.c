@@ -161,7 +161,8 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
         return "the cluster's version has risen, and one of the two releases does not speak it";
     if (pulse.status.flags != peer->view.status.flags ||
         pulse.status.first_leader != peer->view.status.first_leader ||
-        pulse.status.access != peer->view.status.access)
+        pulse.status.access != peer->view.status.access ||
+        pulse.status.holds_requests != peer->view.status.holds_requests)
         tell_office(links);
     is_news = !peer->view.connected || pulse.takes_lanes != peer->pulse.takes_lanes;
     peer->pulse = pulse;
@@ -313,6 +314,17 @@ void gf_links_note_rival(struct gf_links *links, const struct gf_card *card)
     tell_office(links);
 }
 
+/* A node that is prepared has all that it needs, and does without the restart. */
+static void spread_follow(struct gf_links *links, const struct gf_card *card)
+{
+    if (atomic_load(&links->peers->identity->is_prepared)) {
+        links->has_met_spread = true;
+        tell_office(links);
+    } else if (gf_forming_join(links->peers, &card->membership)) {
+        gf_links_close(links);
+    }
+}
+
 static void peer_call_done(void *owner, const struct gf_call_result *result)
 {
     struct gf_peer *peer = owner;
@@ -325,11 +337,10 @@ static void peer_call_done(void *owner, const struct gf_call_result *result)
         peer_connect(peer, result->card, result->wire);
         return;
     }
-    if (result->card && gf_card_is_to_follow(result->card, peers) &&
-        gf_forming_join(peer->links->peers, &result->card->membership)) {
-        gf_links_close(peer->links);
+    if (result->card && gf_card_is_to_follow(result->card, peers))
+        spread_follow(peer->links, result->card);
+    if (peer->links->are_closed)
         return;
-    }
     if (result->card)
         gf_links_note_rival(peer->links, result->card);
     if (result->lasts)

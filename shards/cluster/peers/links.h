@@ -45,8 +45,9 @@ struct gf_links {
     char reached_ip[GF_ADDRESS_TEXT_MAX]; /* this node's end of a link; or empty */
     bool takes_lanes;
     bool are_closed;
-    uint64_t untold_ns; /* since gf_peers_tell, or since this node was busy; counted in ticks */
-    uint64_t report_ns; /* of the last line about who is missing */
+    bool has_met_spread; /* a peer has spread already */
+    uint64_t untold_ns;  /* since gf_peers_tell, or since this node was busy; counted in ticks */
+    uint64_t report_ns;  /* of the last line about who is missing */
 
     struct gf_fanout fanout; /* brings `contacts` to all cores */
     struct gf_contact contacts[GF_SEATS_MAX];

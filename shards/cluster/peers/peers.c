@@ -157,7 +157,7 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
     struct gf_links *links = worker->peers->links;
     struct gf_node_status *own = &links->seats[worker->peers->charter->seat].view.status;
     bool is_news = own->flags != status->flags || own->first_leader != status->first_leader ||
-                   own->access != status->access;
+                   own->access != status->access || own->holds_requests != status->holds_requests;
 
     *own = *status;
     atomic_store(&worker->server->identity->votes, (status->flags & GF_NODE_VOTES) != 0);
@@ -260,8 +260,15 @@ void gf_peers_secede(struct gf_worker *worker)
         gf_links_close(worker->peers->links);
 }
 
-void gf_peers_spread(struct gf_worker *worker)
+bool gf_peers_have_spread(const struct gf_worker *worker)
 {
-    if (!worker->peers->links->are_closed && gf_forming_spread(worker->peers))
-        gf_links_close(worker->peers->links);
+    return worker->peers->links->has_met_spread;
+}
+
+bool gf_peers_spread(struct gf_worker *worker)
+{
+    if (worker->peers->links->are_closed || !gf_forming_spread(worker->peers))
+        return false;
+    gf_links_close(worker->peers->links);
+    return true;
 }

@@ -75,5 +75,8 @@ void gf_peers_rejoin(struct gf_worker *worker);
  * cluster with the same seats, which nodes with empty directories then join. */
 void gf_peers_secede(struct gf_worker *worker);
 
-/* gf_peers_spread - the node is prepared. The server restarts as a founder of a spread cluster. */
-void gf_peers_spread(struct gf_worker *worker);
+/* On a node that is prepared. gf_peers_have_spread - one of them has. gf_peers_spread - the
+ * directory becomes that of a founder of the spread cluster, and the links close. false: not
+ * now. */
+bool gf_peers_have_spread(const struct gf_worker *worker);
+bool gf_peers_spread(struct gf_worker *worker);

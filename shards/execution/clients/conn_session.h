@@ -12,6 +12,8 @@ struct gf_worker;
 
 enum gf_reply_mode { GF_REPLY_ON, GF_REPLY_OFF, GF_REPLY_SKIP, GF_REPLY_SKIP_NEXT };
 
+#define GF_FAILOVER_UNKNOWN UINT64_MAX /* the session is older than CLUSTER SPREAD */
+
 /* What a client has said about itself. Moves with the connection to another core. */
 struct gf_session {
     uint64_t id; /* CLIENT ID: unique in the cluster, rising                */

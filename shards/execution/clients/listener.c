@@ -16,8 +16,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define IDS_PER_SEAT UINT64_C(1000000000000) /* each node of a cluster has its own range */
-
 enum listener_kind {
     LISTENER_MAIN_PORT = GF_PORT_MAIN,
     LISTENER_CORE_PORT = GF_PORT_CORE,
@@ -71,8 +69,7 @@ static bool is_over_maxclients(const struct gf_worker *worker)
 struct gf_session gf_session_begin(struct gf_worker *worker)
 {
     return (struct gf_session){
-        .id = worker->view.self * IDS_PER_SEAT +
-              atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
+        .id = atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
         .resp = 2,
         .failover =
             worker->directory ? worker->directory->map.loss_version : worker->view.leader_since_ms,
@@ -281,6 +278,17 @@ void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports
         gf_ports_close(ports, worker->core->driver);
     else
         listeners_add(worker, ports);
+}
+
+static void listener_close_if_sentinel(struct listener *listener, struct gf_driver *driver)
+{
+    if (listener->kind == LISTENER_SENTINEL_PORT)
+        listener_close(listener, driver);
+}
+
+void gf_listeners_close_sentinel_port(struct gf_worker *worker)
+{
+    listeners_each(worker, listener_close_if_sentinel);
 }
 
 void gf_listeners_stop(struct gf_worker *worker)

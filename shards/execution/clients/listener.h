@@ -64,6 +64,8 @@ void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports
 /* gf_listeners_apply_settings - new connections get the current tcp-keepalive. */
 void gf_listeners_apply_settings(struct gf_worker *worker);
 
+void gf_listeners_close_sentinel_port(struct gf_worker *worker);
+
 /* gf_listeners_stop - no more clients; the closes complete in later turns. */
 void gf_listeners_stop(struct gf_worker *worker);
 

@@ -479,6 +479,20 @@ void gf_apply_leave(struct gf_worker *worker)
         lock_drop(applier);
 }
 
+bool gf_apply_may_go_on(const struct gf_worker *worker)
+{
+    return gf_apply_is_whole(worker) && worker->apply.applier->probation_ns != UINT64_MAX &&
+           !worker->apply.is_broken && !worker->replay.has_news;
+}
+
+void gf_apply_go_on(struct gf_worker *worker)
+{
+    GF_ASSERT(gf_apply_is_idle(worker));
+    GF_ASSERT(gf_apply_may_go_on(worker));
+    worker->apply.applier->has_left = false;
+    applier_wake(worker->apply.applier);
+}
+
 void gf_apply_stop(struct gf_worker *worker)
 {
     struct gf_applier *applier = worker->apply.applier;

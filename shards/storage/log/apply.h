@@ -26,6 +26,11 @@ void gf_apply_start(struct gf_worker *worker);
 void gf_apply_leave(struct gf_worker *worker);
 void gf_apply_stop(struct gf_worker *worker);
 
+/* gf_apply_go_on - takes gf_apply_leave back, when it is idle. gf_apply_may_go_on - it has not left
+ * in the middle of a rebuild, or of a change that all cores must get. */
+void gf_apply_go_on(struct gf_worker *worker);
+bool gf_apply_may_go_on(const struct gf_worker *worker);
+
 /* gf_apply_is_idle - no entry is half applied, and all cores have what entries have changed. */
 bool gf_apply_is_idle(const struct gf_worker *worker);
 

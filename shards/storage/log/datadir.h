@@ -35,6 +35,7 @@
 struct gf_driver;
 struct gf_settings;
 
+#define GF_PARTITIONS_TO_SPREAD 256u /* four for each of 64 cores */
 #define GF_DATADIR_PATH_MAX 4096
 
 /* A member that forgets entries or votes can make its cluster lose acknowledged writes. */
@@ -67,7 +68,8 @@ int gf_datadir_read(struct gf_driver *driver, const char *dir, struct gf_datadir
 void gf_datadir_choose_durability(struct gf_settings *settings, struct gf_driver *driver);
 
 /* gf_datadir_choose_partitions - replaces partitions 0 by the directory's number. If there is none,
- * or it is below `cores`, by the default. */
+ * or it is below `cores`, by the default. A single node that founds a cluster gets enough to
+ * spread, because the number cannot change afterwards. */
 void gf_datadir_choose_partitions(struct gf_settings *settings, uint16_t cores,
                                   struct gf_driver *driver);
 

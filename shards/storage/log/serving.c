@@ -265,6 +265,8 @@ void gf_serving_start(struct gf_worker *worker)
                           served->databases_count, &context, served->node_garbage);
     }
     worker->replay.partitions = followed;
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        keys_exchange(worker, worker->owned[i]);
 }
 
 void gf_serving_open(struct gf_worker *worker)

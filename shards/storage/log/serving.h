@@ -40,7 +40,8 @@ struct gf_serving {
     struct gf_serving_partition partitions[];
 };
 
-/* gf_serving_start - after gf_apply_start. gf_serving_open - the log has been read. */
+/* gf_serving_start - after gf_apply_start; the keys that the core has go to the applier.
+ * gf_serving_open - the log has been read. */
 void gf_serving_start(struct gf_worker *worker);
 void gf_serving_open(struct gf_worker *worker);
 /* gf_serving_stop - before gf_apply_stop. */

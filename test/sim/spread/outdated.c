@@ -213,8 +213,46 @@ static const char *spreading_lack(struct sim_cluster *cluster)
     return is_spreading(cluster) ? NULL : "the cluster does not spread";
 }
 
+/* Until then, a node would refuse the options of a spread cluster. */
+static const char *spread_lack(struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (!sim_health_worker(&cluster->members[seat], 0))
+            return "a node has not spread";
+    }
+    return NULL;
+}
+
+static void convert_calmly(struct sim_cluster *cluster)
+{
+    uint64_t started_ns[GF_SEATS_MAX];
+    uint32_t founders = cluster->founders;
+
+    cluster->founders = 0;
+    sim_course_await(cluster, leader_lack);
+    sim_cluster_run(cluster, SIM_AFTERMATH * cluster->timeout_ns);
+    for (uint32_t seat = 0; seat < founders; seat++)
+        started_ns[seat] = cluster->members[seat].node.server.started_ns;
+    sim_course.users.are_paused = false;
+    sim_course.users.spares_plain = true;
+    sim_course.users.streams = sim_one_in(cluster->world, 2);
+    sim_course_get_busy(cluster);
+    sim_cache_users_hurry(&sim_course.users, 16);
+    sim_course_await(cluster, spreading_lack);
+    sim_course_get_busy(cluster);
+    cluster->founders = founders;
+    sim_course_await(cluster, sim_health_lack);
+    sim_course_quiet(cluster);
+    sim_course.users.spares_plain = false;
+    for (uint32_t seat = 0; seat < founders; seat++) {
+        if (started_ns[seat] != cluster->members[seat].node.server.started_ns)
+            sim_fail(cluster->world, "node %u restarts in order to spread", seat);
+    }
+    sim_course_rest(cluster);
+}
+
 /* One node runs a release that cannot spread, and is updated. A fault may hit the conversion. */
-void sim_trial_convert(struct sim_cluster *cluster)
+static void convert_after_update(struct sim_cluster *cluster)
 {
     static const struct gf_novelty none[] = {{0}};
     static const struct gf_release first = {.oldest = 1, .newest = 1, .novelties = none};
@@ -239,7 +277,17 @@ void sim_trial_convert(struct sim_cluster *cluster)
     sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
     if (sim_one_in(cluster->world, 2))
         sim_faults_depose(sim_course_draw(cluster));
-    cluster->founders = founders;
     sim_cluster_run(cluster, sim_cluster_span(cluster, 6));
+    sim_faults_heal(cluster);
+    sim_course_await(cluster, spread_lack);
+    cluster->founders = founders;
     sim_course_rest(cluster);
+}
+
+void sim_trial_convert(struct sim_cluster *cluster)
+{
+    if (cluster->world->seed % 2 == 0)
+        convert_calmly(cluster);
+    else
+        convert_after_update(cluster);
 }

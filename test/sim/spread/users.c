@@ -168,6 +168,12 @@ static void flush_end(const struct sim_cache_call *call, const struct sim_reply 
     }
 }
 
+static bool is_spared(const struct sim_cache_user *user)
+{
+    return user->users->is_calm ||
+           (user->users->spares_plain && user->client.id >= SIM_FIRST_WORKER);
+}
+
 static void call_judge(const struct sim_cache_call *call, const struct sim_reply *reply,
                        const char *text)
 {
@@ -179,7 +185,7 @@ static void call_judge(const struct sim_cache_call *call, const struct sim_reply
         return;
     if (reply && !is_refusal(reply) && reply->kind == SIM_REPLY_ERROR && !may_fail)
         sim_fail(user->client.world, "an error that cannot be: %s: %s", text, call->text);
-    if (user->users->is_calm && (reply ? is_refusal(reply) : !user->may_be_dropped))
+    if (is_spared(user) && (reply ? is_refusal(reply) : !user->may_be_dropped))
         sim_fail(user->client.world, "a request fails without a fault: %s: user %d on node %u: %s",
                  text, user->client.id, user->member->seat, call->text);
 }
@@ -410,6 +416,7 @@ static void user_work(struct sim_cache_user *user, bool blocks)
             call->ended = watch_ended;
             user->is_watching = true;
         }
+        user->may_be_dropped |= users->spares_plain && user->is_watching;
     } while (!blocks && !user->is_watching && !users->streams && sim_one_in(world, 2));
 }
 

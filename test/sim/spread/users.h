@@ -47,7 +47,7 @@ struct sim_cache_user {
     struct sim_member *member;         /* that it is connected to */
     uint32_t connection;               /* no other has had this number */
     uint32_t haste;                    /* turns that it still makes without a pause */
-    bool may_be_dropped;               /* its node was asked to stop */
+    bool may_be_dropped;               /* its node was asked to stop, or to spread */
     bool has_erred;                    /* in a command before the last of its call */
     bool is_listening;                 /* SUBSCRIBE or CLIENT TRACKING is confirmed */
     bool is_watching;                  /* between WATCH and EXEC */
@@ -80,7 +80,8 @@ struct sim_cache_users {
     bool has_ballast; /* keys that only a rest writes, and that KEYS must find exactly once */
     bool streams;     /* a worker in haste does not wait for its answers */
     bool are_paused;
-    bool is_calm; /* no fault since the last rest: no error, no disconnect, and no lost key */
+    bool spares_plain; /* no error and no disconnect for a user that has no state on the leader */
+    bool is_calm;      /* no fault since the last rest: no error, no disconnect, and no lost key */
 };
 
 /* One command or transaction. */
