@@ -320,9 +320,14 @@ void gf_datadir_choose_partitions(struct gf_settings *settings, uint16_t cores,
     settings->partitions = PARTITIONS_MIN;
     while (settings->partitions < (uint64_t)PARTITIONS_PER_CORE * cores)
         settings->partitions *= 2;
-    if (settings->durability != GF_DURABILITY_NONE &&
-        gf_datadir_read(driver, settings->dir, &datadir) == GF_OK && datadir.partitions >= cores)
+    if (settings->durability == GF_DURABILITY_NONE ||
+        gf_datadir_read(driver, settings->dir, &datadir) != GF_OK)
+        return;
+    if (datadir.partitions >= cores)
         settings->partitions = datadir.partitions;
+    if (settings->peers[0] && !is_unused(settings, &datadir, driver) &&
+        settings->partitions < GF_PARTITIONS_TO_SPREAD)
+        settings->partitions = GF_PARTITIONS_TO_SPREAD;
 }
 
 int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct gf_driver *driver,
