@@ -5,7 +5,7 @@ import ctypes
 
 import backup_cuts
 from cluster_nodes import Cluster
-from spread_nodes import Spread
+from spread_nodes import Spread, keys_count
 from support.fixture import run
 from support.resp import plain
 
@@ -163,6 +163,18 @@ class Rewinds(backup_cuts.Case):
         with Spread(partitions=8, copies_count=3, election_ms=5000) as cluster:
             cluster.wait_settled()
             self.check_ways(cluster[0])
+
+    def test_the_next_owner_knows_a_deleted_tree_that_was_ahead_of_the_clock(self):
+        with Spread(partitions=8, copies_count=3) as cluster:
+            cluster.wait_settled()
+            now, dump = self.ask(cluster[0], "REV.SET first /a v"), self.ask(cluster[0], "DUMP first")
+            self.ask(cluster[0], ("RESTORE", "tree", 0, empty_tree(dump, now + 86400 * 10**6, 1)))
+            self.use(cluster[0])
+            self.ask(cluster[0], "DEL first")
+            owner, = (node for node in cluster if keys_count(node) > 0)
+            self.ask(cluster[0], "DEL tree")
+            owner.end()
+            self.use(cluster.others(owner)[0])
 
 
 if __name__ == "__main__":

@@ -23,7 +23,10 @@ static void keys_exchange(struct gf_worker *worker, uint16_t id)
 {
     struct gf_partition *sides[] = {worker->partitions[id], worker->replay.partitions[id]};
     struct gf_keyspace **databases = sides[0]->databases;
+    struct gf_strict strict = sides[0]->strict;
 
+    sides[0]->strict = sides[1]->strict;
+    sides[1]->strict = strict;
     sides[0]->databases = sides[1]->databases;
     sides[1]->databases = databases;
     for (size_t i = 0; i < GF_COUNT(sides); i++) {
