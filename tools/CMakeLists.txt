@@ -62,7 +62,7 @@ tool_test(setup quick test/tools/setup_test.py)
 tool_test(shipping release test/tools/shipping_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one
   gf_add_test(linters BUILDS release LIMIT 1800 LABELS lint
-              COMMAND ${CMAKE_SOURCE_DIR}/tools/lint --since ${GF_LAST_RELEASE})
+              COMMAND ${CMAKE_SOURCE_DIR}/tools/lint --since ${GF_LAST_LINTED})
   gf_add_test(packages BUILDS full LIMIT 7200
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/package_test.py)
 endif()
