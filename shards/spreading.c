@@ -23,7 +23,7 @@ enum state { DRAINING, REPLACING, OPENING };
 struct core_report {
     bool is_shut;
     bool is_quiet;
-    bool is_whole; /* its keys are what its log says */
+    bool is_whole; /* its start is over, and its keys are what its log says */
 };
 
 struct gf_spreading {
@@ -48,7 +48,7 @@ static void core_drain(struct gf_worker *worker, struct core_report *report)
                     gf_gate_is_drained(worker) && worker->handovers_live == 0 &&
                     gf_searches_are_quiet(worker) && gf_source_is_quiet(worker) &&
                     gf_locks_idle(&worker->locks),
-        .is_whole = gf_apply_may_go_on(worker),
+        .is_whole = gf_apply_may_go_on(worker) && !gf_loading_is_on(worker),
     };
 }
 
@@ -60,14 +60,14 @@ static void sessions_carry_over(struct gf_worker *worker)
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
         conn->session.failover = GF_FAILOVER_UNKNOWN;
-        if (conn->session.is_provisional)
-            conn->attention |= GF_ATTENTION_ROUTE;
+        conn->attention |= GF_ATTENTION_ROUTE;
     }
 }
 
 /* What a core starts here may send messages to the others. They arrive behind this round's own. */
 static void core_replace(struct gf_worker *worker)
 {
+    gf_gate_shut(worker); /* clients may have come in since the last round */
     gf_node_retire(worker);
     worker->layout = gf_server_layout(worker->server);
     gf_batching_deinit(worker);
@@ -138,7 +138,7 @@ static void after_draining(struct gf_spreading *spreading)
         is_whole &= spreading->cores[core].is_whole;
     }
     if (atomic_load(&worker->server->stopping) != 0 || (is_quiet && !is_whole)) {
-        give_up(spreading, "it is building its keys from its log");
+        give_up(spreading, "it is still starting, or builds its keys from its log");
     } else if (is_quiet && spreading->was_quiet) {
         gf_identity_spread(worker->server, worker->core->driver);
         enter(spreading, REPLACING);

@@ -177,6 +177,22 @@ class Live(Conversion, spread_copies.Bank):
         self.check()
         self.assertEqual([teller.errors for teller in self.tellers], [{}] * 6)
 
+    def test_what_clients_send_meanwhile_reaches_all_nodes(self):
+        """The nodes have run for longer than a request may wait for a map."""
+        cluster = self.start()
+        self.assertTrue(eventually(lambda: int(info(cluster[2], "server")["uptime_in_seconds"]) > 25,
+                                   60, pause=1))
+        clients = [self.enterContext(node.client(60)) for node in cluster]
+        self.wait(lambda: ask_to_spread(cluster.wait_leader()))
+        for number, (node, client) in enumerate(zip(cluster, clients)):
+            node.wait_log(KEEPS_CLIENTS)
+            client.send("SCRIPT", "LOAD", f"return {number}")
+            client.send("INCR", "counter")
+        shas = [client.read().value for client in clients]
+        self.assertEqual({client.read().value for client in clients}, {1, 2, 3})
+        for node in cluster:
+            self.assertEqual(resp.plain(node.call("SCRIPT", "EXISTS", *shas)), [1, 1, 1])
+
     def test_sessions_go_on_and_other_nodes_find_them_by_their_ids(self):
         cluster = self.start()
         clients = [self.enterContext(node.client()) for node in cluster]
@@ -288,7 +304,7 @@ class Crashes(Conversion, spread_copies.Bank):
         eventually(lambda: any(KEEPS_MAP in node.log() for node in cluster), 3)   # their chance
         self.finish()
 
-    def test_a_node_that_has_missed_it_follows(self):
+    def test_nodes_that_restart_meanwhile_and_one_that_has_missed_it(self):
         cluster = self.start()
         leader = cluster.wait_leader()
         late = cluster.others(leader)[0]
@@ -298,6 +314,10 @@ class Crashes(Conversion, spread_copies.Bank):
             cluster.wait_ready()
             late.pause()
         late.kill()
+        for node in cluster.others(late):   # they wait for it, and so spread without a leader
+            node.wait_log(PREPARED)
+            node.kill()
+            node.start()
         self.all_go_on()
         late.start()
         late.wait_log("this node joins")

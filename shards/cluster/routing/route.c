@@ -325,6 +325,12 @@ static enum gf_admission_verdict route_provisional(const struct request *r)
     return GF_ADMIT_PASSED;
 }
 
+/* The client came in before CLUSTER SPREAD, and the node does not know the others yet. */
+static bool awaits_first_lease(const struct gf_conn *conn)
+{
+    return !conn->worker->spread->has_had_lease && conn->session.failover == GF_FAILOVER_UNKNOWN;
+}
+
 enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_ahead *ahead,
                                           const struct gf_bytes *words)
 {
@@ -344,7 +350,9 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
         return gf_spread_drain(conn);
     if (conn->session.is_provisional && (verdict = route_provisional(&r)) != GF_ADMIT_GO)
         return verdict;
-    if (command->traits & GF_PUBLISHES)
+    if (awaits_first_lease(conn) && gf_session_call_is_early(conn, command, words, r.count))
+        return wait_unless(&r, false);
+    if ((command->traits & GF_PUBLISHES) || awaits_first_lease(conn))
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
     else if (!conn->session.is_circuit && !conn->session.is_provisional && !has_splits(conn))
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;

@@ -115,6 +115,7 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
         listeners_renew(worker);
         gf_missed_events_look(worker);
     }
+    spread->has_had_lease |= worker->directory->lease_end_ns != 0;
     gf_spread_wake_all(spread);
 }
 
@@ -163,7 +164,8 @@ void gf_spread_start(struct gf_worker *worker)
 {
     struct gf_spread *spread = gf_alloc(GF_MEMORY_OTHER, sizeof(*spread));
 
-    *spread = (struct gf_spread){.worker = worker, .tick.fired = tick_fired};
+    *spread = (struct gf_spread){
+        .worker = worker, .started_ns = worker->core->now_ns, .tick.fired = tick_fired};
     gf_list_init(&spread->waiting);
     gf_list_init(&spread->remotes);
     gf_list_init(&spread->outcomes);

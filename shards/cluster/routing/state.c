@@ -109,7 +109,7 @@ void gf_spread_wake_all(struct gf_spread *spread)
 bool gf_spread_is_down(struct gf_worker *worker)
 {
     uint64_t lease_end_ns = worker->directory->lease_end_ns;
-    uint64_t started_ns = worker->server->started_ns;
+    uint64_t started_ns = worker->spread->started_ns;
 
     if (worker->shutdown.since_ms != 0)
         return true;

@@ -24,11 +24,13 @@ struct gf_spread {
     struct gf_list outcomes;   /* of doubt.c, oldest first; owned */
     struct gf_list preparing;  /* of logged.c */
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
-    uint64_t lives_sum;        /* of the nodes in the map */
-    uint64_t map_version;      /* up to which missed_events.c has looked for lost nodes */
-    uint64_t dropped_count;    /* rises when a participant has deleted what it had written */
-    uint64_t busy_ns;          /* of events.c: when the node was last too busy to renew its lease */
-    uint64_t lapsed_version;   /* ... and its map when that lease became overdue; or 0 */
+    uint64_t started_ns;       /* when the node began to be a spread one */
+    bool has_had_lease;
+    uint64_t lives_sum;      /* of the nodes in the map */
+    uint64_t map_version;    /* up to which missed_events.c has looked for lost nodes */
+    uint64_t dropped_count;  /* rises when a participant has deleted what it had written */
+    uint64_t busy_ns;        /* of events.c: when the node was last too busy to renew its lease */
+    uint64_t lapsed_version; /* ... and its map when that lease became overdue; or 0 */
     enum gf_announcement announcement;
     bool may_have_skipped; /* it has sent messages without a lease, so perhaps by an old map */
     struct gf_timer tick;
