@@ -207,6 +207,7 @@ gf_library(shards
   cluster/ownership/parcel.c
   cluster/ownership/reach.c
   cluster/ownership/registrar.c
+  cluster/ownership/registrar_requests.c
   cluster/ownership/releases.c
   cluster/ownership/room.c
   cluster/ownership/strays.c

@@ -18,6 +18,7 @@
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/ownership/reach.h"
+#include "shards/cluster/ownership/registrar_state.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
@@ -32,69 +33,9 @@
 #define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
 #define CUT_TIMEOUTS 8u     /* of failed calls between two nodes, until one is given up */
 #define TENURE_TIMEOUTS 14u /* before it yields for strays; by then it has given up the silent */
-#define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
-#define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
-/* One version, as bytes. */
-struct state {
-    uint64_t version;
-    uint64_t shared_version;
-    struct gf_buf map;
-    struct gf_buf shared;
-};
-
-/* A node that beats here. */
-struct caller {
-    struct gf_link link;
-    struct gf_conn *conn; /* pinned */
-    uint64_t life;
-    uint64_t map_version; /* that it has been sent */
-    uint64_t shared_version;
-    uint64_t shared_run; /* ... and has run */
-    /* The lease that it waits for; position 0: none. */
-    uint64_t asked_ns;
-    uint64_t position;
-    uint64_t version;
-};
-
-struct gf_registrar {
-    struct gf_worker *worker;
-    uint64_t term;
-    uint64_t since_ns;
-    uint64_t tick_ns; /* of the last one */
-    struct gf_cluster_map next;
-    struct gf_buf next_shared;
-    bool is_changed; /* `next` has a version of its own */
-    struct state logged;
-    uint64_t logged_position; /* 0: `logged` is committed, too */
-    struct state committed;
-    uint64_t committed_ns;
-    uint64_t settled;
-    struct gf_list callers;          /* owned */
-    uint64_t heard_ns[GF_NODES_MAX]; /* by node: its last beat that could get a lease */
-    uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
-    bool has_hung_up[GF_NODES_MAX];
-    struct gf_rooms rooms;
-    struct gf_cuts cuts;
-    struct gf_releases releases;
-    bool asks_to_stop[GF_NODES_MAX];
-    uint64_t asked_ns[GF_NODES_MAX]; /* since when */
-    uint64_t wave;
-    struct gf_wave_report waves[GF_NODES_MAX];
-};
-
-static struct caller *caller_of(struct gf_link *link)
-{
-    return link ? gf_container(link, struct caller, link) : NULL;
-}
-
-static struct caller *caller_next(const struct gf_registrar *registrar, const struct caller *caller)
-{
-    return caller_of(caller ? gf_list_next(&registrar->callers, &caller->link)
-                            : gf_list_peek_front(&registrar->callers));
-}
-
-static bool is_past(const struct gf_registrar *registrar, uint64_t since_ns, uint32_t timeouts)
+bool gf_registrar_is_past(const struct gf_registrar *registrar, uint64_t since_ns,
+                          uint32_t timeouts)
 {
     uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, timeouts);
 
@@ -103,25 +44,18 @@ static bool is_past(const struct gf_registrar *registrar, uint64_t since_ns, uin
 
 /* Timeouts differ while an operator changes them. The longer one counts, because the node measures
  * its lease with its own. */
-static bool is_unheard(const struct gf_registrar *registrar, uint16_t number, uint32_t timeouts)
+bool gf_registrar_is_unheard(const struct gf_registrar *registrar, uint16_t number,
+                             uint32_t timeouts)
 {
     uint64_t own_ms = registrar->worker->settings.cluster_election_timeout;
     uint64_t its_ms = registrar->next.nodes[number].timeout_ms;
 
-    return is_past(registrar, registrar->heard_ns[number],
-                   its_ms > own_ms ? (uint32_t)((timeouts * its_ms + own_ms - 1) / own_ms)
-                                   : timeouts);
+    return gf_registrar_is_past(
+        registrar, registrar->heard_ns[number],
+        its_ms > own_ms ? (uint32_t)((timeouts * its_ms + own_ms - 1) / own_ms) : timeouts);
 }
 
 /* ---- versions -------------------------------------------------------------------------------- */
-
-/* Before each change of `next`. */
-static struct gf_cluster_map *change(struct gf_registrar *registrar)
-{
-    registrar->next.version += !registrar->is_changed;
-    registrar->is_changed = true;
-    return &registrar->next;
-}
 
 static void state_take(struct state *state, const struct gf_registrar *registrar)
 {
@@ -141,10 +75,10 @@ static bool is_too_young(const struct gf_registrar *registrar)
     for (uint32_t i = 0; i < registrar->next.nodes_count; i++)
         needs_no_wait &= registrar->next.nodes[i].life != 0;
     return registrar->committed.version == 0 && !needs_no_wait &&
-           !is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
+           !gf_registrar_is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
 }
 
-static void changes_log(struct gf_registrar *registrar)
+void gf_registrar_log(struct gf_registrar *registrar)
 {
     struct state *logged = &registrar->logged;
 
@@ -246,10 +180,11 @@ static bool is_lost(const struct gf_registrar *registrar, uint16_t number,
     uint64_t heard_ns = registrar->heard_ns[number];
 
     if (registrar->next.copies_count == 0)
-        return is_unheard(registrar, number,
-                          registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : silence_timeouts);
+        return gf_registrar_is_unheard(registrar, number,
+                                       registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS
+                                                                      : silence_timeouts);
     return registrar->next.nodes[number].life == 0 ||
-           is_unheard(registrar, number, OWNER_TIMEOUTS) ||
+           gf_registrar_is_unheard(registrar, number, OWNER_TIMEOUTS) ||
            (registrar->has_hung_up[number] &&
             registrar->worker->core->now_ns >
                 heard_ns + gf_directory_timeouts_ns(registrar->worker, 3) / 4);
@@ -348,7 +283,7 @@ static void strays_take(struct gf_registrar *registrar, const struct gf_beat *be
 {
     const struct gf_peer_list *founders = &registrar->worker->server->identity->membership.list;
 
-    if (!beat->has_strays || !is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
+    if (!beat->has_strays || !gf_registrar_is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
         return;
     for (uint32_t seat = 0; seat < founders->count; seat++) {
         if (strcmp(founders->seats[seat].text, beat->node.name) == 0)
@@ -381,7 +316,7 @@ static bool cuts_take(struct gf_registrar *registrar, const struct gf_beat *beat
     gf_cuts_tell(&registrar->cuts, map, number, &beat->missed, registrar->beat_ns[number]);
     return map->nodes[number].cut_life != 0 &&
            (map->nodes[number].life != 0 || gf_cuts_keep_out(&registrar->cuts, map, number) ||
-            !is_past(registrar, registrar->since_ns, 2 * GF_LEASE_TIMEOUTS));
+            !gf_registrar_is_past(registrar, registrar->since_ns, 2 * GF_LEASE_TIMEOUTS));
 }
 
 void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -418,7 +353,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
         strays_take(registrar, &beat);
     }
     if (registrar)
-        changes_log(registrar);
+        gf_registrar_log(registrar);
 }
 
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position)
@@ -438,7 +373,7 @@ void gf_registrar_settled(struct gf_worker *worker, uint64_t position)
     }
     while ((caller = caller_next(registrar, caller)))
         caller_tell(registrar, caller);
-    changes_log(registrar);
+    gf_registrar_log(registrar);
 }
 
 /* ---- each tick ------------------------------------------------------------------------------- */
@@ -493,10 +428,10 @@ static void silence_look(struct gf_registrar *registrar, uint16_t number)
 {
     const struct gf_map_node *node = &registrar->next.nodes[number];
 
-    if (is_past(registrar, registrar->beat_ns[number], GF_LEASE_TIMEOUTS))
+    if (gf_registrar_is_past(registrar, registrar->beat_ns[number], GF_LEASE_TIMEOUTS))
         gf_cuts_excuse(&registrar->cuts, number, registrar->worker->core->now_ns);
     if (node->life == 0 && node->cut_life != 0 &&
-        is_past(registrar, registrar->beat_ns[number], GF_SILENCE_TIMEOUTS)) {
+        gf_registrar_is_past(registrar, registrar->beat_ns[number], GF_SILENCE_TIMEOUTS)) {
         change(registrar)->nodes[number].cut_life = 0;
         gf_cluster_map_remove(&registrar->next, number);
     }
@@ -535,7 +470,7 @@ static void departure_look(struct gf_registrar *registrar, uint16_t number)
         gf_log_line(GF_LOG_NOTICE,
                     "cluster: %s stops together with others, so its copies move first", node->name);
         change(registrar)->nodes[number].is_given_up = true;
-    } else if (is_past(registrar, registrar->asked_ns[number], 1) &&
+    } else if (gf_registrar_is_past(registrar, registrar->asked_ns[number], 1) &&
                gf_majority_can_spare(map, registrar->asks_to_stop, number)) {
         change(registrar)->nodes[number].is_leaving = true;
     }
@@ -574,162 +509,7 @@ void gf_registrar_tick(struct gf_worker *worker)
         gf_releases_judge(&registrar->releases, &registrar->next, worker))
         (void)change(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
-    changes_log(registrar);
-}
-
-/* ---- wishes ---------------------------------------------------------------------------------- */
-
-static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
-{
-    const struct gf_cluster_map *map = &registrar->next;
-    uint16_t number = GF_NO_NODE;
-    uint32_t takers_count = 0;
-
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (gf_map_node_exists(&map->nodes[i]) &&
-            gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
-            number = i;
-        else
-            takers_count += gf_map_node_takes(&map->nodes[i]);
-    }
-    if (number == GF_NO_NODE)
-        return GF_WISH_NO_NODE;
-    if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
-        enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
-
-        if (takers_count < map->copies_count)
-            return GF_WISH_FEW_NODES;
-        if (takers_count == 0)
-            return GF_WISH_LAST_NODE;
-        if (room != GF_ROOM_ENOUGH)
-            return room == GF_ROOM_LACKS_DISK ? GF_WISH_NO_DISK : GF_WISH_NO_ROOM;
-    }
-    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
-                wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
-    change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
-    return GF_WISH_WAITS;
-}
-
-static bool is_to_recover(const struct gf_cluster_map *map, const struct gf_wish *wish, uint32_t id)
-{
-    uint64_t only;
-
-    return gf_majority_is_lost(map, id) &&
-           (!gf_bytes_parse_u64(wish->subject, &only) || only == id);
-}
-
-/* A node that has just gone may be restarting, and one that runs may not have found this leader, or
- * may still read its logs. */
-static bool is_early_to_recover(const struct gf_registrar *registrar, const struct gf_wish *wish)
-{
-    uint16_t latest;
-
-    for (uint32_t id = 0; id < registrar->next.partitions_count; id++) {
-        if (is_to_recover(&registrar->next, wish, id) &&
-            !gf_holdings_find_latest(registrar->rooms.holdings, &registrar->next, id, &latest))
-            return true;
-    }
-    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
-        const struct gf_map_node *node = &registrar->next.nodes[i];
-
-        if (node->id != 0 && node->life == 0 && !is_unheard(registrar, i, RECOVER_TIMEOUTS))
-            return true;
-    }
-    return !is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS);
-}
-
-static enum gf_wish_result recover(struct gf_registrar *registrar, const struct gf_wish *wish)
-{
-    const struct gf_cluster_map *map = &registrar->next;
-    uint16_t self = gf_cluster_map_find_life(map, map->leader_life);
-    enum gf_wish_result result = GF_WISH_NOT_LOST;
-
-    for (uint32_t id = 0; id < map->partitions_count && self != GF_NO_NODE; id++) {
-        bool has_survivor = gf_majority_survivor(map, id) != GF_NO_NODE;
-        uint16_t latest;
-
-        if (!is_to_recover(map, wish, id) ||
-            !gf_holdings_find_latest(registrar->rooms.holdings, map, id, &latest))
-            continue;
-        gf_majority_recover(change(registrar), id, latest != GF_NO_NODE ? latest : self);
-        gf_log_line(GF_LOG_WARNING,
-                    "cluster: partition %u is recovered on %s: %s, and writes over several "
-                    "partitions may be torn",
-                    id, map->nodes[map->partitions[id].owner].name,
-                    has_survivor ? "its last writes may be lost" : "no whole copy of it is left");
-        result = GF_WISH_WAITS;
-    }
-    return result;
-}
-
-static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
-{
-    struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
-    struct gf_buf list = {0};
-
-    if (gf_shared_is_overtaken(gf_buf_bytes(&registrar->next_shared), &command,
-                               wish->known_version))
-        return GF_WISH_OVERTAKEN;
-    gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
-    gf_shared_put(&list, &command);
-    if (list.size > GF_SHARED_SIZE_MAX) {
-        gf_buf_deinit(&list);
-        return GF_WISH_TOO_LARGE;
-    }
-    gf_buf_deinit(&registrar->next_shared);
-    registrar->next_shared = list;
-    return GF_WISH_WAITS;
-}
-
-/* A node may serve by an earlier lease, such as a former leader's, before it calls here. */
-static bool serves_unconnected(const struct gf_registrar *registrar, uint16_t number)
-{
-    uint64_t life = registrar->next.nodes[number].life;
-    const struct caller *caller = NULL;
-
-    while ((caller = caller_next(registrar, caller))) {
-        if (caller->life == life && gf_conn_is_open(caller->conn))
-            return false;
-    }
-    return life != 0 && !is_unheard(registrar, number, GF_LEASE_TIMEOUTS);
-}
-
-static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *wish)
-{
-    const struct caller *caller = NULL;
-
-    if (registrar->committed.version < wish->version)
-        return false;
-    while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
-        if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
-            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
-    }
-    for (uint16_t i = 0; wish->kind == GF_WISH_SHARE && i < registrar->next.nodes_count; i++) {
-        if (serves_unconnected(registrar, i))
-            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
-    }
-    return true;
-}
-
-enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish)
-{
-    struct gf_registrar *registrar = worker->nodes->registrar;
-    enum gf_wish_result result;
-
-    if (!registrar)
-        return GF_WISH_WAITS;
-    if (wish->term == registrar->term)
-        return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
-    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
-        return GF_WISH_WAITS;
-    if (wish->kind == GF_WISH_RECOVER)
-        result = recover(registrar, wish);
-    else
-        result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
-    wish->term = registrar->term;
-    wish->version = registrar->next.version;
-    changes_log(registrar);
-    return result;
+    gf_registrar_log(registrar);
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */
@@ -776,7 +556,7 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
             gf_peers_has_hung_up(worker, registrar->next.nodes[number].name);
     }
     change(registrar)->leader_life = worker->server->identity->life;
-    changes_log(registrar);
+    gf_registrar_log(registrar);
     return true;
 }
 

@@ -1,0 +1,168 @@
+/* What operators ask of the map's leader. See registrar.h. */
+#include "shards/cluster/ownership/registrar.h"
+
+#include "shards/base/placement/directory.h"
+#include "shards/base/placement/majority.h"
+#include "shards/base/placement/shared.h"
+#include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/registrar_state.h"
+#include "shards/cluster/ownership/state.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
+#define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
+
+static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t number = GF_NO_NODE;
+    uint32_t takers_count = 0;
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (gf_map_node_exists(&map->nodes[i]) &&
+            gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
+            number = i;
+        else
+            takers_count += gf_map_node_takes(&map->nodes[i]);
+    }
+    if (number == GF_NO_NODE)
+        return GF_WISH_NO_NODE;
+    if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
+        enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
+
+        if (takers_count < map->copies_count)
+            return GF_WISH_FEW_NODES;
+        if (takers_count == 0)
+            return GF_WISH_LAST_NODE;
+        if (room != GF_ROOM_ENOUGH)
+            return room == GF_ROOM_LACKS_DISK ? GF_WISH_NO_DISK : GF_WISH_NO_ROOM;
+    }
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
+                wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
+    change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
+    return GF_WISH_WAITS;
+}
+
+static bool is_to_recover(const struct gf_cluster_map *map, const struct gf_wish *wish, uint32_t id)
+{
+    uint64_t only;
+
+    return gf_majority_is_lost(map, id) &&
+           (!gf_bytes_parse_u64(wish->subject, &only) || only == id);
+}
+
+/* A node that has just gone may be restarting, and one that runs may not have found this leader, or
+ * may still read its logs. */
+static bool is_early_to_recover(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    uint16_t latest;
+
+    for (uint32_t id = 0; id < registrar->next.partitions_count; id++) {
+        if (is_to_recover(&registrar->next, wish, id) &&
+            !gf_holdings_find_latest(registrar->rooms.holdings, &registrar->next, id, &latest))
+            return true;
+    }
+    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
+        const struct gf_map_node *node = &registrar->next.nodes[i];
+
+        if (node->id != 0 && node->life == 0 &&
+            !gf_registrar_is_unheard(registrar, i, RECOVER_TIMEOUTS))
+            return true;
+    }
+    return !gf_registrar_is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS);
+}
+
+static enum gf_wish_result recover(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t self = gf_cluster_map_find_life(map, map->leader_life);
+    enum gf_wish_result result = GF_WISH_NOT_LOST;
+
+    for (uint32_t id = 0; id < map->partitions_count && self != GF_NO_NODE; id++) {
+        bool has_survivor = gf_majority_survivor(map, id) != GF_NO_NODE;
+        uint16_t latest;
+
+        if (!is_to_recover(map, wish, id) ||
+            !gf_holdings_find_latest(registrar->rooms.holdings, map, id, &latest))
+            continue;
+        gf_majority_recover(change(registrar), id, latest != GF_NO_NODE ? latest : self);
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u is recovered on %s: %s, and writes over several "
+                    "partitions may be torn",
+                    id, map->nodes[map->partitions[id].owner].name,
+                    has_survivor ? "its last writes may be lost" : "no whole copy of it is left");
+        result = GF_WISH_WAITS;
+    }
+    return result;
+}
+
+static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
+    struct gf_buf list = {0};
+
+    if (gf_shared_is_overtaken(gf_buf_bytes(&registrar->next_shared), &command,
+                               wish->known_version))
+        return GF_WISH_OVERTAKEN;
+    gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
+    gf_shared_put(&list, &command);
+    if (list.size > GF_SHARED_SIZE_MAX) {
+        gf_buf_deinit(&list);
+        return GF_WISH_TOO_LARGE;
+    }
+    gf_buf_deinit(&registrar->next_shared);
+    registrar->next_shared = list;
+    return GF_WISH_WAITS;
+}
+
+/* A node may serve by an earlier lease, such as a former leader's, before it calls here. */
+static bool serves_unconnected(const struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t life = registrar->next.nodes[number].life;
+    const struct caller *caller = NULL;
+
+    while ((caller = caller_next(registrar, caller))) {
+        if (caller->life == life && gf_conn_is_open(caller->conn))
+            return false;
+    }
+    return life != 0 && !gf_registrar_is_unheard(registrar, number, GF_LEASE_TIMEOUTS);
+}
+
+static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct caller *caller = NULL;
+
+    if (registrar->committed.version < wish->version)
+        return false;
+    while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
+        if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
+            return gf_registrar_is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    for (uint16_t i = 0; wish->kind == GF_WISH_SHARE && i < registrar->next.nodes_count; i++) {
+        if (serves_unconnected(registrar, i))
+            return gf_registrar_is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    return true;
+}
+
+enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    enum gf_wish_result result;
+
+    if (!registrar)
+        return GF_WISH_WAITS;
+    if (wish->term == registrar->term)
+        return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
+        return GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_RECOVER)
+        result = recover(registrar, wish);
+    else
+        result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
+    wish->term = registrar->term;
+    wish->version = registrar->next.version;
+    gf_registrar_log(registrar);
+    return result;
+}
