@@ -479,6 +479,7 @@ gf_library(shards
   base/placement/planner.c
   base/placement/planner_copies.c
   base/placement/planner_loads.c
+  base/placement/map_shares.c
   base/placement/planner_teams.c
   base/placement/planner_owners.c
   base/placement/shared.c

@@ -3,7 +3,7 @@
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
  * of its maker, the copies, the number of nodes, each node, the number of partitions, each
  * partition, and with copies the version of the last loss. From GF_MAP_VERSIONED on, the cluster's
- * version and modules follow. Earlier releases refuse a map that has them.
+ * version and modules follow, and map_shares.h. Earlier releases refuse a map that has them.
  */
 #include "shards/base/placement/cluster_map.h"
 
@@ -11,6 +11,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "shards/base/placement/map_shares.h"
 #include "shards/base/placement/wire_format.h"
 
 #define FORMAT 1u
@@ -169,8 +170,11 @@ uint32_t gf_cluster_map_held(const struct gf_cluster_map *map, uint16_t node)
 
 static void owner_set(struct gf_cluster_map *map, struct gf_map_partition *it, uint16_t owner)
 {
-    *it = (struct gf_map_partition){
-        .owner = owner, .target = GF_NO_NODE, .since = map->version, .copies = it->copies};
+    *it = (struct gf_map_partition){.owner = owner,
+                                    .target = GF_NO_NODE,
+                                    .since = map->version,
+                                    .copies = it->copies,
+                                    .pin = it->pin};
 }
 
 /* The node's partitions get `heir` as their owner, and no move leads to it any more. */
@@ -213,6 +217,7 @@ static uint16_t place_make(struct gf_cluster_map *map)
         return GF_NO_NODE;
     if (number == map->nodes_count)
         nodes_resize(map, map->nodes_count + 1);
+    gf_map_pins_forget(map, number);
     return number;
 }
 
@@ -422,6 +427,7 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
     if (map->cluster_version != 0) {
         gf_save_u64(&saver, map->cluster_version);
         gf_save_bytes(&saver, gf_buf_bytes(&map->modules));
+        gf_map_shares_save(map, &saver);
     }
     gf_buf_take_chain(out, &chain);
 }
@@ -455,6 +461,7 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         return;
     map->cluster_version = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
     gf_buf_add(&map->modules, gf_load_bytes(loader));
+    gf_map_shares_load(map, loader);
     if (map->cluster_version < GF_MAP_VERSIONED)
         gf_loader_fail(loader);
 }

@@ -22,6 +22,19 @@ struct gf_saver;
 #define GF_COPIES_MAX 5u
 #define GF_MAP_VERSIONED 3u /* the first version of a cluster whose maps and beats name it */
 
+/* A node's maxmemory, by which it gets its share (planner_shares.h). */
+struct gf_node_limit {
+    uint64_t size; /* 0: it has none */
+    bool evicts;
+};
+
+/* Where a partition is to be, whatever the shares (planner_pins.h). Zeroed: anywhere. */
+struct gf_map_pin {
+    enum { GF_PIN_NONE, GF_PIN_OPERATOR, GF_PIN_LOAD } cause;
+    uint16_t node;
+    uint16_t origin; /* by load: the node to whose share it belongs */
+};
+
 /* A node's number is its index in the map. A later node may get the same number.
  * With copies, a node that is down keeps its place: it has an id, and no life. So does any node
  * that is cut off (cuts.h), so that the others can go on calling it. */
@@ -33,6 +46,7 @@ struct gf_map_node {
     char name[GF_MAP_NAME_MAX];       /* host:port; it stays through restarts */
     char ip[GF_ADDRESS_TEXT_MAX];     /* where other nodes reach it */
     char announced[GF_NODE_NAME_MAX]; /* where clients do, if that differs; or empty */
+    struct gf_node_limit limit;
     uint16_t port;
     uint16_t cores;
     uint16_t timeout_ms;  /* its cluster-election-timeout, by which it counts its lease */
@@ -80,6 +94,7 @@ struct gf_map_partition {
     uint64_t size;               /* its bytes, about. Only the map's leader has this ... */
     uint64_t outsize;            /* ... and this: the same, if far above the mean; or 0 */
     struct gf_map_copies copies; /* count 0: the owner has the only one */
+    struct gf_map_pin pin;
 };
 
 /* Zeroed: there is no map yet.
