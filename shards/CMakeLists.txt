@@ -479,7 +479,11 @@ gf_library(shards
   base/placement/planner.c
   base/placement/planner_copies.c
   base/placement/planner_loads.c
+  base/placement/planner_pins.c
+  base/placement/planner_shares.c
+  base/placement/planner_traffic.c
   base/placement/map_shares.c
+  base/placement/waits.c
   base/placement/planner_teams.c
   base/placement/planner_owners.c
   base/placement/shared.c

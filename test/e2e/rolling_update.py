@@ -316,7 +316,7 @@ class OneLeader(Update):
         first.start()
         self.cluster.wait_settled()
         self.cluster.add("--cluster-leaders", "spread")
-        self.until(lambda: share(self.cluster[3]) == 2)
+        self.until(lambda: share(self.cluster[3]) in (1, 2))   # it has a sixth of the cores
         self.cluster.wait_settled()
         second.kill()
         goals = [writer.acknowledged + 5 * STEPS_AT_ONCE for writer in self.writers]

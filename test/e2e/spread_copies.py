@@ -123,7 +123,7 @@ class Transfers(Bank):
         cluster.add().wait_log("this node serves")
         for teller in self.tellers:
             teller.nodes = []
-        self.assertTrue(eventually(lambda: all(held(node) in (9, 10) and share(node) in (3, 4)
+        self.assertTrue(eventually(lambda: all(held(node) in (9, 10) and abs(share(node) - 16 * node.cores / 7) < 1
                                                for node in cluster), 60), [info(node) for node in cluster])
         for node in cluster[0], cluster[3]:
             self.assertEqual(node.call("CLUSTER", "DRAIN").value, b"OK")

@@ -46,8 +46,10 @@ class Faults(unittest.TestCase):
 
     def check_even(self):
         self.cluster.wait_settled()
-        shares = [share(node) for node in self.cluster.live()]
-        self.assertLessEqual(max(shares) - min(shares), 1, shares)
+        nodes = self.cluster.live()
+        per_core = self.cluster.partitions / sum(node.cores for node in nodes)
+        beyond = [share(node) - int(per_core * node.cores + 0.5) for node in nodes]
+        self.assertLessEqual(max(beyond) - min(beyond), 1, beyond)
 
     def test_three_nodes_become_nine_and_three_again_under_transfers(self):
         # No lease may lapse, although twelve busy threads may share two cores.

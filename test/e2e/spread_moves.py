@@ -102,7 +102,7 @@ class Keys(unittest.TestCase):
 
             new = join(cluster, cores=2)
             heirs = Counter(now for then, now in zip(places, owners(cluster)) if now is not then)
-            self.assertEqual(heirs.pop(new), SLOTS // 4)
+            self.assertEqual(heirs.pop(new), 21 * SLOTS // 64)   # it has a third of the cores
             self.assertTrue(not heirs or COPIES_COUNT > 1)   # a partition may lose its owner's copy
             self.assertEqual(everything(new, "FREQ"), before)
             drain(cluster, cluster[1])
@@ -111,7 +111,7 @@ class Keys(unittest.TestCase):
             drain(cluster, cluster[1], "CANCEL")
             for node in cluster:
                 restart(cluster, node)
-            self.assertEqual([share(node) for node in cluster], [16] * 4)
+            self.assertEqual([share(node) for node in cluster], [11, 21, 11, 21])
             self.assertEqual(everything(cluster[2], "FREQ"), before)
 
     def test_idle_times_and_keys_that_expire_after_the_move(self):

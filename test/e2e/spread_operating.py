@@ -216,7 +216,8 @@ class Status(Case):
         cluster[3].call("MSET", *(word for key in KEYS for word in (key, "v")))
         for node in cluster:
             role = "-" if node is cluster[3] else "(yes|keeps the map)"
-            self.check_tool(0, rf"(?s)4 nodes hold {len(KEYS)} keys.*\n{node.name} +serving +4 +25 % +"
+            owned = {3: "3 +19", 4: "4 +25", 6: "6 +38", 7: "7 +44"}[share(node)]
+            self.check_tool(0, rf"(?s)4 nodes hold {len(KEYS)} keys.*\n{node.name} +serving +{owned} % +"
                                rf"{keys_count(node)} +[\d.]+ +500  {role}\n", cluster[3])
         leader = cluster.map_leader()
         self.check_tool(0, rf"{leader.name} .* keeps the map", cluster[3])

@@ -156,8 +156,7 @@ class Stores(Case):
         self.assertEqual(cluster[0].call("DBSIZE").value, len(keys) - len(spare) + 10)
 
     def test_a_node_gives_copies_away_when_its_data_grows(self):
-        cluster = self.start("--maxmemory", 2 * self.LIMIT, own={3: ["--maxmemory", self.LIMIT]},
-                             size=4, election_ms=300)
+        cluster = self.start(own={3: ["--maxmemory", self.LIMIT]}, size=4, election_ms=300)
         keys = (f"key:{i}" for i in itertools.count())
         self.wait(lambda: self.write(itertools.islice(keys, 500)) and held(cluster[3]) < 24)
         self.wait(lambda: self.write(itertools.islice(keys, 100)) and

@@ -197,7 +197,8 @@ class LostMajority(unittest.TestCase):
     def cut_short(self):
         """Returns the keys of the write, and those of them whose partitions serve."""
         cluster = self.cluster
-        self.assertTrue(eventually(lambda: all(held(node) >= 75 and share(node) >= 25 for node in cluster), 90))
+        self.assertTrue(eventually(lambda: all(held(node) >= 75 and share(node) >= 21 * node.cores
+                                               for node in cluster), 90))
         cluster.wait_settled()
         keys = [f"{{{tag}}}:written" for tag in self.tags_of_founders()]
         with cluster[0].client(60) as writer:

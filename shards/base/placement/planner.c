@@ -9,13 +9,15 @@
 #include "shards/base/partitions/router.h"
 #include "shards/base/placement/planner_copies.h"
 #include "shards/base/placement/planner_owners.h"
+#include "shards/base/placement/planner_pins.h"
+#include "shards/base/placement/planner_shares.h"
 
 #define ORPHANS_SEEN 128u /* for one choice; all would take quadratic time in a new cluster */
 
 /* One node, as it will be after the moves under way. */
 struct load {
-    uint32_t count;
-    uint32_t *cores;        /* the same by core; owned */
+    uint32_t level;         /* its partitions, and its offset (planner_shares.h) */
+    uint32_t *cores;        /* its partitions by core; owned */
     const uint16_t *owners; /* core by partition; borrowed from `routers` */
     uint64_t name_hash;
     uint32_t incoming_count;
@@ -30,6 +32,7 @@ struct planner {
     uint16_t *orphans; /* the partitions without an owner; owned */
     uint32_t orphans_count;
     uint32_t takers_count;
+    uint32_t offsets_sum;
     bool needs_drained; /* all other nodes are leaving or gone */
     bool needs_any;     /* a partition has to move, and fits on no node with ease */
     bool has_changed;
@@ -42,7 +45,7 @@ static bool takes(const struct planner *planner, const struct gf_map_node *node)
 
 static void load_add(struct load *load, uint32_t partition, int by)
 {
-    load->count += (uint32_t)by;
+    load->level += (uint32_t)by;
     load->cores[load->owners[partition]] += (uint32_t)by;
 }
 
@@ -51,7 +54,7 @@ static uint32_t core_load(const struct load *load, uint32_t partition)
     return load->cores[load->owners[partition]];
 }
 
-static void load_init(struct planner *planner, uint16_t number)
+static void load_init(struct planner *planner, uint16_t number, uint32_t offset)
 {
     const struct gf_map_node *node = &planner->map->nodes[number];
     struct gf_router *router = &planner->routers[node->cores];
@@ -59,11 +62,13 @@ static void load_init(struct planner *planner, uint16_t number)
     if (!router->owners)
         gf_router_init(router, planner->map->partitions_count, node->cores);
     planner->loads[number] = (struct load){
+        .level = offset,
         .cores = gf_alloc_zero(GF_MEMORY_OTHER, node->cores * sizeof(uint32_t)),
         .owners = router->owners,
         .name_hash = gf_hash64(node->name, strlen(node->name), 0),
     };
     planner->takers_count += takes(planner, node);
+    planner->offsets_sum += offset;
 }
 
 static void move_count(struct planner *planner, uint32_t id)
@@ -115,12 +120,12 @@ static bool may_send(const struct planner *planner, uint32_t id, uint16_t to)
 {
     const struct gf_cluster_map *map = planner->map;
 
-    return takes(planner, &map->nodes[map->partitions[id].owner])
-               ? gf_cluster_map_suits(map, id, to)
-               : gf_cluster_map_fits(map, id, to);
+    if (!takes(planner, &map->nodes[map->partitions[id].owner]))
+        return gf_cluster_map_fits(map, id, to);
+    return gf_cluster_map_suits(map, id, to) && !gf_pin_holds(map, id);
 }
 
-/* `from` has partitions, and all are too large for `to`. */
+/* `from` has partitions, and none may go to `to`. */
 static bool has_only_misfits(const struct planner *planner, uint16_t from, uint16_t to)
 {
     const struct gf_cluster_map *map = planner->map;
@@ -138,7 +143,7 @@ static bool has_only_misfits(const struct planner *planner, uint16_t from, uint1
 static uint32_t rank_of(const struct planner *planner, uint16_t node)
 {
     return (uint32_t)!gf_cluster_map_has_ease(planner->map, node) << 31 |
-           planner->loads[node].count;
+           planner->loads[node].level;
 }
 
 /* The emptiest node that can be the target of a move, or without `from` the owner of an orphan; or
@@ -164,9 +169,9 @@ static uint16_t taker_find(const struct planner *planner, uint16_t from)
 /* Partitions beyond its share; a node that takes none has the most. */
 static uint32_t urgency_of(const struct planner *planner, uint16_t node)
 {
-    uint32_t count = planner->loads[node].count;
+    uint32_t level = planner->loads[node].level;
 
-    return count > 0 && !takes(planner, &planner->map->nodes[node]) ? UINT32_MAX : count;
+    return level > 0 && !takes(planner, &planner->map->nodes[node]) ? UINT32_MAX : level;
 }
 
 /* The fullest node; or GF_NO_NODE. Of several, one that does not send yet. */
@@ -232,7 +237,8 @@ static bool orphan_place(struct planner *planner)
     map->partitions[id] = (struct gf_map_partition){.owner = to,
                                                     .target = GF_NO_NODE,
                                                     .since = map->version,
-                                                    .copies = map->partitions[id].copies};
+                                                    .copies = map->partitions[id].copies,
+                                                    .pin = map->partitions[id].pin};
     load_add(&planner->loads[to], id, 1);
     return true;
 }
@@ -252,12 +258,13 @@ static struct imbalance mean_of(const struct planner *planner)
     const struct gf_cluster_map *map = planner->map;
 
     for (uint32_t high = 0;;) {
-        uint32_t count = map->partitions_count, sharers_count = planner->takers_count;
+        uint32_t count = map->partitions_count + planner->offsets_sum,
+                 sharers_count = planner->takers_count;
 
         for (uint16_t i = 0; i < map->nodes_count; i++) {
             if (is_closed(planner, i) && takes(planner, &map->nodes[i]) &&
-                planner->loads[i].count < high) {
-                count -= planner->loads[i].count;
+                planner->loads[i].level < high) {
+                count -= planner->loads[i].level;
                 sharers_count--;
             }
         }
@@ -275,7 +282,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
     struct imbalance it = mean_of(planner);
 
     for (uint16_t i = 0; i < map->nodes_count; i++) {
-        uint32_t count = planner->loads[i].count;
+        uint32_t count = planner->loads[i].level;
 
         if (!takes(planner, &map->nodes[i]))
             it.surplus += count;
@@ -320,7 +327,7 @@ static bool move_begin(struct planner *planner)
         }
         must_go = !takes(planner, &map->nodes[from]) &&
                   (map->partitions[id].outsize != 0 || planner->needs_any);
-        if (planner->loads[to].count < limit || must_go) {
+        if (planner->loads[to].level < limit || must_go) {
             move_set(planner, id, to);
             return true;
         }
@@ -378,8 +385,10 @@ static bool needs_any(const struct planner *planner)
 static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
+    uint32_t offsets[GF_NODES_MAX];
     bool has_changed;
 
+    gf_shares_offsets(map, GF_SHARE_OWNED, offsets);
     planner->map = map;
     planner->routers = routers;
     planner->orphans = gf_alloc(GF_MEMORY_OTHER, map->partitions_count * sizeof(uint16_t));
@@ -389,7 +398,7 @@ static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *rou
         planner->needs_drained &= !gf_map_node_takes(&map->nodes[i]);
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         if (map->nodes[i].life != 0)
-            load_init(planner, i);
+            load_init(planner, i, offsets[i]);
     }
     for (uint32_t id = 0; id < map->partitions_count; id++)
         partition_count(planner, id);
@@ -419,8 +428,10 @@ static bool run_with_copies(struct gf_cluster_map *map, struct gf_router *router
 
 bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
 {
-    return map->copies_count == 0 ? run_without_copies(map, routers)
-                                  : run_with_copies(map, routers);
+    bool have_pins_changed = gf_planner_pins_run(map);
+
+    return (map->copies_count == 0 ? run_without_copies : run_with_copies)(map, routers) ||
+           have_pins_changed;
 }
 
 bool gf_planner_has_work(const struct gf_cluster_map *map, struct gf_router *routers)

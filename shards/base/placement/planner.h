@@ -1,7 +1,7 @@
 /* The planner: which partitions get an owner, and which move. A pure function of the map.
  *
  * It is rendezvous hashing with bounded loads, like partitions/router.h, but it starts from where
- * the partitions are. Each node that takes partitions ends with the mean, rounded up or down, and
+ * the partitions are. Each node that takes partitions ends with its share (planner_shares.h), and
  * no partition moves that need not. Among the partitions that a node could get, it prefers one for
  * its emptiest core, then one from the giver's fullest core, then the highest hash with its name.
  *
@@ -14,6 +14,8 @@
  * The shares go by numbers of partitions, within the limits that bytes set (ownership/room.h). A
  * partition that need not move goes only to a node that it suits, and an outsized one only where it
  * fits. A node with an excess gives partitions away, even below its share.
+ *
+ * A pinned partition goes where planner_pins.h says.
  *
  * With copies, planner_copies.h chooses their nodes, and planner_owners.h the owner among them. A
  * node then receives GF_MOVES_IN_MAX copies at a time.

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/planner.h"
 #include "shards/base/placement/planner_loads.h"
+#include "shards/base/placement/planner_pins.h"
 #include "shards/base/placement/planner_teams.h"
 
 /* These bound the time of a pass. */
@@ -37,12 +38,13 @@ struct planner {
     struct zone *zones;    /* owned */
     uint32_t zones_count;
     uint16_t *teams;      /* by node; owned */
-    uint32_t share;       /* copies for each node that is not lost, rounded up */
+    uint32_t share;       /* the mean level of the nodes that are not lost, rounded up */
     uint32_t share_low;   /* ... and down */
     uint32_t short_count; /* nodes that receive copies, and are below that */
     uint32_t waits_count; /* see WAITS_MAX */
     bool may_repair;      /* at most a third of the nodes are down */
-    bool is_calm;         /* no node with copies restarts or is lost */
+    bool are_shares_equal;
+    bool is_calm; /* no node with copies restarts or is lost */
     bool do_copies_change;
     bool do_owners_move;
     bool has_changed;
@@ -52,7 +54,10 @@ struct planner {
 
 static bool is_pinned(const struct gf_map_partition *it, uint32_t index)
 {
-    return it->copies.nodes[index] == it->owner || it->copies.nodes[index] == it->target;
+    uint16_t node = it->copies.nodes[index];
+
+    return node == it->owner || node == it->target ||
+           (it->pin.cause != GF_PIN_NONE && node == it->pin.node);
 }
 
 static bool is_running(const struct planner *planner, uint16_t node)
@@ -138,10 +143,12 @@ static void nodes_judge(struct planner *planner)
         it->receives = gf_map_node_takes(node) && node->id != 0 && !node->is_full &&
                        !node->is_tight && it->incoming_count <= GF_MOVES_IN_MAX;
         planner->zones[it->zone].receivers_count += it->receives;
+        total += gf_load_offset(&planner->loads.nodes[i]);
         keepers_count += gf_map_node_exists(node) && !it->is_lost;
         if (planner->loads.nodes[i].count > 0 && (!gf_map_node_takes(node) || node->is_loading))
             planner->is_calm = false;
     }
+    planner->are_shares_equal = total == map->partitions_count * map->copies_count;
     gf_teams_form(map, zones, planner->zones_count, planner->teams);
     if (keepers_count > 0) {
         planner->share = (total + keepers_count - 1) / keepers_count;
@@ -216,15 +223,15 @@ enum { RANK_LEAVER, RANK_TEAM, RANK_OTHER, RANK_WITHOUT_EASE = 1 << 15 };
 static uint16_t rank_of(const struct planner *planner, const struct gf_map_copies *copies,
                         uint16_t node)
 {
-    uint32_t count = planner->loads.nodes[node].count;
+    uint32_t level = planner->loads.nodes[node].level;
 
     if (node == copies->leaver)
         return RANK_LEAVER;
     if (!gf_cluster_map_has_ease(planner->map, node))
-        return (uint16_t)(RANK_WITHOUT_EASE + count);
-    if (count < planner->share && gf_team_count(planner->teams, copies, node) > 0)
+        return (uint16_t)(RANK_WITHOUT_EASE + level);
+    if (level < planner->share && gf_team_count(planner->teams, copies, node) > 0)
         return RANK_TEAM;
-    return (uint16_t)(RANK_OTHER + count);
+    return (uint16_t)(RANK_OTHER + level);
 }
 
 /* Gives the partition a new copy, in place of the one at index `out`. The best zone comes first,
@@ -262,7 +269,7 @@ static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
     if (free_rank == best_rank ||
         (free_rank >> 16 == best_rank >> 16 && (uint16_t)best_rank != RANK_TEAM &&
          (uint16_t)free_rank < RANK_WITHOUT_EASE &&
-         planner->loads.nodes[to].count < planner->share))
+         planner->loads.nodes[to].level < planner->share))
         wish_change(planner, id, out, to);
     else
         planner->waits_count++;
@@ -331,6 +338,28 @@ static void partitions_repair(struct planner *planner, bool is_urgent)
         partition_repair(planner, id, is_urgent);
 }
 
+/* Gives the node of a pin its copy, in place of that on the fullest node. */
+static void pin_follow(struct planner *planner, uint32_t id)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+    const struct gf_load *loads = planner->loads.nodes;
+    uint16_t to = it->pin.node;
+    uint32_t out = NO_COPY;
+
+    if (!gf_pin_holds(planner->map, id) || gf_map_copies_have(&it->copies, to) ||
+        it->copies.change != 0 || !planner->nodes[to].receives || !is_free(planner, to) ||
+        !gf_pin_has_room(planner->map, id, to))
+        return;
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        if (!is_pinned(it, i) && gf_pin_may_replace(planner->map, id, i) &&
+            (out == NO_COPY ||
+             loads[it->copies.nodes[i]].level > loads[it->copies.nodes[out]].level))
+            out = i;
+    }
+    if (out != NO_COPY)
+        wish_change(planner, id, out, to);
+}
+
 /* ---- surplus and zones ----------------------------------------------------------------------- */
 
 /* The index of the copy in the most crowded zone, on the fullest node and core; or NO_COPY. */
@@ -347,7 +376,7 @@ static uint32_t spare_find(const struct planner *planner, uint32_t id)
         if (is_pinned(it, i))
             continue;
         weight = (uint64_t)own_mates_count(planner, &it->copies, i) << 48 |
-                 (uint64_t)load->count << 32 |
+                 (uint64_t)load->level << 32 |
                  (uint64_t)gf_load_of_core(load, id) * load->cores_count;
         if (weight > most) {
             found = i;
@@ -458,8 +487,10 @@ static bool suits_teams(const struct planner *planner, uint32_t id, uint16_t fro
 
     if (planner->short_count < 2 && gf_team_count(planner->teams, copies, to) + 1 < copies->count)
         return false;
-    return gf_load_of_core(taker, id) * taker->cores_count < planner->share + taker->cores_count &&
-           (gf_load_of_core(giver, id) + 1) * giver->cores_count > planner->share;
+    return gf_load_of_core(taker, id) * taker->cores_count + gf_load_offset(taker) <
+               planner->share + taker->cores_count &&
+           (gf_load_of_core(giver, id) + 1) * giver->cores_count + gf_load_offset(giver) >
+               planner->share;
 }
 
 /* Lower is better. A partition with copies in the taker's team comes first, then one that no third
@@ -487,13 +518,13 @@ static void offer_improve(const struct planner *planner, struct offer *offer, ui
         uint32_t out = gf_map_copies_find(copies, from);
         uint64_t cost;
 
-        if (giver->count == offer->load && offer->seen_count == COPIES_SEEN)
+        if (giver->level == offer->load && offer->seen_count == COPIES_SEEN)
             return;
         if (copies->change != 0 || !has_majority(planner, copies) ||
             !may_replace(planner, id, out, offer->to))
             continue;
-        if (giver->count > offer->load)
-            *offer = (struct offer){.to = offer->to, .load = giver->count, .cost = UINT64_MAX};
+        if (giver->level > offer->load)
+            *offer = (struct offer){.to = offer->to, .load = giver->level, .cost = UINT64_MAX};
         offer->seen_count++;
         cost = cost_of(planner, id, from, offer->to);
         if (cost < offer->cost) {
@@ -522,7 +553,7 @@ static bool offer_follow(const struct planner *planner, struct offer *offer, uin
         uint16_t from = it->copies.nodes[i];
 
         if (planner->teams[from] == planner->teams[offer->to] ||
-            planner->loads.nodes[from].count <= planner->share ||
+            planner->loads.nodes[from].level <= planner->share ||
             !may_replace(planner, id, i, offer->to) || !suits_teams(planner, id, from, offer->to))
             continue;
         if (it->copies.change != 0 || is_pinned(it, i)) {
@@ -541,7 +572,7 @@ static bool offer_follow(const struct planner *planner, struct offer *offer, uin
 static bool team_follow(struct planner *planner, uint16_t to)
 {
     struct offer offer = {.to = to, .from = GF_NO_NODE, .cost = UINT64_MAX};
-    uint32_t count = planner->loads.nodes[to].count;
+    uint32_t count = planner->loads.nodes[to].level;
 
     if (count >= planner->share_low)
         return false;
@@ -561,7 +592,7 @@ static bool copy_take(struct planner *planner, uint16_t to)
 {
     struct offer offer = {.to = to,
                           .from = GF_NO_NODE,
-                          .load = planner->loads.nodes[to].count + 2,
+                          .load = planner->loads.nodes[to].level + 2,
                           .cost = UINT64_MAX};
 
     /* The fullest nodes may own all their copies for now. Others must not give in their place. */
@@ -570,7 +601,7 @@ static bool copy_take(struct planner *planner, uint16_t to)
     for (uint32_t i = planner->map->nodes_count; i-- > 0;) {
         uint16_t from = planner->loads.order[i];
 
-        if (planner->loads.nodes[from].count >= offer.load)
+        if (planner->loads.nodes[from].level >= offer.load)
             offer_improve(planner, &offer, from);
     }
     if (offer.from == GF_NO_NODE)
@@ -588,15 +619,16 @@ static void nodes_even(struct planner *planner)
     gf_loads_sort(&planner->loads);
     for (uint32_t i = 0; i < planner->map->nodes_count; i++)
         planner->short_count +=
-            has_ease(planner, (uint16_t)i) && planner->loads.nodes[i].count < planner->share_low;
+            has_ease(planner, (uint16_t)i) && planner->loads.nodes[i].level < planner->share_low;
     for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
         uint16_t to = planner->loads.order[i];
         struct zone *zone = &planner->zones[planner->nodes[to].zone];
 
         if (!has_ease(planner, to))
             continue;
+        zone->is_even &= planner->are_shares_equal; /* else a smaller node may lack more */
         while (!zone->is_even && is_free(planner, to) &&
-               !(is_emptier_busy && planner->loads.nodes[to].count >= planner->share))
+               !(is_emptier_busy && planner->loads.nodes[to].level >= planner->share))
             zone->is_even = !team_follow(planner, to) && !copy_take(planner, to);
         is_emptier_busy |= !is_free(planner, to);
     }
@@ -708,7 +740,7 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
         .teams = gf_alloc(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(uint16_t)),
     };
 
-    gf_loads_init(&planner.loads, map, routers);
+    gf_loads_init(&planner.loads, map, GF_SHARE_HELD, routers);
     for (uint32_t id = 0; id < map->partitions_count; id++)
         partition_count(&planner, id);
     nodes_forget(&planner);
@@ -718,6 +750,9 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
     partitions_repair(&planner, false);
     if (planner.waits_count == 0)
         nodes_relieve(&planner);
+    for (uint32_t id = 0; planner.is_calm && planner.waits_count == 0 && id < map->partitions_count;
+         id++)
+        pin_follow(&planner, id);
     if (planner.is_calm && partitions_trim(&planner) && planner.waits_count == 0 &&
         zones_spread(&planner))
         balance(&planner);

@@ -9,10 +9,12 @@
 #include "shards/base/partitions/router.h"
 
 void gf_loads_init(struct gf_loads *loads, const struct gf_cluster_map *map,
-                   struct gf_router *routers)
+                   enum gf_share_kind kind, struct gf_router *routers)
 {
     size_t entries_max = (size_t)map->partitions_count * GF_COPIES_MAX + 1;
+    uint32_t offsets[GF_NODES_MAX];
 
+    gf_shares_offsets(map, kind, offsets);
     *loads = (struct gf_loads){
         .nodes_count = map->nodes_count,
         .nodes = gf_alloc(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(*loads->nodes)),
@@ -26,6 +28,7 @@ void gf_loads_init(struct gf_loads *loads, const struct gf_cluster_map *map,
         if (!routers[cores].owners)
             gf_router_init(&routers[cores], map->partitions_count, cores);
         loads->nodes[i] = (struct gf_load){
+            .level = offsets[i],
             .cores = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(uint32_t)),
             .owners = routers[cores].owners,
             .cores_count = cores,
@@ -57,7 +60,7 @@ void gf_loads_sort(struct gf_loads *loads)
     uint32_t keys[GF_NODES_MAX];
 
     for (uint32_t i = 0; i < loads->nodes_count; i++)
-        keys[i] = loads->nodes[i].count << 16 | i;
+        keys[i] = loads->nodes[i].level << 16 | i;
     qsort(keys, loads->nodes_count, sizeof(*keys), key_compare);
     for (uint32_t i = 0; i < loads->nodes_count; i++)
         loads->order[i] = (uint16_t)keys[i];

@@ -2,13 +2,14 @@
  * owns, or those that it keeps a copy of. */
 #pragma once
 
-#include "shards/base/placement/cluster_map.h"
+#include "shards/base/placement/planner_shares.h"
 
 struct gf_router;
 
 struct gf_load {
     uint32_t count;
-    uint32_t *cores;        /* the same by core; owned */
+    uint32_t level;         /* the same, plus its offset (planner_shares.h) */
+    uint32_t *cores;        /* the count by core; owned */
     const uint16_t *owners; /* core by partition; borrowed from the routers */
     uint16_t cores_count;   /* 1 while the node is down */
     uint32_t first;         /* of its list in gf_loads.entries; 0: the list is empty */
@@ -28,12 +29,12 @@ struct gf_loads {
     uint32_t entries_count;
 };
 
-/* gf_loads_init - all loads are 0. routers: as for gf_planner_run. */
+/* gf_loads_init - all counts are 0. routers: as for gf_planner_run. */
 void gf_loads_init(struct gf_loads *loads, const struct gf_cluster_map *map,
-                   struct gf_router *routers);
+                   enum gf_share_kind kind, struct gf_router *routers);
 void gf_loads_deinit(struct gf_loads *loads);
 
-/* gf_loads_sort - puts the emptiest node first in `order`. */
+/* gf_loads_sort - puts the node with the lowest level first in `order`. */
 void gf_loads_sort(struct gf_loads *loads);
 
 /* gf_load_cost - of giving the partition to `taker`; lower is better, and it is below 2^48. An
@@ -60,7 +61,13 @@ static inline void gf_loads_list(struct gf_loads *loads, uint16_t node, uint32_t
 static inline void gf_load_add(struct gf_load *load, uint32_t partition, int by)
 {
     load->count += (uint32_t)by;
+    load->level += (uint32_t)by;
     load->cores[load->owners[partition]] += (uint32_t)by;
+}
+
+static inline uint32_t gf_load_offset(const struct gf_load *load)
+{
+    return load->level - load->count;
 }
 
 /* gf_load_of_core - of the core that the partition has on this node. */

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/planner_loads.h"
+#include "shards/base/placement/planner_pins.h"
 
 /* A move that could begin. */
 struct step {
@@ -16,16 +17,18 @@ struct node {
     bool is_fit;  /* it may be the target of any move */
     bool vacates; /* it is to hand a partition over, however few it owns */
     bool sends;
-    bool is_reached;  /* by the search for a chain */
-    uint16_t through; /* the partition that it would get in that chain */
+    bool has_load_pins; /* as their node or their origin: its partitions differ too much to count */
+    bool is_reached;    /* by the search for a chain */
+    uint16_t through;   /* the partition that it would get in that chain */
 };
 
 struct planner {
     struct gf_cluster_map *map;
-    struct gf_loads loads; /* lists: the partitions that a node owns, and that do not move */
+    struct gf_loads loads; /* lists: the partitions that a node owns, and may give */
     struct node *nodes;    /* owned */
     uint16_t *queue;       /* of the search for a chain; owned */
     uint32_t fit_count;
+    uint32_t offsets_sum; /* of those */
     uint32_t moves_count;
     bool do_copies_change;
     bool has_changed;
@@ -64,6 +67,9 @@ static void partition_count(struct planner *planner, uint32_t id)
     struct gf_map_partition *it = &planner->map->partitions[id];
 
     planner->do_copies_change |= it->copies.change != 0;
+    if (it->pin.cause == GF_PIN_LOAD)
+        planner->nodes[it->pin.node].has_load_pins = planner->nodes[it->pin.origin].has_load_pins =
+            true;
     if (it->move != 0 && !may_take_over(planner, it, gf_map_copies_find(&it->copies, it->target)))
         move_call_off(planner, it);
     if (it->move != 0) {
@@ -72,7 +78,9 @@ static void partition_count(struct planner *planner, uint32_t id)
         gf_load_add(&planner->loads.nodes[it->target], id, 1);
     } else if (it->owner != GF_NO_NODE) {
         gf_load_add(&planner->loads.nodes[it->owner], id, 1);
-        gf_loads_list(&planner->loads, it->owner, id);
+        if (!gf_pin_holds(planner->map, id) ||
+            (planner->nodes[it->owner].vacates && it->owner != it->pin.node))
+            gf_loads_list(&planner->loads, it->owner, id);
     }
 }
 
@@ -90,7 +98,7 @@ static void orphan_place(struct planner *planner, uint32_t id)
                          4u * node->is_leaving + 2u * (node->is_loading || node->has_full_disk) +
                          node->is_drained;
         uint64_t cost =
-            flaws << 59 | (uint64_t)load->count << 44 | gf_load_cost(load, NULL, id) >> 4;
+            flaws << 59 | (uint64_t)load->level << 44 | gf_load_cost(load, NULL, id) >> 4;
 
         if (node->life != 0 && cost < best_cost) {
             it->owner = it->copies.nodes[i];
@@ -118,7 +126,7 @@ static void move_begin(struct planner *planner, struct step step)
     planner->has_changed = true;
 }
 
-/* Begins the node's best move to a node that owns fewer partitions than `limit`, if it has one. */
+/* Begins the node's best move to a node whose level is below `limit`, if it has one. */
 static void move_try(struct planner *planner, uint16_t from, uint32_t limit)
 {
     const struct gf_loads *loads = &planner->loads;
@@ -134,9 +142,9 @@ static void move_try(struct planner *planner, uint16_t from, uint32_t limit)
             const struct gf_load *taker = &loads->nodes[to];
             uint64_t cost;
 
-            if (taker->count >= limit || !may_take_over(planner, it, i))
+            if (taker->level >= limit || !may_take_over(planner, it, i))
                 continue;
-            cost = (uint64_t)!planner->nodes[to].is_fit << 63 | (uint64_t)taker->count << 48 |
+            cost = (uint64_t)!planner->nodes[to].is_fit << 63 | (uint64_t)taker->level << 48 |
                    gf_load_cost(taker, &loads->nodes[from], id);
             if (cost < best_cost) {
                 best = (struct step){(uint16_t)id, to};
@@ -156,36 +164,36 @@ static void nodes_vacate(struct planner *planner)
     }
 }
 
-/* The load of the emptiest fit node. */
+/* The level of the emptiest fit node. */
 static uint32_t load_least(const struct planner *planner)
 {
-    uint32_t least = planner->map->partitions_count;
+    uint32_t least = UINT16_MAX;
 
     for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
-        if (planner->nodes[i].is_fit && planner->loads.nodes[i].count < least)
-            least = planner->loads.nodes[i].count;
+        if (planner->nodes[i].is_fit && planner->loads.nodes[i].level < least)
+            least = planner->loads.nodes[i].level;
     }
     return least;
 }
 
 static bool may_give(const struct planner *planner, uint16_t node, uint32_t least)
 {
-    return !planner->nodes[node].sends && planner->loads.nodes[node].count >= least + 2;
+    return !planner->nodes[node].sends && planner->loads.nodes[node].level >= least + 2;
 }
 
 /* A node that has no more than its share waits for the moves of the fuller nodes. */
 static void nodes_even(struct planner *planner)
 {
-    uint32_t share = planner->map->partitions_count / planner->fit_count;
+    uint32_t share = (planner->map->partitions_count + planner->offsets_sum) / planner->fit_count;
     uint32_t least = load_least(planner);
 
     gf_loads_sort(&planner->loads);
     for (uint32_t i = planner->map->nodes_count; i-- > 0;) {
         uint16_t from = planner->loads.order[i];
-        uint32_t count = planner->loads.nodes[from].count;
+        uint32_t level = planner->loads.nodes[from].level;
 
-        if (may_give(planner, from, least) && (count > share || planner->moves_count == 0))
-            move_try(planner, from, count - 1);
+        if (may_give(planner, from, least) && (level > share || planner->moves_count == 0))
+            move_try(planner, from, level - 1);
     }
 }
 
@@ -222,7 +230,7 @@ static bool search_ends(const struct planner *planner, const struct search *sear
     const struct gf_load *taker = &planner->loads.nodes[step.to];
 
     if (search->core_load == 0)
-        return taker->count + 2 <= planner->loads.nodes[search->start].count;
+        return taker->level + 2 <= planner->loads.nodes[search->start].level;
     return step.to == search->start &&
            gf_load_of_core(taker, step.partition) + 2 <= search->core_load;
 }
@@ -312,7 +320,8 @@ static void cores_even(struct planner *planner, uint16_t node)
         least = load->cores[core] < least ? load->cores[core] : least;
         most = load->cores[core] > most ? load->cores[core] : most;
     }
-    if (most < least + 2 || !planner->nodes[node].is_fit || planner->nodes[node].sends)
+    if (most < least + 2 || !planner->nodes[node].is_fit || planner->nodes[node].sends ||
+        planner->nodes[node].has_load_pins)
         return;
     reached_clear(planner);
     (void)search_run(planner, (struct search){.start = node, .core_load = most});
@@ -363,10 +372,11 @@ bool gf_planner_owners_run(struct gf_cluster_map *map, struct gf_router *routers
         .queue = gf_alloc(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(uint16_t)),
     };
 
-    gf_loads_init(&planner.loads, map, routers);
+    gf_loads_init(&planner.loads, map, GF_SHARE_OWNED, routers);
     for (uint32_t i = 0; i < map->nodes_count; i++) {
         planner.nodes[i] = node_judge(map, (uint16_t)i);
         planner.fit_count += planner.nodes[i].is_fit;
+        planner.offsets_sum += planner.nodes[i].is_fit ? planner.loads.nodes[i].level : 0;
     }
     for (uint32_t id = 0; id < map->partitions_count; id++)
         partition_count(&planner, id);

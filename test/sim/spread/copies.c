@@ -7,6 +7,7 @@
 #include "modules/registry.h"
 #include "raft/spread.h"
 #include "shards/base/placement/planner.h"
+#include "shards/base/placement/planner_shares.h"
 #include "shards/storage/log/serving.h"
 #include "sim/spread/course.h"
 
@@ -100,7 +101,7 @@ static uint32_t mates_count(const struct gf_cluster_map *map, const struct gf_ma
 
 /* What a move of the copy on `from` to some other node would improve; or NULL. Copies that have
  * to share a zone need not be balanced: the planner tries only the emptiest node of each zone. */
-static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *held,
+static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *levels,
                               const struct gf_map_partition *it, uint16_t from)
 {
     uint32_t mates = mates_count(map, &it->copies, from, from);
@@ -114,8 +115,24 @@ static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *
             return "a drained node keeps a copy";
         if (new_mates < mates)
             return "copies share a zone without need";
-        if (new_mates == 0 && held[to] + 2 <= held[from] && from != it->owner)
+        if (new_mates == 0 && levels[to] + 2 <= levels[from] && from != it->owner)
             return "the copies are not balanced";
+    }
+    return NULL;
+}
+
+/* Among unequal nodes: no single move would bring two of them closer to their shares. */
+static const char *levels_judge(const struct gf_cluster_map *map, uint32_t *levels)
+{
+    for (uint16_t node = 0; node < map->nodes_count; node++)
+        levels[node] += gf_cluster_map_owned(map, node);
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        for (uint32_t i = 0; i < it->copies.count && it->pin.cause == GF_PIN_NONE; i++) {
+            if (levels[it->copies.nodes[i]] + 2 <= levels[it->owner])
+                return "the owners are not balanced";
+        }
     }
     return NULL;
 }
@@ -125,7 +142,7 @@ static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *
 static const char *owners_judge(const struct gf_cluster_map *map, const uint32_t *held,
                                 uint32_t copies_count)
 {
-    uint32_t least = UINT32_MAX, most = 0;
+    uint32_t least = UINT32_MAX, most = 0, offsets[SIM_MACHINES_MAX];
 
     for (uint16_t node = 0; node < map->nodes_count; node++) {
         if (gf_map_node_takes(&map->nodes[node])) {
@@ -134,6 +151,11 @@ static const char *owners_judge(const struct gf_cluster_map *map, const uint32_t
         } else if (held[node] > 0) { /* too few others are left */
             return NULL;
         }
+    }
+    gf_shares_offsets(map, GF_SHARE_OWNED, offsets);
+    for (uint16_t node = 0; node < map->nodes_count; node++) {
+        if (offsets[node] != 0)
+            return levels_judge(map, offsets);
     }
     for (uint16_t node = 0; node < map->nodes_count; node++) {
         uint32_t owned = gf_cluster_map_owned(map, node);
@@ -147,14 +169,16 @@ static const char *owners_judge(const struct gf_cluster_map *map, const uint32_t
 
 const char *sim_copies_map_lack(const struct gf_cluster_map *map)
 {
-    uint32_t held[SIM_MACHINES_MAX];
+    uint32_t held[SIM_MACHINES_MAX], levels[SIM_MACHINES_MAX];
     uint32_t wanted = 0;
     const char *wrong = NULL;
 
+    gf_shares_offsets(map, GF_SHARE_HELD, levels);
     for (uint16_t node = 0; node < map->nodes_count; node++) {
         if (gf_map_node_exists(&map->nodes[node]) && map->nodes[node].is_loading)
             return "a node does not catch up";
         held[node] = gf_cluster_map_held(map, node);
+        levels[node] += held[node];
         wanted += gf_map_node_takes(&map->nodes[node]) && wanted < map->copies_count;
     }
     for (uint32_t id = 0; id < map->partitions_count && !wrong; id++) {
@@ -163,7 +187,7 @@ const char *sim_copies_map_lack(const struct gf_cluster_map *map)
         if (it->copies.count < wanted || it->copies.count > map->copies_count)
             return "a partition has a wrong number of copies";
         for (uint32_t i = 0; i < it->copies.count && !wrong; i++)
-            wrong = copy_judge(map, held, it, it->copies.nodes[i]);
+            wrong = copy_judge(map, levels, it, it->copies.nodes[i]);
     }
     return wrong ? wrong : owners_judge(map, held, map->partitions[0].copies.count);
 }

@@ -151,10 +151,7 @@ static void grow(struct sim_cluster *cluster)
     const struct gf_cluster_map *map = &sim_health_worker(cluster->members, 0)->directory->map;
     uint32_t moves_count = sim_course.health.moves_count;
     uint32_t copies_count = sim_course.health.copies_count;
-    uint32_t takers_count = 1;
 
-    for (uint32_t node = 0; node < map->nodes_count; node++)
-        takers_count += gf_map_node_takes(&map->nodes[node]);
     if (cluster->size == SIM_MACHINES_MAX)
         return;
     sim_course_get_busy(cluster);
@@ -163,7 +160,7 @@ static void grow(struct sim_cluster *cluster)
     if (cluster->has_copies)
         copies_limit_check(cluster, sim_course.health.copies_count - copies_count);
     else if (sim_course.health.moves_count - moves_count >
-             (cluster->partitions + takers_count - 1) / takers_count)
+             sim_health_join_limit(map, &cluster->members[cluster->size - 1]))
         sim_fail(cluster->world, "a join moves too many partitions");
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "shards/base/placement/planner.h"
+#include "shards/base/placement/planner_shares.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
@@ -281,7 +282,9 @@ void sim_health_follow(struct sim_health *health)
 static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
 {
     uint32_t count = 0, least = UINT32_MAX, most = 0, drained = 0;
+    uint32_t offsets[GF_NODES_MAX];
 
+    gf_shares_offsets(map, GF_SHARE_OWNED, offsets);
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         if (map->partitions[id].move != 0 || map->partitions[id].owner == GF_NO_NODE)
             return "a move does not end";
@@ -296,6 +299,7 @@ static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
             drained += owned;
             continue;
         }
+        owned += offsets[node];
         least = owned < least ? owned : least;
         most = owned > most ? owned : most;
     }
@@ -304,6 +308,23 @@ static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
     if (map->copies_count > 0)
         return sim_copies_map_lack(map);
     return most > 0 && (drained > 0 || most > least + 1) ? "the map is not balanced" : NULL;
+}
+
+/* Among unequal nodes, the shares of some others may be rounded up now. */
+uint32_t sim_health_join_limit(const struct gf_cluster_map *map, const struct sim_member *member)
+{
+    uint32_t cores = 0, takers_count = 0;
+    bool are_equal = true;
+
+    for (const struct gf_map_node *it = map->nodes; it < map->nodes + map->nodes_count; it++) {
+        if (!gf_map_node_takes(it))
+            continue;
+        takers_count++;
+        cores += it->cores;
+        are_equal &= it->cores == member->cores;
+    }
+    return (map->partitions_count * member->cores + cores - 1) / cores +
+           (are_equal ? 0 : takers_count / 2);
 }
 
 static bool founders_vote(struct sim_cluster *cluster)

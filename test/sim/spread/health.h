@@ -56,6 +56,9 @@ bool sim_health_is_ready(const struct sim_member *member);
  * Otherwise what is wrong. */
 const char *sim_health_lack(struct sim_cluster *cluster);
 
+/* sim_health_join_limit - the most moves that the join of this node may have cost a cache. */
+uint32_t sim_health_join_limit(const struct gf_cluster_map *map, const struct sim_member *member);
+
 /* sim_health_print - the state of each core, for --log. */
 void sim_health_print(const struct sim_cluster *cluster);
 
