@@ -184,6 +184,7 @@ gf_library(shards
   cluster/routing/writes.c
 
   cluster/ownership/adoption.c
+  cluster/ownership/balancing.c
   cluster/ownership/beat.c
   cluster/ownership/copies.c
   cluster/ownership/heartbeat.c
@@ -213,6 +214,7 @@ gf_library(shards
   cluster/ownership/strays.c
   cluster/ownership/survivors.c
   cluster/ownership/wave.c
+  cluster/ownership/metering.c
   cluster/ownership/weighing.c
 
   cluster/transport/circuit.c

@@ -8,6 +8,7 @@
 #include "shards/base/partitions/router.h"
 #include "shards/base/placement/planner.h"
 #include "shards/base/placement/shared.h"
+#include "shards/base/placement/waits.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/beat.h"
 #include "shards/cluster/ownership/parcel.h"
@@ -30,6 +31,10 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", "\1\0\0\0\0")
              NODE("\6\0", "b", "\0", "\0\1\0\0\0")
              "\4\1\2\1\0\10\2\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
+    /* Of version 3: two limits, a pin of an operator, and one for load. */
+    GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", PLAIN) NODE("\6\0", "b", "\0", PLAIN)
+             "\4\1\0\1\0\0\1\0\1\0\0\2\0\1\0\0\2\0\1\0\0"
+             "\3\0" "\20\1\40\0" "\2\0\1\1\0\3\2\0\1"),
     /* With copies: a move, a change, a partition without an owner, and one with a surplus. */
     GF_BYTES("\1\11\5\3\5" NODE("\5\1", "a", "\1x", PLAIN) NODE("\6\2", "b", "\1x", PLAIN)
              NODE("\7\3", "c", "\1y", PLAIN) NODE("\10\4", "d", "\0", PLAIN)
@@ -65,6 +70,7 @@ static void try_map(struct gf_bytes input)
     for (size_t cores = 1; cores <= PARTITIONS; cores++)
         gf_router_deinit(&routers[cores]);
     GF_ASSERT(gf_cluster_map_is_valid(&map));
+    gf_waits_write(&map, (const bool[GF_NODES_MAX]){0}, &again);
     gf_cluster_map_deinit(&map);
     gf_buf_deinit(&bytes);
     gf_buf_deinit(&again);
@@ -76,7 +82,9 @@ static void try_beat(struct gf_bytes input)
     struct gf_buf request = {0};
     struct gf_beat beat, again;
     struct gf_bytes rest;
+    uint32_t rates[PARTITIONS];
 
+    gf_holdings_parse_rates(input, PARTITIONS, rates);
     if (!gf_beat_parse(&beat, input, PARTITIONS))
         return;
     gf_beat_put(&beat, &chain);

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,6 +26,7 @@ struct gf_partition {
     uint32_t databases_count;           /* 1 .. what the `databases` option says         */
     struct gf_keyspace_context context; /* shared by its keyspaces                       */
     struct gf_keyspace **databases;     /* made when first used, NULL before; owned      */
+    _Atomic uint64_t accesses;          /* of its databases, about; any core may read it */
     struct gf_keyspace **garbage;       /* flushed, cleared in slices; owned             */
     uint32_t garbage_count;
     uint32_t garbage_capacity;
@@ -52,7 +54,10 @@ struct gf_keyspace *gf_partition_create_keyspace(struct gf_partition *partition,
 /* gf_partition_keyspace - database `db`; never NULL. */
 static inline struct gf_keyspace *gf_partition_keyspace(struct gf_partition *partition, uint32_t db)
 {
+    uint64_t accesses = atomic_load_explicit(&partition->accesses, memory_order_relaxed);
+
     GF_ASSERT(db < partition->databases_count);
+    atomic_store_explicit(&partition->accesses, accesses + 1, memory_order_relaxed);
     if (GF_UNLIKELY(!partition->databases[db]))
         return gf_partition_create_keyspace(partition, db);
     return partition->databases[db];

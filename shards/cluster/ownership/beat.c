@@ -1,7 +1,9 @@
 /* The bytes of a beat. See beat.h. */
 #include "shards/cluster/ownership/beat.h"
 
+#include "shards/base/placement/map_shares.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/transport/resp.h"
 
 void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
@@ -43,6 +45,9 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->flags);
     gf_save_bytes(&saver, gf_module_list_format(&beat->modules, modules));
     gf_save_u64(&saver, beat->memory.loaded_count);
+    gf_node_limit_save(&beat->node.limit, &saver);
+    gf_save_u64(&saver, beat->work);
+    gf_save_bytes(&saver, beat->rates);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -54,6 +59,8 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->flags = 0;
     beat->modules = (struct gf_module_list){0};
     beat->memory.loaded_count = GF_ROOM_UNCOUNTED;
+    beat->work = 0;
+    beat->rates = GF_BYTES("");
     if (gf_loader_left(loader) == 0)
         return;
     beat->speaks = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
@@ -63,6 +70,9 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->node.is_loading |= beat->node.is_broken;
     beat->node.has_full_disk = beat->node.is_full && (beat->flags & GF_NODE_BAD_DISK);
     beat->memory.loaded_count = (uint32_t)gf_load_up_to(loader, UINT32_MAX);
+    beat->node.limit = gf_node_limit_load(loader);
+    beat->work = (uint32_t)gf_load_up_to(loader, GF_WORK_ALL);
+    beat->rates = gf_load_bytes(loader);
 }
 
 /* A later release may add fields at the end. */

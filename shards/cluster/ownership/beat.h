@@ -29,9 +29,11 @@ struct gf_beat {
     struct gf_bytes holdings; /* holdings.h; borrowed */
     struct gf_missed missed;
     bool has_strays; /* gf_strays_are_several */
-    /* The beats of release 0.2 lack these three, and memory.loaded_count. */
-    uint8_t speaks; /* the newest version of its release */
-    uint32_t flags; /* one_leader/health.h */
+    /* The beats of release 0.2 lack these five, memory.loaded_count and node.limit. */
+    uint32_t work;         /* metering.h */
+    struct gf_bytes rates; /* holdings.h; borrowed */
+    uint8_t speaks;        /* the newest version of its release */
+    uint32_t flags;        /* one_leader/health.h */
     struct gf_module_list modules;
     /* With copies: */
     bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */

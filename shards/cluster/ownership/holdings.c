@@ -2,6 +2,7 @@
 #include "shards/cluster/ownership/holdings.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/alloc.h"
 #include "shards/base/placement/majority.h"
@@ -26,6 +27,37 @@ void gf_holdings_format(const struct gf_holding *holdings, uint32_t partitions_c
     }
     out->size = 0;
     gf_buf_take_chain(out, &chain);
+}
+
+void gf_holdings_format_rates(const struct gf_holding *holdings, uint32_t partitions_count,
+                              struct gf_buf *out)
+{
+    struct gf_chain chain = {0};
+    struct gf_saver saver = {.chain = &chain};
+
+    for (uint32_t id = 0; id < partitions_count; id++) {
+        if (holdings[id].rate == 0)
+            continue;
+        gf_save_u64(&saver, id);
+        gf_save_u64(&saver, holdings[id].rate);
+    }
+    out->size = 0;
+    gf_buf_take_chain(out, &chain);
+}
+
+void gf_holdings_parse_rates(struct gf_bytes bytes, uint32_t partitions_count, uint32_t *ret_rates)
+{
+    memset(ret_rates, 0, partitions_count * sizeof(*ret_rates));
+    if (bytes.size == 0)
+        return;
+    for (struct gf_loader loader = gf_loader_of(bytes); gf_loader_left(&loader) > 0;) {
+        uint64_t id = gf_load_up_to(&loader, partitions_count - 1);
+        uint64_t rate = gf_load_up_to(&loader, UINT32_MAX);
+
+        if (!gf_loader_ok(&loader))
+            return;
+        ret_rates[id] = (uint32_t)rate;
+    }
 }
 
 void gf_holdings_parse(struct gf_holdings *holdings, struct gf_bytes bytes,

@@ -7,6 +7,7 @@
 /* Of one partition on one node. Zeroed, apart from `partition`: nothing. */
 struct gf_holding {
     uint16_t partition;
+    uint32_t rate;         /* metering.h; it travels apart from the rest */
     uint64_t size;         /* bytes of its keys in memory, unless those are few (weighing.h) */
     uint64_t need_size;    /* ... and of the room that another node needs to get them */
     struct gf_log_end end; /* of its log, while it has no majority */
@@ -15,6 +16,12 @@ struct gf_holding {
 /* gf_holdings_format - replaces what `out` holds. `holdings` is by partition. */
 void gf_holdings_format(const struct gf_holding *holdings, uint32_t partitions_count,
                         struct gf_buf *out);
+
+/* gf_holdings_format_rates - the same for the rates.
+ * gf_holdings_parse_rates - writes one for each partition. Malformed bytes end the list. */
+void gf_holdings_format_rates(const struct gf_holding *holdings, uint32_t partitions_count,
+                              struct gf_buf *out);
+void gf_holdings_parse_rates(struct gf_bytes bytes, uint32_t partitions_count, uint32_t *ret_rates);
 
 /* What one node has last told, in the order of the partitions. Zeroed: nothing. */
 struct gf_holdings {

@@ -9,6 +9,7 @@
 #include "shards/cluster/ownership/joining.h"
 #include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/ownership/move_in.h"
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/cluster/ownership/reach.h"
@@ -40,6 +41,7 @@ void gf_nodes_start(struct gf_worker *worker,
     gf_relays_start(worker);
     gf_move_out_start(worker);
     gf_weighing_start(worker);
+    gf_metering_start(worker);
     if (gf_identity_has_copies(worker->server))
         gf_copies_start(worker);
     if (!is_first)
@@ -115,6 +117,7 @@ void gf_nodes_stop(struct gf_worker *worker)
         gf_copies_stop(worker);
     gf_move_out_stop(worker);
     gf_weighing_stop(worker);
+    gf_metering_stop(worker);
     gf_move_in_stop(worker);
     gf_directory_destroy(worker->directory);
     gf_free(GF_MEMORY_OTHER, nodes);

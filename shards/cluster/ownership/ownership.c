@@ -7,6 +7,7 @@
 #include "shards/cluster/ownership/heartbeat.h"
 #include "shards/cluster/ownership/holdings.h"
 #include "shards/cluster/ownership/inheritance.h"
+#include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/ownership/move_in.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/releases.h"
@@ -41,6 +42,7 @@ struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
     uint64_t unweighed_size;
+    uint32_t work;
     uint32_t flags;
     bool is_drained;
     bool has_guests;
@@ -233,6 +235,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         report->flags = gf_health_of_core(worker, &worker->nodes->disk);
     report->sent_size = gf_move_out_sent(worker);
     report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
+    report->work = gf_metering_look(worker, ownership->holdings);
     report->has_refused = worker->nodes->has_refused;
     worker->nodes->has_refused = false;
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
@@ -554,8 +557,10 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
     gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);
-    report->sent_size = report->unweighed_size = 0;
+    gf_holdings_format_rates(ownership->holdings, ownership->map.partitions_count, &report->rates);
+    report->sent_size = report->unweighed_size = report->work = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
+        report->work += ownership->cores[core].work / worker->core->count;
         report->sent_size += ownership->cores[core].sent_size;
         report->unweighed_size += ownership->cores[core].unweighed_size;
         suspects_call(ownership, &ownership->cores[core].suspects);
@@ -725,5 +730,6 @@ void gf_ownership_stop(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, ownership->cores);
     gf_free(GF_MEMORY_OTHER, ownership->holdings);
     gf_buf_deinit(&ownership->report.holdings);
+    gf_buf_deinit(&ownership->report.rates);
     gf_free(GF_MEMORY_OTHER, ownership);
 }

@@ -60,6 +60,8 @@ struct gf_ownership_report {
     bool has_dismissed;     /* so is gf_ownership_dismiss */
     bool has_caught_up;     /* with all its copies, at some time since it started or broke */
     struct gf_buf holdings; /* holdings.h; owned */
+    struct gf_buf rates;    /* the same */
+    uint32_t work;          /* metering.h: the mean of the cores */
     struct gf_copies_report copies;
 };
 

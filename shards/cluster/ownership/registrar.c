@@ -255,6 +255,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->beat_ns[number] = registrar->heard_ns[number];
     registrar->has_hung_up[number] = false;
     gf_rooms_hear(&registrar->rooms, &registrar->next, number, &beat->memory, beat->holdings);
+    gf_balancing_hear(registrar, number, beat);
     gf_releases_hear(&registrar->releases, number, beat, registrar->heard_ns[number]);
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
@@ -508,6 +509,7 @@ void gf_registrar_tick(struct gf_worker *worker)
          gf_planner_has_work(&registrar->next, worker->directory->routers)) ||
         gf_releases_judge(&registrar->releases, &registrar->next, worker))
         (void)change(registrar);
+    gf_balancing_tick(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     gf_registrar_log(registrar);
 }
@@ -570,6 +572,7 @@ void gf_registrar_stop(struct gf_worker *worker)
     gf_cluster_map_deinit(&registrar->next);
     gf_cuts_deinit(&registrar->cuts);
     gf_releases_deinit(&registrar->releases);
+    gf_traffic_deinit(&registrar->balancing.traffic);
     gf_rooms_deinit(&registrar->rooms);
     gf_buf_deinit(&registrar->next_shared);
     gf_buf_deinit(&registrar->logged.map);

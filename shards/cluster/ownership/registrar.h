@@ -21,6 +21,7 @@
 
 #include "core/bytes.h"
 
+struct gf_buf;
 struct gf_conn;
 struct gf_worker;
 
@@ -34,6 +35,9 @@ void gf_registrar_stop(struct gf_worker *worker);
 void gf_registrar_tick(struct gf_worker *worker);
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
 
+/* gf_registrar_explain - appends the lines of placement/waits.h, if this node leads. */
+void gf_registrar_explain(struct gf_worker *worker, struct gf_buf *text);
+
 /* gf_registrar_has_caller - a node beats on this connection. On any core. */
 bool gf_registrar_has_caller(const struct gf_conn *conn);
 
@@ -43,11 +47,18 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
 /* A change that an operator asks for. The asker repeats it, with the ticket of the last answer,
  * until it is done. */
 struct gf_wish {
-    enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN, GF_WISH_RECOVER } kind;
+    enum {
+        GF_WISH_SHARE,
+        GF_WISH_DRAIN,
+        GF_WISH_UNDRAIN,
+        GF_WISH_RECOVER,
+        GF_WISH_MOVE,
+        GF_WISH_RELEASE
+    } kind;
     struct gf_bytes subject; /* or the name of the node; or a partition's number, empty for all */
-    struct gf_bytes request;
-    uint64_t known_version; /* for gf_shared_is_overtaken */
-    uint64_t term;          /* the ticket; 0 at first */
+    struct gf_bytes request; /* or the name of the node that a partition is to move to */
+    uint64_t known_version;  /* for gf_shared_is_overtaken */
+    uint64_t term;           /* the ticket; 0 at first */
     uint64_t version;
 };
 
@@ -62,6 +73,10 @@ enum gf_wish_result {
     GF_WISH_NOT_LOST,  /* there is nothing to recover */
     GF_WISH_OVERTAKEN, /* it would undo a later change of users */
     GF_WISH_LAST_NODE, /* no other node could take its partitions */
+    GF_WISH_UNFIT,     /* the target of a move does not serve, or is going */
+    GF_WISH_NO_FIT,    /* it has no room for the partition */
+    GF_WISH_NO_MAJORITY,
+    GF_WISH_TOO_OLD, /* the cluster's version is */
 };
 
 enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish);

@@ -3,7 +3,9 @@
 
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
+#include "shards/base/placement/planner_pins.h"
 #include "shards/base/placement/shared.h"
+#include "shards/base/placement/waits.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/registrar_state.h"
 #include "shards/cluster/ownership/state.h"
@@ -41,6 +43,62 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
                 wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
     change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
+    return GF_WISH_WAITS;
+}
+
+/* GF_NO_NODE: the map has none of this name. */
+static uint16_t node_named(const struct gf_cluster_map *map, struct gf_bytes name)
+{
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (gf_map_node_exists(&map->nodes[i]) &&
+            gf_bytes_equal(name, gf_bytes_of(map->nodes[i].name)))
+            return i;
+    }
+    return GF_NO_NODE;
+}
+
+/* A new leader knows no sizes until it has heard the nodes. */
+static bool is_early_to_move(const struct gf_registrar *registrar)
+{
+    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
+        uint64_t life = registrar->next.nodes[i].life;
+
+        if (life != 0 && registrar->rooms.lives[i] != life)
+            return !gf_registrar_is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
+    }
+    return false;
+}
+
+static enum gf_wish_result pin_set(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t to = node_named(map, wish->request);
+    uint64_t number;
+    uint32_t id;
+
+    if (map->cluster_version < GF_MAP_VERSIONED)
+        return GF_WISH_TOO_OLD;
+    if (!gf_bytes_parse_u64(wish->subject, &number) || number >= map->partitions_count)
+        return GF_WISH_NO_NODE; /* the asker has checked it */
+    id = (uint32_t)number;
+    if (wish->kind == GF_WISH_RELEASE) {
+        gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is released", id);
+        change(registrar)->partitions[id].pin = (struct gf_map_pin){0};
+        return GF_WISH_WAITS;
+    }
+    if (to == GF_NO_NODE)
+        return GF_WISH_NO_NODE;
+    if (!gf_pin_may_serve(&map->nodes[to]))
+        return GF_WISH_UNFIT;
+    if (map->copies_count > 0 && gf_majority_is_lost(map, id))
+        return GF_WISH_NO_MAJORITY;
+    if (gf_rooms_judge(&registrar->rooms, &registrar->next)) /* a beat may have cleared verdicts */
+        (void)change(registrar);
+    if (map->partitions[id].target != to && !gf_pin_has_room(map, id, to))
+        return GF_WISH_NO_FIT;
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is pinned to %s", id, map->nodes[to].name);
+    change(registrar)->partitions[id].pin =
+        (struct gf_map_pin){.cause = GF_PIN_OPERATOR, .node = to};
     return GF_WISH_WAITS;
 }
 
@@ -146,6 +204,19 @@ static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *
     return true;
 }
 
+void gf_registrar_explain(struct gf_worker *worker, struct gf_buf *text)
+{
+    const struct gf_registrar *registrar = worker->nodes->registrar;
+    struct gf_buf advice = {0};
+
+    if (!registrar || is_early_to_move(registrar))
+        return;
+    gf_waits_write(&registrar->next, registrar->asks_to_stop, text);
+    if (gf_waits_advise(&registrar->next, &advice))
+        gf_text_format(text, "advice:text=%.*s\r\n", (int)advice.size, advice.data);
+    gf_buf_deinit(&advice);
+}
+
 enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish)
 {
     struct gf_registrar *registrar = worker->nodes->registrar;
@@ -157,8 +228,12 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
         return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
     if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
         return GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_MOVE && is_early_to_move(registrar))
+        return GF_WISH_WAITS;
     if (wish->kind == GF_WISH_RECOVER)
         result = recover(registrar, wish);
+    else if (wish->kind == GF_WISH_MOVE || wish->kind == GF_WISH_RELEASE)
+        result = pin_set(registrar, wish);
     else
         result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
     wish->term = registrar->term;

@@ -1,8 +1,9 @@
-/* What registrar.c and registrar_requests.c share. No other file includes this. */
+/* What registrar.c, registrar_requests.c and balancing.c share. */
 #pragma once
 
 #include "core/list.h"
 #include "shards/base/placement/cuts.h"
+#include "shards/cluster/ownership/balancing.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/room.h"
 #include "shards/cluster/ownership/wave.h"
@@ -50,6 +51,7 @@ struct gf_registrar {
     uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
     bool has_hung_up[GF_NODES_MAX];
     struct gf_rooms rooms;
+    struct gf_balancing balancing;
     struct gf_cuts cuts;
     struct gf_releases releases;
     bool asks_to_stop[GF_NODES_MAX];

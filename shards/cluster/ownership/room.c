@@ -17,6 +17,15 @@
 #define FULL_TIMEOUTS 8u    /* of a full disk, until copies go: a rewrite may make room */
 #define RETRY_COUNT 5u      /* of calls that judge the rooms, for each that has the planner try */
 
+struct gf_node_limit gf_node_limit_measure(const struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+
+    return (struct gf_node_limit){settings->maxmemory,
+                                  settings->maxmemory != 0 &&
+                                      settings->maxmemory_policy != GF_NOEVICTION};
+}
+
 struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
 {
     int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);

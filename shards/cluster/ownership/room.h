@@ -28,7 +28,8 @@ struct gf_node_room {
     bool is_limited;         /* it has a maxmemory, and cannot evict every key */
 };
 
-/* gf_node_room_measure - of this node; on core 0. */
+/* Of this node; on core 0. */
+struct gf_node_limit gf_node_limit_measure(const struct gf_worker *worker);
 struct gf_node_room gf_node_room_measure(struct gf_worker *worker);
 
 /* Of one life of a node. */

@@ -16,6 +16,7 @@ struct gf_nodes {
     struct gf_move_out *move_out;   /* owned */
     struct gf_move_sink *move_sink; /* of move_out */
     struct gf_weighing *weighing;   /* owned */
+    struct gf_metering *metering;   /* owned */
     struct gf_list arrivals;        /* of move_in.c; owned */
     struct gf_copies *copies;       /* NULL without logs; owned */
     struct gf_lanes *lanes;         /* once all those logs are open; owned */

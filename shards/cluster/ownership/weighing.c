@@ -163,6 +163,22 @@ static uint64_t need_of(const struct gf_worker *worker, struct weight weight)
     return worker->settings.maxmemory_policy == GF_NOEVICTION ? weight.size : weight.key_size;
 }
 
+uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *partition = data_size(worker) < SIZE_MIN ? partition_of(worker, id) : NULL;
+    struct gf_weighing now = {.worker = worker, .budget = INT64_MAX};
+
+    if (!partition)
+        return worker->nodes->weighing->weights[id].size;
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        while (partition->databases[db] &&
+               (now.cursor = gf_keyspace_scan_while(partition->databases[db], now.cursor, STEP_KEYS,
+                                                    0, key_weigh, &now)) != 0)
+            continue;
+    }
+    return now.sum.size;
+}
+
 uint64_t gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
 {
     struct gf_weighing *weighing = worker->nodes->weighing;

@@ -14,6 +14,10 @@ void gf_weighing_start(struct gf_worker *worker);
 void gf_weighing_leave(struct gf_worker *worker);
 void gf_weighing_stop(struct gf_worker *worker);
 
+/* gf_weighing_size - the bytes of a partition of this core, by the last pass. On a core with little
+ * data it weighs them now. */
+uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t partition);
+
 /* gf_weighing_look - the directory has been renewed.
  *
  * holdings   by partition; it sets the sizes of this core's
