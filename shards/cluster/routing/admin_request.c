@@ -51,7 +51,7 @@ static enum gf_wish_result request_ask(struct gf_batch *batch, struct gf_wish *w
         wish->version = (uint64_t)gf_resp_number(gf_resp_next(&rest));
     }
     gf_round_deinit(&round);
-    return result > 0 && result <= GF_WISH_LAST_NODE ? (enum gf_wish_result)result : GF_WISH_WAITS;
+    return result > 0 && result <= GF_WISH_TOO_OLD ? (enum gf_wish_result)result : GF_WISH_WAITS;
 }
 
 static enum gf_wish_result request_send(struct gf_batch *batch, struct gf_wish wish)
@@ -108,6 +108,16 @@ static enum gf_wish_result recover(struct gf_batch *batch, const struct gf_call 
         (struct gf_wish){.kind = GF_WISH_RECOVER, .subject = partition, .request = GF_BYTES("")});
 }
 
+/* CLUSTER MOVE partition name|RELEASE */
+static enum gf_wish_result move(struct gf_batch *batch, const struct gf_call *call)
+{
+    bool releases = gf_bytes_is(call->words[3], "RELEASE");
+
+    return request_send(batch, (struct gf_wish){.kind = releases ? GF_WISH_RELEASE : GF_WISH_MOVE,
+                                                .subject = call->words[2],
+                                                .request = call->words[3]});
+}
+
 void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
                            struct gf_bytes reply)
 {
@@ -125,9 +135,14 @@ void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
         [GF_WISH_NOT_LOST] = {.why = "the majority is there, so there is nothing to recover"},
         [GF_WISH_OVERTAKEN] = {.error = GF_MSG_USERS_IN_DOUBT},
         [GF_WISH_LAST_NODE] = {.error = GF_MSG_DRAIN_LAST_NODE},
+        [GF_WISH_UNFIT] = {.why = "that node is down, drained, stopping or not ready"},
+        [GF_WISH_NO_FIT] = {.why = "that node has no room for the partition"},
+        [GF_WISH_NO_MAJORITY] = {.why = "the partition has no majority"},
+        [GF_WISH_TOO_OLD] = {.error = GF_MSG_CLUSTER_VERSION},
     };
-    enum gf_wish_result result =
-        gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
+    enum gf_wish_result result = gf_bytes_is(call->words[1], "MOVE")    ? move(batch, call)
+                                 : gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call)
+                                                                        : recover(batch, call);
     struct gf_reply to;
 
     if (result == GF_WISH_DONE) {
@@ -179,7 +194,7 @@ void gf_admin_request_receive(struct gf_conn *conn, const struct gf_bytes *words
     struct arrival *arrival;
     uint64_t kind;
 
-    if (count != 7 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RECOVER ||
+    if (count != 7 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RELEASE ||
         !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version) ||
         !gf_bytes_parse_u64(words[6], &wish.known_version)) {
         gf_served_refuse(conn);

@@ -437,6 +437,8 @@ static const struct row {
     {.name = "FT.ALIASDEL", .run = share, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = share, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = send_to_map},
+    {.name = "CLUSTER", .subcommand = "MOVE", .run = send_to_map},
+    {.name = "CLUSTER", .subcommand = "PARTITIONS", .run = concatenate, .needs_no_lease = true},
     {.name = "REPLCONF", .run = add_up, .applies = asks_count},
     {.name = "REPLICAOF", .run = ask_leader},
     {.name = "SLAVEOF", .run = ask_leader},
