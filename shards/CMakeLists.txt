@@ -102,6 +102,7 @@ gf_library(shards
   admin/commands/shared_state.c
   admin/commands/slowlog_command.c
   admin/commands/slot_stats.c
+  admin/commands/spread_partitions.c
   admin/commands/spread_status.c
   admin/commands/topology.c
   admin/commands/tracking_command.c

@@ -411,7 +411,13 @@ class Clusters(BrowserCase):
                       "5 of 20 entries")
             self.check_looks("thirty")
             self.browser.execute_script("window.copies = []")
-            self.sees("#moves", f"Drain of {name(7)}: no move is planned, and {name(9)} is full")
+            self.sees("#moves", f"Drain of {name(7)}: the map's leader does not say why")
+            self.browser.execute_script("window.copies = arguments[0]", [
+                f"wait:what=drain,name={name(7)},partition=-1,why={name(9)} has no room", "short:partition=3,copies=2",
+                "wait:what=repair,name=,partition=-1,why=over a third",
+                f"wait:what=move,name={name(4)},partition=5,why={name(4)} is down"])
+            self.sees("#moves", f"Drain of {name(7)}: {name(9)} has no room", "Repair: over a third",
+                      f"Move of partition 5 to {name(4)}: {name(4)} is down")
 
     def test_one_leader(self):
         with Cluster(start=False) as cluster:

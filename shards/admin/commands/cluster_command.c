@@ -12,6 +12,7 @@
 #include "shards/admin/commands/compare_command.h"
 #include "shards/admin/commands/figures_command.h"
 #include "shards/admin/commands/office_command.h"
+#include "shards/admin/commands/spread_partitions.h"
 #include "shards/admin/commands/spread_status.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/slot.h"
@@ -526,6 +527,29 @@ static const struct gf_command cluster_subcommands[] = {
         GF_ARGS({.name = "node-name", .type = GF_ARG_STRING, .flags = GF_ARG_OPTIONAL},
                 {.name = "cancel", .type = GF_ARG_TOKEN, .token = "CANCEL",
                  .flags = GF_ARG_OPTIONAL}),
+    },
+    {
+        .name = "MOVE", .run = gf_cluster_move_run, .arity = 4, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(1)",
+        .summary = "Moves a partition of a spread cluster to a node, and keeps it there. "
+                   "Only go-fish has it.",
+        GF_ARGS({.name = "partition", .type = GF_ARG_INTEGER},
+                {.name = "where", .type = GF_ARG_ONEOF,
+                 GF_ARGS({.name = "node-name", .type = GF_ARG_STRING},
+                         {.name = "release", .type = GF_ARG_TOKEN, .token = "RELEASE"})}),
+    },
+    {
+        .name = "PARTITIONS", .run = gf_cluster_partitions_run, .arity = -2,
+        .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | GF_STALE_OK | GF_NOSCRIPT | GF_NO_MULTI | GF_DANGEROUS,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of partitions",
+        .summary = "The partitions of a spread cluster, with their nodes, bytes and load. "
+                   "Only go-fish has it.",
+        .tips = "nondeterministic_output",
+        GF_ARGS({.name = "which", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "partition", .type = GF_ARG_INTEGER},
+                         {.name = "key", .type = GF_ARG_STRING, .token = "KEY"})}),
     },
     {
         .name = "STATUS", .run = gf_cluster_status_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,

@@ -64,8 +64,7 @@ void gf_info_memory(const struct gf_report *report, struct gf_buf *text)
     gf_info_size(text, "total_system_memory", report->worker->server->memory_size);
     gf_info_size(text, "maxmemory", report->settings->maxmemory);
     gf_info_option(report, "maxmemory_policy", "maxmemory-policy", text);
-    gf_info_number(text, "free_memory",
-                   report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0);
+    gf_info_number(text, "free_memory", gf_report_free_memory(report));
     info_allocator(&memory, text);
     gf_info_gauges(report, "memory", text);
     gf_info_number(text, "lazyfree_pending_objects",

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/extent.h"
+#include "core/text.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
@@ -36,6 +37,8 @@ struct report_fanout {
     uint32_t rounds_left;
     bool has_all_keys;            /* a script asks: struct gf_script_caller */
     struct gf_seat_query *others; /* or NULL; owned */
+    void (*note_write)(struct gf_worker *worker, struct gf_buf *text); /* or NULL */
+    struct gf_buf note;                                                /* core 0 writes it; owned */
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
 
@@ -174,7 +177,7 @@ static uint64_t channels_of_all(const struct gf_report *report, int kind)
 
 static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
     struct gf_report_core *core = gf_fanout_command_slot(fanout, worker->core->id);
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
@@ -183,6 +186,8 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         count_keys(worker, core, asked->has_all_keys);
         return;
     }
+    if (asked->note_write && worker->core->id == 0)
+        asked->note_write(worker, &asked->note);
     core->uncounted = worker->owned_count;
     gf_timing_batch(worker); /* counts what ran just now */
     core->counters = worker->counters;
@@ -275,6 +280,7 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
         .cores_count = fanout->cores_count,
         .cores = cores,
         .others = asked->others,
+        .note = gf_buf_bytes(&asked->note),
     };
     struct gf_report_core *sum = &report.sum;
 
@@ -297,6 +303,7 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
 static void report_deinit(struct gf_fanout_command *fanout)
 {
     gf_seat_query_destroy(gf_container(fanout, struct report_fanout, fanout)->others);
+    gf_buf_deinit(&gf_container(fanout, struct report_fanout, fanout)->note);
     for (uint32_t core = 0; core < fanout->cores_count; core++) {
         struct gf_report_core *slot = gf_fanout_command_slot(fanout, core);
 
@@ -316,19 +323,44 @@ static const struct gf_fanout_command_kind report_kind = {
     .deinit = report_deinit,
 };
 
-struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+static struct report_fanout *report_create(struct gf_exec *x,
                                            void (*write)(const struct gf_report *report,
                                                          uint64_t options, struct gf_reply *reply))
 {
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &report_kind);
     struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
 
-    asked->options = options;
     asked->rounds_left = gf_session_of(x)->queued ? 0 : ROUNDS_MAX; /* the loan may be its own */
     asked->has_all_keys = gf_scripts_caller(fanout->conn).has_all_keys;
     asked->write = write;
-    gf_fanout_command_start(fanout);
-    return fanout;
+    return asked;
+}
+
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+                                           void (*write)(const struct gf_report *report,
+                                                         uint64_t options, struct gf_reply *reply))
+{
+    struct report_fanout *asked = report_create(x, write);
+
+    asked->options = options;
+    gf_fanout_command_start(&asked->fanout);
+    return &asked->fanout;
+}
+
+void gf_report_gather_noted(struct gf_exec *x,
+                            void (*note)(struct gf_worker *worker, struct gf_buf *text),
+                            void (*write)(const struct gf_report *report, uint64_t options,
+                                          struct gf_reply *reply))
+{
+    struct report_fanout *asked = report_create(x, write);
+
+    asked->note_write = note;
+    gf_fanout_command_start(&asked->fanout);
+}
+
+uint64_t gf_report_free_memory(const struct gf_report *report)
+{
+    return report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0;
 }
 
 void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *query)

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "core/alloc.h"
+#include "core/buf.h"
 #include "protocol/messages.h"
 #include "shards/admin/commands/gauges.def"
 #include "shards/base/stats/stats.h"
@@ -58,6 +59,7 @@ struct gf_report {
     struct gf_report_core sum;
     const struct gf_report_core *shown; /* whose keys the client sees: `sum`, or its core's */
     const struct gf_seat_query *others; /* after gf_report_await; otherwise NULL */
+    struct gf_bytes note;               /* of gf_report_gather_noted */
 };
 
 /* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
@@ -66,9 +68,18 @@ struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
                                            void (*write)(const struct gf_report *report,
                                                          uint64_t options, struct gf_reply *reply));
 
+/* gf_report_gather_noted - the same, and `note` writes gf_report.note on core 0. */
+void gf_report_gather_noted(struct gf_exec *x,
+                            void (*note)(struct gf_worker *worker, struct gf_buf *text),
+                            void (*write)(const struct gf_report *report, uint64_t options,
+                                          struct gf_reply *reply));
+
 /* gf_report_await - right after gf_report_gather: the report is written when the query is over.
  * Takes the query. */
 void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *query);
+
+/* gf_report_free_memory - what keys may still take of maxmemory; 0 without one. */
+uint64_t gf_report_free_memory(const struct gf_report *report);
 
 /* The memory of the node, in bytes; never negative. */
 struct gf_report_memory {

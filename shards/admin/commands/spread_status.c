@@ -9,6 +9,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/execution/requests/session.h"
 #include "shards/server.h"
@@ -77,7 +78,6 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
 {
     const struct gf_worker *worker = report->worker;
     const struct gf_identity *identity = worker->server->identity;
-    uint64_t free_size = report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0;
     const struct gf_seat_view *own = &worker->view.seats[worker->view.self];
     struct gf_buf troubles = gf_role_troubles_of(own);
     struct gf_buf text = {0};
@@ -93,12 +93,13 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
         ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64 ",refuses_writes=%s,speaks=%u,flags=%s",
         identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
         gf_report_keys(report, &report->sum), gf_report_memory(report).used,
-        report->settings->maxmemory, free_size, report->settings->maxmemory_policy != GF_NOEVICTION,
-        report->sum.counters.keys_evicted, report->sum.move_keys_sent, report->sum.move_keys,
-        report->sum.copies_held, report->sum.copy_entries, report->sum.copy_entries_goal,
-        report->sum.copies_lag_ms, gf_obstacle_name((enum gf_obstacle)report->sum.obstacle),
-        own->speaks, troubles.data);
+        report->settings->maxmemory, gf_report_free_memory(report),
+        report->settings->maxmemory_policy != GF_NOEVICTION, report->sum.counters.keys_evicted,
+        report->sum.move_keys_sent, report->sum.move_keys, report->sum.copies_held,
+        report->sum.copy_entries, report->sum.copy_entries_goal, report->sum.copies_lag_ms,
+        gf_obstacle_name((enum gf_obstacle)report->sum.obstacle), own->speaks, troubles.data);
     gf_buf_deinit(&troubles);
+    gf_buf_add(&text, report->note);
     gf_reply_bulk(reply, gf_buf_bytes(&text));
     gf_buf_deinit(&text);
 }
@@ -106,7 +107,7 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
 void gf_cluster_status_run(struct gf_exec *x)
 {
     if (gf_session_of(x)->worker->directory)
-        (void)gf_report_gather(x, 0, status_write);
+        gf_report_gather_noted(x, gf_registrar_explain, status_write);
     else
         gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
 }

@@ -1,7 +1,8 @@
 /* CLUSTER STATUS: a spread cluster as its operator sees it. cluster_command.c has the row.
  *
  * Each node writes a line about itself, and routing/session_calls.c joins them. The node that the
- * client has asked puts its map in front. docs/info.md explains the lines.
+ * client has asked puts its map in front, and the map's leader adds what waits. docs/info.md
+ * explains the lines.
  */
 #pragma once
 

@@ -112,7 +112,7 @@ function spread(info, status, isMute) {
     headings: ['Share', '>Keys', '>Lag'],
     nodes: nodes.map(node => ({ ...node, cells: [
       meter(node.partitions / map.partitions), count(node.keys), 'lag_ms' in node ? `${count(node.lag_ms)} ms` : '–'] })),
-    moves: movesOf(status, nodes, map.copies),
+    moves: movesOf(status, nodes),
     faults: [...partitions(info.partitions_without_majority, 'without a majority'),
       ...nodes.map(node => refusal(node.name, node.refuses_writes)).filter(Boolean)],
     warnings: [

@@ -2,34 +2,15 @@
 // Each item has `what`, and either `progress` or `waits`. The nodes are those of cluster.js.
 import { count, plural } from './format.js';
 
-const NAMES_MAX = 3;
-
-function namesOf(nodes) {
-  const more = nodes.length > NAMES_MAX ? ` and ${nodes.length - NAMES_MAX} more` : '';
-  return nodes.slice(0, NAMES_MAX).map(node => node.name).join(', ') + more;
-}
-
-const areSo = (nodes, word) => nodes.length > 0 && `${namesOf(nodes)} ${nodes.length > 1 ? 'are' : 'is'} ${word}`;
 const isStuck = node => node && (node.tone === 'bad' || node.loading || node.leased === 0);
-const hindrance = nodes => areSo(nodes.filter(node => node.full), 'full') || areSo(nodes.filter(isStuck), 'not serving');
 const goesAway = node => node.leaving || node.drained;
 
 // What a node holds that it must give away to be empty.
 export const holdings = node => node.copies || node.partitions;
 
-// Why no node can take a further partition or copy; or false.
-function lackOfTakers(nodes, copies) {
-  const staying = nodes.filter(node => !goesAway(node) && !node.down);
-  if (staying.length < copies)
-    return copies > 1 ? `${copies} copies need ${copies} nodes that run and stay; add a node` : 'no other node stays';
-  return staying.filter(node => !node.full && !isStuck(node)).length < copies && hindrance(staying);
-}
-
-// The reply does not tell whether this is the cause.
-function unplanned(nodes) {
-  const hint = hindrance(nodes.filter(node => !goesAway(node)));
-  return `no move is planned${hint ? `, and ${hint}` : "; see the log of the map's leader"}`;
-}
+// The map's leader tells why something waits; one of an older release does not.
+const UNTOLD = "the map's leader does not say why; see its log";
+const whyOf = (status, what, name = '') => status.rows(/wait/).find(it => what.test(it.what) && it.name === name)?.why;
 
 function progressOf(kind, from, to) {
   if (kind === 'move' && from?.move_keys > 0) return `${count(from.move_keys_sent)} of ${count(from.move_keys)} keys sent`;
@@ -58,29 +39,35 @@ function transfers(status, nodes, kind, one, many) {
   });
 }
 
-function drains(status, nodes, copies) {
+function drains(status, nodes) {
   const givers = new Set(status.rows(/move|copy/).map(it => it.from));
-  return nodes.filter(node => goesAway(node) && holdings(node) > 0).map(node => ({
+  const told = node => whyOf(status, /drain|stop/, node.name);
+  return nodes.filter(node => told(node) || (goesAway(node) && holdings(node) > 0)).map(node => ({
     what: `${node.drained ? 'Drain' : 'Stop'} of ${node.name}`,
     progress: `${plural(holdings(node), 'partition')} left`,
-    waits: !givers.has(node.name) && (lackOfTakers(nodes, copies) || (givers.size > 0 ? 'other moves come first' : unplanned(nodes))),
+    waits: told(node) ?? (!givers.has(node.name) && (givers.size > 0 ? 'other moves come first' : UNTOLD)),
   }));
 }
 
-function repair(status, nodes, copies) {
+function repair(status) {
   const short = status.rows(/short/).length;
-  const awaited = nodes.filter(node => node.down && !node.given_up && !node.drained && node.copies > 0);
-  const mayReturn = awaited.length > 0 && `${namesOf(awaited)} may return until cluster-replace-after is over`;
   return short === 0 ? [] : [{
     what: 'Repair',
     progress: `${plural(short, 'partition is', 'partitions are')} short of copies`,
-    waits: status.rows(/copy/).length === 0 && (mayReturn || lackOfTakers(nodes, copies) || unplanned(nodes)),
+    waits: whyOf(status, /repair/) ?? (status.rows(/copy/).length === 0 && UNTOLD),
   }];
 }
 
+const TASKS = {
+  move: it => `Move of partition ${it.partition} to ${it.name}`,
+  relief: it => `Relief of ${it.name}`,
+  share: it => `Share of ${it.name}`,
+};
+const tasks = status => status.rows(/wait/).filter(it => it.what in TASKS).map(it => ({ what: TASKS[it.what](it), waits: it.why }));
+
 // Those that wait come first.
-export function movesOf(status, nodes, copies) {
-  return [...drains(status, nodes, copies), ...repair(status, nodes, copies),
+export function movesOf(status, nodes) {
+  return [...drains(status, nodes), ...repair(status), ...tasks(status),
     ...transfers(status, nodes, 'move', 'partition'), ...transfers(status, nodes, 'copy', 'copy', 'copies'),
   ].sort((a, b) => !a.waits - !b.waits);
 }

@@ -1,0 +1,13 @@
+/* CLUSTER PARTITIONS and CLUSTER MOVE. cluster_command.c has the rows, and docs/info.md the lines.
+ *
+ * The node that the client has asked writes a line for each partition from its map. Each node adds
+ * the figures of those that it owns, and routing/session_calls.c joins all that.
+ */
+#pragma once
+
+struct gf_exec;
+
+void gf_cluster_partitions_run(struct gf_exec *x);
+
+/* gf_cluster_move_run - it only checks the words. routing/wishes.c takes them on. */
+void gf_cluster_move_run(struct gf_exec *x);
