@@ -1,7 +1,7 @@
 /* tools/cluster: shows and steers a cluster through any one of its nodes.
  *
  * It reads INFO replication, and sends FAILOVER, or CLUSTER FORGET, SPREAD or RECOVER.
- * cluster_spread.c has the actions on a spread cluster.
+ * cluster_spread.h has the actions on a spread cluster.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -34,6 +34,10 @@ static const char usage[] =
     "                         with copies, this also replaces a node that is down\n"
     "      --patience SECONDS stop waiting after so long without progress (60)\n"
     "      --cancel           let it take keys again\n"
+    "  partitions [PARTITION] their slots, owners, copies, bytes, load and moves\n"
+    "      --of-key KEY       only the partition of this key\n"
+    "  move PARTITION NAME    move it to that node, keep it there, and wait; takes --patience\n"
+    "      --release          in place of NAME: let the cluster place it again\n"
     "  recover [PARTITION]    go on without a majority that is lost for good\n"
     "      --yes              do not ask for confirmation\n\n"
     "Any node can be asked:\n"
@@ -45,7 +49,7 @@ static const char usage[] =
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
     "Of status also: 3 a node needs attention, 4 there is no leader, 5 partitions are moving.\n"
-    "Of drain also: 3 it makes no progress, 4 there is no leader.\n";
+    "Of drain and move also: 3 it makes no progress, 4 there is no leader.\n";
 
 struct arguments {
     struct client_options server;
@@ -53,9 +57,12 @@ struct arguments {
     char *name; /* of the node that the action names; or NULL */
     char *host; /* its parts, but for drain */
     const char *port;
+    const char *target; /* of a move */
+    const char *key;
     unsigned timeout_s;
     unsigned patience_s;
     bool cancels;
+    bool releases;
     bool yes;
     bool force;
 };
@@ -352,6 +359,31 @@ static bool is_action(const struct arguments *arguments, const char *name)
     return strcmp(arguments->action ? arguments->action : "status", name) == 0;
 }
 
+static bool is_about_partitions(const struct arguments *arguments)
+{
+    return is_action(arguments, "partitions") || is_action(arguments, "move");
+}
+
+static void partitions_check(const struct arguments *arguments)
+{
+    uint64_t id;
+
+    if (arguments->key && (!is_action(arguments, "partitions") || arguments->name))
+        client_fail(CLIENT_USAGE, "--of-key is for the action partitions, in place of a number");
+    if (is_action(arguments, "move")
+            ? !arguments->name || (arguments->target != NULL) == arguments->releases
+            : arguments->releases)
+        client_fail(CLIENT_USAGE, "it is move PARTITION NAME, or move PARTITION --release");
+    if (is_about_partitions(arguments) && arguments->cancels)
+        client_fail(CLIENT_USAGE, "--cancel is for drain; move PARTITION --release ends a move");
+    if (is_about_partitions(arguments) && arguments->name &&
+        !gf_bytes_parse_u64(gf_bytes_of(arguments->name), &id))
+        client_fail(
+            CLIENT_USAGE,
+            "'%s' is not the number of a partition; partitions --of-key finds that of a key",
+            arguments->name);
+}
+
 static struct arguments arguments_parse(int argc, char **argv)
 {
     struct arguments arguments = {
@@ -372,6 +404,13 @@ static struct arguments arguments_parse(int argc, char **argv)
             arguments.yes = true;
         else if (strcmp(argv[i], "--force") == 0)
             arguments.force = true;
+        else if (i + 1 < argc && strcmp(argv[i], "--of-key") == 0)
+            arguments.key = argv[++i];
+        else if (strcmp(argv[i], "--release") == 0)
+            arguments.releases = true;
+        else if (argv[i][0] != '-' && arguments.name && !arguments.target &&
+                 is_action(&arguments, "move"))
+            arguments.target = argv[i];
         else if (argv[i][0] == '-' || arguments.name)
             client_fail(CLIENT_USAGE, "unexpected argument '%s'; try --help", argv[i]);
         else if (arguments.action)
@@ -379,7 +418,9 @@ static struct arguments arguments_parse(int argc, char **argv)
         else
             arguments.action = argv[i];
     }
-    if (is_action(&arguments, "drain") || (is_action(&arguments, "recover") && !arguments.cancels))
+    partitions_check(&arguments);
+    if (is_about_partitions(&arguments) || is_action(&arguments, "drain") ||
+        (is_action(&arguments, "recover") && !arguments.cancels))
         return arguments;
     if (arguments.name)
         target_parse(&arguments, arguments.name);
@@ -397,6 +438,9 @@ static int run_with_leader(struct client *client, const struct arguments *argume
 
     if (is_action(arguments, "drain"))
         client_fail(CLIENT_FAILED, "drain is for a spread cluster; here each node has all keys");
+    if (is_about_partitions(arguments))
+        client_fail(CLIENT_FAILED, "%s is for a spread cluster; here each node has all keys",
+                    arguments->action);
     if (is_action(arguments, "recover") && arguments->name)
         client_fail(CLIENT_USAGE, "only a spread cluster recovers single partitions; try --help");
     if (is_action(arguments, "hand-over"))
@@ -415,7 +459,7 @@ static int run_with_leader(struct client *client, const struct arguments *argume
 static int run_spread(struct client *client, const struct arguments *arguments)
 {
     struct spread_options options = {arguments->name, arguments->timeout_s, arguments->patience_s,
-                                     arguments->yes};
+                                     arguments->yes,  arguments->target,    arguments->key};
 
     if (is_action(arguments, "hand-over"))
         client_fail(CLIENT_FAILED, "in a spread cluster all nodes lead; drain empties one");
@@ -425,6 +469,8 @@ static int run_spread(struct client *client, const struct arguments *arguments)
                     "with drain; a lost founder is replaced by an empty node of its name");
     if (is_action(arguments, "recover"))
         return spread_recover(client, &options);
+    if (is_about_partitions(arguments))
+        return (is_action(arguments, "move") ? spread_move : spread_partitions)(client, &options);
     if (is_action(arguments, "spread")) {
         puts("The cluster is spread already.");
         return 0;

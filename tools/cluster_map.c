@@ -86,6 +86,25 @@ static struct partition *partition_of(struct cluster *cluster, struct gf_bytes l
     return &cluster->by_id[id];
 }
 
+static void wait_parse(struct cluster *cluster, struct gf_bytes line)
+{
+    struct gf_bytes what = text_after(line, "what=", ","), name = text_after(line, ",name=", ",");
+    struct gf_bytes why = text_after(line, ",why=", "\r");
+    size_t size = strlen(cluster->waits);
+    char of[TEXT_MAX] = "";
+    int added;
+
+    if (number_after(line, ",partition=") >= 0)
+        snprintf(of, sizeof(of), " of partition %d to ", (int)number_after(line, ",partition="));
+    else if (name.size > 0)
+        strcpy(of, " of ");
+    added =
+        snprintf(cluster->waits + size, WAITS_SIZE - size, "The %.*s%s%.*s waits: %.*s.\n",
+                 (int)what.size, what.data, of, (int)name.size, name.data, (int)why.size, why.data);
+    if (size + (size_t)added >= WAITS_SIZE)
+        cluster->waits[size] = '\0';
+}
+
 static void line_parse(struct cluster *cluster, struct gf_bytes line)
 {
     struct gf_bytes kind = text_after(line, "", ":");
@@ -115,6 +134,12 @@ static void line_parse(struct cluster *cluster, struct gf_bytes line)
     } else if (gf_bytes_is(kind, "lost")) {
         *partition_of(cluster, line) =
             (struct partition){PARTITION_LOST, node_if_named(cluster, line, ",survivor=")};
+    } else if (gf_bytes_is(kind, "wait")) {
+        wait_parse(cluster, line);
+    } else if (gf_bytes_is(kind, "advice")) {
+        struct gf_bytes text = text_after(line, "text=", "\r");
+
+        snprintf(cluster->advice, TEXT_MAX, "%.*s", (int)text.size, text.data);
     } else if (gf_bytes_is(kind, "report")) {
         const struct node *node = report_parse(node_after(cluster, line, "name="), line);
 
@@ -139,4 +164,54 @@ void cluster_read(struct cluster *cluster, struct client *client, unsigned timeo
     }
     if (!cluster->own || cluster->partitions <= 0 || cluster->partitions > PARTITIONS_MAX)
         client_fail(CLIENT_FAILED, "CLUSTER STATUS lacks the map, or this node's report");
+}
+
+const struct node *cluster_find(const struct cluster *cluster, const char *name)
+{
+    const struct node *found = NULL;
+    size_t size = strlen(name);
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
+        if (!node->is_member || strncmp(node->name, name, size) != 0 ||
+            !strchr(".:", node->name[size]))
+            continue;
+        if (found)
+            client_fail(CLIENT_FAILED, "both %s and %s begin with %s", found->name, node->name,
+                        name);
+        found = node;
+    }
+    return found;
+}
+
+bool cluster_print_waits(const struct cluster *cluster)
+{
+    if (cluster->waits[0])
+        printf("\n%s", cluster->waits);
+    fflush(stdout);
+    return cluster->waits[0] != '\0';
+}
+
+static time_t now_s(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now); /* cannot fail for this clock */
+    return now.tv_sec;
+}
+
+struct progress progress_begin(void)
+{
+    return (struct progress){.since_s = now_s()};
+}
+
+bool progress_has_stalled(struct progress *progress, const struct cluster *cluster,
+                          unsigned patience_s)
+{
+    int64_t keys_sent = 0;
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
+        keys_sent += node->move_keys_sent + node->copy_entries;
+    if (cluster->version != progress->version || keys_sent > progress->keys_sent)
+        *progress = (struct progress){cluster->version, keys_sent, now_s()};
+    return now_s() > progress->since_s + patience_s;
 }

@@ -1,10 +1,13 @@
 /* A spread cluster as CLUSTER STATUS describes it, for tools/cluster. */
 #pragma once
 
+#include <time.h>
+
 #include "tools/cluster_notes.h"
 
 #define NODES_MAX (1024 + 5 + 1) /* of a map; founders that it lacks; the node that is asked */
 #define PARTITIONS_MAX 16384
+#define WAITS_SIZE 8192
 
 struct node {
     char name[TEXT_MAX];
@@ -31,7 +34,7 @@ struct node {
     bool votes;
     bool evicts;
     bool is_broken;
-    int64_t speaks; /* the newest version of a cluster that its release has */
+    int64_t speaks;      /* the newest version of a cluster that its release has */
     const char *refusal; /* of notes_refusal */
     int64_t keys;
     int64_t used_memory;
@@ -55,8 +58,10 @@ struct cluster {
     int64_t version;
     int64_t cluster_version;
     int64_t partitions;
-    int64_t copies;     /* that each is to have */
-    bool copies_change; /* of some partition */
+    int64_t copies;         /* that each is to have */
+    bool copies_change;     /* of some partition */
+    char waits[WAITS_SIZE]; /* a sentence in each line, as many as fit */
+    char advice[TEXT_MAX];
     struct partition by_id[PARTITIONS_MAX];
 };
 
@@ -67,3 +72,23 @@ static inline const struct node *end_of(const struct cluster *cluster)
 
 /* cluster_read - replaces what `cluster` holds. The node has so long for its answer. */
 void cluster_read(struct cluster *cluster, struct client *client, unsigned timeout_s);
+
+/* cluster_find - by its whole name, or by a beginning that ends at a dot or the port. NULL: there
+ * is none. */
+const struct node *cluster_find(const struct cluster *cluster, const char *name);
+
+/* cluster_print_waits - returns whether anything waits. */
+bool cluster_print_waits(const struct cluster *cluster);
+
+/* How far all moves have come: a node's own may have to wait for others. */
+struct progress {
+    int64_t version;
+    int64_t keys_sent; /* the most in that version, because a move that fails begins again */
+    time_t since_s;
+};
+
+struct progress progress_begin(void);
+
+/* progress_has_stalled - after each cluster_read: there has been none for so long. */
+bool progress_has_stalled(struct progress *progress, const struct cluster *cluster,
+                          unsigned patience_s);

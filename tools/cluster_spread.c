@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "tools/cluster_map.h"
@@ -12,6 +11,7 @@
 #define SLOTS 16384
 #define LISTED_MAX 12   /* partitions in one sentence */
 #define LOOK_US 200000u /* between two looks at a drain */
+#define WAIT_LOOKS 10
 #define MB (1024.0 * 1024.0)
 
 /* ---- status -------------------------------------------------------------------------------- */
@@ -217,6 +217,9 @@ int spread_status(struct client *client, const struct spread_options *options)
     has_moves |= arrivals_print(&cluster);
     is_well = partitions_print(&cluster, PARTITION_SHORT, "are short of copies") == 0;
     has_lost = partitions_print(&cluster, PARTITION_LOST, "have NO MAJORITY, and do not serve") > 0;
+    (void)cluster_print_waits(&cluster);
+    if (cluster.advice[0])
+        printf("\n%s\n", cluster.advice);
     is_well &= founders_print(&cluster);
     for (const struct node *node = cluster.nodes; node < end_of(&cluster); node++)
         is_well &= !notes_print_refusal(node->name, node->refusal) && !trouble_of(&cluster, node);
@@ -229,24 +232,6 @@ int spread_status(struct client *client, const struct spread_options *options)
 
 /* ---- drain --------------------------------------------------------------------------------- */
 
-/* By its whole name, or by a beginning that ends at a dot or the port. NULL: there is none. */
-static const struct node *member_find(const struct cluster *cluster, const char *name)
-{
-    const struct node *found = NULL;
-    size_t size = strlen(name);
-
-    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
-        if (!node->is_member || strncmp(node->name, name, size) != 0 ||
-            !strchr(".:", node->name[size]))
-            continue;
-        if (found)
-            client_fail(CLIENT_FAILED, "both %s and %s begin with %s", found->name, node->name,
-                        name);
-        found = node;
-    }
-    return found;
-}
-
 /* Sends CLUSTER DRAIN, and returns the node as it was before. */
 static struct node drain_send(struct cluster *cluster, struct client *client,
                               const struct spread_options *options, const char *word)
@@ -256,7 +241,7 @@ static struct node drain_send(struct cluster *cluster, struct client *client,
     cluster_read(cluster, client, options->timeout_s);
     if (!cluster->own->is_leased)
         client_fail(STATUS_NO_LEADER, "this node has no lease; ask another one");
-    node = options->name ? member_find(cluster, options->name) : cluster->own;
+    node = options->name ? cluster_find(cluster, options->name) : cluster->own;
     if (!node)
         client_fail(CLIENT_FAILED, "no node is named %s; the action status lists them",
                     options->name);
@@ -280,31 +265,6 @@ static void evictions_warn(const struct cluster *cluster, const struct node *dra
         puts("The other nodes have too little room for its keys, and will evict some.");
 }
 
-/* How far all moves have come: a node's own may have to wait for others. */
-struct progress {
-    int64_t version;
-    int64_t keys_sent; /* the most in that version, because a move that fails begins again */
-    time_t since_s;
-};
-
-static time_t now_s(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now); /* cannot fail for this clock */
-    return now.tv_sec;
-}
-
-static void progress_renew(struct progress *progress, const struct cluster *cluster)
-{
-    int64_t keys_sent = 0;
-
-    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
-        keys_sent += node->move_keys_sent + node->copy_entries;
-    if (cluster->version != progress->version || keys_sent > progress->keys_sent)
-        *progress = (struct progress){cluster->version, keys_sent, now_s()};
-}
-
 /* A node drops a log only when the partition has committed members without it. One that cannot say
  * so may be a member of any partition whose copies change. NULL: the map has forgotten it. */
 static bool is_empty(const struct cluster *cluster, const struct node *node)
@@ -324,20 +284,47 @@ static void rest_print(const struct cluster *cluster, const struct node *node)
     fflush(stdout);
 }
 
+/* What waited at the last look, and for how many looks it has. */
+struct waits {
+    char text[WAITS_SIZE];
+    uint32_t looks_count;
+};
+
+/* Each reason is printed once, when it has lasted a while. */
+static void waits_follow(const struct cluster *cluster, struct waits *waits)
+{
+    if (strcmp(waits->text, cluster->waits) != 0)
+        waits->looks_count = 0;
+    memcpy(waits->text, cluster->waits, sizeof(waits->text));
+    if (++waits->looks_count == WAIT_LOOKS) {
+        fputs(waits->text, stdout);
+        fflush(stdout);
+    }
+}
+
+static void drain_give_up(const struct cluster *cluster, const char *name)
+{
+    if (cluster_print_waits(cluster))
+        client_fail(STATUS_DEGRADED, "the drain makes no progress, but stays in force");
+    client_fail(STATUS_DEGRADED,
+                "the drain makes no progress, but stays in force; see the log of %s", name);
+}
+
 /* The map of the node that is asked may be behind the answer to CLUSTER DRAIN. So a drain counts as
  * cancelled only after it was seen. There is at most one line a second. */
 static void drain_wait(struct cluster *cluster, struct client *client,
                        const struct spread_options *options, const char *name)
 {
-    struct progress progress = {.since_s = now_s()};
+    struct progress progress = progress_begin();
     time_t shown_s = -1;
+    struct waits waits = {0};
     bool has_begun = false;
 
     for (;; usleep(LOOK_US)) {
         const struct node *node;
 
         cluster_read(cluster, client, options->timeout_s);
-        node = member_find(cluster, name);
+        node = cluster_find(cluster, name);
         if (cluster->copies == 1 && (!node || node->is_down))
             client_fail(CLIENT_FAILED, "%s has stopped or is lost", name);
         if (has_begun && node && !node->is_drained)
@@ -345,14 +332,14 @@ static void drain_wait(struct cluster *cluster, struct client *client,
         has_begun |= !node || node->is_drained;
         if (has_begun && is_empty(cluster, node))
             return;
-        progress_renew(&progress, cluster);
+        if (progress_has_stalled(&progress, cluster, options->patience_s))
+            drain_give_up(cluster, name);
         if (has_begun && node && shown_s != progress.since_s) {
             rest_print(cluster, node);
             shown_s = progress.since_s;
         }
-        if (now_s() > progress.since_s + options->patience_s)
-            client_fail(STATUS_DEGRADED,
-                        "the drain makes no progress, but stays in force; see the log of %s", name);
+        if (has_begun)
+            waits_follow(cluster, &waits);
     }
 }
 
