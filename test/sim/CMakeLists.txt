@@ -99,6 +99,13 @@ sim_test(sim_spread_mset_lost 1..6 1..1     --episode lost-groups)
 gf_add_test(sim_spread_copies_mset BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..4 --episode lost-groups --copies)
 sim_test(sim_spread_late  1..4     1..1     --episode stragglers)
+sim_test(sim_spread_move  1..4     1..1     --episode move)
+gf_add_test(sim_spread_copies_move BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..4 --episode move --copies)
+gf_add_test(sim_spread_load BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..2 --episode load)
+gf_add_test(sim_spread_copies_load BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seed 2 --episode load --copies)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 sim_test(sim_spread_empty 1..8     1..1     --episode empty-founders)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim

@@ -630,6 +630,8 @@ static const struct episode extras[] = {
     {.name = "lost-groups", .play = doubt_groups, .focus = is_split},
     {.name = "stragglers", .play = sim_trial_stragglers},
     {.name = "empty-founders", .play = sim_trial_empty_founders},
+    {.name = "move", .play = sim_trial_move, .is_planned = true, .shape = sim_trial_shape_placed},
+    {.name = "load", .play = sim_trial_load, .is_planned = true, .shape = sim_trial_shape_placed},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
