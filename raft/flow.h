@@ -9,7 +9,8 @@
  *   the leader's lane      the follower's applying  the lane's credit
  *
  * A reader that stands still, or crawls, must not stop the cluster: nobody waits for one that has
- * taken less than a window, or GF_FLOW_SIZE_MIN, in the last election timeout.
+ * taken less than a window, or GF_FLOW_SIZE_MIN, in the last election timeout. Nor does anybody
+ * wait for one that has stood aside (vitals.h).
  */
 #pragma once
 
@@ -29,6 +30,12 @@ struct gf_flow {
 /* gf_flow_tick, gf_flow_take - `window` is that of a lane, in bytes. */
 void gf_flow_tick(struct gf_flow *flow, bool is_behind, uint64_t window);
 void gf_flow_take(struct gf_flow *flow, uint64_t size, uint64_t window);
+
+/* gf_flow_release - after a tick: nobody is to wait for this reader. */
+static inline void gf_flow_release(struct gf_flow *flow)
+{
+    flow->is_paced = false;
+}
 
 /* gf_flow_crawls - the reader is behind, and too slow to be waited for. */
 bool gf_flow_crawls(const struct gf_flow *flow);

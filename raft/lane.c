@@ -148,6 +148,8 @@ void gf_lane_tick(struct gf_lane *lane)
         lane_vouch(lane);
     lane->has_data = false;
     gf_flow_tick(&lane->flow, gf_feed_is_behind(lane), gf_lane_window(lane->set));
+    if (lane->vitals.flags & GF_VITALS_SIDELINED)
+        gf_flow_release(&lane->flow);
     gf_lane_give_credit(lane);
     if (lane->set->tick % (2 * (uint64_t)GF_HEARTBEAT_TICKS) == 0)
         credit_send(lane); /* a lane between two followers has no other sign of life */
@@ -200,6 +202,10 @@ static const char *message_deliver(struct gf_lane *lane)
         return credit_receive(lane, message->index);
     if (message->type == GF_RPC_POLL || message->type == GF_RPC_POLLED)
         return poll_receive(lane, message);
+    if (message->type == GF_RPC_VITALS) {
+        gf_vitals_receive(lane, message);
+        return NULL;
+    }
     if (message->type == GF_RPC_NEED && lane->set->options.is_spread) {
         gf_need_receive(lane, (struct gf_need){.amount = message->index, .flags = message->kind});
         return NULL;
@@ -261,6 +267,7 @@ const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes)
     const char *wrong = NULL;
 
     lane->has_data |= bytes.size == 0;
+    lane->heard_tick = lane->set->tick;
     while (bytes.size > 0 && !wrong)
         wrong = lane->payload ? payload_receive(lane, &bytes) : header_receive(lane, &bytes);
     if (!wrong && lane->received - lane->credited > gf_lane_window(lane->set) / 4)

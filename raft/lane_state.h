@@ -15,6 +15,10 @@ struct gf_lane {
     struct gf_need need;    /* of the peer ... */
     uint64_t need_tick;     /* ... and when it came */
     uint64_t need_told;     /* gf_replicas.needs_count of the last one that was sent */
+    uint64_t heard_tick;    /* when bytes last came */
+    uint64_t vitals_told;   /* gf_own_vitals.told_count of the last ones that were sent */
+    bool has_vitals;
+    struct gf_vitals vitals; /* of the peer */
     /* Bytes of entries since it was opened: */
     uint64_t sent;
     uint64_t credit; /* ... that the peer has found room for */

@@ -142,6 +142,24 @@ static bool disk_next(struct gf_replicas *set, struct gf_play *ret_play)
     return false;
 }
 
+/* A scan would keep files. The groups stay on the list of those that are playable. */
+static bool wipe_next(struct gf_replicas *set, struct gf_play *ret_play)
+{
+    scan_end(set);
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (set->groups[i].is_wiped && memory_next(&set->groups[i], ret_play))
+            return true;
+    }
+    return false;
+}
+
+void gf_replicas_halt(struct gf_replicas *replicas, bool is_halted)
+{
+    if (replicas->runs && replicas->is_halted != is_halted)
+        gf_replicas_defer(replicas, replicas->options.playable);
+    replicas->is_halted = is_halted;
+}
+
 bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play)
 {
     struct gf_link *link;
@@ -150,6 +168,8 @@ bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play)
     replicas->lent = NULL;
     if (!replicas->runs || (replicas->serves && !replicas->options.is_spread))
         return false;
+    if (GF_UNLIKELY(replicas->is_halted))
+        return wipe_next(replicas, ret_play);
     while ((link = gf_list_pop_front(&replicas->playable))) {
         if (memory_next(gf_container(link, struct gf_replica, playable_link), ret_play))
             return true;

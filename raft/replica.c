@@ -85,7 +85,7 @@ static void base_move(struct gf_replica *replica)
     uint64_t read_index = replica->played < sent ? replica->played : sent;
 
     if (read_index < history->next_base.index && history->bases_passed <= BASES_HELD_MAX &&
-        !replica->set->needs_room && !gf_wal_is_full(history->wal))
+        !replica->set->needs_room && !replica->set->is_halted && !gf_wal_is_full(history->wal))
         return;
     gf_history_rebase(history);
     if (replica->played < history->base.index)
@@ -300,6 +300,7 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
     case GF_RPC_POLL:
     case GF_RPC_POLLED:
     case GF_RPC_NEED:
+    case GF_RPC_VITALS:
     case GF_RPC_NONE:
     case GF_RPC_TYPES_END:
         break;

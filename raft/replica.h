@@ -9,9 +9,9 @@
 #include "raft/flow.h"
 #include "raft/history.h"
 #include "raft/lane.h"
-#include "raft/replicas.h"
 #include "raft/rpc.h"
 #include "raft/spread.h"
+#include "raft/vitals.h"
 
 struct gf_journal_options;
 
@@ -120,6 +120,7 @@ struct gf_replicas {
     struct gf_timer ticker;
     struct gf_timer teller; /* until followers are told of commits that no entry has carried */
     struct gf_op flush;
+    struct gf_own_vitals vitals;
     uint64_t scan_tick;      /* no scan begins before it: one lacked memory or a file */
     uint64_t scan_said_tick; /* when that was last logged; or 0 */
 
@@ -142,6 +143,7 @@ struct gf_replicas {
     struct gf_list playable; /* gf_replica.playable_link */
     struct gf_kept *lent;    /* to the owner; a reference, or NULL */
     struct gf_scan *scan;    /* owned; or NULL */
+    bool is_halted;
     bool needs_scan;
     bool scan_is_idle;
     bool scan_is_stale;   /* a group has gone back */
@@ -229,7 +231,6 @@ void gf_replicas_destroy(struct gf_replicas *set);
 void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc message);
 /* gf_replica_is_mute - its term or vote is not durable yet. */
 bool gf_replica_is_mute(const struct gf_replica *replica);
-
 /* gf_replica_receive - Returns NULL, or what the peer has done wrong. */
 const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
                                const struct gf_rpc *message, struct gf_kept *payload);

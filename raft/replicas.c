@@ -172,6 +172,7 @@ static void ticker_fired(struct gf_timer *timer)
         set->woken_tick = set->tick;
     set->jitter = (uint32_t)(gf_random_next(&set->seed) % JITTER_TICKS);
     flow_tick(set);
+    gf_vitals_tick(set);
     scans_tick(set);
     lanes_visit(set, gf_lane_tick);
     groups_visit(set, group_tick);
@@ -194,6 +195,7 @@ void gf_replicas_durable(struct gf_replicas *set)
 {
     if (!set->runs || set->is_stale)
         return;
+    gf_vitals_durable(set);
     groups_visit(set, gf_replica_durable);
     lanes_visit(set, gf_lane_give_credit);
 }
@@ -279,6 +281,19 @@ void gf_replicas_ask_rewrite(struct gf_replicas *replicas)
                         (struct gf_rpc){.type = GF_RPC_REWRITE,
                                         .term = oldest->history.term,
                                         .index = oldest->history.base.index});
+}
+
+void gf_replicas_ask_all_rewrites(struct gf_replicas *replicas)
+{
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        struct gf_replica *replica = &replicas->groups[i];
+
+        if (!replica->leads && replica->leader != GF_NO_SEAT)
+            gf_replica_send(replica, replica->leader,
+                            (struct gf_rpc){.type = GF_RPC_REWRITE,
+                                            .term = replica->history.term,
+                                            .index = replica->history.next_base.index});
+    }
 }
 
 bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)

@@ -63,6 +63,10 @@ struct gf_play {
  * false: there is nothing now. */
 bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play);
 
+/* gf_replicas_halt - while this holds, no entry is played. A group skips to each complete rewrite,
+ * so CUT and EMPTY still come. The log is stored as ever. */
+void gf_replicas_halt(struct gf_replicas *replicas, bool is_halted);
+
 /* gf_replicas_rewind - all groups are played again, beginning with EMPTY or CUT. */
 void gf_replicas_rewind(struct gf_replicas *replicas);
 void gf_replicas_rewind_group(struct gf_replicas *replicas, uint16_t group);
@@ -132,6 +136,8 @@ bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t positio
  * notice that by itself. gf_replicas_rewrite_asked - a follower has asked since the last call. */
 void gf_replicas_ask_rewrite(struct gf_replicas *replicas);
 bool gf_replicas_rewrite_asked(struct gf_replicas *replicas);
+/* gf_replicas_ask_all_rewrites - of each group that this core follows. */
+void gf_replicas_ask_all_rewrites(struct gf_replicas *replicas);
 
 /* gf_replicas_rewrite_mark - where the group's last complete rewrite begins in the journal. */
 uint64_t gf_replicas_rewrite_mark(const struct gf_replicas *replicas, uint16_t group);

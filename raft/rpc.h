@@ -42,6 +42,8 @@ enum gf_rpc_type {
     GF_RPC_READY,   /* to a leader: this heir has played nearly all            */
     GF_RPC_DROPPED, /* to a leader: the log that was acknowledged is no more   */
     GF_RPC_NEED,    /* of the lane: need.h; `kind` has the flags, `index` the amount */
+    /* Of the lane, in any cluster: vitals.h. `kind` has the flags, and four numbers the rest. */
+    GF_RPC_VITALS,
     GF_RPC_TYPES_END
 };
 
