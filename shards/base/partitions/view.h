@@ -23,14 +23,14 @@ enum gf_role {
     GF_ROLE_SUSPENDED, /* the same, but its commands still count, and it may lead on */
 };
 
-/* A pulse has room for 24 of them (peers/frame.c). */
+/* A pulse has the first 24 in one place, and the others at its end (peers/frame.c). */
 enum gf_node_flag {
     GF_NODE_LEADS = 1u << 0,    /* its role is GF_ROLE_LEADER                           */
     GF_NODE_VOTES = 1u << 1,    /* in every group                                       */
     GF_NODE_CURRENT = 1u << 2,  /* its log keeps up with the leader's                   */
     GF_NODE_LOADING = 1u << 3,  /* it builds its data from its log, which is incomplete */
     GF_NODE_LAGGING = 1u << 4,  /* it applies entries more than half a second late      */
-    GF_NODE_BAD_DISK = 1u << 5, /* full, or very slow                                   */
+    GF_NODE_BAD_DISK = 1u << 5, /* full, or it does not answer                          */
     GF_NODE_BROKEN = 1u << 6,   /* it cannot apply an entry                             */
     GF_NODE_STOPPING = 1u << 7,
     GF_NODE_OVER_MEMORY = 1u << 8,     /* a follower above its maxmemory                      */
@@ -45,6 +45,11 @@ enum gf_node_flag {
     GF_NODE_REFUSES = 1u << 17,        /* it leads, and refuses writes (stats/obstacle.h) */
     GF_NODE_UNCALLABLE = 1u << 18,     /* a peer cannot open connections to it */
     GF_NODE_CANNOT_CALL = 1u << 19,    /* shifted by a seat: it cannot call that node */
+    GF_NODE_SLOW_DISK = 1u << 24,      /* far slower than its peers' (one_leader/slow_disk.h) */
+    GF_NODE_FULL_MEMORY = 1u << 25,    /* it stands aside, for lack of memory (memory/overflow.h) */
+    /* Before CLUSTER SPREAD. Of a leader: it asks for that. Of a follower: it passes no request
+     * on, and the leader has answered all that do not block. */
+    GF_NODE_HOLDS_REQUESTS = 1u << 26,
 };
 
 _Static_assert(GF_NODE_CANNOT_CALL << GF_SEATS_MAX <= 1u << 24, "each seat has a flag");
@@ -60,9 +65,6 @@ struct gf_node_status {
     uint64_t passwords[2];  /* digests of those that it takes; 0: not known */
     uint64_t data_size;     /* bytes of memory, at least 1; 0: not known */
     uint16_t sentinel_port; /* 0: none */
-    /* Before CLUSTER SPREAD. Of a leader: it asks for that. Of a follower: it passes no request
-     * on, and the leader has answered all that do not block. */
-    bool holds_requests;
 };
 
 struct gf_seat_view {
@@ -128,7 +130,8 @@ static inline bool gf_view_has_version(const struct gf_view *view, uint8_t versi
 /* gf_view_holds_requests - the leader asks its followers to pass no request on. */
 static inline bool gf_view_holds_requests(const struct gf_view *view)
 {
-    return view->leader != GF_NO_SEAT && view->seats[view->leader].status.holds_requests;
+    return view->leader != GF_NO_SEAT &&
+           (view->seats[view->leader].status.flags & GF_NODE_HOLDS_REQUESTS);
 }
 
 /* gf_view_witnesses - a bit for each node that is a witness, or was one when it was last seen. */

@@ -85,7 +85,7 @@ bool gf_conversion_is_possible(const struct gf_worker *worker, const struct gf_v
 bool gf_conversion_is_awaited(const struct gf_view *view)
 {
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        if (seat != view->self && !view->seats[seat].status.holds_requests)
+        if (seat != view->self && !(view->seats[seat].status.flags & GF_NODE_HOLDS_REQUESTS))
             return false;
     }
     return true;

@@ -21,7 +21,7 @@ bool gf_gate_is_drained(const struct gf_worker *worker);
  * and no request waits for a leader that is about to come. */
 bool gf_gate_may_stop(const struct gf_worker *worker);
 
-/* gf_gate_holds_requests - as in gf_node_status, of this core. */
+/* gf_gate_holds_requests - GF_NODE_HOLDS_REQUESTS, of this core. */
 bool gf_gate_holds_requests(const struct gf_worker *worker);
 
 /* gf_gate_shut - the node spreads: every request waits, and the connections that only suit one

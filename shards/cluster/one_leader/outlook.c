@@ -27,7 +27,6 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
         .access = gf_access_digest(worker),
         .data_size = data_size > 0 ? (uint64_t)data_size : 1,
         .sentinel_port = (uint16_t)worker->settings.sentinel_port,
-        .holds_requests = role == GF_ROLE_FOLLOWER ? report->holds_requests : view->is_to_spread,
     };
 
     if (role == GF_ROLE_LEADER)
@@ -40,6 +39,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
         status.flags |= GF_NODE_WITNESS;
     if (gf_conversion_is_prepared(worker))
         status.flags |= GF_NODE_PREPARED;
+    if (role == GF_ROLE_FOLLOWER ? report->holds_requests : view->is_to_spread)
+        status.flags |= GF_NODE_HOLDS_REQUESTS;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
     if (gf_view_uncalled_by(&worker->view, worker->view.self) != 0)

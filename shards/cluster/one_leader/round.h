@@ -38,7 +38,7 @@ struct gf_round_report {
     bool is_drained;
     bool is_settled;
     bool may_stop;
-    bool holds_requests; /* gf_node_status */
+    bool holds_requests; /* GF_NODE_HOLDS_REQUESTS */
 };
 
 /* A core's own during a round, and core 0's between two. */

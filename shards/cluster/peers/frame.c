@@ -251,7 +251,8 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     if (reader.rest.size < 8)
         reader.rest = (struct gf_bytes){.data = no_tail, .size = sizeof(no_tail)};
     status->data_size = take_number(&reader, 8, UINT64_MAX);
-    status->holds_requests = reader.rest.size > 0 && take_number(&reader, 1, 1);
+    if (reader.rest.size > 0)
+        status->flags |= (uint32_t)take_number(&reader, 1, UINT8_MAX) << 24;
     return !reader.failed &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
 }
@@ -260,7 +261,7 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
 {
     struct writer writer = {0};
 
-    put_number(&writer, 3, flags_translate(pulse->status.flags));
+    put_number(&writer, 3, flags_translate(pulse->status.flags) & 0xffffff);
     put_number(&writer, 1, pulse->version);
     put_number(&writer, 1, pulse->status.first_leader);
     put_number(&writer, 8, pulse->status.term);
@@ -277,6 +278,6 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 8, pulse->status.passwords[0]);
     put_number(&writer, 8, pulse->status.passwords[1]);
     put_number(&writer, 8, pulse->status.data_size);
-    put_number(&writer, 1, pulse->status.holds_requests);
+    put_number(&writer, 1, pulse->status.flags >> 24);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

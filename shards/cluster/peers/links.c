@@ -161,8 +161,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
         return "the cluster's version has risen, and one of the two releases does not speak it";
     if (pulse.status.flags != peer->view.status.flags ||
         pulse.status.first_leader != peer->view.status.first_leader ||
-        pulse.status.access != peer->view.status.access ||
-        pulse.status.holds_requests != peer->view.status.holds_requests)
+        pulse.status.access != peer->view.status.access)
         tell_office(links);
     is_news = !peer->view.connected || pulse.takes_lanes != peer->pulse.takes_lanes;
     peer->pulse = pulse;

@@ -157,7 +157,7 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
     struct gf_links *links = worker->peers->links;
     struct gf_node_status *own = &links->seats[worker->peers->charter->seat].view.status;
     bool is_news = own->flags != status->flags || own->first_leader != status->first_leader ||
-                   own->access != status->access || own->holds_requests != status->holds_requests;
+                   own->access != status->access;
 
     *own = *status;
     atomic_store(&worker->server->identity->votes, (status->flags & GF_NODE_VOTES) != 0);
