@@ -22,7 +22,7 @@
 #define LATE_TIMEOUTS 4u /* for all nodes to be prepared */
 #define UNWELL                                                                                     \
     (GF_NODE_LOADING | GF_NODE_INCOMPLETE | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_STOPPING | \
-     GF_NODE_LEAVING)
+     GF_NODE_LEAVING | GF_NODE_FULL_MEMORY)
 
 static const char *path_of(const struct gf_worker *worker, const char *name,
                            char path[GF_DATADIR_PATH_MAX])

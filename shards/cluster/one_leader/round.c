@@ -138,7 +138,7 @@ static bool is_stuck(const struct gf_worker *worker, struct gf_round_core *core)
     return worker->core->now_ns - core->settled_ns > limit_ns;
 }
 
-static void report_log(const struct gf_worker *worker, struct gf_round_core *core)
+static void report_log(struct gf_worker *worker, struct gf_round_core *core)
 {
     const struct gf_journal *journal = worker->durable.journal;
     struct gf_round_report *report = &core->report;
