@@ -66,9 +66,14 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->speaks = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
     beat->flags = (uint32_t)gf_load_up_to(loader, UINT32_MAX);
     beat->modules = gf_module_list_parse(gf_load_bytes(loader));
-    beat->node.is_broken = beat->node.id != 0 && (beat->flags & GF_NODE_BROKEN);
+    beat->node.is_broken =
+        beat->node.id != 0 && (beat->flags & (GF_NODE_BROKEN | GF_NODE_SLOW_DISK));
+    if (beat->flags & GF_NODE_FULL_MEMORY) /* it catches up only after copies have moved */
+        beat->node.is_loading = false;
     beat->node.is_loading |= beat->node.is_broken;
-    beat->node.has_full_disk = beat->node.is_full && (beat->flags & GF_NODE_BAD_DISK);
+    beat->node.is_full |= beat->node.id != 0 && (beat->flags & GF_NODE_FULL_MEMORY);
+    beat->node.has_full_disk =
+        beat->node.is_full && (beat->flags & (GF_NODE_BAD_DISK | GF_NODE_FULL_MEMORY));
     beat->memory.loaded_count = (uint32_t)gf_load_up_to(loader, UINT32_MAX);
     beat->node.limit = gf_node_limit_load(loader);
     beat->work = (uint32_t)gf_load_up_to(loader, GF_WORK_ALL);
