@@ -239,6 +239,7 @@ gf_library(shards
   cluster/one_leader/rebuild.c
   cluster/one_leader/round.c
   cluster/one_leader/sentinel_events.c
+  cluster/one_leader/slow_disk.c
   cluster/one_leader/state.c
   cluster/one_leader/supervisor.c
   cluster/one_leader/tunnel_request.c
@@ -448,6 +449,7 @@ gf_library(shards
   storage/memory/footprint.c
   storage/memory/headroom.c
   storage/memory/maxmemory.c
+  storage/memory/overflow.c
   storage/memory/pressure.c
   storage/memory/reclaim.c
   storage/memory/shortage.c

@@ -44,13 +44,16 @@ static void setting_copy(struct gf_settings *to, const struct gf_settings *from,
     GF_ASSERT(error == GF_OK);
 }
 
-static void log_remember(struct gf_config_log *log, const struct gf_settings *from,
+static void log_remember(struct gf_worker *keeper, const struct gf_settings *from,
                          const struct gf_option *row)
 {
+    struct gf_config_log *log = log_of(keeper);
     size_t count;
 
     setting_copy(&log->settings, from, row);
     log->has_record[row - gf_settings_rows(&count)] = true;
+    if (row->offset == offsetof(struct gf_settings, maxmemory))
+        atomic_store(&keeper->maxmemory.overflow.is_limit_logged, true);
 }
 
 static void record_write(struct gf_worker *keeper, const struct gf_option *row,
@@ -113,7 +116,7 @@ void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
         return;
     gf_record_tie(worker, GF_LIBRARIES_PARTITION);
     change_write(worker, row);
-    log_remember(log_of(worker), &worker->settings, row);
+    log_remember(worker, &worker->settings, row);
     gf_access_store(worker);
     gf_durable_watch(worker);
 }
@@ -184,7 +187,7 @@ bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words
     is_valid = gf_settings_set(&trial, row, words[3], why, sizeof(why)) == GF_OK &&
                gf_settings_check(&trial, why, sizeof(why)) == GF_OK;
     if (is_valid)
-        log_remember(keeper->config_log, &trial, row);
+        log_remember(keeper, &trial, row);
     gf_settings_deinit(&trial);
     return is_valid;
 }
@@ -196,6 +199,7 @@ void gf_config_log_forget(struct gf_worker *keeper)
     gf_settings_deinit(&keeper->config_log->settings);
     gf_free(GF_MEMORY_OTHER, keeper->config_log);
     keeper->config_log = NULL;
+    atomic_store(&keeper->maxmemory.overflow.is_limit_logged, false);
 }
 
 static void rows_adopt(struct gf_worker *worker, const struct gf_worker *keeper,

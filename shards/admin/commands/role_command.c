@@ -13,6 +13,7 @@
 #include "shards/admin/commands/replicaof_command.h"
 #include "shards/admin/commands/sentinel_command.h"
 #include "shards/admin/commands/topology.h"
+#include "shards/base/partitions/release.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/peers/identity.h"
@@ -227,8 +228,10 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_INCOMPLETE ? "incomplete" : NULL,
         flags & GF_NODE_LAGGING ? "lagging" : NULL,
         flags & GF_NODE_BAD_DISK ? "bad-disk" : NULL,
+        flags & GF_NODE_SLOW_DISK ? "slow-disk" : NULL,
         flags & GF_NODE_BROKEN ? "broken" : NULL,
         flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
+        flags & GF_NODE_FULL_MEMORY ? "full-memory" : NULL,
         (flags & (GF_NODE_REFUSES | GF_NODE_BAD_DISK)) == GF_NODE_REFUSES ? "refuses-writes" : NULL,
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
         (flags & (GF_NODE_LEAVING | GF_NODE_STOPPING)) == GF_NODE_LEAVING ? "leaving" : NULL,
@@ -307,6 +310,7 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
         info_seats(report, text);
     else if (report->worker->directory)
         gf_info_number(text, "cluster_version", view->seats[view->self].version);
+    gf_info_number(text, "cluster_speaks", gf_release_of(report->settings)->newest);
 }
 
 /* ---- HEALTH, REPLICAOF --------------------------------------------------------------------- */
@@ -334,6 +338,21 @@ static bool has_copies_behind(const struct gf_directory *directory)
            directory->map.nodes[directory->self].is_loading;
 }
 
+/* A node that still leads, or owns partitions, is the best that they have. */
+static const char *why_aside(const struct gf_worker *worker)
+{
+    uint32_t flags = worker->view.seats[worker->view.self].status.flags;
+
+    if (worker->directory ? worker->directory->owned_count > 0
+                          : worker->view.role == GF_ROLE_LEADER)
+        return NULL;
+    if ((flags & GF_NODE_BAD_DISK) && worker->directory)
+        return "has a disk that is full or hangs";
+    if (flags & GF_NODE_FULL_MEMORY)
+        return "has reached its maxmemory, and is behind its peers: give it their limit";
+    return flags & GF_NODE_SLOW_DISK ? "has a far slower disk than its peers" : NULL;
+}
+
 /* A rolling update stops the next node when this one is ready. So a member must not only serve: it
  * must be able to stand in for that node. NULL: it is ready. */
 static const char *why_not_ready(const struct gf_worker *worker)
@@ -359,9 +378,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)
         return "cannot apply the log";
-    /* A node that still owns partitions is the best that they have. */
-    if ((flags & GF_NODE_BAD_DISK) && worker->directory && worker->directory->owned_count == 0)
-        return "has a disk that is full or hangs";
+    if (why_aside(worker))
+        return why_aside(worker);
     if (has_copies_behind(worker->directory))
         return "has copies that have not caught up yet";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))

@@ -64,7 +64,8 @@ static void seat_describe(struct gf_topology_node *node, const struct gf_seat_vi
     node->port = gf_seat_core_port(seat, node->core);
     node->is_witness = !node->is_master && (seat->status.flags & GF_NODE_WITNESS);
     node->is_connected = seat->connected;
-    node->is_loading = (seat->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)) != 0;
+    node->is_loading =
+        (seat->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_FULL_MEMORY)) != 0;
     node->offset = seat->status.offset;
 }
 

@@ -1,6 +1,8 @@
 /* Computes a node's flags. See health.h. */
 #include "shards/cluster/one_leader/health.h"
 
+#include "core/log.h"
+#include "raft/vitals.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/server.h"
 #include "shards/storage/log/compact_room.h"
@@ -8,6 +10,7 @@
 #include "shards/worker.h"
 
 #define HUNG_TIMEOUTS 4u /* election timeouts without a write: the disk counts as bad */
+#define VITALS_VERSION 3u
 
 static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *disk)
 {
@@ -26,11 +29,69 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *di
            worker->core->now_ns - disk->written_ns > limit_ns;
 }
 
-uint32_t gf_health_of_core(const struct gf_worker *worker, struct gf_disk_watch *disk)
+static bool outruns(const struct gf_vitals *peer, const struct gf_vitals *own)
+{
+    return gf_slow_disk_is_outrun(own->sync_ms, peer->sync_ms);
+}
+
+/* A node that is being filled writes far more than its peers, so its times prove nothing new. */
+static bool disk_looks_slow(struct gf_worker *worker, const struct gf_slow_disk *disk)
+{
+    struct gf_replicas *replicas = worker->durable.replicas;
+    struct gf_vitals own = {.sync_ms = gf_vitals_sync_times(replicas).usual_ms};
+    bool is_loading = worker->view.seats[worker->view.self].status.flags & GF_NODE_LOADING;
+    struct gf_vitals_tally tally;
+
+    if (!gf_slow_disk_is_suspect(own.sync_ms, worker->settings.cluster_election_timeout))
+        return false;
+    tally = gf_vitals_count(replicas, outruns, &own);
+    if (tally.won_count <= tally.groups_count / 2)
+        return false;
+    gf_vitals_probe(replicas); /* or an idle disk would keep its old times */
+    return disk->is_slow || (!is_loading && tally.learning_count == 0);
+}
+
+/* The troubles that only a comparison with the peers shows. */
+static uint32_t vitals_compare(struct gf_worker *worker, struct gf_slow_disk *disk)
+{
+    struct gf_replicas *replicas = worker->durable.replicas;
+    struct gf_vitals vitals = {.sync_ms = gf_vitals_sync_times(replicas).worst_ms};
+
+    gf_slow_disk_follow(disk, disk_looks_slow(worker, disk), 1 + worker->core->now_ns / 1000000,
+                        worker->settings.cluster_election_timeout);
+    gf_overflow_look(worker, replicas);
+    gf_overflow_describe(worker, &vitals);
+    if (disk->is_slow)
+        vitals.flags |= GF_VITALS_SIDELINED;
+    if (gf_view_has_version(&worker->view, VITALS_VERSION))
+        gf_vitals_tell(replicas, &vitals);
+    return (disk->is_slow ? GF_NODE_SLOW_DISK : 0) |
+           (worker->maxmemory.overflow.state != GF_OVERFLOW_NONE ? GF_NODE_FULL_MEMORY : 0);
+}
+
+void gf_health_say(uint32_t before, uint32_t now)
+{
+    if (~before & now & GF_NODE_SLOW_DISK)
+        gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is far slower than those of "
+                                    "its peers: they lead, and do not wait for it");
+    if (before & ~now & GF_NODE_SLOW_DISK)
+        gf_log_line(GF_LOG_NOTICE, "cluster: the disk of this node no longer counts as slow");
+    if (~before & now & GF_NODE_FULL_MEMORY)
+        gf_log_line(
+            GF_LOG_WARNING,
+            "cluster: this node has reached its maxmemory, and its peers have more: it "
+            "stores the log, but applies none of it until it has room; give it their limit");
+    if (before & ~now & GF_NODE_FULL_MEMORY)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node has memory again, and has caught up");
+}
+
+uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
 {
     uint32_t flags = 0;
 
     GF_ASSERT(worker->durable.open);
+    if (worker->durable.replicas)
+        flags |= vitals_compare(worker, &disk->slow);
     if (disk_is_bad(worker, disk))
         flags |= GF_NODE_BAD_DISK;
     if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))

@@ -7,6 +7,8 @@
 
 #include <stdint.h>
 
+#include "shards/cluster/one_leader/slow_disk.h"
+
 struct gf_worker;
 
 /* One core's disk at the last look. Zeroed at first. */
@@ -14,9 +16,14 @@ struct gf_disk_watch {
     uint64_t written;    /* batches on it */
     uint64_t waiting;    /* bytes for it; a large batch takes many writes */
     uint64_t written_ns; /* when it last made progress, or nothing was waiting */
+    struct gf_slow_disk slow;
 };
 
-/* gf_health_of_core - in each round, on a core whose log is open. */
-uint32_t gf_health_of_core(const struct gf_worker *worker, struct gf_disk_watch *disk);
+/* gf_health_of_core - in each round, on a core whose log is open. It also tells the core's peers
+ * its vitals (raft/vitals.h), and compares theirs. */
+uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk);
 
 uint32_t gf_health_of_process(const struct gf_worker *worker);
+
+/* gf_health_say - logs that the node stands aside, or no longer does, by its flags. */
+void gf_health_say(uint32_t before, uint32_t now);

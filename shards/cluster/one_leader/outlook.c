@@ -111,6 +111,7 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
                     gf_view_other_module(&worker->view));
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
+    gf_health_say(before, now);
     if (~before & now & GF_NODE_UNCALLABLE)
         uncallable_say(&worker->view);
     if (before & ~now & GF_NODE_UNCALLABLE)
@@ -180,7 +181,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     gf_policy_hold_modules(view);
     view->version = version_of(worker, view);
     view->may_lack_scripts |= report->clock_ms != 0 && !logs_scripts(view);
-    view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
+    view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_FULL_MEMORY));
     view->throttled =
         view->role == GF_ROLE_LEADER && gf_policy_throttles(view, report->standing.heirs);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);

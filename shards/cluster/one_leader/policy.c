@@ -3,7 +3,9 @@
 
 #define UNABLE (GF_NODE_BROKEN | GF_NODE_STOPPING)
 #define NO_HEIR (UNABLE | GF_NODE_WITNESS)
-#define UNFIT (NO_HEIR | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)
+#define ASIDE (GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY)
+#define UNFIT                                                                                      \
+    (NO_HEIR | ASIDE | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)
 
 /* The connected nodes that have all flags of `with`, and none of `without`. */
 static uint32_t seats_find(const struct gf_view *view, uint32_t with, uint32_t without)
@@ -53,12 +55,14 @@ bool gf_policy_has_too_many_witnesses(const struct gf_view *view)
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
 {
     uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
-    uint32_t writers = others_find(view, GF_NODE_VOTES, NO_HEIR | GF_NODE_BAD_DISK);
+    uint32_t writers = others_find(view, GF_NODE_VOTES, NO_HEIR | ASIDE | GF_NODE_BAD_DISK);
+    uint32_t own = view->seats[view->self].status.flags;
+    bool is_halted = (own & (GF_NODE_FULL_MEMORY | GF_NODE_LEADS)) == GF_NODE_FULL_MEMORY;
 
     if (gf_view_is_witness(view, view->self) && writers != 0)
         candidates &= writers;
-    if (seats == 0 && (view->seats[view->self].status.flags & NO_HEIR))
-        seats = candidates & others_find(view, GF_NODE_VOTES, NO_HEIR);
+    if (seats == 0 && ((own & NO_HEIR) || is_halted))
+        seats = candidates & others_find(view, GF_NODE_VOTES, NO_HEIR | GF_NODE_FULL_MEMORY);
     return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);
 }
 
@@ -182,8 +186,9 @@ bool gf_policy_others_can_elect(const struct gf_view *view)
 
 bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
 {
-    uint32_t running = others_find(
-        view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_WITNESS);
+    uint32_t running =
+        others_find(view, GF_NODE_VOTES,
+                    GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_WITNESS | ASIDE);
 
     /* One whose log is far behind applies the little that it gets in time, but cannot take over. */
     if (running & heirs)
@@ -209,7 +214,8 @@ bool gf_policy_needs_self(const struct gf_view *view)
     uint32_t self = 1u << view->self;
     uint32_t running = others_find(view, 0, GF_NODE_STOPPING);
     uint32_t leaving = others_find(view, GF_NODE_LEAVING, 0);
-    uint32_t able = others_find(view, GF_NODE_VOTES | GF_NODE_CURRENT, UNABLE | GF_NODE_LOADING) |
+    uint32_t able = others_find(view, GF_NODE_VOTES | GF_NODE_CURRENT,
+                                UNABLE | GF_NODE_LOADING | GF_NODE_FULL_MEMORY) |
                     others_find(view, GF_NODE_LEADS, UNABLE);
 
     if (!(view->voters & self) || (running & ~leaving) == 0 || !is_majority(view, running | self))

@@ -527,6 +527,7 @@ static void flags_sum(struct gf_ownership *ownership)
         report->flags &= ~(uint32_t)GF_NODE_LOADING;
     else if (worker->nodes->copies && !report->has_caught_up)
         report->flags |= GF_NODE_LOADING;
+    gf_health_say(ownership->order.flags, report->flags);
     ownership->order.flags = report->flags;
 }
 

@@ -230,7 +230,7 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
         const struct gf_seat_view *node = &view->seats[seat];
 
         if (seat != view->self && node->connected && node->status.access != digest &&
-            !(node->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)))
+            !(node->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_FULL_MEMORY)))
             return view->role == GF_ROLE_LEADER;
     }
     return false;

@@ -195,9 +195,23 @@ static bool play_needs_lock(const struct gf_applier *applier)
            !gf_locks_free(&applier->worker->locks, applier->play.group);
 }
 
+static bool has_used_its_share(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) >
+           worker->memory_ceiling;
+}
+
+/* A node that has been full has more entries waiting than it may have room for. */
+static bool may_overflow(const struct gf_worker *worker)
+{
+    return GF_UNLIKELY(worker->maxmemory.overflow.state == GF_OVERFLOW_CATCHING_UP) &&
+           worker->memory_ceiling != INT64_MIN && has_used_its_share(worker);
+}
+
 static bool may_go_on(struct gf_applier *applier)
 {
-    if (applier->is_over || applier->has_failed || applier->has_left)
+    if (applier->is_over || applier->has_failed || applier->has_left ||
+        may_overflow(applier->worker))
         return false;
     if (applier->lock == LOCK_HELD && applier->claim.partitions == &applier->play.group)
         return false;
@@ -298,10 +312,10 @@ static void slice_run(struct gf_applier *applier)
         lock_drop(applier);
     if (gf_extent_settle() || gf_reclaim_is_pending(worker->server))
         gf_background_poke(worker);
-    if (worker->durable.serving &&
-        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) >
-            worker->memory_ceiling)
+    if (has_used_its_share(worker)) {
         gf_maxmemory_check(worker);
+        gf_overflow_look(worker, worker->durable.replicas);
+    }
     if (!applier->is_dry || applier->is_hidden || worker->replay.has_news)
         applier_wake(applier);
 }
@@ -356,7 +370,8 @@ static bool news_tell(struct gf_applier *applier)
     struct gf_worker *worker = applier->worker;
 
     if (applier->is_hidden && !rebuild_is_done(applier)) {
-        if (gf_timer_is_idle(&applier->look) && !worker->apply.is_broken)
+        if (gf_timer_is_idle(&applier->look) && !worker->apply.is_broken &&
+            worker->maxmemory.overflow.state != GF_OVERFLOW_HALTED)
             gf_timer_start(worker->core, &applier->look, REBUILD_LOOK_NS);
     } else if (worker->replay.has_news) {
         round_start(applier, (struct gf_fanout){.on_core = share_on_core, .done = share_done});

@@ -644,7 +644,7 @@ bool gf_compact_is_scarce(const struct gf_worker *worker)
 }
 
 /* Its disk may be smaller than the leader's, so it also asks while a round still fits.
- * A broken node has no data to go by: the last rewrite says how small the log can get. */
+ * A broken or halted node has no data to go by: the last rewrite says how small the log can get. */
 bool gf_compact_is_overdue(const struct gf_worker *worker)
 {
     uint64_t past = gf_journal_past(worker->durable.journal);
@@ -652,7 +652,8 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
     uint64_t ample = LOG_PER_DATA * (data_size(worker) + segment_size);
     uint64_t limit = size_limit(worker);
 
-    if (worker->apply.is_broken && past <= LOG_PER_DATA * gf_compact_written_size(worker))
+    if ((worker->apply.is_broken || worker->maxmemory.overflow.state != GF_OVERFLOW_NONE) &&
+        past <= LOG_PER_DATA * gf_compact_written_size(worker))
         return false;
     return past > limit / 2 * 3 ||
            gf_journal_size(worker->durable.journal) > 2 * (limit - segment_size) ||
@@ -699,7 +700,7 @@ static uint64_t old_size_find(struct gf_worker *worker)
     uint64_t data = data_size(worker);
     bool is_tight = gf_compact_is_tight(worker);
 
-    if (data > serving->data_peak)
+    if (data > serving->data_peak || worker->maxmemory.overflow.state != GF_OVERFLOW_NONE)
         serving->data_peak = data;
     if (size <= size_limit(worker) && !gf_compact_is_overdue(worker) && !is_tight)
         return 0;

@@ -632,6 +632,12 @@ bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
     return worker->memory_is_over && !worker->maxmemory.has_garbage;
 }
 
+bool gf_maxmemory_is_binding(const struct gf_worker *worker)
+{
+    return worker->settings.maxmemory != 0 && !worker->settings.cluster_witness &&
+           !gf_eviction_takes_all(worker) && !has_keys(worker);
+}
+
 uint64_t gf_maxmemory_missing_size(struct gf_worker *worker)
 {
     if (worker->settings.maxmemory == 0 || !worker->maxmemory.has_reclaimed)
@@ -649,7 +655,8 @@ void gf_maxmemory_heed(struct gf_worker *worker)
 /* Evictions do not help a node that does not apply them. */
 static bool follower_needs_room(const struct gf_view *view)
 {
-    const uint32_t mask = GF_NODE_OVER_MEMORY | GF_NODE_LOADING | GF_NODE_BROKEN;
+    const uint32_t mask =
+        GF_NODE_OVER_MEMORY | GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_FULL_MEMORY;
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         if (seat != view->self && view->seats[seat].connected &&

@@ -30,6 +30,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/evict.h"
+#include "shards/storage/memory/overflow.h"
 
 struct gf_server;
 struct gf_worker;
@@ -63,6 +64,8 @@ struct gf_maxmemory {
     bool is_waiting;          /* far over the limit: writes wait */
     bool blind;               /* there is no telling what is resident (the simulator)            */
     bool has_reclaimed;       /* the last step found nothing to free without evicting */
+
+    struct gf_overflow overflow;
 
     /* In a spread cluster with copies (shortage.h); at the last look. */
     struct gf_shortage *shortage;    /* or NULL; owned */
@@ -138,6 +141,9 @@ uint64_t gf_maxmemory_free_size(struct gf_worker *worker);
 /* gf_maxmemory_full_percent - how near the node is to refusing writes, from 0 to 100. It is 0
  * without a limit, and while keys can be evicted. */
 uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker);
+
+/* gf_maxmemory_is_binding - there is a limit, and no eviction will make room under it. */
+bool gf_maxmemory_is_binding(const struct gf_worker *worker);
 
 /* For shortage.c. gf_maxmemory_missing_size - bytes that only eviction can free, and that should be
  * free. gf_maxmemory_evict - as gf_eviction_step. gf_maxmemory_heed - what the followers lack may

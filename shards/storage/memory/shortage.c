@@ -135,7 +135,8 @@ static struct gf_need need_find(struct gf_worker *worker)
 
     if (atomic_load_explicit(&worker->server->disk[GF_DISK_FULL], memory_order_relaxed) > 0)
         need.flags |= GF_SHORTAGE_DISK;
-    if (missing == 0 || lag_ms == UINT64_MAX)
+    if (missing == 0 || lag_ms == UINT64_MAX ||
+        worker->maxmemory.overflow.state == GF_OVERFLOW_HALTED)
         return need;
     if (keys == 0) {
         if (gf_maxmemory_is_exceeded(worker) && may_hold_unevictable(worker))

@@ -13,6 +13,8 @@ import { sum } from './report.js';
 const TROUBLES = {
   incomplete: 'is still getting the data',
   'bad-disk': 'has a disk that is full or hangs',
+  'slow-disk': 'has a far slower disk than its peers',
+  'full-memory': 'has reached maxmemory, and applies no entries',
   'over-memory': 'is above maxmemory',
   'refuses-writes': 'refuses writes',
   broken: 'cannot apply the log',
