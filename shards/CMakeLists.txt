@@ -65,6 +65,7 @@ gf_library(shards
   admin/commands/client_list.c
   admin/commands/client_pause.c
   admin/commands/cluster_command.c
+  admin/commands/cluster_health.c
   admin/commands/cluster_scan.c
   admin/commands/cluster_slot.c
   admin/commands/compare_command.c
@@ -154,6 +155,7 @@ gf_library(shards
   cluster/routing/doubt.c
   cluster/routing/events.c
   cluster/routing/forward.c
+  cluster/routing/health_call.c
   cluster/routing/job.c
   cluster/routing/linger.c
   cluster/routing/listeners.c

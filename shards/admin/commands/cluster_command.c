@@ -10,6 +10,7 @@
 #include "modules/command/command.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/compare_command.h"
+#include "shards/admin/commands/cluster_health.h"
 #include "shards/admin/commands/figures_command.h"
 #include "shards/admin/commands/office_command.h"
 #include "shards/admin/commands/spread_partitions.h"
@@ -556,6 +557,13 @@ static const struct gf_command cluster_subcommands[] = {
         .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
         .summary = "The nodes of a spread cluster, with their figures. Only go-fish has it.",
+        .tips = "nondeterministic_output",
+    },
+    {
+        .name = "HEALTH", .run = gf_cluster_health_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
+        .summary = "The nodes of a cluster that are in trouble, and why. Only go-fish has it.",
         .tips = "nondeterministic_output",
     },
     {

@@ -12,6 +12,7 @@
 #include "shards/cluster/routing/pause_call.h"
 #include "shards/cluster/routing/round.h"
 #include "shards/cluster/routing/state.h"
+#include "shards/cluster/routing/health_call.h"
 #include "shards/cluster/routing/watches.h"
 #include "shards/cluster/routing/admin_request.h"
 #include "shards/cluster/transport/resp.h"
@@ -217,6 +218,12 @@ static void concatenate(struct span *span)
             gf_chain_append(&text, gf_resp_body(reply));
     }
     gf_resp_put_chain(span->call->reply, &text);
+}
+
+static void join_health(struct span *span)
+{
+    others_ask(span);
+    gf_health_call_join(span->batch->hold.worker, span->own, &span->round, span->call->reply);
 }
 
 static void join_figures(struct span *span)
@@ -452,6 +459,7 @@ static const struct row {
      .run = send_to_map,
      .applies = recovers_partitions},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
+    {.name = "CLUSTER", .subcommand = "HEALTH", .run = join_health, .needs_no_lease = true},
     {.name = "CLUSTER", .subcommand = "FIGURES", .run = join_figures, .needs_no_lease = true},
 };
 
