@@ -56,6 +56,9 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->votes = number_after(line, ",votes=") != 0;
     node->evicts = number_after(line, ",evicts=") != 0;
     node->is_broken = memmem(flags.data, flags.size, "broken", strlen("broken")) != NULL;
+    node->has_slow_disk = memmem(flags.data, flags.size, "slow-disk", strlen("slow-disk")) != NULL;
+    node->has_full_memory =
+        memmem(flags.data, flags.size, "full-memory", strlen("full-memory")) != NULL;
     node->speaks = version_after(line, ",speaks=");
     node->refusal = notes_refusal(text_after(line, ",refuses_writes=", ",\r"));
     node->keys = number_after(line, ",keys=");

@@ -34,6 +34,8 @@ struct node {
     bool votes;
     bool evicts;
     bool is_broken;
+    bool has_slow_disk;
+    bool has_full_memory;
     int64_t speaks;      /* the newest version of a cluster that its release has */
     const char *refusal; /* of notes_refusal */
     int64_t keys;

@@ -29,6 +29,10 @@ static const char *trouble_of(const struct cluster *cluster, const struct node *
         return "NO LEASE";
     if (node->is_broken)
         return "BROKEN";
+    if (node->has_slow_disk)
+        return "SLOW DISK";
+    if (node->has_full_memory)
+        return "FULL";
     if (node->is_loading)
         return "loading";
     return node->is_full && !node->is_drained ? "FULL" : NULL;
