@@ -36,13 +36,22 @@ groups:
         expr: gofish_raft_peer_connected * gofish_raft_peer_votes == 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A peer of {{ $labels.instance }} is down, or has no vote."}
+        annotations: {summary: "{{ $labels.peer_host }}:{{ $labels.peer_port }} is down for {{ $labels.instance }}, or has no vote."}
 
       - alert: GofishPeerInTrouble
         expr: count without (flags) (gofish_raft_peer_info{flags!="none"})
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} sees a node in trouble. Ask gofish-cluster."}
+        annotations: {summary: "{{ $labels.instance }} sees {{ $labels.peer_host }}:{{ $labels.peer_port }} in trouble. Ask gofish-cluster."}
+
+      # Nodes before 0.3.0 lack the metric.
+      - alert: GofishOldRelease
+        expr: >-
+          (gofish_cluster_speaks or 0 * gofish_ready)
+          < on (namespace, job) group_left max by (namespace, job) (gofish_cluster_speaks)
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has an older release than others of its job."}
 
       - alert: GofishPartitionsWithoutMajority
         expr: gofish_partitions_without_majority > 0

@@ -60,27 +60,40 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'gofish_raft_peer_connected{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_raft_peer_connected{instance="ill",peer_host="b",peer_port="1"}', values: '0x20'}
       - {series: 'gofish_raft_peer_connected{instance="well"}', values: '1x20'}
-      - {series: 'gofish_raft_peer_votes{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_raft_peer_votes{instance="ill",peer_host="b",peer_port="1"}', values: '1x20'}
       - {series: 'gofish_raft_peer_votes{instance="well"}', values: '1x20'}
     alert_rule_test:
       - alertname: GofishPeerMissing
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {instance: ill, severity: warning}
-            exp_annotations: {summary: "A peer of ill is down, or has no vote."}
+          - exp_labels: {instance: ill, peer_host: b, peer_port: "1", severity: warning}
+            exp_annotations: {summary: "b:1 is down for ill, or has no vote."}
 
   - interval: 1m
     input_series:
-      - {series: 'gofish_raft_peer_info{instance="ill",flags="stale"}', values: '1x20'}
+      - {series: 'gofish_raft_peer_info{instance="ill",peer_host="b",peer_port="1",flags="stale"}', values: '1x20'}
       - {series: 'gofish_raft_peer_info{instance="well",flags="none"}', values: '1x20'}
     alert_rule_test:
       - alertname: GofishPeerInTrouble
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {instance: ill, severity: warning}
-            exp_annotations: {summary: "ill sees a node in trouble. Ask gofish-cluster."}
+          - exp_labels: {instance: ill, peer_host: b, peer_port: "1", severity: warning}
+            exp_annotations: {summary: "ill sees b:1 in trouble. Ask gofish-cluster."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_ready{instance="ill",job="a"}', values: '1x70'}
+      - {series: 'gofish_ready{instance="well",job="a"}', values: '1x70'}
+      - {series: 'gofish_cluster_speaks{instance="well",job="a"}', values: '3x70'}
+      - {series: 'gofish_ready{instance="single",job="b"}', values: '1x70'}
+    alert_rule_test:
+      - alertname: GofishOldRelease
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {instance: ill, job: a, severity: warning}
+            exp_annotations: {summary: "ill has an older release than others of its job."}
 
   - interval: 1m
     input_series:

@@ -178,6 +178,9 @@ const struct gf_metric gf_metric_table[] = {
     {COUNTER("gofish_copy_repairs_total"), .line = "copy_repairs",
      .help = "Partitions that were replaced by a fresh copy."},
 
+    {GAUGE("gofish_cluster_speaks"), .line = "cluster_speaks",
+     .help = "The newest version of a cluster that this node's release speaks."},
+
     /* A cluster with one leader. */
     {GAUGE("gofish_raft_term"), .line = "term", .help = "The term of partition 0."},
     {GAUGE("gofish_raft_leaderless"), .line = "leader_node", .is = "-1",
