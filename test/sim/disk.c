@@ -429,7 +429,8 @@ void sim_disk_start(struct sim_disk *disk, struct gf_file_op *op, bool write,
     flight_check(flight);
     flight->handle->in_flight++;
     gf_list_push_back(&disk->in_flight, &flight->link);
-    sim_schedule(disk->world, &flight->event, sim_delay(disk->world) + slow_ns);
+    sim_schedule(disk->world, &flight->event,
+                 sim_delay(disk->world) + disk->delay_min_ns + slow_ns);
 }
 
 /* ---- Names ---- */

@@ -51,6 +51,7 @@ struct sim_disk {
     bool copies; /* on write: a write needs room for its bytes, also over allocated blocks */
     bool dead;
     uint64_t delay_max_ns; /* of a read or write, on top of the climate's */
+    uint64_t delay_min_ns; /* ... and on top of that */
     uint64_t steps;        /* operations and calls that changed something, so far */
     /* What shall happen, and when: at that step; 0 = never. */
     uint64_t crash_at;

@@ -1,6 +1,9 @@
 # What sim_spread has, too.
-add_library(sim_nodes OBJECT cluster.c groups.c faults.c main.c)
+add_library(sim_nodes OBJECT cluster.c groups.c faults.c main.c troubles.c writers.c
+            ../../module/tally.c)
 target_include_directories(sim_nodes SYSTEM PRIVATE ${RAFT_INCLUDE})
+set_source_files_properties(../../module/tally.c PROPERTIES
+                            INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/include/gofish)
 target_link_libraries(sim_nodes PUBLIC sim_world)
 
 add_library(sim_cluster_world OBJECT health.c episodes.c users.c

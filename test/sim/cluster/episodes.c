@@ -4,6 +4,7 @@
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/scenes.h"
+#include "sim/cluster/troubles.h"
 #include "sim/cluster/users.h"
 
 #define EPISODES_MAX 3
@@ -315,8 +316,13 @@ static const struct episode {
     {.name = "password", .scene = sim_scene_password, .one_in = 30},
 };
 
+/* Only --episode plays it. */
+static const struct episode troubles = {.name = "troubles", .scene = sim_troubles_play};
+
 static const struct episode *episode_find(const char *name)
 {
+    if (strcmp(troubles.name, name) == 0)
+        return &troubles;
     for (size_t i = 0; i < GF_COUNT(episodes); i++) {
         if (strcmp(episodes[i].name, name) == 0)
             return &episodes[i];
@@ -435,6 +441,8 @@ static void episodes_play(struct sim_users *users, const char *only)
             await_answers(users);
             await(cluster, sim_health_of_data);
         }
+        if (episode == &troubles)
+            break;
     }
     audit(users);
     stop(cluster);

@@ -200,6 +200,8 @@ static void memory_limit(struct sim_member *member, uint64_t size)
 {
     uint16_t cores = takes_limit(member, size) ? member->node.server.cores_count : 0;
 
+    if (cores > 0) /* as if it had been started so, or the next shared setting would undo it */
+        member->node.server.settings.maxmemory = size;
     for (uint16_t core = 0; core < cores; core++) {
         struct gf_worker *worker = sim_member_enter(member, core);
 
@@ -524,8 +526,8 @@ void sim_faults_heal(struct sim_cluster *cluster)
         struct sim_member *member = &cluster->members[seat];
         struct sim_disk *disk = &member->node.machine.disk;
 
-        trouble_for(cluster, disk->delay_max_ns);
-        disk->delay_max_ns = 0;
+        trouble_for(cluster, disk->delay_min_ns + disk->delay_max_ns);
+        disk->delay_min_ns = disk->delay_max_ns = 0;
         disk->size_max = UINT64_MAX;
         disk->crash_at = 0;
         disk->error_at = 0;

@@ -636,6 +636,7 @@ static const struct episode extras[] = {
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
+    {.name = "troubles", .play = sim_trial_troubles, .shape = sim_trial_shape_ward},
     {.name = "wait", .play = sim_trial_wait, .needs_copies = true, .shape = shape_async},
     {.name = "lag", .play = sim_trial_lag, .needs_copies = true, .shape = shape_sparse},
     {.name = "convert",

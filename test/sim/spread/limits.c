@@ -1,5 +1,6 @@
 /* Nodes with copies come to the ends of their memory and their disks. See trials.h. */
 #include "sim/cluster/faults.h"
+#include "sim/cluster/troubles.h"
 #include "sim/spread/course.h"
 #include "sim/spread/trials.h"
 
@@ -102,7 +103,8 @@ static void overfill(struct sim_member *owner, uint16_t partition, int64_t size_
     }
 }
 
-/* Its leader evicts for it, but only from the partitions that it holds. Then it refuses writes. */
+/* Its leader evicts for it, but only from the partitions that it holds. Then it refuses writes,
+ * because the third copy is no larger, and so the follower cannot stand aside. */
 static void follower_fill(struct sim_member *owner, uint16_t partition)
 {
     struct sim_cluster *cluster = owner->cluster;
@@ -116,6 +118,10 @@ static void follower_fill(struct sim_member *owner, uint16_t partition)
         if (!has_copy(watched, id) &&
             sim_course_ask(owner, "EXISTS %s", sim_course_key(owner, "lease", id)) == 0)
             sim_fail(cluster->world, "a key is evicted for a node that has no copy of it");
+    }
+    for (struct sim_member *it = cluster->members; it < cluster->members + cluster->size; it++) {
+        if (it != owner && it != watched && has_copy(it, partition))
+            sim_faults_limit_memory(it, (uint64_t)(size_max + size_max / 10));
     }
     overfill(owner, partition, size_max, "");
 }
@@ -147,4 +153,21 @@ void sim_trial_fill(struct sim_cluster *cluster)
     while (watched == owner || !has_copy(watched, partition));
     follower_fill(owner, partition);
     repair_watch(owner);
+}
+
+/* ---- any trouble ----------------------------------------------------------------------------- */
+
+/* After each 24 seeds, a database gains or loses a fourth node. */
+uint32_t sim_trial_shape_ward(struct sim_cluster *cluster)
+{
+    (void)sim_trial_shape_bulky(cluster);
+    cluster->partitions = 8;
+    cluster->cores_max = 2;
+    return 3 + (cluster->has_copies && cluster->world->seed / 24 % 2 == 1);
+}
+
+void sim_trial_troubles(struct sim_cluster *cluster)
+{
+    sim_course_quiet(cluster);
+    sim_troubles_play(sim_health_keeper(cluster));
 }

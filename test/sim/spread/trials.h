@@ -29,6 +29,9 @@ void sim_trial_deadlines(struct sim_cluster *cluster);
 uint32_t sim_trial_shape_bulky(struct sim_cluster *cluster);
 void sim_trial_pin(struct sim_cluster *cluster);
 void sim_trial_fill(struct sim_cluster *cluster);
+/* The table of cluster/troubles.h, and its shape. It also suits a cache. */
+uint32_t sim_trial_shape_ward(struct sim_cluster *cluster);
+void sim_trial_troubles(struct sim_cluster *cluster);
 
 /* Of what a node has missed (outdated.c). `newcomer` and `skew` also suit a cache. `convert` comes
  * before the first rest, when no node has started yet. */
