@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A node is busy, lacks a module, or has a full disk. Each fault meets every layout that can have it."""
+"""What a node keeps that is busy, lacks a module, or has a full disk, in every layout. See also troubles.py."""
 
 import contextlib
 import os
@@ -74,12 +74,19 @@ class Busy:
             spinner.send("DEBUG", "SPIN", self.fatal_timeouts * PATIENCE)
             self.assertEqual(writer.pipeline(writes[:32]), [resp.OK] * 32)
             self.assertEqual(spinner.read(), resp.OK)
+            self.until(lambda: self.is_named_while_busy(busy, other, spinner))
         self.settle()
         self.check_keys()
         other.call("PUBLISH", "news", "back")
         self.assertEqual(resp.plain(subscriber.read())[-1], b"back")
         for node in self.cluster:
             self.assertNotIn(f"{busy.name} is lost", node.log())
+
+    def is_named_while_busy(self, busy, other, spinner):
+        spinner.send("DEBUG", "SPIN", 3 * PATIENCE)
+        is_named = eventually(lambda: f"{busy.name} busy".encode() in ask(other, "CLUSTER", "HEALTH"), 3, 0.3)
+        self.assertEqual(spinner.read(), resp.OK)
+        return is_named
 
 
 class LacksModule:

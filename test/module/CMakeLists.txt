@@ -9,3 +9,6 @@ target_include_directories(recent PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
 add_library(fault MODULE fault.c)
 set_target_properties(fault PROPERTIES PREFIX "")
 target_include_directories(fault PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
+
+add_library(slow_disk MODULE slow_disk.c)
+set_target_properties(slow_disk PROPERTIES PREFIX "")
