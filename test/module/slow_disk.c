@@ -6,10 +6,10 @@
 
 #define DELAY_US 700000
 
-__attribute__((visibility("default"))) ssize_t pwritev2(int fd, const struct iovec *parts,
+__attribute__((visibility("default"))) ssize_t pwritev2(int fd, const struct iovec *iodev,
                                                         int count, off_t offset, int flags)
 {
     if ((flags & RWF_DSYNC) && access("slow", F_OK) == 0)
         (void)usleep(DELAY_US);
-    return syscall(SYS_pwritev2, fd, parts, count, offset, 0, flags);
+    return syscall(SYS_pwritev2, fd, iodev, count, offset, 0, flags);
 }

@@ -3,14 +3,13 @@
 
 #include <string.h>
 
+#include "core/text.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/role_command.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/routing/health_call.h"
 #include "shards/execution/requests/session.h"
-#include "core/text.h"
-#include "core/text.h"
 #include "shards/worker.h"
 
 static void flags_add(struct gf_buf *words, const struct gf_seat_view *node)

@@ -2,13 +2,12 @@
 #include "shards/cluster/routing/health_call.h"
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
-#include "core/text.h"
-#include "core/text.h"
 #include "shards/worker.h"
 
 struct part {
