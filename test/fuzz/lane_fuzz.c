@@ -16,17 +16,19 @@
 #define RECOVERY (UINT64_C(1) << GF_RECOVERY_SHIFT) /* what one adds to a term */
 
 enum step {
-    STEP_TICK = GF_RPC_TYPES_END,
+    STEP_TICK = GF_RPC_VITALS,
     STEP_SYNC,
     STEP_PLAY,
     STEP_RESTART,
     STEP_PROPOSE,
     STEP_BYTES,
     STEP_WISH,
+    STEP_VITALS,
     STEPS_COUNT
 };
 
 _Static_assert(STEP_TICK == 023, "the seeds name steps by their numbers");
+_Static_assert(GF_RPC_VITALS + 1 == GF_RPC_TYPES_END, "each later message needs a step");
 
 #define SEED(text)                                                                                 \
     {                                                                                              \
@@ -44,6 +46,7 @@ const struct gf_bytes fuzz_seeds[] = {
     SEED(FOLLOW "\2\0\100\0" SYNC "\4\14\0\70" FOLLOW "\13\1\200\0" LEAD "\13\1\101\0"),
     SEED(FOLLOW "\31\1\0\40" SYNC LEAD "\2\0\200\0\26\0\0\0\31\6\0\121" SYNC FOLLOW),
     SEED("\30\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
+    SEED(LEAD "\32\3\0\1\23\37\0\0\27\0\0\0" SYNC),
     {0},
 };
 
@@ -141,6 +144,12 @@ static const char *step_run(struct replica_fixture *f, uint32_t seat, const uint
         else if (f->set->may_recover && !f->replica->leads && (step[3] & 32))
             gf_recovery_seize(f->set, 0, gf_recoveries_of(f->history->term) + 1);
         return NULL;
+    case STEP_VITALS:
+        return replica_tell(
+            f, seat,
+            (struct gf_rpc){
+                .type = GF_RPC_VITALS, .kind = step[3], .term = step[1], .index = step[2]},
+            GF_BYTES(""));
     default:
         return message_send(f, seat, step);
     }
