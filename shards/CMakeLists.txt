@@ -393,6 +393,7 @@ gf_library(shards
   storage/log/ahead.c
   storage/log/archive.c
   storage/log/archive_format.c
+  storage/log/cut.c
   storage/log/read_ahead.c
   storage/log/record.c
   storage/log/record_epoch.c

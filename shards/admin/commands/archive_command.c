@@ -1,7 +1,10 @@
 /* ARCHIVE: what gofish-backup asks of the nodes (log/archive.h).
  *
  *     DESCRIBE;  OPEN on each node that has partitions;
- *     for (;;) { CUT;  READ on each of them, until all have reached the cut;  STORED; }
+ *     for (;;) { PREPARE, HOLD and MARK a cut;  READ until all have reached it;  STORED; }
+ *
+ * Each step has ended on all those nodes before the next begins. Only a spread cluster needs HOLD.
+ * The tool of release 0.2 sends CUT for the three.
  *
  * A follower passes all but STORED on to its leader.
  */
@@ -17,19 +20,25 @@
 #include "shards/server.h"
 #include "shards/storage/log/archive.h"
 #include "shards/storage/log/archive_format.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
+
+#define POLL_NS 500000u /* between two rounds of a command that waits for the logs */
 
 struct archive_fanout {
     struct gf_fanout_command fanout; /* first */
     uint64_t id;
     uint64_t number;
     struct gf_buf places;
+    bool has_moment; /* MARK: the node has reached `number` */
 };
 
 /* A core's answer. The client gets the highest number, and the bytes of all. */
 struct slot {
     uint64_t number;
     struct gf_chain bytes;
+    bool waits; /* PREPARE, MARK: for another round */
+    struct gf_cut_ends ends;
 };
 
 static struct archive_fanout *archive_of(struct gf_fanout_command *fanout)
@@ -65,8 +74,10 @@ static void slots_answer(struct gf_fanout_command *fanout, struct gf_reply *repl
 
 static void archive_deinit(struct gf_fanout_command *fanout)
 {
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
         gf_chain_clear(&slot_of(fanout, core)->bytes);
+        gf_buf_deinit(&slot_of(fanout, core)->ends.places);
+    }
     gf_buf_deinit(&archive_of(fanout)->places);
 }
 
@@ -195,6 +206,104 @@ static void archive_close(struct gf_exec *x)
     archive_start(x, &kind, first_number(x->args, 1), 0);
 }
 
+/* ---- PREPARE, HOLD, MARK (log/cut.h) --------------------------------------------------------- */
+
+static bool slots_wait(struct gf_fanout_command *fanout)
+{
+    bool waits = false;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        waits |= slot_of(fanout, core)->waits;
+    fanout->rest_ns = POLL_NS;
+    return waits && !gf_fanout_command_is_deserted(fanout);
+}
+
+static void prepare_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct gf_cut *cut = gf_archive_cut_of(worker, archive_of(fanout)->id);
+
+    slot_of(fanout, worker->core->id)->waits = cut && !gf_cut_prepare(worker, cut);
+}
+
+static void archive_prepare(struct gf_exec *x)
+{
+    static const struct gf_fanout_command_kind kind = {ARCHIVE_KIND, .on_core = prepare_on_core,
+                                                       .again = slots_wait};
+
+    archive_start(x, &kind, first_number(x->args, 1), 0);
+}
+
+static void hold_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct gf_cut *cut = gf_archive_cut_of(worker, archive_of(fanout)->id);
+
+    if (cut)
+        gf_cut_hold(worker, cut, archive_of(fanout)->number * 1000000u);
+}
+
+static void archive_hold(struct gf_exec *x)
+{
+    static const struct gf_fanout_command_kind kind = {ARCHIVE_KIND, .on_core = hold_on_core};
+    uint64_t id = first_number(x->args, 1);
+    int64_t limit_ms = gf_args_next_range(x->args, 1, GF_ARCHIVE_HOLD_MS_MAX, GF_MSG_OUT_OF_RANGE);
+
+    archive_start(x, &kind, id, (uint64_t)limit_ms);
+}
+
+static void mark_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct slot *slot = slot_of(fanout, worker->core->id);
+
+    if (!archive_of(fanout)->has_moment || slot->number != GF_CUT_GOOD)
+        return;
+    if (slot->ends.number == 0) {
+        struct gf_cut *cut = gf_archive_cut_of(worker, archive_of(fanout)->id);
+
+        slot->number = cut ? gf_cut_take(worker, cut, &slot->ends) : GF_CUT_BROKEN;
+    } else if (!slot->waits) {
+        return;
+    }
+    if (slot->number == GF_CUT_GOOD && gf_cut_is_lost(worker, &slot->ends))
+        slot->number = GF_CUT_SPOILED;
+    slot->waits = slot->number == GF_CUT_GOOD && slot->ends.position > worker->durable.settled;
+}
+
+static bool mark_again(struct gf_fanout_command *fanout)
+{
+    struct archive_fanout *archive = archive_of(fanout);
+
+    if (archive->has_moment)
+        return slots_wait(fanout);
+    archive->has_moment = gf_cut_reach(fanout->worker, archive->number);
+    fanout->rest_ns = archive->has_moment ? 0 : POLL_NS;
+    return archive->has_moment || !gf_fanout_command_is_deserted(fanout);
+}
+
+static void mark_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    struct slot *first = slot_of(fanout, 0);
+
+    gf_save_u64(&(struct gf_saver){.chain = &first->bytes}, first->ends.time_ms);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct slot *slot = slot_of(fanout, core);
+
+        if (slot->number == GF_CUT_GOOD &&
+            (slot->waits || slot->ends.number == 0 || slot->ends.number != first->ends.number))
+            slot->number = GF_CUT_SPOILED;
+        gf_chain_append(&slot->bytes, gf_buf_bytes(&slot->ends.places));
+    }
+    slots_answer(fanout, reply);
+}
+
+/* Answers an enum gf_cut_result, a time, and places. */
+static void archive_mark(struct gf_exec *x)
+{
+    static const struct gf_fanout_command_kind kind = {ARCHIVE_KIND, .on_core = mark_on_core,
+                                                       .again = mark_again, .answer = mark_answer};
+
+    archive_start(x, &kind, first_number(x->args, 1), gf_cut_next(gf_session_of(x)->worker));
+}
+
 /* ---- DESCRIBE, SHARED, CUT, STORED ----------------------------------------------------------- */
 
 static void archive_describe(struct gf_exec *x)
@@ -277,10 +386,28 @@ static const struct gf_command subcommands[] = {
                 {.name = "places", .type = GF_ARG_STRING}),
     },
     {
+        .name = "PREPARE", .run = archive_prepare, .flags = ARCHIVE_FLAGS | GF_HOME, .arity = 3,
+        ARCHIVE_ROW, .complexity = "O(1)",
+        .summary = "Begins a reader's next cut.",
+        GF_ARGS(ID_ARG),
+    },
+    {
+        .name = "HOLD", .run = archive_hold, .flags = ARCHIVE_FLAGS | GF_HOME, .arity = 4,
+        ARCHIVE_ROW, .complexity = "O(1)",
+        .summary = "New writes wait for that cut, at most so long.",
+        GF_ARGS(ID_ARG, {.name = "milliseconds", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "MARK", .run = archive_mark, .flags = ARCHIVE_FLAGS | GF_HOME, .arity = 3,
+        ARCHIVE_ROW, .complexity = "O(N), N = partitions",
+        .summary = "Takes that cut: where this node's logs end at one moment.",
+        GF_ARGS(ID_ARG),
+    },
+    {
         .name = "CUT", .run = archive_cut, .flags = ARCHIVE_FLAGS | GF_ALL_KEYS, .arity = 2,
         .merge = GF_MERGE_CONCAT,
         ARCHIVE_ROW, .complexity = "O(N), N = partitions",
-        .summary = "Where all logs end at one moment.",
+        .summary = "Locks all keys, and tells where all logs end. For older tools.",
     },
     {
         .name = "READ", .run = archive_read, .flags = ARCHIVE_FLAGS | GF_HOME, .arity = -3,

@@ -57,6 +57,7 @@ void gf_archive_describe(const struct gf_worker *worker, struct gf_chain *descri
     const struct gf_server *server = worker->server;
     struct gf_saver saver = {.chain = description};
     const struct gf_archive_origin origin = {
+        .format = GF_ARCHIVE_FORMAT_FIRST,
         .id = origin_id(server),
         .hash_seed = server->hash_seed,
         .partitions_count = server->router.partitions_count,

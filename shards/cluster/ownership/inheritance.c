@@ -12,6 +12,7 @@
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/execution/txn/stamps.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/worker.h"
 
@@ -123,6 +124,7 @@ static void part_conclude(struct inherited *it, uint16_t partition)
 {
     struct gf_worker *worker = it->worker;
 
+    gf_cut_spoil(worker);
     gf_record_outcome(worker, partition, it->counts ? GF_ENTRY_DONE : GF_ENTRY_ABORT, it->number);
     if (!it->counts) {
         gf_replay_joint_abort(&worker->replay, partition, it->number);

@@ -13,6 +13,7 @@
 #include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/server.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
 #define BUSY_NS 10000000u /* between two times that participants hear it */
@@ -358,6 +359,8 @@ static bool commit_logged(struct gf_coordinator *c)
         party->has_begun = false;
     }
     (void)gf_round_await(&c->round, 0);
+    while (hold->txn.is_prepared && gf_cut_holds(hold->worker))
+        gf_hold_yield(hold, GF_CUT_LOOK_NS);
     if (is_known || !c->own ||
         (hold->txn.is_prepared ? gf_logged_resolve(hold) : !gf_txn_has_changes(&hold->txn)))
         return is_known;

@@ -7,6 +7,7 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/undo.h"
 #include "shards/execution/pubsub/publish.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/log/retrieval.h"
 #include "shards/worker.h"
 
@@ -78,6 +79,7 @@ bool gf_logged_resolve(struct gf_hold *hold)
         gf_hold_yield(hold, REFUSAL_NS);
     hold->txn.terms.busy = GF_TXN_GO;
     gf_inquiry_destroy(inquiry);
+    gf_cut_spoil(hold->worker);
     return wait.counts && !is_deposed(hold);
 }
 

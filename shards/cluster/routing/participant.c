@@ -17,6 +17,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
 #define KEY_SIZE_MIN 2u            /* bytes of a key in @lock */
@@ -439,6 +440,13 @@ static bool answer_may_wait(const struct gf_node_participant *p)
            gf_chain_size(&p->answer) < QUEUE_SIZE_MAX;
 }
 
+/* The parts of a joint, and its outcome, belong behind a backup's cut. */
+static bool step_is_held(const struct gf_node_participant *p)
+{
+    return gf_cut_holds(p->batch->hold.worker) &&
+           (p->state == PREPARED || gf_bytes_is(p->words[0], "@prepare"));
+}
+
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_node_participant *p = job->owner;
@@ -448,6 +456,10 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
     while (p->conn) {
         if (!p->words) {
             gf_hold_wait(&batch->hold);
+            continue;
+        }
+        if (step_is_held(p)) {
+            gf_hold_yield(&batch->hold, GF_CUT_LOOK_NS);
             continue;
         }
         if (!step_run(p))

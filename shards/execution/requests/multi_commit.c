@@ -9,6 +9,7 @@
 #include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/multi_state.h"
 #include "shards/execution/requests/request.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
 /* ---- answering ----------------------------------------------------------------------------- */
@@ -85,17 +86,27 @@ static void committed(struct gf_txn *txn)
     gf_multi_end(txn->worker, gf_container(txn, struct gf_multi, txn));
 }
 
+static void committed_after_answer(struct gf_txn *txn)
+{
+    GF_ASSERT(txn->worker->durable.early_count > 0);
+    txn->worker->durable.early_count--;
+    committed(txn);
+}
+
 /* The client waits for the disks only with `sync`. Otherwise it is answered now: the keys stay
  * locked until the commit has reached them. */
 void gf_multi_commit(struct gf_worker *worker, struct gf_multi *multi)
 {
     struct gf_request *answered = NULL;
+    bool is_early = multi->txn.terms.is_logged && !gf_epochs_are_on(worker); /* as in log/cut.h */
 
     /* The client of a stand-in is on another core, whose messages could overtake these. */
     if (!worker->durable.sync && !multi->first.request->waiter &&
-        gf_txn_try_enter_epoch(&multi->txn))
+        !(is_early && gf_cut_is_prepared(worker)) && gf_txn_try_enter_epoch(&multi->txn))
         answered = multi_finish(worker, multi);
-    gf_txn_commit(&multi->txn, committed);
+    is_early &= answered != NULL;
+    worker->durable.early_count += is_early;
+    gf_txn_commit(&multi->txn, is_early ? committed_after_answer : committed);
     requests_deliver(worker, answered);
 }
 

@@ -7,6 +7,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/archive_format.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
 #define READ_SIZE (256u << 10)    /* bytes of one read, on all cores together ... */
@@ -18,9 +19,10 @@ struct gf_archive_reader {
     uint64_t id;
     uint64_t silence_ns;
     uint64_t heard_ns;
+    struct gf_cut cut;
 };
 
-/* ---- cuts ------------------------------------------------------------------------------------ */
+/* ---- cuts under locks ------------------------------------------------------------------------ */
 
 void gf_archive_note_ends(struct gf_worker *worker)
 {
@@ -73,6 +75,7 @@ static void reader_drop(struct gf_archive_reader *reader)
 {
     if (!reader || !reader->tail)
         return;
+    gf_cut_cancel(&reader->cut);
     gf_tail_close(reader->tail);
     *reader = (struct gf_archive_reader){0};
 }
@@ -137,6 +140,16 @@ enum gf_tail_state gf_archive_read(struct gf_worker *worker, uint64_t id, struct
     reader->heard_ns = worker->core->now_ns;
     places_give(worker, goals, reader->tail, gf_tail_aim);
     return gf_tail_read(reader->tail, size > CORE_SIZE_MIN ? size : CORE_SIZE_MIN, &saving.sink);
+}
+
+struct gf_cut *gf_archive_cut_of(const struct gf_worker *worker, uint64_t id)
+{
+    struct gf_archive_reader *reader = reader_find(worker, id);
+
+    if (!reader)
+        return NULL;
+    reader->heard_ns = worker->core->now_ns;
+    return &reader->cut;
 }
 
 void gf_archive_close(struct gf_worker *worker, uint64_t id)

@@ -1,8 +1,7 @@
 /* A core's part in backups: cuts, and the readers of its log (raft/tail.h).
  *
- * A *cut* is the end of each partition's log at a moment when one transaction has all keys. A write
- * is in all its logs before it releases a key, so it lies wholly on one side. A cut writes nothing,
- * and the locks do not wait for a reader.
+ * A reader goes from cut to cut (cut.h). The tool of release 0.2 knows only cuts *under locks*: the
+ * end of each partition's log at a moment when one transaction has all keys.
  *
  * A reader keeps old files of the log. So it is dropped when it has been silent for its time, or
  * when the disk needs the room. The backup chooses its id.
@@ -14,13 +13,14 @@
 #include "core/buf.h"
 #include "raft/tail.h"
 
+struct gf_cut;
 struct gf_worker;
 
 #define GF_ARCHIVE_READERS_MAX 16u
 #define GF_ARCHIVE_SILENCE_S_MAX 3600
 
-/* gf_archive_note_ends - in a spread cluster, the command for a cut runs on one core of a node. So
- * each core notes its ends when it lends all its partitions. */
+/* gf_archive_note_ends - in a spread cluster, the command for a cut under locks runs on one core
+ * of a node. So each core notes its ends when it lends all its partitions. */
 void gf_archive_note_ends(struct gf_worker *worker);
 
 /* gf_archive_cut - from that command: the places of the served partitions that it was given. */
@@ -34,6 +34,9 @@ bool gf_archive_open(struct gf_worker *worker, uint64_t id, uint64_t silence_s,
  * reader gives GF_TAIL_BROKEN. */
 enum gf_tail_state gf_archive_read(struct gf_worker *worker, uint64_t id, struct gf_bytes goals,
                                    struct gf_chain *fragments);
+
+/* gf_archive_cut_of - the reader's next cut; NULL: the id has no reader. */
+struct gf_cut *gf_archive_cut_of(const struct gf_worker *worker, uint64_t id);
 
 void gf_archive_close(struct gf_worker *worker, uint64_t id);
 

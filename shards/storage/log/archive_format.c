@@ -9,7 +9,7 @@
 
 void gf_archive_save_origin(struct gf_saver *saver, const struct gf_archive_origin *origin)
 {
-    gf_save_u64(saver, GF_ARCHIVE_FORMAT);
+    gf_save_u64(saver, origin->format);
     gf_save_u64(saver, GF_SEGMENT_VERSION);
     gf_save_u64(saver, origin->id);
     gf_save_u64(saver, origin->hash_seed);
@@ -23,7 +23,7 @@ int gf_archive_load_origin(struct gf_loader *loader, struct gf_archive_origin *r
 {
     uint64_t format = gf_load_u64(loader);
     uint64_t log_version = gf_load_u64(loader);
-    struct gf_archive_origin origin;
+    struct gf_archive_origin origin = {.format = format};
 
     if (format > GF_ARCHIVE_FORMAT || log_version > GF_SEGMENT_VERSION)
         return GF_EUNSUPPORTED;
@@ -72,6 +72,13 @@ uint16_t gf_archive_load_place(struct gf_loader *loader, uint32_t partitions_cou
 
     ret_place->check = gf_load_u64(loader);
     return partition;
+}
+
+bool gf_archive_is_restart(const struct gf_bytes *words, uint32_t count)
+{
+    return count == 2 && gf_bytes_is(words[0], "ARCHIVE") &&
+           (gf_bytes_is(words[1], GF_ARCHIVE_AT_REWRITE) ||
+            gf_bytes_is(words[1], GF_ARCHIVE_AT_START));
 }
 
 void gf_archive_save_fragment(struct gf_saver *saver, const struct gf_fragment *fragment)

@@ -12,10 +12,24 @@
 #include "modules/keyspace/dump.h"
 #include "raft/tail.h"
 
-#define GF_ARCHIVE_FORMAT 1u
+/* A node describes itself in the first format, which all tools read. A backup of the second may end
+ * within a joint, and may begin a partition again (tools/backup_chunks.h). */
+#define GF_ARCHIVE_FORMAT_FIRST 1u
+#define GF_ARCHIVE_FORMAT 2u
+
+#define GF_ARCHIVE_HOLD_MS_MAX 1000
+
+/* Of a node's part in a cut (cut.h). The later, the worse. These are numbers on the wire. */
+enum gf_cut_result {
+    GF_CUT_GOOD,
+    GF_CUT_SPOILED, /* try again */
+    GF_CUT_LATE,    /* ... with a longer hold */
+    GF_CUT_BROKEN,  /* ... with a new reader */
+};
 
 /* Whose logs a backup has. */
 struct gf_archive_origin {
+    uint64_t format;
     uint64_t id; /* places mean the same as long as this stays */
     uint64_t hash_seed;
     uint32_t partitions_count;
@@ -32,6 +46,12 @@ void gf_archive_save_place(struct gf_saver *saver, uint16_t partition, struct gf
 /* gf_archive_load_place - Returns the partition. */
 uint16_t gf_archive_load_place(struct gf_loader *loader, uint32_t partitions_count,
                                struct gf_log_place *ret_place);
+
+/* A restored log may have the words ARCHIVE and one of these, which no server logs. The partition is
+ * emptied there, and its log begins again: at a rewrite, or at its first write. */
+#define GF_ARCHIVE_AT_REWRITE "AT-REWRITE"
+#define GF_ARCHIVE_AT_START "AT-START"
+bool gf_archive_is_restart(const struct gf_bytes *words, uint32_t count);
 
 void gf_archive_save_fragment(struct gf_saver *saver, const struct gf_fragment *fragment);
 

@@ -16,6 +16,7 @@
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/compact_reserve.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
@@ -406,7 +407,16 @@ enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t fla
 
     if (verdict == GF_DURABLE_FULL)
         gf_obstacle_note(worker, GF_OBSTACLE_DISK);
-    return verdict;
+    if (verdict != GF_DURABLE_GO || !gf_cut_holds(worker))
+        return verdict;
+    worker->attention |= GF_ATTENTION_DISK;
+    return flags & GF_WRITE ? GF_DURABLE_LATER : GF_DURABLE_GO;
+}
+
+void gf_durable_relax(struct gf_worker *worker)
+{
+    if (!gf_cut_holds(worker))
+        (void)verdict_of(worker, GF_WRITE);
 }
 
 /* ---- positions ------------------------------------------------------------------------------- */
@@ -614,6 +624,7 @@ void gf_durable_stop(struct gf_worker *worker)
     gf_timer_stop(worker->core, &worker->epoch.timer);
     gf_loading_stop(worker);
     gf_archive_leave(worker);
+    gf_cut_stop(worker);
     gf_free(GF_MEMORY_OTHER, durable->readers);
     gf_journal_close(durable->journal);
     durable->journal = NULL;

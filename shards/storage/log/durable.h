@@ -101,6 +101,9 @@ struct gf_durable {
     uint64_t changed;                  /* position of the last change of several keys, or all */
     struct gf_promise promise;         /* in a cluster */
     struct gf_archive_reader *readers; /* of backups (archive.h); or NULL; owned */
+    struct gf_cuts *cuts;              /* ... and their cuts (cut.h); or NULL; owned */
+    uint64_t cut_number;               /* the last one that this core has seen */
+    uint32_t early_count;              /* changes that were answered early, and have not ended */
 };
 
 /* gf_durable_init - all but the journal. A node of a cluster opens that by itself. */
@@ -155,10 +158,12 @@ void gf_durable_hear(struct gf_worker *worker);
  * there is GF_ATTENTION_DISK, which this ends when all is well again. */
 enum gf_durable_verdict {
     GF_DURABLE_GO,
-    GF_DURABLE_LATER, /* the disk is behind                              */
-    GF_DURABLE_FULL,  /* ... is full: what makes room may run longest    */
+    GF_DURABLE_LATER, /* the disk is behind, or a cut holds writes       */
+    GF_DURABLE_FULL,  /* it is full: what makes room may run longest     */
 };
 enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags);
+/* gf_durable_relax - ends that attention if all is well, though no write comes. */
+void gf_durable_relax(struct gf_worker *worker);
 
 /* gf_durable_saved - a SAVE or BGSAVE has ended: all that there was is on the disk. */
 void gf_durable_saved(struct gf_worker *worker);

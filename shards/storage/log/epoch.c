@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "shards/server.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/log/record.h"
 #include "shards/worker.h"
 
@@ -63,6 +64,7 @@ bool gf_epochs_are_closing(const struct gf_worker *worker)
 
 void gf_epoch_join(struct gf_worker *worker, uint64_t epoch)
 {
+    gf_cut_look(worker);
     if (epoch > worker->epoch.current)
         worker->epoch.current = epoch;
 }
@@ -70,6 +72,7 @@ void gf_epoch_join(struct gf_worker *worker, uint64_t epoch)
 /* A relaxed load is enough: the request has come by a socket or a ring, which orders it. */
 void gf_epoch_refresh(struct gf_worker *worker)
 {
+    gf_cut_look(worker);
     worker->epoch.current =
         atomic_load_explicit(&worker->server->epochs.current, memory_order_relaxed);
 }
@@ -202,6 +205,7 @@ static void epochs_look(struct gf_op *op, int result)
             return;
         }
     }
+    gf_cut_between_epochs(worker);
     epochs->step = GF_EPOCHS_WRITING;
     atomic_store(&epochs->is_due, false);
     atomic_store(&epochs->current, atomic_load(&epochs->current) + 1);

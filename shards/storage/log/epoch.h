@@ -49,15 +49,18 @@ enum gf_epochs_step {
 
 /* Of the node. */
 struct gf_epochs {
-    char apart[GF_CACHE_LINE]; /* every write reads the next fields */
-    _Atomic uint64_t current;  /* what is written now is of this one; 0 = there are none       */
-    _Atomic uint64_t tied;     /* the last one with a write */
-    _Atomic uint64_t known;    /* every disk has all of it, and of those before                */
-    _Atomic uint64_t safe;     /* ... and a log says so; when logs are read: that one has said */
-    _Atomic uint64_t seen;     /* the last one that was found in the logs                      */
-    _Atomic uint32_t decided;  /* cores whose logs say what counts of the run before           */
-    _Atomic bool closing;      /* who would begin waits for the next one                       */
-    _Atomic bool is_due;       /* the current one is to end as soon as the one before is safe */
+    char apart[GF_CACHE_LINE];   /* every write reads the next fields */
+    _Atomic uint64_t current;    /* what is written now is of this one; 0 = there are none       */
+    _Atomic uint64_t cut_number; /* of the last cut for a backup (cut.h), also without epochs */
+    _Atomic uint64_t cut_ms;     /* ... and its time */
+    _Atomic uint64_t tied;       /* the last one with a write */
+    _Atomic uint64_t known;      /* every disk has all of it, and of those before                */
+    _Atomic uint64_t safe;       /* ... and a log says so; when logs are read: that one has said */
+    _Atomic uint64_t seen;       /* the last one that was found in the logs                      */
+    _Atomic uint32_t decided;    /* cores whose logs say what counts of the run before           */
+    _Atomic bool closing;        /* who would begin waits for the next one                       */
+    _Atomic bool is_due;         /* the current one is to end as soon as the one before is safe */
+    _Atomic bool wants_cut;      /* when the current one ends */
     _Atomic enum gf_epochs_step step;
     /* Of the core that has left GF_EPOCHS_REST: */
     struct gf_fanout fanout;

@@ -13,6 +13,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/log/draft.h"
 #include "shards/storage/log/epoch.h"
 #include "shards/storage/log/joint_commit.h"
@@ -153,8 +154,10 @@ void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *st
 void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_entry_result what,
                        uint64_t number)
 {
-    struct gf_page page = gf_page_of_log(worker, partition);
+    struct gf_page page;
 
+    gf_cut_look(worker);
+    page = gf_page_of_log(worker, partition);
     gf_entry_add_outcome(page.entry, page.state, what, number);
 }
 

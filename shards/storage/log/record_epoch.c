@@ -19,9 +19,9 @@ void gf_record_tie(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_page page;
 
+    gf_epoch_refresh(worker);
     if (!gf_epochs_are_on(worker))
         return;
-    gf_epoch_refresh(worker);
     page = gf_page_of_log(worker, partition);
     gf_page_tie(worker, &page);
 }

@@ -9,8 +9,10 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/rewind.h"
 #include "shards/server.h"
+#include "shards/storage/log/archive_format.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/replay_pieces.h"
+#include "shards/storage/log/replay_steps.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
@@ -248,6 +250,12 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
 
     if (GF_UNLIKELY(worker->replay.skips_keys) && !(command && (command->flags & GF_HOME)))
         return true;
+    if (GF_UNLIKELY(!command) && gf_archive_is_restart(reader->words, reader->words_count)) {
+        bool is_cut = gf_bytes_is(reader->words[1], GF_ARCHIVE_AT_REWRITE);
+
+        gf_replay_forget(worker, partition->id, is_cut);
+        return true;
+    }
     if (!command || !(command->flags & (GF_WRITE | GF_HOME)) ||
         !gf_command_arity_ok(command, reader->words_count) ||
         reader->seen.db >= partition->databases_count) {

@@ -5,6 +5,7 @@
 #include "raft/spread.h"
 #include "shards/server.h"
 #include "shards/storage/log/ahead.h"
+#include "shards/storage/log/cut.h"
 #include "shards/storage/log/open_joints.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_joint.h"
@@ -69,6 +70,7 @@ void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
     if (announces_expiry(worker) && !gf_replay_first_aside(&worker->replay, partition))
         (void)gf_expiry_finish(worker->replay.partitions[partition],
                                worker->replay.logs[partition].promised_ms);
+    gf_cut_spoil(worker); /* its last server may not have held its writes */
     gf_group_serve(worker->durable.replicas, partition);
     keys_exchange(worker, partition);
     (void)gf_ahead_take_freed_ms(worker->partitions[partition]);
@@ -230,6 +232,7 @@ void gf_serving_age_outcomes(struct gf_worker *worker)
         struct gf_serving_partition *it = serving_of(worker, id);
 
         if (it->state == GF_SERVING_SERVED && !it->is_fresh && outcomes->count > 0) {
+            gf_cut_spoil(worker); /* another node's cut may lack a DONE that it forgets */
             gf_outcomes_age(outcomes);
             gf_record_outcome(worker, id, GF_ENTRY_FORGET, 0);
         }
