@@ -15,6 +15,7 @@
 #define PATIENCE_MS 60000u
 #define RETRY_MS 200u
 #define COPY_WAIT_MS 5000u
+#define COPIES_DEFAULT 3u
 #define BULK_SIZE_DEFAULT (512u << 20)
 #define REQUEST_OVERHEAD 65536u /* bytes of a RESTORE beside its value */
 
@@ -97,15 +98,14 @@ void backup_claim_try(struct backup_claim *claim, void (*step)(void *context), v
     }
 }
 
-/* Waits until the writes so far are on the disk, and on a follower. UNBLOCKED says that a failover
- * may have lost some. A server without a log refuses, or answers 0. A follower may be down for
- * long, so only the disk is a must. */
+/* Waits until the writes so far are on the leader's disk, and on those of a majority. UNBLOCKED says
+ * that a failover may have lost some. A server without a log refuses, or answers 0. */
 static void writes_await(struct backup_claim *claim)
 {
     struct client_element answer;
-    bool is_stored;
+    bool is_stored, is_copied;
 
-    backup_link_add(&claim->link, "WAITAOF 1 %u %u", (uint64_t)claim->has_copies,
+    backup_link_add(&claim->link, "WAITAOF 1 %u %u", claim->followers_count,
                     (uint64_t)COPY_WAIT_MS);
     backup_link_drain(&claim->link, 1);
     answer = backup_link_read_any(&claim->link);
@@ -114,9 +114,11 @@ static void writes_await(struct backup_claim *claim)
         return;
     }
     is_stored = client_read(&claim->link.client).number > 0;
-    (void)client_read(&claim->link.client);
+    is_copied = client_read(&claim->link.client).number >= (int64_t)claim->followers_count;
     if (claim->has_log && !is_stored)
         client_fail(CLIENT_FAILED, "the target has not confirmed that the keys are on its disk");
+    if (claim->has_log && !is_copied)
+        client_fail(CLIENT_FAILED, "the target has not confirmed that a majority has the keys");
 }
 
 static void value_set(struct backup_claim *claim)
@@ -175,12 +177,24 @@ static uint64_t option_ask(struct backup_link *link, const char *name, uint64_t 
     return gf_bytes_parse_u64(client_read(&link->client).text, &value) ? value : otherwise;
 }
 
+/* A spread cluster with fewer nodes than copies has a copy on each. */
+static uint64_t copies_ask(struct backup_claim *claim, uint64_t nodes_count)
+{
+    uint64_t count =
+        option_ask(&claim->link, claim->room.is_spread ? "cluster-copies" : "cluster-size", 0);
+
+    count = count > 0 ? count : COPIES_DEFAULT;
+    return claim->room.is_spread && nodes_count < count ? nodes_count : count;
+}
+
 static void facts_step(void *context)
 {
     struct backup_claim *claim = context;
     struct backup_link *link = &claim->link;
     struct gf_bytes info = backup_link_ask(link, "INFO").text;
+    uint64_t nodes_count = backup_field_number(info, "\ncluster_nodes:");
     uint64_t request_size_max;
+    bool has_copies;
 
     if (backup_field(info, "\ngofish_version:").size == 0)
         client_stop("the target is no go-fish: restore into a directory, and export an RDB file");
@@ -188,8 +202,9 @@ static void facts_step(void *context)
         client_stop("this port shows the keys of one core: use the node's main port");
     claim->room.is_spread = backup_field(info, "\ncluster_map_version:").size > 0;
     claim->has_log = backup_field_number(info, "\naof_enabled:") > 0;
-    claim->has_copies = claim->room.is_spread || backup_field(info, "\ncluster_version:").size > 0;
-    claim->room.peers = claim->has_copies && !claim->room.is_spread ? &claim->peers : NULL;
+    has_copies = claim->room.is_spread || backup_field(info, "\ncluster_version:").size > 0;
+    claim->room.peers = has_copies && !claim->room.is_spread ? &claim->peers : NULL;
+    claim->followers_count = has_copies ? copies_ask(claim, nodes_count) / 2 : 0;
     claim->bulk_size_max = option_ask(link, "proto-max-bulk-len", BULK_SIZE_DEFAULT);
     request_size_max = option_ask(link, "client-query-buffer-limit", UINT64_MAX);
     if (request_size_max > REQUEST_OVERHEAD &&

@@ -25,10 +25,10 @@ struct backup_claim {
     uint64_t databases_count;
     uint64_t bulk_size_max; /* of a word of a request */
     bool has_log;
-    bool has_copies;
-    bool is_ending;       /* the claim may have been removed already */
-    uint64_t id, time_ms; /* of the restore that has begun; time 0: there is none */
-    struct gf_buf torn;   /* "DATABASE KEY" of the claim, or empty; owned */
+    uint64_t followers_count; /* that make a majority with their leader */
+    bool is_ending;           /* the claim may have been removed already */
+    uint64_t id, time_ms;     /* of the restore that has begun; time 0: there is none */
+    struct gf_buf torn;       /* "DATABASE KEY" of the claim, or empty; owned */
 };
 
 /* backup_claim_open - refuses a target that has keys without a claim. `claim` stays where it is. */
