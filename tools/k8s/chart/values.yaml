@@ -70,7 +70,7 @@ backup:
 restore:
   from: "" # like `backup.to`
   time: "" # such as 2026-01-31T23:59:59Z; empty = the latest
-  # true = a Job fills the running pods, of any number and kind. It needs a release after 0.3.0.
+  # true = a Job fills the running pods, of any number and kind. It needs release 0.3 or later.
   # false = the first pod starts on the data, which must fit there. Empty `from` again when the pods
   # are ready; with `spread`, only after `gofish-cluster spread`.
   live: false
