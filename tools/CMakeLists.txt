@@ -13,7 +13,8 @@ add_executable(cluster cluster.c cluster_ask.c cluster_map.c cluster_notes.c clu
 target_link_libraries(cluster PRIVATE tools_client)
 add_executable(compare compare.c compare_digest.c compare_side.c)
 target_link_libraries(compare PRIVATE tools_client gf_shards)
-add_library(tools_backup STATIC backup_capture.c backup_chunks.c backup_nodes.c backup_restore.c)
+add_library(tools_backup STATIC backup_capture.c backup_chunks.c backup_cut.c backup_joints.c
+                                backup_nodes.c backup_restore.c)
 target_link_libraries(tools_backup PUBLIC tools_client gf_shards ${CMAKE_DL_LIBS})
 add_executable(inspect inspect.c about.c log_check.c log_line.c log_records.c log_table.c look.c
                        print.c)

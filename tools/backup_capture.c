@@ -7,18 +7,21 @@
  *
  * Only committed entries are read, and a place means the same on every node. So after a failover or
  * a restart, new readers go on where the old ones have stopped.
+ *
+ * A new copy of a partition begins at its last rewrite. So after a move in a spread cluster, the
+ * next entries may be on no node any more. That partition then *restarts*: it is read from that
+ * rewrite on, within the same backup.
  */
 #include "tools/backup_capture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "core/alloc.h"
 #include "shards/base/placement/wire_format.h"
 #include "tools/backup_chunks.h"
-#include "tools/backup_nodes.h"
+#include "tools/backup_cut.h"
 #include "tools/progress.h"
 
 #define CUT_EVERY_MS 1000u
@@ -27,10 +30,14 @@
 #define REPORT_TIMEOUT_S 5
 #define PATIENCE_MS 60000u /* with tries that get no further */
 #define RENEWALS_MAX 10 /* of that patience for one cut: other logs get further while one fails */
-#define RETRY_MS 200u
+#define RETRY_MS_MIN 10u
+#define RETRY_MS_MAX 200u
+#define RETRY_PART 16u /* of the time that it has failed */
 #define SHARED_TRIES_MAX 3
 #define POLL_MS_MAX 32u
 #define CHUNK_SIZE (1u << 20) /* bytes that make a chunk worth passing on */
+
+#define LOG_IS_GONE "its log was rewritten or replaced since the last read"
 
 struct capture {
     struct backup_nodes nodes;
@@ -41,23 +48,11 @@ struct capture {
     uint32_t renewals_count;
     struct gf_archive_origin origin;
     struct gf_log_place *places; /* by partition: how far it has been read; owned */
-    struct gf_log_place *cut;    /* the same: how far it is to be */
-    uint64_t cut_ms;
+    struct backup_cut cut;       /* ... and how far it is to be; its places are owned */
+    bool has_cut;                /* that is yet to be read */
     uint64_t shared_version;
     struct gf_buf chunk;
 };
-
-/* The next node with logs; NULL gives the first. */
-static struct backup_node *source_next(const struct capture *capture, struct backup_node *node)
-{
-    const struct backup_nodes *nodes = &capture->nodes;
-
-    for (node = node ? node + 1 : nodes->all; node < nodes->all + nodes->count; node++) {
-        if (node->has_logs)
-            return node;
-    }
-    return NULL;
-}
 
 static struct gf_bytes rest_of(const struct gf_loader *loader)
 {
@@ -79,6 +74,12 @@ static void chunk_begin(struct capture *capture, enum backup_chunk_kind kind)
     gf_buf_add(&capture->chunk, (struct gf_bytes){.data = &(char){(char)kind}, .size = 1});
 }
 
+/* During a long full backup, each partition of a spread cluster may move. */
+static uint32_t renewals_max(const struct capture *capture)
+{
+    return RENEWALS_MAX + (capture->origin.is_spread ? capture->origin.partitions_count : 0);
+}
+
 static bool fragments_take(struct capture *capture, struct gf_loader *loader)
 {
     struct gf_bytes fragments = rest_of(loader);
@@ -95,7 +96,7 @@ static bool fragments_take(struct capture *capture, struct gf_loader *loader)
     if (chunk->size == 0 || chunk->data[0] != BACKUP_CHUNK_LOG || chunk->size >= CHUNK_SIZE)
         chunk_begin(capture, BACKUP_CHUNK_LOG);
     gf_buf_add(chunk, fragments);
-    if (capture->failing_since_ms != 0 && capture->renewals_count++ < RENEWALS_MAX)
+    if (capture->failing_since_ms != 0 && capture->renewals_count++ < renewals_max(capture))
         capture->failing_since_ms = 0;
     return chunk->size <= BACKUP_CHUNK_MAX;
 }
@@ -119,7 +120,9 @@ static void origin_take(struct capture *capture)
 
     capture->origin = capture->nodes.origin;
     capture->places = gf_alloc_zero(GF_MEMORY_OTHER, size);
-    capture->cut = gf_alloc(GF_MEMORY_OTHER, size);
+    capture->origin.format = GF_ARCHIVE_FORMAT;
+    capture->cut = (struct backup_cut){
+        .nodes = &capture->nodes, .reader = capture->id, .places = gf_alloc(GF_MEMORY_OTHER, size)};
     gf_archive_save_origin(&(struct gf_saver){.chain = &chain}, &capture->origin);
     chunk_begin(capture, BACKUP_CHUNK_ORIGIN);
     gf_buf_take_chain(&capture->chunk, &chain);
@@ -131,6 +134,79 @@ static bool is_same(const struct gf_archive_origin *a, const struct gf_archive_o
            a->partitions_count == b->partitions_count;
 }
 
+/* Takes `places`. Returns the new reader's state. */
+static enum gf_tail_state reader_open(const struct capture *capture, struct backup_node *node,
+                                      struct gf_chain *places)
+{
+    struct gf_loader loader;
+
+    if (!backup_node_send(node, places, "OPEN %" PRIu64 " %d", capture->id, SILENCE_S) ||
+        !backup_node_receive(node, '+') ||
+        !backup_node_send(node, NULL, "READ %" PRIu64, capture->id) ||
+        !backup_node_receive(node, '$'))
+        return GF_TAIL_BROKEN;
+    loader = gf_loader_of(node->answer.text);
+    switch (gf_load_up_to(&loader, GF_TAIL_GONE)) {
+    case GF_TAIL_GONE:
+        return GF_TAIL_GONE;
+    case GF_TAIL_BROKEN:
+        (void)backup_node_fail(node, BACKUP_NO_LOG);
+        return GF_TAIL_BROKEN;
+    default:
+        return GF_TAIL_REACHED;
+    }
+}
+
+static void partition_restart(struct capture *capture, uint16_t id)
+{
+    struct gf_chain chain = {0};
+
+    capture->places[id] = (struct gf_log_place){0};
+    gf_save_u64(&(struct gf_saver){.chain = &chain}, id);
+    chunk_begin(capture, BACKUP_CHUNK_RESTART);
+    gf_buf_take_chain(&capture->chunk, &chain);
+}
+
+/* A node does not say which of its partitions lack their next entries, so each is tried alone. */
+static bool partitions_restart(struct capture *capture, struct backup_node *node)
+{
+    bool has_found = false;
+
+    for (uint32_t id = 0; id < capture->origin.partitions_count; id++) {
+        struct gf_chain place = {0};
+        enum gf_tail_state state;
+
+        if (capture->nodes.by_partition[id] != node || capture->places[id].index == 0)
+            continue;
+        gf_archive_save_place(&(struct gf_saver){.chain = &place}, (uint16_t)id,
+                              capture->places[id]);
+        state = reader_open(capture, node, &place);
+        if (state == GF_TAIL_BROKEN)
+            return false;
+        if (state == GF_TAIL_GONE)
+            partition_restart(capture, (uint16_t)id);
+        has_found |= state == GF_TAIL_GONE;
+    }
+    return has_found || backup_node_fail(node, LOG_IS_GONE);
+}
+
+static bool source_open(struct capture *capture, struct backup_node *node)
+{
+    for (;;) {
+        struct gf_chain places = {0};
+        enum gf_tail_state state;
+
+        places_save(node, capture->places, &places);
+        state = reader_open(capture, node, &places);
+        if (state != GF_TAIL_GONE)
+            return state != GF_TAIL_BROKEN;
+        if (!capture->origin.is_spread)
+            return backup_node_refuse(node, LOG_IS_GONE);
+        if (!partitions_restart(capture, node))
+            return false;
+    }
+}
+
 static bool readers_open(struct capture *capture)
 {
     if (!backup_nodes_describe(&capture->nodes))
@@ -139,22 +215,24 @@ static bool readers_open(struct capture *capture)
         origin_take(capture);
     if (!is_same(&capture->origin, &capture->nodes.origin))
         return backup_node_refuse(&capture->nodes.contact, "it has other logs than before");
-    for (struct backup_node *node = NULL; (node = source_next(capture, node));) {
-        struct gf_chain places = {0};
-
-        places_save(node, capture->places, &places);
-        if (!backup_node_send(node, &places, "OPEN %" PRIu64 " %d", capture->id, SILENCE_S) ||
-            !backup_node_receive(node, '+'))
-            return false;
-    }
     capture->are_open = true;
-    return true;
+    for (struct backup_node *node = NULL;
+         capture->are_open && (node = backup_nodes_next_source(&capture->nodes, node));)
+        capture->are_open = source_open(capture, node);
+    if (!capture->are_open && capture->origin.is_spread) /* one that has left has an old map */
+        backup_nodes_change_contact(&capture->nodes);
+    /* A partition that has not begun will begin at a rewrite, which may end behind the cut. */
+    for (uint32_t id = 0; id < capture->origin.partitions_count; id++)
+        capture->has_cut &= capture->places[id].index != 0;
+    capture->are_open = capture->are_open && backup_cut_learn(&capture->cut);
+    return capture->are_open;
 }
 
 /* Those that miss this are dropped for their silence. */
 static void readers_close(struct capture *capture)
 {
-    for (struct backup_node *node = NULL; (node = source_next(capture, node));) {
+    for (struct backup_node *node = NULL;
+         (node = backup_nodes_next_source(&capture->nodes, node));) {
         if (node->is_open && backup_node_send(node, NULL, "CLOSE %" PRIu64, capture->id))
             (void)backup_node_receive(node, '+');
     }
@@ -172,9 +250,9 @@ static enum gf_tail_state reader_hear(struct capture *capture, struct backup_nod
     if (!fragments_take(capture, &loader))
         (void)backup_node_refuse(node, BACKUP_NONSENSE);
     else if (state == GF_TAIL_GONE)
-        (void)backup_node_refuse(node, "its log was rewritten or replaced since the last read");
+        (void)backup_node_refuse(node, LOG_IS_GONE);
     else if (state == GF_TAIL_BROKEN)
-        (void)backup_node_fail(node, "it cannot give its log to the backup; see its own messages");
+        (void)backup_node_fail(node, BACKUP_NO_LOG);
     return capture->nodes.is_final ? GF_TAIL_GONE : state;
 }
 
@@ -185,15 +263,15 @@ static enum gf_tail_state readers_step(struct capture *capture, bool has_new_cut
     enum gf_tail_state worst = GF_TAIL_REACHED;
     struct backup_node *node = NULL;
 
-    while (worst < GF_TAIL_BROKEN && (node = source_next(capture, node))) {
+    while (worst < GF_TAIL_BROKEN && (node = backup_nodes_next_source(&capture->nodes, node))) {
         struct gf_chain goals = {0};
 
         if (has_new_cut)
-            places_save(node, capture->cut, &goals);
+            places_save(node, capture->cut.places, &goals);
         if (!backup_node_send(node, &goals, "READ %" PRIu64, capture->id))
             worst = GF_TAIL_BROKEN;
     }
-    while (worst < GF_TAIL_BROKEN && (node = source_next(capture, node))) {
+    while (worst < GF_TAIL_BROKEN && (node = backup_nodes_next_source(&capture->nodes, node))) {
         enum gf_tail_state state = reader_hear(capture, node);
 
         worst = state > worst ? state : worst;
@@ -228,47 +306,27 @@ static bool shared_take(struct capture *capture, struct backup_node *node)
     return true;
 }
 
-/* A cut's time is later than that of any write in front of it. */
-static bool cut_part_take(struct capture *capture, struct backup_node *node)
+static bool cut_take(struct capture *capture)
 {
-    struct gf_loader loader = gf_loader_of(node->answer.text);
-    uint64_t time_ms = gf_load_up_to(&loader, INT64_MAX) + 1;
+    enum backup_cut_result result = backup_cut_take(&capture->cut);
 
-    capture->cut_ms = time_ms > capture->cut_ms ? time_ms : capture->cut_ms;
-    while (gf_loader_left(&loader) > 0) {
-        struct gf_log_place place;
-        uint16_t id = gf_archive_load_place(&loader, capture->origin.partitions_count, &place);
-
-        if (capture->cut[id].index != 0)
-            return backup_node_fail(node, "a partition has changed its node during a cut");
-        capture->cut[id] = place;
-    }
-    return gf_loader_ok(&loader) || backup_node_refuse(node, BACKUP_NONSENSE);
+    capture->are_open = result != BACKUP_CUT_FAILED;
+    return result == BACKUP_CUT_TAKEN;
 }
 
-/* A partition that the cut lacks makes its reader answer GF_TAIL_MISSED. */
-static bool cut_take(struct capture *capture, struct backup_node *node)
-{
-    memset(capture->cut, 0, capture->origin.partitions_count * sizeof(*capture->cut));
-    capture->cut_ms++;
-    if (!backup_node_send(node, NULL, "CUT") || !backup_node_receive(node, '*'))
-        return false;
-    for (int64_t count = node->answer.number; count > 0; count--) {
-        if (!backup_node_receive(node, '$') || !cut_part_take(capture, node))
-            return false;
-    }
-    return true;
-}
-
-/* A cut does not lock a spread cluster's settings and libraries. They belong to it if they are the
+/* A cut does not cover a spread cluster's settings and libraries. They belong to it if they are the
  * same before and after it. Those that keep changing are taken from just after it. */
-static bool cut_take_with_shared(struct capture *capture, struct backup_node *node)
+static bool cut_take_with_shared(struct capture *capture)
 {
     for (int tries = 1;; tries++) {
         uint64_t version = capture->shared_version;
 
-        if (!cut_take(capture, node) || (capture->origin.is_spread && !shared_take(capture, node)))
+        if (!cut_take(capture))
             return false;
+        if (capture->origin.is_spread && !shared_take(capture, capture->nodes.by_partition[0])) {
+            capture->are_open = false;
+            return false;
+        }
         if (capture->shared_version == version || tries == SHARED_TRIES_MAX)
             return true;
     }
@@ -288,18 +346,25 @@ static bool cut_read(struct capture *capture)
         state = readers_step(capture, false);
     }
     capture->are_open &= state != GF_TAIL_WAITING;
+    capture->has_cut = state == GF_TAIL_BROKEN && capture->origin.is_spread;
     if (state == GF_TAIL_WAITING || state == GF_TAIL_MISSED)
         (void)backup_node_fail(&capture->nodes.contact, "the latest writes are not committed");
     return state == GF_TAIL_REACHED;
 }
 
-/* All nodes have answered just before a cut. A silent one would keep the others' keys locked. */
+/* All nodes have answered just before a cut. A silent one would keep the others' writes waiting.
+ * A spread cluster's cut stays good when a partition moves on: its terms tell if it was lost. */
 static bool cut_capture(struct capture *capture)
 {
-    if ((!capture->are_open && !readers_open(capture)) ||
-        readers_step(capture, false) >= GF_TAIL_BROKEN)
+    if (!capture->are_open && !readers_open(capture))
         return false;
-    return cut_take_with_shared(capture, capture->nodes.by_partition[0]) && cut_read(capture);
+    if (!capture->has_cut) {
+        if (readers_step(capture, false) >= GF_TAIL_BROKEN || !cut_take_with_shared(capture))
+            return false;
+        capture->has_cut = true;
+        capture->are_open = !capture->cut.has_moved;
+    }
+    return capture->are_open && cut_read(capture);
 }
 
 static bool may_retry(struct capture *capture)
@@ -314,18 +379,21 @@ static bool may_retry(struct capture *capture)
 static bool capture_run(struct capture *capture)
 {
     for (;;) {
-        uint64_t next_ms = progress_now_ms() + CUT_EVERY_MS;
+        uint64_t began_ms = progress_now_ms();
+        uint64_t next_ms = began_ms + CUT_EVERY_MS;
         uint64_t now_ms;
 
         while (!cut_capture(capture)) {
+            uint64_t rest_ms = RETRY_MS_MIN + (progress_now_ms() - began_ms) / RETRY_PART;
+
             if (!may_retry(capture))
                 return false;
-            progress_rest(RETRY_MS);
+            progress_rest(rest_ms < RETRY_MS_MAX ? rest_ms : RETRY_MS_MAX);
         }
         capture->failing_since_ms = 0;
         capture->renewals_count = 0;
         chunk_end(capture);
-        if (!capture->sink->mark(capture->sink, capture->cut_ms))
+        if (!capture->sink->mark(capture->sink, capture->cut.time_ms))
             return true;
         now_ms = progress_now_ms();
         progress_rest(next_ms > now_ms ? next_ms - now_ms : 0);
@@ -341,12 +409,9 @@ static bool is_refused(const struct backup_nodes *nodes)
 bool backup_capture(const struct client_options *options, struct backup_sink *sink,
                     char reason[BACKUP_REASON_MAX])
 {
-    struct capture capture = {.sink = sink};
+    struct capture capture = {.sink = sink, .id = sink->id >> 1 | 1};
     bool has_ended;
 
-    if (getrandom(&capture.id, sizeof(capture.id), 0) != sizeof(capture.id))
-        client_fail(CLIENT_FAILED, "the system gives no random numbers");
-    capture.id = capture.id >> 1 | 1;
     backup_nodes_init(&capture.nodes, options, TIMEOUT_S);
     has_ended = capture_run(&capture);
     if (!capture.places)
@@ -356,7 +421,7 @@ bool backup_capture(const struct client_options *options, struct backup_sink *si
     readers_close(&capture);
     backup_nodes_deinit(&capture.nodes);
     gf_free(GF_MEMORY_OTHER, capture.places);
-    gf_free(GF_MEMORY_OTHER, capture.cut);
+    gf_free(GF_MEMORY_OTHER, capture.cut.places);
     gf_buf_deinit(&capture.chunk);
     return has_ended;
 }

@@ -7,12 +7,14 @@
 #include "raft/members.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/storage/log/hooks.h"
+#include "tools/backup_joints.h"
 
 struct backup_partition {
     struct gf_buf entry; /* its fragments so far */
     uint64_t old_term;   /* of that entry, in the backup */
     uint64_t last_index; /* in the new log; 0: it has not begun */
     uint64_t term;
+    bool restarts;                                /* with its next fragment */
     enum { KEYS_ALL, KEYS_NONE, KEYS_SOME } keys; /* as enum gf_replay_state */
 };
 
@@ -99,6 +101,7 @@ static bool entry_give(struct backup_chunks *chunks, uint16_t id, struct gf_byte
     while ((what = gf_entry_next(&chunks->reader)) != GF_ENTRY_END) {
         if (what == GF_ENTRY_DAMAGED)
             return false;
+        backup_joints_note(&chunks->joints[id], &chunks->reader, what, chunks->origin.is_spread);
         if (what == GF_ENTRY_ANEW && partition->keys == KEYS_NONE)
             partition->keys = KEYS_SOME;
         if (what == GF_ENTRY_WRITTEN && partition->keys == KEYS_SOME)
@@ -132,6 +135,23 @@ static bool entry_end(struct backup_chunks *chunks, uint16_t id)
     return reads;
 }
 
+static void partition_restart(struct backup_chunks *chunks, uint16_t id, bool is_cut)
+{
+    const struct gf_bytes words[] = {
+        GF_BYTES("ARCHIVE"), gf_bytes_of(is_cut ? GF_ARCHIVE_AT_REWRITE : GF_ARCHIVE_AT_START)};
+    struct backup_partition *partition = &chunks->partitions[id];
+    bool reads;
+
+    GF_ASSERT(partition->restarts);
+    term_begin(chunks, id);
+    gf_entry_add_words(&partition->entry, &(struct gf_entry_state){0}, &(struct gf_entry_seen){0},
+                       words, GF_COUNT(words));
+    reads = entry_end(chunks, id);
+    GF_ASSERT(reads);
+    partition->keys = is_cut ? KEYS_NONE : KEYS_ALL;
+    partition->restarts = false;
+}
+
 /* A replay tells the runs of a server apart by their terms. */
 static bool fragment_add(struct backup_chunks *chunks, const struct gf_fragment *fragment)
 {
@@ -139,6 +159,8 @@ static bool fragment_add(struct backup_chunks *chunks, const struct gf_fragment 
 
     if (partition->last_index == 0)
         partition_begin(chunks, fragment->group, fragment->place.index > 2);
+    else if (partition->restarts)
+        partition_restart(chunks, fragment->group, fragment->place.index > 2);
     else if (fragment->place.term != partition->old_term)
         term_begin(chunks, fragment->group);
     partition->old_term = fragment->place.term;
@@ -157,6 +179,7 @@ static int origin_add(struct backup_chunks *chunks, struct gf_loader loader)
         return error;
     chunks->places = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*chunks->places));
     chunks->partitions = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*chunks->partitions));
+    chunks->joints = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*chunks->joints));
     return GF_OK;
 }
 
@@ -170,6 +193,19 @@ static int fragments_add(struct backup_chunks *chunks, struct gf_loader loader)
             !fragment_add(chunks, &fragment))
             return GF_ECORRUPT;
     }
+    return GF_OK;
+}
+
+static int restart_add(struct backup_chunks *chunks, struct gf_loader loader)
+{
+    uint64_t id = gf_load_up_to(&loader, chunks->origin.partitions_count - 1);
+
+    if (!gf_loader_is_done(&loader))
+        return GF_ECORRUPT;
+    chunks->places[id] = (struct gf_log_place){0};
+    chunks->partitions[id].restarts = chunks->partitions[id].last_index != 0;
+    gf_buf_deinit(&chunks->partitions[id].entry);
+    backup_joints_deinit(&chunks->joints[id]);
     return GF_OK;
 }
 
@@ -188,6 +224,8 @@ int backup_chunks_add(struct backup_chunks *chunks, struct gf_bytes chunk)
     case BACKUP_CHUNK_SHARED:
         gf_buf_add(&chunks->shared, gf_text_skip(chunk, 1));
         return GF_OK;
+    case BACKUP_CHUNK_RESTART:
+        return restart_add(chunks, gf_loader_of(gf_text_skip(chunk, 1)));
     default:
         return GF_ECORRUPT;
     }
@@ -198,7 +236,16 @@ static bool partition_finish(struct backup_chunks *chunks, uint16_t id)
 {
     if (chunks->partitions[id].last_index == 0)
         partition_begin(chunks, id, false);
-    return entry_end(chunks, id) && chunks->partitions[id].keys == KEYS_ALL;
+    return entry_end(chunks, id) && chunks->partitions[id].keys == KEYS_ALL &&
+           !chunks->partitions[id].restarts;
+}
+
+/* A cut may lie within a joint. */
+static bool joints_finish(struct backup_chunks *chunks, uint16_t id)
+{
+    backup_joints_decide(chunks->joints, chunks->origin.partitions_count, id,
+                         &chunks->partitions[id].entry);
+    return entry_end(chunks, id);
 }
 
 /* A cut may lie within an epoch, which counts all the same. A run that begins without a VOID says
@@ -239,6 +286,8 @@ int backup_chunks_finish(struct backup_chunks *chunks)
     for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
         reads = partition_finish(chunks, (uint16_t)id);
     for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
+        reads = joints_finish(chunks, (uint16_t)id);
+    for (uint32_t id = 0; reads && id < chunks->origin.partitions_count; id++)
         reads = epoch_finish(chunks, (uint16_t)id) && trees_mark(chunks, (uint16_t)id);
     if (reads && chunks->origin.is_spread)
         reads = libraries_flush(chunks);
@@ -255,8 +304,11 @@ const char *backup_chunks_why(int error)
 
 void backup_chunks_deinit(struct backup_chunks *chunks)
 {
-    for (uint32_t id = 0; id < chunks->origin.partitions_count; id++)
+    for (uint32_t id = 0; id < chunks->origin.partitions_count; id++) {
         gf_buf_deinit(&chunks->partitions[id].entry);
+        backup_joints_deinit(&chunks->joints[id]);
+    }
+    gf_free(GF_MEMORY_OTHER, chunks->joints);
     gf_free(GF_MEMORY_OTHER, chunks->partitions);
     gf_free(GF_MEMORY_OTHER, chunks->places);
     gf_buf_deinit(&chunks->shared);

@@ -15,6 +15,7 @@ enum backup_chunk_kind {
     BACKUP_CHUNK_LOG,         /* fragments */
     BACKUP_CHUNK_SHARED_ANEW, /* nothing: a spread cluster's settings and libraries have changed */
     BACKUP_CHUNK_SHARED,      /* the next bytes of the entry that makes them */
+    BACKUP_CHUNK_RESTART, /* a partition: its next fragment is a first one, and replaces the others */
 };
 
 struct backup_chunks {
@@ -26,6 +27,7 @@ struct backup_chunks {
     struct gf_archive_origin origin;
     struct gf_log_place *places;         /* by partition; owned */
     struct backup_partition *partitions; /* the same */
+    struct backup_joints *joints;        /* the same */
     struct gf_buf shared;
     struct gf_buf sifted;
     struct gf_entry_reader reader;

@@ -31,11 +31,16 @@ static void node_close(struct backup_node *node)
     gf_chain_clear(&node->request);
 }
 
-bool backup_node_fail(struct backup_node *node, const char *why)
+void backup_node_blame(const struct backup_node *node, const char *why)
 {
     snprintf(node->nodes->why, sizeof(node->nodes->why), "%.200s:%s: %.300s", node->host,
              node->port, why);
     node->nodes->is_busy = false;
+}
+
+bool backup_node_fail(struct backup_node *node, const char *why)
+{
+    backup_node_blame(node, why);
     node_close(node);
     return false;
 }
@@ -111,14 +116,27 @@ static bool error_take(struct backup_node *node, struct gf_bytes error)
     return false;
 }
 
-bool backup_node_receive(struct backup_node *node, char type)
+static bool answer_check(struct backup_node *node, char type)
 {
-    if (!node_try(node, receive_step))
-        return false;
     if (node->answer.type == '-')
         return error_take(node, node->answer.text);
     return (node->answer.type == type && node->answer.number >= 0) ||
            backup_node_refuse(node, BACKUP_NONSENSE);
+}
+
+bool backup_node_receive(struct backup_node *node, char type)
+{
+    return node_try(node, receive_step) && answer_check(node, type);
+}
+
+bool backup_node_receive_if_known(struct backup_node *node, bool *is_unknown)
+{
+    if (!node_try(node, receive_step))
+        return false;
+    if (node->answer.type != '-' || !gf_text_take(&node->answer.text, "ERR unknown subcommand"))
+        return answer_check(node, '+');
+    *is_unknown = true;
+    return true;
 }
 
 bool backup_node_ask_info(struct backup_node *node)
@@ -190,8 +208,18 @@ static bool description_take(struct backup_nodes *nodes, struct gf_bytes descrip
     return false;
 }
 
+struct backup_node *backup_nodes_next_source(const struct backup_nodes *nodes,
+                                             struct backup_node *node)
+{
+    for (node = node ? node + 1 : nodes->all; node < nodes->all + nodes->count; node++) {
+        if (node->has_logs)
+            return node;
+    }
+    return NULL;
+}
+
 /* The node that the user has named gets its turn, too. */
-static void contact_change(struct backup_nodes *nodes)
+void backup_nodes_change_contact(struct backup_nodes *nodes)
 {
     uint32_t turn = nodes->count > 0 ? nodes->turns_count++ % nodes->count : 0;
 
@@ -210,7 +238,7 @@ bool backup_nodes_describe(struct backup_nodes *nodes)
 
     node_close(contact);
     if (!is_known)
-        contact_change(nodes);
+        backup_nodes_change_contact(nodes);
     return is_known;
 }
 
@@ -219,7 +247,7 @@ void backup_nodes_init(struct backup_nodes *nodes, const struct client_options *
 {
     *nodes = (struct backup_nodes){.options = *options};
     nodes->options.timeout_s = timeout_s;
-    contact_change(nodes);
+    backup_nodes_change_contact(nodes);
 }
 
 void backup_nodes_deinit(struct backup_nodes *nodes)

@@ -45,6 +45,12 @@ void backup_nodes_deinit(struct backup_nodes *nodes);
  * another known node is the contact. */
 bool backup_nodes_describe(struct backup_nodes *nodes);
 
+void backup_nodes_change_contact(struct backup_nodes *nodes);
+
+/* backup_nodes_next_source - the next node with logs; NULL gives the first. */
+struct backup_node *backup_nodes_next_source(const struct backup_nodes *nodes,
+                                             struct backup_node *node);
+
 /* backup_node_send - ARCHIVE, the words of the format, and `last` unless that is NULL. */
 bool backup_node_send(struct backup_node *node, struct gf_chain *last, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -52,11 +58,17 @@ bool backup_node_send(struct backup_node *node, struct gf_chain *last, const cha
 /* backup_node_receive - the next element of this type, into node->answer. */
 bool backup_node_receive(struct backup_node *node, char type);
 
+/* backup_node_receive_if_known - OK; or it sets *is_unknown, if the node lacks the subcommand. */
+bool backup_node_receive_if_known(struct backup_node *node, bool *is_unknown);
+
 /* backup_node_ask_info - INFO, into node->answer. */
 bool backup_node_ask_info(struct backup_node *node);
 
+/* backup_node_blame - sets backup_nodes.why, and keeps the connection. */
+void backup_node_blame(const struct backup_node *node, const char *why);
 /* Both return false. After backup_node_refuse, the backup cannot go on. */
 bool backup_node_fail(struct backup_node *node, const char *why);
 bool backup_node_refuse(struct backup_node *node, const char *why);
 
 #define BACKUP_NONSENSE "its answer makes no sense"
+#define BACKUP_NO_LOG "it cannot give its log to the backup; see its own messages"

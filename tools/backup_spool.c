@@ -85,6 +85,8 @@ static void step_outline(const struct gf_entry_reader *reader, enum gf_entry_res
         gf_entry_add_anew(outline, &state);
     } else if (what == GF_ENTRY_WRITTEN) {
         gf_entry_add_written(outline, &state, 0);
+    } else if (what == GF_ENTRY_RAN && gf_archive_is_restart(reader->words, reader->words_count)) {
+        gf_entry_add_words(outline, &state, &reader->seen, reader->words, reader->words_count);
     }
 }
 

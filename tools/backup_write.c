@@ -207,6 +207,7 @@ static void writer_open(struct writer *writer)
     writer->store = backup_store_open(&writer->request->location);
     if (getentropy(&writer->part.header.id, sizeof(writer->part.header.id)) != 0)
         backup_file_fail("get", "a random id");
+    writer->sink.id = writer->part.header.id;
     writer->name = backup_name(backup_now_ms(), writer->part.header.id);
     progress_start(&writer->progress, writer->request->is_quiet);
 }

@@ -14,6 +14,7 @@
 #define ORIGIN(is_spread) "\11\1\1\4\5\6\2\1" is_spread "\1"
 #define TIME "\1\11\0\0\0\0\0\0\0"
 #define CONFIG "\5\4\6CONFIG\3SET\1a\1b"
+#define JOINT "\10\7\0\0\0\0\0\0\0\2\0\1\1\1"
 
 const struct gf_bytes fuzz_seeds[] = {
     /* A setting between two times; then an entry in two fragments, and an empty one. */
@@ -23,6 +24,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES(ORIGIN("\1") "\12\2\0\11\0\3\0\3\1\12\14"
                           "\1\3"
                           "\23\4\1" CONFIG),
+    /* A joint with both parts undecided; then a partition that restarts, with a FORGET. */
+    GF_BYTES(ORIGIN("\1") "\53\2\0\2\0\1\1\17\1" JOINT "\1\2\0\1\1\17\1" JOINT "\2\5\1"
+                          "\23\2\1\11\0\3\1\14\1\12\14\22\0\0\0\0\0\0\0\0"),
     {0},
 };
 
