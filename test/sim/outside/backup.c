@@ -1,4 +1,4 @@
-/* Cuts under transfers and faults. Each one is restored. */
+/* Cuts under locks, as older tools take them, under transfers and faults. Each one is restored. */
 #include <stdio.h>
 
 #include "sim/outside/capture.h"
@@ -8,7 +8,7 @@
 #define ACCOUNTS 8
 #define TOTAL 1000
 
-static void transfer_send(struct sim_probe *probe)
+void sim_outside_transfer(struct sim_probe *probe)
 {
     struct sim_world *world = probe->client.world;
     int from = (int)sim_below(world, ACCOUNTS);
@@ -50,6 +50,14 @@ static void accounts_heard(struct sim_probe *probe, const struct sim_reply *repl
         sim_fail(probe->client.world, "a restored cut has the sum %lld", (long long)sum);
 }
 
+void sim_outside_check_sum(struct sim_probe *probe)
+{
+    probe->heard = accounts_heard;
+    sim_probe_send(probe, "MGET total a0 a1 a2 a3 a4 a5 a6 a7");
+    SIM_CHECK(probe->client.world, sim_probe_wait(probe, SIM_LOAD_PATIENCE));
+    probe->heard = NULL;
+}
+
 static void cut_check(struct sim_member *outsider, uint32_t number)
 {
     struct sim_world *world = outsider->node.world;
@@ -62,9 +70,7 @@ static void cut_check(struct sim_member *outsider, uint32_t number)
     SIM_CHECK(world, sim_probe_wait(&probe, SIM_LOAD_PATIENCE));
     if (!probe.text[0] && !outsider->cluster->is_async)
         sim_fail(world, "a restored cut lacks an earlier write");
-    probe.heard = accounts_heard;
-    sim_probe_send(&probe, "MGET total a0 a1 a2 a3 a4 a5 a6 a7");
-    SIM_CHECK(world, sim_probe_wait(&probe, SIM_LOAD_PATIENCE));
+    sim_outside_check_sum(&probe);
     sim_probe_close(&probe);
 }
 
@@ -72,7 +78,7 @@ uint64_t sim_outside_backup(struct sim_side nodes, struct sim_member *outsider)
 {
     struct sim_cluster *cluster = outsider->cluster;
     struct sim_capture capture;
-    struct sim_load load = {.write = transfer_send,
+    struct sim_load load = {.write = sim_outside_transfer,
                             .written = nodes,
                             .victims = nodes,
                             .pause_max_ns = 4 * SIM_MS,
