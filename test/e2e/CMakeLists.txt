@@ -194,6 +194,7 @@ e2e_part(backup_cuts     300 asan -k slow_archive -k wrong_requests -k after_a_c
 e2e_part(backup_cuts     300 tsan SpreadOut.test_every_second NEEDS backup)
 e2e_once(backup_running  900 release NEEDS backup)
 e2e_part(backup_running  600 asan -k all_kinds NEEDS backup)
+e2e_once(backup_joints   300 asan NEEDS backup)
 e2e_test(backup_cuts_long backup_cuts 3600 full -k every_second -k many_faults NEEDS backup)
 set_property(TEST backup_cuts_long APPEND PROPERTY ENVIRONMENT GF_BACKUP_SECONDS=60)
 
@@ -214,6 +215,10 @@ function(update_from commit build)
   e2e_test(update_from_${commit} rolling_update 900 ${build} --old ${folder}/gofish ${ARGN}
            NEEDS cluster)
   set_property(TEST update_from_${commit} APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
+  if(commit STREQUAL GF_LAST_RELEASE)
+    e2e_test(backup_release backup_release 600 ${build} --old ${folder}/gofish NEEDS backup)
+    set_property(TEST backup_release APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
+  endif()
 endfunction()
 
 if(NOT GF_VERIFY)

@@ -37,11 +37,13 @@ BALANCE = 1000
 CHART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools/k8s/chart")
 OPTIONS = ("--durability-segment-size", "256kb", "--enable-debug-command", "yes", "--pin-cores", "no")
 FEW = ("--partitions", 8)
+NEVER_BUSY = ("--busy-reply-threshold", 600_000)
 NO_REWRITES = ("--durability-segment-size", "64mb")
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 42 end)"
 TRANSFER = "redis.call('DECRBY', KEYS[1], 7) redis.call('INCRBY', KEYS[2], 7)"
 START = bytes(5)            # of partition 0, as a place of shards/storage/log/archive_format.h
 BROKEN, GONE = b"\4", b"\5"   # enum gf_tail_state
+CUT_LATE, CUT_BROKEN = 2, 3   # enum gf_cut_result
 in_long_runs = unittest.skipUnless(IS_LONG, "GF_BACKUP_SECONDS is not set")
 
 
@@ -84,10 +86,10 @@ class Bank:
         client.call("EVAL", TRANSFER, 2, *random.sample(ACCOUNTS, 2))
 
     def count(self, client):
-        """No transaction, so only the order in time ties the two keys."""
+        """No transaction, and two connections: only the order in time ties the two keys."""
         step = next(self.steps)
         if not client.call("ZADD", "cause", "GT", step, "step").is_error():
-            client.call("ZADD", "effect", "GT", step, "step")
+            random.choice(self.nodes).call("ZADD", "effect", "GT", step, "step")
 
     def rewrite(self, client):
         client.call("BGREWRITEAOF")
@@ -226,6 +228,19 @@ class Case(unittest.TestCase):
         self.check_seconds(loses_writes=loses_writes)
         self.assertTrue(rewrites or len(self.spans()) == 1, "it has needed a new full backup")
 
+    def check_beside_a_script(self, nodes):
+        """It has a key until it is killed. A cut under locks would wait for it, and all writes for the cut."""
+        with self.archiving(nodes[0]), nodes[-1].client(120) as runner:
+            runner.send("EVAL", "redis.call('GET', KEYS[1]) while true do end", 1, "busy")
+            self.wait(lambda: any("cmdstat_get" in info(node, "commandstats") for node in nodes))
+            for _ in range(2):
+                self.open_accounts(nodes[0])
+                self.wait_archived()
+            self.wait(lambda: any(node.call("SCRIPT", "KILL") == OK for node in nodes))
+            self.assertIn(b"killed", runner.read().value)
+        with self.restored() as copy:
+            self.check_bank(copy)
+
     def check_through_many_faults(self, nodes, loses_writes=False):
         def faults():
             end = time.monotonic() + SECONDS
@@ -260,6 +275,9 @@ class OneNode(Case):
 
     def test_every_second_with_async(self):
         self.check_until_a_flush([self.single("--durability", "async")])
+
+    def test_an_archive_locks_no_keys(self):
+        self.check_beside_a_script([self.single(*NEVER_BUSY)])
 
     def test_a_restored_node_does_not_go_on_following(self):
         node, source = self.single(), self.enterContext(following.start_source("redis-server"))
@@ -392,8 +410,10 @@ class Limits(Case):
     def test_wrong_requests_are_refused(self):
         node = self.single()
         for words in (("OPEN", 0, 1, START), ("OPEN", 1, 3601, START), ("OPEN", 1, 1, START[1:]),
-                      ("OPEN", 1, 1, b"\10\0\0\0\0"), ("READ", 1, START * 9), ("READ", 1, "", "")):
+                      ("OPEN", 1, 1, b"\10\0\0\0\0"), ("READ", 1, START * 9), ("READ", 1, "", ""),
+                      ("PREPARE", 0), ("HOLD", 1, 0), ("HOLD", 1, 1001), ("MARK", "x")):
             self.assertTrue(node.call("ARCHIVE", *words).is_error(), words)
+        self.assertEqual(plain(node.call("ARCHIVE", "MARK", 1))[0], CUT_BROKEN)
         for reader in range(1, 17):
             self.assertEqual(node.call("ARCHIVE", "OPEN", reader, 3600, b"\0\77\0\1\0"), OK)
         self.assertEqual(plain(node.call("ARCHIVE", "READ", 1)), GONE)
@@ -464,6 +484,55 @@ class SpreadOut(Case):
 
     def test_every_second(self):
         self.check_until_a_flush(self.start())
+
+    def test_an_archive_locks_no_keys(self):
+        self.check_beside_a_script(self.start(*NEVER_BUSY))
+
+    def test_a_hold_ends_without_its_backup(self):
+        node = max(self.start(), key=share)
+        for words in ("OPEN", 1, 60, ""), ("PREPARE", 1), ("HOLD", 1, 200):
+            self.assertEqual(node.call("ARCHIVE", *words), OK)
+        self.open_accounts(node)
+        self.assertEqual(plain(node.call("ARCHIVE", "MARK", 1))[0], CUT_LATE)
+
+    def test_an_archive_has_no_gap_when_nodes_join_and_leave(self):
+        """During the first drain the tool stands still, so that the entries which it needs next go."""
+        cluster = self.enterContext(Spread(*OPTIONS, size=4, partitions=8, copies_count=3, secret=True))
+        cluster.wait_settled()
+        self.share_something(cluster[0])
+
+        def drain(node):
+            self.must(node, "CLUSTER", "DRAIN")
+            self.wait(lambda: f"name={node.name}," not in (status := plain(cluster[0].call("CLUSTER", "STATUS")).decode())
+                      or re.search(f"node:.*name={node.name},.*copies=0", status))
+            node.end()
+
+        with self.archiving(cluster[3]) as process, Bank(cluster[:3]):
+            self.must(cluster[0], "MSET", *(word for number in range(40) for word in (f"gone:{number}", 1)))
+            self.wait_archived()
+            os.killpg(process.pid, signal.SIGSTOP)
+            self.must(cluster[0], "DEL", *(f"gone:{number}" for number in range(40)))
+            for node in cluster:
+                self.rewrite(node)
+            cluster.add()
+            drain(cluster[3])
+            os.killpg(process.pid, signal.SIGCONT)
+            self.wait_archived()
+            cluster.add()
+            self.wait(lambda: share(cluster[5]) > 0)
+            drain(cluster[4])
+            self.wait_archived()
+        self.assertEqual(len(self.spans()), 1, "it has needed a new full backup")
+        self.check_seconds()
+        with Cluster(*OPTIONS, *FEW, secret=True, start=False) as founded:
+            self.restore_into(founded[0])
+            founded.start()
+            founded.wait_ready()
+            target = self.single()
+            self.tool("restore", self.folder, "--port", target.port, "--slice", 1)
+            for node in founded[1], target:
+                self.check_shared(node)
+                self.assertEqual(plain(node.call("KEYS", "gone:*")), [])
 
     def test_an_archive_goes_on_without_a_node(self):
         nodes = self.start(*NO_REWRITES)

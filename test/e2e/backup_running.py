@@ -2,13 +2,18 @@
 """A backup is restored into a running node or cluster: whole, within its memory, and through interruptions."""
 
 import contextlib
+import itertools
 import os
+import pathlib
 import random
+import re
 import select
 import socket
+import statistics
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -64,7 +69,22 @@ class Tripwire:
                     self.action()
                     if self.hangs_up:
                         return
-                (node if sender is tool else tool).sendall(data)
+                (node if sender is tool else tool).sendall(self.forge(data))
+
+    def forge(self, data):
+        return data
+
+
+class LaggingFollowers(Tripwire):
+    """The first WAITAOF is answered as if its time had run out, with the keys on no follower."""
+
+    def __init__(self, node):
+        super().__init__(node, float("inf"), None)
+
+    def forge(self, data):
+        forged = data if self.has_tripped else re.sub(rb"\*2\r\n:1\r\n:\d\r\n$", b"*2\r\n:1\r\n:0\r\n", data)
+        self.has_tripped |= forged != data
+        return forged
 
 
 class Case(backup_cuts.Case):
@@ -126,26 +146,83 @@ class Case(backup_cuts.Case):
             self.assertEqual(node.call("CONFIG", "SET", "maxmemory", limit), OK)
 
 
-class Whole(Case):
-    def test_six_nodes_under_load_go_into_nine_with_other_partitions(self):
-        with Spread(*OPTIONS, size=6, partitions=8, copies_count=3, secret=True) as source:
+class Full(Case):
+    """GF_BACKUP_MAXMEMORY gives the megabytes of a node."""
+
+    LIMIT = int(os.environ.get("GF_BACKUP_MAXMEMORY", "48")) * MB
+    VALUE_SIZE = 2000
+    BATCH = 200
+
+    def cluster(self, size, partitions):
+        return Spread("--enable-debug-command", "yes", "--durability-segment-size", "4mb", "--maxmemory", self.LIMIT,
+                      "--maxmemory-policy", "allkeys-lru", size=size, partitions=partitions, copies_count=3,
+                      secret=True, election_ms=2000)
+
+    def batch(self, number):
+        draw = random.Random(number)
+        return {f"fill:{number}:{i}": draw.randbytes(self.VALUE_SIZE) for i in range(self.BATCH)}
+
+    def fullness(self, cluster):
+        """The part of its limit that keys cannot take any more, for each node."""
+        return [1 - int(info(node, "memory")["free_memory"]) / self.LIMIT for node in cluster]
+
+    def check_limits(self, cluster):
+        for node in cluster:
+            self.assertEqual(info(node, "stats")["evicted_keys"], "0")
+            self.assertLessEqual(node.peak_rss_bytes(), self.LIMIT)
+        print(f"{len(cluster.nodes)} nodes: {statistics.mean(self.fullness(cluster)):.0%} full, the highest peak "
+              f"{max(node.peak_rss_bytes() for node in cluster) / self.LIMIT:.0%};", end=" ", file=sys.stderr)
+
+    def load_within_limit(self, port):
+        """Neither the tool nor its own server needs more memory than a node."""
+        def resident(pid):
+            with contextlib.suppress(OSError):
+                folder = pathlib.Path(f"/proc/{pid}")
+                return max([int((folder / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE"),
+                            *map(resident, (folder / f"task/{pid}/children").read_text().split())])
+            return 0
+
+        peak = 0
+        with subprocess.Popen(tool_line("restore", self.folder, "--port", port, "--quiet"),
+                              env={**os.environ, "TMPDIR": self.temporary}) as tool:
+            while tool.poll() is None:
+                peak = max(peak, resident(tool.pid))
+                time.sleep(0.02)
+        self.assertEqual(tool.returncode, 0)
+        self.assertIn(peak, range(1, self.LIMIT))
+        print(f"the tool {peak / self.LIMIT:.0%};", end=" ", file=sys.stderr)
+
+    def test_six_nodes_at_70_percent_go_into_six_and_into_nine(self):
+        with self.cluster(6, 32) as source:
             source.wait_settled()
             self.share_something(source[0])
-            self.fill(source[0], 3 * MB)
+            batches_count = 0
+            while statistics.mean(self.fullness(source)) < 0.7:
+                self.must(source[batches_count % 6], "MSET", *itertools.chain(*self.batch(batches_count).items()))
+                batches_count += 1
             with Bank(source.nodes, rewrites=False):
                 self.wait(lambda: source[0].call("EXISTS", "effect") == resp.number(1))
                 self.must(source[0], "BGREWRITEAOF")
                 self.take(source[5])
-        with self.restored() as single:
+            self.check_limits(source)
+        with self.restored() as single:   # what the load had written at the cut
             expected = self.digest(single)
-        with Spread(*OPTIONS, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru", size=9, partitions=16,
-                    copies_count=3, secret=True) as target:
-            target.wait_settled()
-            self.load(target[8].port)
-            self.assertEqual(self.digest(target[0]), expected)
-            self.check_shared(target[0])
-            self.assertNotEqual(plain(target[0].call("CONFIG", "GET", "timeout"))[1], b"7000")
+        for size, partitions in (6, 32), (9, 64):
+            with self.cluster(size, partitions) as target:
+                target.wait_settled()
+                self.load_within_limit(target[-1].port)
+                self.assertEqual(self.digest(target[0]), expected)
+                for values in map(self.batch, range(batches_count)):
+                    self.assertTrue(plain(target[0].call("MGET", *values)) == list(values.values()))
+                self.check_shared(target[0])
+                cause, effect = self.check_bank(target[0])
+                self.assertGreaterEqual(cause, effect)
+                self.assertNotEqual(plain(target[0].call("CONFIG", "GET", "timeout"))[1], b"7000")
+                self.check_limits(target)
+        print(f"{batches_count * self.BATCH} keys", end=" ", file=sys.stderr)
 
+
+class Whole(Case):
     def test_all_kinds_of_data_over_tls(self):
         source = self.single()
         self.share_something(source)
@@ -251,6 +328,14 @@ class Interrupted(Case):
                 self.load(wire.port)
             self.assertTrue(wire.has_tripped)
             self.assertEqual(self.digest(cluster.others(leader)[0]), self.digest(source))
+
+    def test_it_does_not_end_before_a_majority_has_the_keys(self):
+        source = self.backed_up(MB)
+        with Cluster(*OPTIONS, "--partitions", 4, "--durability", "async") as cluster:
+            cluster.wait_ready()
+            with LaggingFollowers(cluster.wait_leader()) as wire:
+                self.assertIn("has not confirmed that a majority", self.load(wire.port))
+            self.assertEqual(self.digest(cluster[0]), self.digest(source))
 
     def test_a_node_that_restarts_without_its_keys_gets_them_again(self):
         starter = self.enterContext(ThreadPoolExecutor(1))   # a server dies with the thread that has started it
