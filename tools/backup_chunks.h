@@ -15,7 +15,7 @@ enum backup_chunk_kind {
     BACKUP_CHUNK_LOG,         /* fragments */
     BACKUP_CHUNK_SHARED_ANEW, /* nothing: a spread cluster's settings and libraries have changed */
     BACKUP_CHUNK_SHARED,      /* the next bytes of the entry that makes them */
-    BACKUP_CHUNK_RESTART, /* a partition: its next fragment is a first one, and replaces the others */
+    BACKUP_CHUNK_RESTART,     /* a partition: its next fragment is a first one again */
 };
 
 struct backup_chunks {

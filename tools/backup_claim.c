@@ -98,8 +98,8 @@ void backup_claim_try(struct backup_claim *claim, void (*step)(void *context), v
     }
 }
 
-/* Waits until the writes so far are on the leader's disk, and on those of a majority. UNBLOCKED says
- * that a failover may have lost some. A server without a log refuses, or answers 0. */
+/* Waits until the writes so far are on the leader's disk, and on those of a majority. UNBLOCKED
+ * says that a failover may have lost some. A server without a log refuses, or answers 0. */
 static void writes_await(struct backup_claim *claim)
 {
     struct client_element answer;

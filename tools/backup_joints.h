@@ -1,9 +1,9 @@
 /* Decides the joints that are undecided where a backup ends (shards/storage/log/cut.h).
  *
  * Such a joint counts if all its partitions have their part, or if one has its DONE. The server's
- * replay has the same rule, but remembers only the last DONEs that a core has read. A backup has the
- * logs of several nodes in any order, so that may be the wrong ones. Here each partition remembers
- * its own, for as long as it does in a cluster.
+ * replay has the same rule, but remembers only the last DONEs that a core has read. A backup has
+ * the logs of several nodes in any order, so those may be the wrong ones. Here each partition
+ * remembers its own, for as long as it does in a cluster.
  */
 #pragma once
 

@@ -47,8 +47,8 @@ void gf_archive_save_place(struct gf_saver *saver, uint16_t partition, struct gf
 uint16_t gf_archive_load_place(struct gf_loader *loader, uint32_t partitions_count,
                                struct gf_log_place *ret_place);
 
-/* A restored log may have the words ARCHIVE and one of these, which no server logs. The partition is
- * emptied there, and its log begins again: at a rewrite, or at its first write. */
+/* A restored log may have the words ARCHIVE and one of these, which no server logs. The partition
+ * is emptied there, and its log begins again: at a rewrite, or at its first write. */
 #define GF_ARCHIVE_AT_REWRITE "AT-REWRITE"
 #define GF_ARCHIVE_AT_START "AT-START"
 bool gf_archive_is_restart(const struct gf_bytes *words, uint32_t count);

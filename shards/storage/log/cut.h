@@ -78,7 +78,7 @@ void gf_cut_cancel(struct gf_cut *cut);
 
 /* ---- for those who write --------------------------------------------------------------------- */
 
-/* gf_cut_look - before a write, or before several that are atomic. The core may be a borrowed one. */
+/* gf_cut_look - before a write, or before several that are atomic. The core may be borrowed. */
 void gf_cut_look(struct gf_worker *worker);
 
 /* gf_cut_between_epochs - no change over cores is under way, and none can begin. */

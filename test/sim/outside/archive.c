@@ -1,4 +1,4 @@
-/* The tool's own code archives under transfers, faults, a join and a drain. Each mark is restored. */
+/* The tool's code archives under transfers, faults, a join and a drain. Each mark is restored. */
 #include <stdio.h>
 
 #include "core/alloc.h"

@@ -1,4 +1,4 @@
-/* See tool_client.h. The linker takes these functions, and leaves the real ones in their library. */
+/* See tool_client.h. The linker takes these functions, and leaves out the real ones. */
 #include "sim/outside/tool_client.h"
 
 #include <stdarg.h>
