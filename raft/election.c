@@ -219,7 +219,7 @@ void gf_election_hand_over(struct gf_replica *replica)
     const struct gf_group_history *history = &replica->history;
     uint32_t seat = history->group == 0 ? set->course.first_seat : set->course.rest_seat;
 
-    if (set->options.is_spread)
+    if (gf_replicas_have_wishes(&set->options))
         seat = gf_seating_find(replica, replica->wish.leader);
     if (replica->serves || seat == GF_NO_SEAT || replica->invited_tick == set->tick ||
         replica->followers[seat].match < history->last_index ||

@@ -289,7 +289,7 @@ struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner 
                                  gf_alloc_zero(GF_MEMORY_LOG, replicas->by_id_count * sizeof(bool)),
                              .catch_up.done = gf_feed_catch_up};
     GF_ASSERT(replicas->runs && peer != replicas->options.id);
-    GF_ASSERT(replicas->options.is_spread || gf_seat_of(peer) != GF_NO_SEAT);
+    GF_ASSERT(gf_replicas_have_wishes(&replicas->options) || gf_seat_of(peer) != GF_NO_SEAT);
     gf_list_push_back(&replicas->lanes, &lane->link);
     for (uint32_t i = 0; i < groups_count; i++) {
         lane->carries[groups[i]] = true;

@@ -232,7 +232,7 @@ static const char *answer_receive(struct gf_replica *replica, uint32_t seat,
                                   const struct gf_rpc *message)
 {
     if (!replica->leads ||
-        (replica->set->options.is_spread &&
+        (gf_replicas_have_wishes(&replica->set->options) &&
          !gf_members_has(&replica->history.members, replica->followers[seat].id)))
         return NULL;
     if (message->index > replica->history.last_index)

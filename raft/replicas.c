@@ -109,7 +109,7 @@ static void group_tick(struct gf_replica *replica)
 {
     gf_history_check(&replica->history);
     gf_election_tick(replica);
-    if (replica->set->options.is_spread)
+    if (gf_replicas_have_wishes(&replica->set->options))
         gf_wish_follow(replica);
     gf_replica_update(replica);
     if (replica->leads) {
@@ -333,6 +333,7 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
     uint32_t count = options->groups_count;
 
     GF_ASSERT(count > 0);
+    GF_ASSERT(count == 1 || !options->replicas->has_wish);
     *set = (struct gf_replicas){
         .core = core,
         .wal = wal,
@@ -341,8 +342,8 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
         .course = {.first_seat = GF_NO_SEAT,
                    .rest_seat = GF_NO_SEAT,
                    .rank = gf_seat_of(options->replicas->id)},
-        .seat =
-            options->replicas->is_spread ? GF_GROUP_SEATS - 1 : gf_seat_of(options->replicas->id),
+        .seat = gf_replicas_have_wishes(options->replicas) ? GF_GROUP_SEATS - 1
+                                                           : gf_seat_of(options->replicas->id),
         .groups = gf_alloc_zero(GF_MEMORY_LOG, count * sizeof(*set->groups)),
         .groups_count = count,
         .by_id_count = options->groups[count - 1] + 1u,

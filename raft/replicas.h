@@ -25,6 +25,7 @@
 #include "core/bytes.h"
 #include "raft/seat.h"
 
+struct gf_members;
 struct gf_op;
 struct gf_replicas;
 
@@ -37,6 +38,9 @@ struct gf_replicas_options {
      * cluster, or that has lost the majority for good. */
     bool alone;
     bool is_spread; /* spread.h; of gf_course, only tail_size counts then */
+    /* Without that: one group, whose members and heir come from its wish (gf_group_wish), and whose
+     * ids tell no seat. Its messages are those of a cluster with one leader. */
+    bool has_wish;
     /* Whether the owner had changed its data when it appended this entry. */
     bool (*changes_data)(struct gf_bytes entry);
     /* The owner's; they are deferred (GF_PHASE_WORK) when ... */
@@ -122,6 +126,14 @@ struct gf_standing {
 };
 
 struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas);
+
+/* With `has_wish`:
+ *
+ * gf_replicas_standing_among - its seats are those of the caller. ids: by seat; 0: not known.
+ * gf_replicas_members - the last ones in the log, or the last committed ones (members.h). */
+struct gf_standing gf_replicas_standing_among(const struct gf_replicas *replicas,
+                                              const uint64_t ids[GF_SEATS_MAX]);
+const struct gf_members *gf_replicas_members(const struct gf_replicas *replicas, bool committed);
 
 /* gf_replicas_copies - while serving: a bit for each other seat whose disk has everything up to
  * this position of the journal. */

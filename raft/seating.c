@@ -30,8 +30,9 @@ static void seat_take(struct gf_replica *replica, uint32_t seat, uint64_t id, st
 
 void gf_seating_connect(struct gf_replica *replica, struct gf_lane *lane)
 {
-    uint32_t seat = replica->set->options.is_spread ? gf_seating_find(replica, lane->peer)
-                                                    : gf_seat_of(lane->peer);
+    uint32_t seat = gf_replicas_have_wishes(&replica->set->options)
+                        ? gf_seating_find(replica, lane->peer)
+                        : gf_seat_of(lane->peer);
 
     if (seat == GF_NO_SEAT)
         return;
@@ -80,7 +81,7 @@ void gf_seating_follow(struct gf_replica *replica)
     const struct gf_members *members = &replica->history.members;
 
     replica->seated_index = replica->history.members_index;
-    if (!replica->set->options.is_spread)
+    if (!gf_replicas_have_wishes(&replica->set->options))
         return;
     for (uint32_t seat = 0; seat < replica->set->seat && replica->leads; seat++) {
         if (replica->followers[seat].id != 0 && !seats_member(replica, seat))

@@ -7,6 +7,12 @@
 
 #include "raft/replica.h"
 
+/* gf_replicas_have_wishes - members follow wish.h, and get their seats as they come. */
+static inline bool gf_replicas_have_wishes(const struct gf_replicas_options *options)
+{
+    return options->is_spread || options->has_wish;
+}
+
 /* The seat of a node, or of the node at the end of a lane; or GF_NO_SEAT. */
 static inline uint32_t gf_seating_find(const struct gf_replica *replica, uint64_t id)
 {

@@ -3,6 +3,7 @@
 
 #include "raft/play.h"
 #include "raft/poll.h"
+#include "raft/seating.h"
 
 #define COPY_SIZE_MAX (2u << 20) /* the journal reuses the memory of smaller entries */
 
@@ -182,7 +183,7 @@ static void question_send(struct gf_replicas *set)
     const struct gf_rpc question = {
         .type = GF_RPC_QUESTION, .term = replica->history.term, .index = set->position};
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         if (!(set->confirmed & (1u << seat)))
             gf_replica_send(replica, seat, question);
     }
@@ -196,7 +197,7 @@ void gf_serve_confirmed(struct gf_replica *replica, uint64_t peer, uint64_t ques
     if (!gf_serve_is_in_office(set) || set->confirmed == 0 || question != set->position ||
         replica != &set->groups[0] || !gf_members_votes(members, peer))
         return;
-    set->confirmed |= 1u << gf_seat_of(peer);
+    set->confirmed |= 1u << (peer == set->options.id ? set->seat : gf_seating_find(replica, peer));
     if ((uint32_t)__builtin_popcount(set->confirmed) <= members->voters_count / 2)
         return;
     set->confirmed = 0;

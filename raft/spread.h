@@ -27,6 +27,7 @@ struct gf_group_wish {
      * that is not among them drops its log, unless that has a later entry. */
     uint64_t agreed_index;
     uint64_t agreed_term;
+    uint64_t leaver; /* an unwanted voter that is known to run, although it may lack a lane; or 0 */
     uint64_t recoveries; /* this node is to seize the group (recovery.h); or 0 */
 };
 

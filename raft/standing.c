@@ -1,6 +1,7 @@
 /* Sums up the groups of a core for the server. See gf_standing in replicas.h. */
 #include "raft/feed.h"
 #include "raft/replica.h"
+#include "raft/seating.h"
 
 #define ALL_SEATS ((1u << GF_SEATS_MAX) - 1)
 
@@ -29,7 +30,7 @@ static bool has_quorum(const struct gf_replica *replica)
     const struct gf_members *members = &replica->history.members;
     uint32_t count = gf_members_votes(members, replica->set->options.id);
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
         count += follower->lane && gf_members_votes(members, follower->id);
@@ -105,4 +106,53 @@ struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas)
     if (gf_replica_find(replicas, 0))
         standing_add_first(&standing, gf_replica_find(replicas, 0));
     return standing;
+}
+
+/* Voters that are none of `ids` are taken to have the seats whose ids are not known. */
+static uint32_t voters_among(const struct gf_members *members, const uint64_t ids[GF_SEATS_MAX])
+{
+    uint32_t seats = 0;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        seats |= (uint32_t)gf_members_votes(members, ids[seat]) << seat;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (ids[seat] == 0 && (uint32_t)__builtin_popcount(seats) < members->voters_count)
+            seats |= 1u << seat;
+    }
+    return seats;
+}
+
+struct gf_standing gf_replicas_standing_among(const struct gf_replicas *replicas,
+                                              const uint64_t ids[GF_SEATS_MAX])
+{
+    const struct gf_replica *replica = &replicas->groups[0];
+    const struct gf_group_history *history = &replica->history;
+    struct gf_standing standing = gf_replicas_standing(replicas);
+
+    GF_ASSERT(replicas->options.has_wish);
+    standing.is_voter = gf_members_votes(&history->committed_members, replicas->options.id);
+    standing.voters = voters_among(&history->committed_members, ids);
+    standing.heirs = 0;
+    standing.first_leader = GF_NO_SEAT;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        bool is_self = ids[seat] == replicas->options.id;
+        uint32_t place = is_self ? replicas->seat : gf_seating_find(replica, ids[seat]);
+
+        standing.first_ids[seat] = gf_members_votes(&history->members, ids[seat]) ? ids[seat] : 0;
+        if (place == GF_NO_SEAT)
+            continue;
+        if (place == replica->leader)
+            standing.first_leader = seat;
+        if (!is_self && replica->leads && gf_feed_is_close(replica, place))
+            standing.heirs |= standing.voters & 1u << seat;
+    }
+    return standing;
+}
+
+const struct gf_members *gf_replicas_members(const struct gf_replicas *replicas, bool committed)
+{
+    const struct gf_group_history *history = &replicas->groups[0].history;
+
+    GF_ASSERT(replicas->options.has_wish);
+    return committed ? &history->committed_members : &history->members;
 }

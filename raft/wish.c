@@ -117,7 +117,7 @@ static bool members_change(const struct gf_replica *replica, struct gf_members *
         if (is_member ? gf_members_votes(members, id) || !has_caught_up(replica, id)
                       : members->count >= MEMBERS_MAX)
             continue;
-        if (is_member && may_remove && !is_alive(replica, voter))
+        if (is_member && may_remove && !is_alive(replica, voter) && voter != wish->leaver)
             gf_members_remove(members, voter);
         else
             gf_members_put(members, id, is_member);
@@ -144,6 +144,8 @@ static bool awaits_rewrite(struct gf_replica *replica)
     const struct gf_group_history *history = &replica->history;
     uint64_t tick = replica->set->tick;
 
+    if (!replica->set->options.is_spread) /* it has its log to itself */
+        return false;
     if (!replica->serves || (replica->stale_base == 0 && !is_scattered(replica)))
         return false;
     if (replica->stale_base == 0) {
