@@ -194,6 +194,7 @@ gf_library(shards
   cluster/ownership/holdings.c
   cluster/ownership/inheritance.c
   cluster/ownership/inquiry.c
+  cluster/ownership/invitations.c
   cluster/ownership/joining.c
   cluster/ownership/lanes.c
   cluster/ownership/legacy.c
@@ -216,6 +217,7 @@ gf_library(shards
   cluster/ownership/room.c
   cluster/ownership/strays.c
   cluster/ownership/survivors.c
+  cluster/ownership/voters.c
   cluster/ownership/wave.c
   cluster/ownership/metering.c
   cluster/ownership/weighing.c
@@ -266,6 +268,7 @@ gf_library(shards
   cluster/peers/peers.c
   cluster/peers/proof.c
   cluster/peers/recall.c
+  cluster/peers/seats.c
   cluster/peers/socket.c
   cluster/peers/version.c
   cluster/peers/welcome.c
@@ -484,6 +487,7 @@ gf_library(shards
   base/placement/local_map.c
   base/placement/losses.c
   base/placement/majority.c
+  base/placement/map_voters.c
   base/placement/planner.c
   base/placement/planner_copies.c
   base/placement/planner_loads.c

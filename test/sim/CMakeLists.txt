@@ -110,6 +110,13 @@ gf_add_test(sim_spread_copies_load BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 2 --episode load --copies)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 sim_test(sim_spread_empty 1..8     1..1     --episode empty-founders)
+gf_add_test(sim_spread_outlive BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..3 --episode outlive)
+gf_add_test(sim_spread_copies_outlive BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 2..3 --episode outlive --copies)
+sim_test(sim_spread_interrupt 1..6 3..3     --episode interrupt)
+gf_add_test(sim_spread_old_seats BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..2 --episode old-seats)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
 gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim

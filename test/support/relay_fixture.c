@@ -52,6 +52,7 @@ void relay_start(void)
     relays.peers = (struct gf_peers){.worker = relays.worker,
                                      .core = relays.worker->core,
                                      .identity = &relays.identity,
+                                     .membership = *membership,
                                      .charter = &membership->charter,
                                      .patience_ns = 1000000000};
     relays.worker->peers = &relays.peers;

@@ -327,8 +327,7 @@ static bool lacks_vote(const struct gf_worker *worker)
 {
     const struct gf_identity *identity = worker->server->identity;
 
-    return identity && identity->membership.charter.seat != GF_NO_SEAT &&
-           !atomic_load(&identity->votes);
+    return identity && atomic_load(&identity->needs_vote) && !atomic_load(&identity->votes);
 }
 
 /* The map's leader must have heard that they have caught up, because it lets the next node stop. */

@@ -10,7 +10,7 @@
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/registrar.h"
-#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/execution/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -40,18 +40,33 @@ static void copies_write(const struct gf_worker *worker, uint32_t id, struct gf_
         gf_info_line(text, "short:partition=%u,copies=%u", id, gf_majority_running(map, id));
 }
 
+/* The lines `founder` name the seats, for earlier tools. A node without a map has only those. */
+static void voters_write(const struct gf_worker *worker, struct gf_buf *text)
+{
+    const struct gf_membership *membership = &worker->peers->membership;
+    const struct gf_cluster_map *map = &worker->directory->map;
+    const struct gf_map_voters *voters = &map->voters;
+    bool is_changing = gf_map_voters_change(voters);
+
+    for (uint32_t seat = 0; seat < membership->list.count - membership->has_leaver; seat++)
+        gf_info_line(text, "founder:name=%s", membership->list.seats[seat].text);
+    for (uint32_t seat = 0; seat < voters->count; seat++)
+        gf_info_line(text, "voter:name=%s,joins=%d,leaves=%d", voters->seats[seat].name,
+                     is_changing && seat == voters->changed_seat, gf_map_voters_is_due(map, seat));
+    if (is_changing)
+        gf_info_line(text, "voter:name=%s,joins=0,leaves=1", voters->leaver.name);
+}
+
 static void map_write(const struct gf_worker *worker, struct gf_buf *text)
 {
     const struct gf_membership *membership = &worker->server->identity->membership;
-    const struct gf_peer_list *founders = &membership->list;
     const struct gf_cluster_map *map = &worker->directory->map;
 
     gf_info_line(text, "map:version=%" PRIu64 ",partitions=%u,copies=%u,cluster_version=%u",
                  map->version, map->partitions_count,
                  membership->copies > 0 ? membership->copies : 1,
                  worker->view.seats[worker->view.self].version);
-    for (uint32_t seat = 0; seat < founders->count; seat++)
-        gf_info_line(text, "founder:name=%s", founders->seats[seat].text);
+    voters_write(worker, text);
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         const struct gf_map_node *node = &map->nodes[i];
 

@@ -19,6 +19,7 @@ static const struct member of_one_leader[] = {
 static const struct member of_spread[] = {
     {.name = "map"},
     {.name = "founders", .lines = "founder"},
+    {.name = "voters", .lines = "voter"},
     {.name = "nodes", .lines = "node"},
     {.name = "reports", .lines = "report"},
     {.name = "moves", .lines = "move"},

@@ -3,7 +3,7 @@
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
  * of its maker, the copies, the number of nodes, each node, the number of partitions, each
  * partition, and with copies the version of the last loss. From GF_MAP_VERSIONED on, the cluster's
- * version and modules follow, and map_shares.h. Earlier releases refuse a map that has them.
+ * version, modules and voters follow, and map_shares.h. Earlier releases refuse such a map.
  */
 #include "shards/base/placement/cluster_map.h"
 
@@ -57,6 +57,7 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     to->copies_count = from->copies_count;
     to->mean_size = from->mean_size;
     to->cluster_version = from->cluster_version;
+    to->voters = from->voters;
     gf_buf_add(&to->modules, gf_buf_bytes(&from->modules));
     nodes_resize(to, from->nodes_count);
     for (uint32_t i = 0; i < from->nodes_count; i++)
@@ -334,7 +335,7 @@ void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)
 }
 
 /* The texts end up in replies and log lines. */
-static void text_load(struct gf_loader *loader, char *text, size_t capacity)
+void gf_map_text_load(struct gf_loader *loader, char *text, size_t capacity)
 {
     struct gf_bytes bytes = gf_load_bytes(loader);
 
@@ -354,10 +355,10 @@ void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader)
     node->id = gf_load_u64(loader);
     if (!gf_map_node_exists(node))
         return;
-    text_load(loader, node->name, sizeof(node->name));
-    text_load(loader, node->zone, sizeof(node->zone));
-    text_load(loader, node->ip, sizeof(node->ip));
-    text_load(loader, node->announced, sizeof(node->announced));
+    gf_map_text_load(loader, node->name, sizeof(node->name));
+    gf_map_text_load(loader, node->zone, sizeof(node->zone));
+    gf_map_text_load(loader, node->ip, sizeof(node->ip));
+    gf_map_text_load(loader, node->announced, sizeof(node->announced));
     node->port = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
     node->cores = (uint16_t)gf_load_up_to(loader, GF_CORES_MAX);
     node->timeout_ms = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
@@ -427,6 +428,7 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
     if (map->cluster_version != 0) {
         gf_save_u64(&saver, map->cluster_version);
         gf_save_bytes(&saver, gf_buf_bytes(&map->modules));
+        gf_map_voters_save(&map->voters, &saver);
         gf_map_shares_save(map, &saver);
     }
     gf_buf_take_chain(out, &chain);
@@ -461,6 +463,7 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         return;
     map->cluster_version = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
     gf_buf_add(&map->modules, gf_load_bytes(loader));
+    gf_map_voters_load(&map->voters, loader);
     gf_map_shares_load(map, loader);
     if (map->cluster_version < GF_MAP_VERSIONED)
         gf_loader_fail(loader);

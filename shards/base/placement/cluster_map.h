@@ -11,13 +11,13 @@
 #include "core/buf.h"
 #include "core/bytes.h"
 #include "shards/base/partitions/view.h"
+#include "shards/base/placement/map_voters.h"
 
 struct gf_loader;
 struct gf_saver;
 
 #define GF_NODES_MAX 1024u
 #define GF_NO_NODE UINT16_MAX
-#define GF_MAP_NAME_MAX (GF_NODE_NAME_MAX + 8) /* with "[]:65535" */
 #define GF_ZONE_MAX 64u
 #define GF_COPIES_MAX 5u
 #define GF_MAP_VERSIONED 3u /* the first version of a cluster whose maps and beats name it */
@@ -115,7 +115,8 @@ struct gf_cluster_map {
     uint64_t mean_size;      /* of those that are not outsized; only the map's leader has this */
     uint8_t cluster_version; /* partitions/release.h; 0: below GF_MAP_VERSIONED */
     struct gf_buf modules;   /* with that: those that may be used, as peers/module_list.h; owned */
-    struct gf_map_node *nodes;           /* owned */
+    struct gf_map_voters voters; /* with that, too; before, only the map's leader has them */
+    struct gf_map_node *nodes;   /* owned */
     struct gf_map_partition *partitions; /* owned */
 };
 
@@ -243,6 +244,9 @@ void gf_cluster_map_agree(struct gf_cluster_map *map, uint16_t partition, uint64
 void gf_cluster_map_reopen(struct gf_cluster_map *map, uint16_t partition, uint16_t node);
 
 /* ---- bytes ----------------------------------------------------------------------------------- */
+
+/* gf_map_text_load - a name or an address, into zeroed memory. */
+void gf_map_text_load(struct gf_loader *loader, char *text, size_t capacity);
 
 void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver);
 void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader);

@@ -1,4 +1,4 @@
-/* Sends beats to the founders in turn, until one leads. See heartbeat.h. */
+/* Sends beats to the voters in turn, until one leads. See heartbeat.h. */
 #include "shards/cluster/ownership/heartbeat.h"
 
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/seats.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
@@ -27,7 +28,7 @@
 
 #define TICKS_PER_TIMEOUT 10u
 #define BEAT_TICKS 5u
-#define ANSWER_TICKS 12u   /* without a lease: another founder is asked */
+#define ANSWER_TICKS 12u   /* without a lease: another voter is asked */
 #define STUCK_TIMEOUTS 20u /* without progress: a node that leaves goes with its keys */
 #define SAYING_TIMEOUTS 4u /* between two lines about a lease that does not come */
 #define PARTING_TICKS 4u   /* for requests that were sent by the last map but one */
@@ -37,7 +38,7 @@
 
 struct gf_heartbeat {
     struct gf_worker *worker;
-    uint32_t seat;              /* of the founder that is asked */
+    uint32_t seat;              /* of the voter that is asked */
     uint32_t next_seat;         /* it has refused: ask this one; or GF_NO_SEAT */
     struct gf_relay *relay;     /* to it, unless that is this node; or NULL; owned */
     struct gf_circuit *circuit; /* or NULL */
@@ -50,7 +51,7 @@ struct gf_heartbeat {
     bool is_leased;   /* as the log was told */
     bool goes;        /* it waits for no move any more */
     bool has_left;
-    char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a founder */
+    char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a voter */
     uint64_t progress;                /* of leaving ... */
     uint64_t progress_ns;             /* ... and when it last changed */
     uint32_t parting_ticks;
@@ -80,6 +81,8 @@ static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
     if (map.version > heartbeat->map_version)
         heartbeat->map_version = map.version;
     gf_peers_raise_version(worker, map.cluster_version);
+    gf_seats_follow_map(worker->peers, &map.voters);
+    gf_map_group_follow(worker);
     gf_ownership_follow(heartbeat->worker, &map);
     gf_cluster_map_deinit(&map);
 }
@@ -126,8 +129,7 @@ static void waiting_say(struct gf_heartbeat *heartbeat, struct gf_bytes why)
         return;
     heartbeat->said_ns = worker->core->now_ns;
     gf_incident_log(worker, GF_INCIDENT_PEER, "cluster: the founder %s gives no lease: %.*s",
-                    identity_of(heartbeat)->membership.list.seats[heartbeat->seat].text,
-                    (int)why.size, why.data);
+                    gf_peers_name(worker->peers, heartbeat->seat)->text, (int)why.size, why.data);
 }
 
 static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
@@ -280,7 +282,7 @@ static void relay_greeted(void *owner, const struct gf_relay_news *news)
     beat_send(heartbeat);
 }
 
-static void founder_drop(struct gf_heartbeat *heartbeat)
+static void voter_drop(struct gf_heartbeat *heartbeat)
 {
     gf_circuit_close(heartbeat->circuit);
     heartbeat->circuit = NULL;
@@ -288,13 +290,13 @@ static void founder_drop(struct gf_heartbeat *heartbeat)
     heartbeat->relay = NULL;
 }
 
-static void founder_ask(struct gf_heartbeat *heartbeat, uint32_t seat)
+static void voter_ask(struct gf_heartbeat *heartbeat, uint32_t seat)
 {
     struct gf_worker *worker = heartbeat->worker;
-    const struct gf_membership *membership = &identity_of(heartbeat)->membership;
+    const struct gf_membership *membership = &worker->peers->membership;
     struct gf_relay_address address = {.greeted = relay_greeted, .owner = heartbeat};
 
-    founder_drop(heartbeat);
+    voter_drop(heartbeat);
     heartbeat->seat = seat % membership->list.count;
     heartbeat->next_seat = GF_NO_SEAT;
     heartbeat->unanswered_ticks = 0;
@@ -446,6 +448,7 @@ static void tick_fired(struct gf_timer *timer)
     uint32_t leader = gf_map_group_leader(worker);
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
+    gf_map_group_follow(worker);
     lease_say(heartbeat);
     gf_reach_tick(worker);
     gf_lines_tick(worker);
@@ -457,7 +460,7 @@ static void tick_fired(struct gf_timer *timer)
     if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))
         heartbeat->next_seat = leader;
     if (heartbeat->next_seat != GF_NO_SEAT)
-        founder_ask(heartbeat, heartbeat->next_seat);
+        voter_ask(heartbeat, heartbeat->next_seat);
     else if (atomic_load(&worker->server->stopping) == 0 && ++heartbeat->beat_ticks >= BEAT_TICKS)
         beat_send(heartbeat);
     if (atomic_load(&worker->server->stopping) != 0)
@@ -480,7 +483,7 @@ void gf_heartbeat_leave(struct gf_worker *worker)
 
     heartbeat->has_left = true;
     gf_timer_stop(worker->core, &heartbeat->tick);
-    founder_drop(heartbeat);
+    voter_drop(heartbeat);
 }
 
 void gf_heartbeat_stop(struct gf_worker *worker)

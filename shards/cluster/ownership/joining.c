@@ -1,4 +1,4 @@
-/* Looks up the founders, and asks them for the charter. See joining.h. */
+/* Looks up the voters, and asks for the charter or for later seats. See joining.h. */
 #include "shards/cluster/ownership/joining.h"
 
 #include <stdio.h>
@@ -9,67 +9,110 @@
 #include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define JOIN_SEAT GF_SEATS_MAX /* the address of `join` comes after the founders */
 #define TICKS_PER_TIMEOUT 10u
 #define REPORT_TICKS 60u
+#define SEARCH_TICKS 20u /* without a lease, until a member looks for later seats */
+#define SEARCH_REST_TICKS 3u
+
+/* The names that a node knows, in one row. */
+enum place {
+    FIRST_SEAT = 0,
+    JOIN_PLACE = FIRST_SEAT + GF_SEATS_MAX,
+    FIRST_FOUNDER,                              /* once the seats have changed */
+    FIRST_GIVEN = FIRST_FOUNDER + GF_SEATS_MAX, /* the option `peers` of a member */
+    PLACES_COUNT = FIRST_GIVEN + GF_SEATS_MAX,
+};
 
 struct gf_joining {
     struct gf_worker *worker;
-    char ips[JOIN_SEAT + 1][GF_ADDRESS_TEXT_MAX];
-    bool has_used_map[JOIN_SEAT + 1]; /* for the last address */
-    uint64_t clusters[GF_SEATS_MAX];  /* that the founders last named */
-    uint32_t seat;                    /* that a blank node asks */
-    uint32_t ticks;
+    uint64_t voters_since; /* of the seats that the next three are for */
+    char ips[PLACES_COUNT][GF_ADDRESS_TEXT_MAX];
+    bool has_used_known[PLACES_COUNT]; /* for the last address */
+    uint64_t clusters[GF_SEATS_MAX];   /* that the seats' nodes last named */
+    uint32_t place;                    /* that it asks */
+    uint32_t searches;
+    uint32_t node;   /* of the map, that it has last asked */
+    uint32_t ticks;  /* without a lease */
     const char *why; /* it is still blank */
     struct gf_relay_call *call;
     struct gf_timer tick;
 };
 
-static const struct gf_peer_name *name_of(const struct gf_worker *worker, uint32_t seat)
+/* Its port is 0 if the place is empty. */
+static const struct gf_peer_name *name_of(const struct gf_worker *worker, uint32_t place)
 {
-    const struct gf_identity *identity = worker->server->identity;
+    const struct gf_peers *peers = worker->peers;
 
-    return seat == JOIN_SEAT ? &identity->join : &identity->membership.list.seats[seat];
+    if (place >= FIRST_GIVEN)
+        return &peers->identity->given.seats[place - FIRST_GIVEN];
+    if (place >= FIRST_FOUNDER)
+        return &peers->membership.founders.seats[place - FIRST_FOUNDER];
+    return place == JOIN_PLACE ? &peers->identity->join : gf_peers_name(peers, place);
 }
 
-/* A founder may restart at a new address, which the map has long before the caches of the DNS. A
+static void seats_follow(struct gf_joining *joining)
+{
+    uint64_t since = joining->worker->peers->membership.voters_since;
+
+    if (joining->voters_since == since)
+        return;
+    joining->voters_since = since;
+    memset(joining->ips, 0, GF_SEATS_MAX * sizeof(*joining->ips));
+    memset(joining->clusters, 0, sizeof(joining->clusters));
+}
+
+/* A voter may restart at a new address, which the map has long before the caches of the DNS. A
  * node without a lease may have an old map, and tries the two in turn. NULL: ask the DNS. */
-static const char *address_in_map(struct gf_joining *joining, uint32_t seat)
+static const char *address_known(struct gf_joining *joining, uint32_t place)
 {
     struct gf_worker *worker = joining->worker;
     const struct gf_cluster_map *map = &worker->directory->map;
-    uint16_t number = gf_cluster_map_find(map, name_of(worker, seat)->text);
+    uint16_t number = gf_cluster_map_find(map, name_of(worker, place)->text);
+    const char *ip =
+        number != GF_NO_NODE ? map->nodes[number].ip : worker->peers->membership.ips[place];
 
-    joining->has_used_map[seat] = !joining->has_used_map[seat] || gf_directory_look(worker);
-    return number != GF_NO_NODE && joining->has_used_map[seat] ? map->nodes[number].ip : NULL;
+    joining->has_used_known[place] = !joining->has_used_known[place] || gf_directory_look(worker);
+    return ip[0] && joining->has_used_known[place] ? ip : NULL;
+}
+
+static const char *address_of(struct gf_joining *joining, uint32_t place)
+{
+    struct gf_worker *worker = joining->worker;
+    struct gf_driver *driver = worker->core->driver;
+    const char *host = name_of(worker, place)->host;
+    const char *known;
+    char ip[GF_ADDRESS_TEXT_MAX];
+
+    seats_follow(joining);
+    if (gf_host_is_numeric(host))
+        return host;
+    if (place < JOIN_PLACE && (known = address_known(joining, place)))
+        return known;
+    if (!driver->ops->look_up || !driver->ops->look_up(driver, host, ip))
+        return joining->ips[place];
+    for (uint32_t same = 0; same < PLACES_COUNT; same++) {
+        if (strcmp(name_of(worker, same)->host, host) == 0)
+            memcpy(joining->ips[same], ip, sizeof(ip));
+    }
+    return joining->ips[place];
 }
 
 const char *gf_joining_address(struct gf_worker *worker, uint32_t seat)
 {
-    struct gf_joining *joining = worker->nodes->joining;
-    struct gf_driver *driver = worker->core->driver;
-    const char *host = name_of(worker, seat)->host;
-    const char *known;
-    char ip[GF_ADDRESS_TEXT_MAX];
-
-    if (!joining)
+    if (worker->peers->charter->seat != GF_NO_SEAT)
         return worker->peers->contacts[seat].ip;
-    if (gf_host_is_numeric(host))
-        return host;
-    if ((known = address_in_map(joining, seat)))
-        return known;
-    if (!driver->ops->look_up || !driver->ops->look_up(driver, host, ip))
-        return joining->ips[seat];
-    for (uint32_t same = 0; same <= JOIN_SEAT; same++) {
-        if (strcmp(name_of(worker, same)->host, host) == 0)
-            memcpy(joining->ips[same], ip, sizeof(ip));
-    }
-    return joining->ips[seat];
+    return address_of(worker->nodes->joining, FIRST_SEAT + seat);
+}
+
+const char *gf_joining_founder_address(struct gf_worker *worker, uint32_t index)
+{
+    return address_of(worker->nodes->joining, FIRST_FOUNDER + index);
 }
 
 static void join(const struct gf_joining *joining, const struct gf_membership *membership)
@@ -81,12 +124,16 @@ static void join(const struct gf_joining *joining, const struct gf_membership *m
 void gf_joining_hear(struct gf_worker *worker, uint32_t seat,
                      const struct gf_membership *membership)
 {
-    const struct gf_membership *own = &worker->server->identity->membership;
+    const struct gf_membership *own = &worker->peers->membership;
     struct gf_joining *joining = worker->nodes->joining;
     uint32_t count = 0;
 
-    if (!joining || !membership || own->copies != 0)
+    if (!membership)
         return;
+    gf_seats_follow_node(worker->peers, membership);
+    if (own->charter.seat != GF_NO_SEAT || own->copies != 0)
+        return;
+    seats_follow(joining);
     joining->clusters[seat] = membership->is_spread ? membership->charter.cluster : 0;
     for (uint32_t i = 0; i < own->list.count; i++)
         count += joining->clusters[i] == joining->clusters[seat];
@@ -104,6 +151,8 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     gf_wire_close(result->wire);
     if (!membership)
         joining->why = result->why;
+    else if (joining->worker->peers->charter->cluster != 0)
+        gf_seats_follow_node(joining->worker->peers, membership);
     else if (!membership->is_spread)
         joining->why = "it has cluster-leaders one, and cannot grow until CLUSTER SPREAD";
     else if (membership->charter.cluster == 0)
@@ -112,17 +161,49 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
         join(joining, membership);
 }
 
+/* The beats of a member go to the seats. */
+static bool is_to_call(const struct gf_joining *joining, uint32_t place)
+{
+    const struct gf_membership *own = &joining->worker->peers->membership;
+    const struct gf_peer_name *name = name_of(joining->worker, place);
+
+    return name->port != 0 &&
+           (own->charter.cluster == 0 || gf_peer_list_find(&own->list, name) == GF_NO_SEAT);
+}
+
 static void call_next(struct gf_joining *joining)
 {
     struct gf_worker *worker = joining->worker;
     struct gf_relay_call_options options = {.done = call_done, .owner = joining};
 
-    do
-        joining->seat = (joining->seat + 1) % (JOIN_SEAT + 1);
-    while (name_of(worker, joining->seat)->port == 0);
-    options.ip = gf_joining_address(worker, joining->seat);
-    options.port = name_of(worker, joining->seat)->port;
-    joining->call = gf_relay_call_start(worker->peers, &options);
+    for (uint32_t left = PLACES_COUNT; left > 0 && !joining->call; left--) {
+        joining->place = (joining->place + 1) % PLACES_COUNT;
+        if (!is_to_call(joining, joining->place))
+            continue;
+        options.ip = address_of(joining, joining->place);
+        options.port = name_of(worker, joining->place)->port;
+        joining->call = gf_relay_call_start(worker->peers, &options);
+    }
+}
+
+/* All the names that it knows may be gone, and some node of its last map may know their heirs. */
+static void search(struct gf_joining *joining)
+{
+    const struct gf_cluster_map *map = &joining->worker->directory->map;
+    struct gf_relay_call_options options = {.done = call_done, .owner = joining};
+
+    if (joining->call)
+        return;
+    if (joining->searches++ % 2 == 0)
+        call_next(joining);
+    if (joining->call || map->nodes_count == 0)
+        return;
+    joining->node = (joining->node + 1) % map->nodes_count;
+    options.ip = map->nodes[joining->node].ip;
+    options.port = map->nodes[joining->node].port;
+    options.to_life = map->nodes[joining->node].life; /* another life still tells its seats */
+    if (options.to_life != 0)
+        joining->call = gf_relay_call_start(joining->worker->peers, &options);
 }
 
 static void tick_fired(struct gf_timer *timer)
@@ -131,11 +212,18 @@ static void tick_fired(struct gf_timer *timer)
     struct gf_worker *worker = joining->worker;
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
-    if (++joining->ticks % REPORT_TICKS == 0 && joining->why)
+    joining->ticks++;
+    if (worker->peers->charter->cluster != 0) {
+        if (worker->core->now_ns < worker->directory->lease_end_ns)
+            joining->ticks = 0;
+        else if (joining->ticks >= SEARCH_TICKS && joining->ticks % SEARCH_REST_TICKS == 0)
+            search(joining);
+        return;
+    }
+    if (joining->ticks % REPORT_TICKS == 0 && joining->why)
         gf_log_line(GF_LOG_NOTICE, "cluster: waiting to join through %s: %s",
-                    name_of(worker, joining->seat)->text, joining->why);
-    if (!joining->call)
-        call_next(joining);
+                    name_of(worker, joining->place)->text, joining->why);
+    call_next(joining);
 }
 
 void gf_joining_start(struct gf_worker *worker)
@@ -143,9 +231,9 @@ void gf_joining_start(struct gf_worker *worker)
     struct gf_joining *joining = gf_alloc(GF_MEMORY_OTHER, sizeof(*joining));
 
     *joining =
-        (struct gf_joining){.worker = worker, .seat = JOIN_SEAT - 1, .tick.fired = tick_fired};
+        (struct gf_joining){.worker = worker, .place = JOIN_PLACE - 1, .tick.fired = tick_fired};
     worker->nodes->joining = joining;
-    if (worker->peers->charter->cluster == 0)
+    if (worker->peers->charter->cluster != 0 || worker->peers->charter->seat == GF_NO_SEAT)
         gf_timer_start(worker->core, &joining->tick, 0);
 }
 

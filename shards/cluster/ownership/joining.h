@@ -1,7 +1,12 @@
-/* How a node that is no founder finds its cluster. Founders have peers/forming.h for that.
+/* How a node finds its cluster, and the voters of its map.
  *
- * A blank one calls the address of `join`, and the founders, until a member answers. It stores that
- * member's charter, and restarts within its process.
+ * A blank one that is no founder calls the address of `join`, and the founders, until a member
+ * answers. It stores that member's charter, and restarts within its process. Founders have
+ * peers/forming.h for that.
+ *
+ * A member goes by the seats on its disk. While it has no lease, it also calls the founders, the
+ * addresses in its options and the nodes of its last map. They may know later seats
+ * (peers/seats.h).
  *
  * When most founders belong to another cluster, they have lost their directories and have founded
  * it anew. The old cluster can grant no lease any more, so the node joins the new one, empty.
@@ -19,9 +24,10 @@ void gf_joining_start(struct gf_worker *worker);
 void gf_joining_leave(struct gf_worker *worker);
 void gf_joining_stop(struct gf_worker *worker);
 
-/* gf_joining_address - of the founder in that seat; empty if its name has none yet. */
+/* Of the node in that seat, or of that founder; empty if its name has none yet. */
 const char *gf_joining_address(struct gf_worker *worker, uint32_t seat);
+const char *gf_joining_founder_address(struct gf_worker *worker, uint32_t index);
 
-/* gf_joining_hear - the founder in that seat has this membership; NULL: it has not answered. */
+/* gf_joining_hear - the node in that seat has this membership; NULL: it has not answered. */
 void gf_joining_hear(struct gf_worker *worker, uint32_t seat,
                      const struct gf_membership *membership);

@@ -8,7 +8,7 @@
 #include "core/text.h"
 #include "raft/journal.h"
 #include "raft/recovery.h"
-#include "raft/replicas.h"
+#include "raft/spread.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/shared.h"
 #include "shards/cluster/one_leader/health.h"
@@ -18,8 +18,9 @@
 #include "shards/cluster/ownership/map_state.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/ownership/voters.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -41,7 +42,8 @@ struct gf_map_group {
     uint64_t tenure;           /* in which it serves */
     struct gf_map_state state; /* after the last entry that it has played or appended */
     struct gf_legacy legacy;
-    struct gf_view view;
+    struct gf_view view; /* without seats while this node has none */
+    struct gf_voters voters;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
     uint32_t yield_seats;  /* to which it hands over ... */
     uint64_t yield_end_ns; /* ... until then */
@@ -70,6 +72,7 @@ static void serve(struct gf_map_group *group, const struct gf_standing *standing
     if (gf_map_state_is_empty(&group->state))
         shared = gf_buf_bytes(&group->legacy.shared);
     group->tenure = standing->tenure;
+    gf_voters_init(&group->voters, group->worker);
     gf_journal_serve(group->journal);
     if (group->state.is_damaged ||
         !gf_registrar_start(group->worker, map, shared, standing->first_term))
@@ -126,9 +129,26 @@ uint64_t gf_map_group_ask(struct gf_worker *worker)
 
 /* ---- each tick ------------------------------------------------------------------------------- */
 
+static struct gf_standing standing_of(struct gf_map_group *group)
+{
+    const struct gf_charter *charter = group->worker->peers->charter;
+    uint64_t ids[GF_SEATS_MAX] = {0};
+
+    group->view.seats_count = charter->seats_count;
+    group->view.self = charter->seat;
+    if (!group->is_open)
+        return (struct gf_standing){.first_leader = GF_NO_SEAT};
+    gf_peers_look(group->worker, &group->view);
+    for (uint32_t seat = 0; seat < charter->seats_count; seat++)
+        ids[seat] = group->view.seats[seat].id;
+    return gf_replicas_standing_among(group->replicas, ids);
+}
+
 static void view_renew(struct gf_map_group *group, const struct gf_standing *standing)
 {
     struct gf_worker *worker = group->worker;
+    const struct gf_membership *membership = &worker->peers->membership;
+    uint32_t stayers = (1u << (membership->list.count - membership->has_leaver)) - 1;
     struct gf_node_status status = {.first_leader = standing->first_leader,
                                     .term = standing->first_term};
 
@@ -147,10 +167,11 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
-    if ((status.flags & (GF_NODE_STOPPING | GF_NODE_BAD_DISK)) || cannot_found(group))
+    if ((status.flags & (GF_NODE_STOPPING | GF_NODE_BAD_DISK)) || cannot_found(group) ||
+        !gf_membership_votes(membership))
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
-                      ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats)
+                      ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats & stayers)
                       : GF_NO_SEAT;
 }
 
@@ -166,26 +187,59 @@ static void play(struct gf_map_group *group)
     }
 }
 
+/* Only a leader that serves has the latest map, so only such a one changes the members. */
+static void steer(struct gf_map_group *group, const struct gf_standing *standing)
+{
+    struct gf_course policy = gf_policy_course(&group->view, standing, GF_NO_SEAT);
+    struct gf_course course = {.first_seat = GF_NO_SEAT,
+                               .rest_seat = GF_NO_SEAT,
+                               .rank = policy.rank,
+                               .abstains = policy.abstains,
+                               .tail_size = TAIL_SIZE};
+    struct gf_group_wish wish = {0};
+
+    if (group->worker->nodes->registrar)
+        wish = group->voters.wish;
+    if (group->heir != GF_NO_SEAT)
+        wish.leader = group->view.seats[group->heir].id;
+    gf_replicas_steer(group->replicas, &course);
+    gf_group_wish(group->replicas, GF_MAP_GROUP, &wish);
+}
+
+/* Without a seat the node has no lanes, so its replica neither votes nor wins a vote. */
+static void retire(struct gf_map_group *group)
+{
+    GF_ASSERT(group->worker->peers->charter->seat == GF_NO_SEAT);
+    if (group->view.seats_count == 0)
+        return;
+    group->view = (struct gf_view){.seats[0].status.first_leader = GF_NO_SEAT};
+    group->heir = GF_NO_SEAT;
+    gf_map_recovery_leave(group->worker);
+    if (group->worker->nodes->registrar)
+        resign(group);
+    gf_log_line(GF_LOG_NOTICE, "cluster: this node no longer votes for the map");
+}
+
 static void look(struct gf_map_group *group)
 {
     struct gf_worker *worker = group->worker;
-    struct gf_standing standing = {.first_leader = GF_NO_SEAT};
-    struct gf_course course;
+    struct gf_standing standing;
 
     resign_finish(group);
     if (group->resigns)
         return;
     gf_legacy_look(&group->legacy, worker);
-    if (group->is_open) {
-        play(group);
-        standing = gf_replicas_standing(group->replicas);
+    if (worker->peers->charter->seat == GF_NO_SEAT) {
+        retire(group);
+        return;
     }
+    if (group->is_open)
+        play(group);
+    standing = standing_of(group);
     view_renew(group, &standing);
     if (!group->is_open)
         return;
     gf_map_recovery_look(worker, &standing);
-    course = gf_policy_course(&group->view, &standing, group->heir);
-    course.tail_size = TAIL_SIZE;
     if (standing.is_stale)
         gf_peers_rejoin(worker);
     if (worker->nodes->registrar &&
@@ -197,7 +251,7 @@ static void look(struct gf_map_group *group)
              group->heir == GF_NO_SEAT && !cannot_found(group) &&
              !gf_map_recovery_is_overtaken(worker))
         serve(group, &standing);
-    gf_replicas_steer(group->replicas, &course);
+    steer(group, &standing);
     gf_journal_look_for_room(group->journal);
 }
 
@@ -261,16 +315,17 @@ static bool entry_changes(struct gf_bytes entry)
     return entry.size > 0;
 }
 
-void gf_map_group_open(struct gf_worker *worker)
+static void log_open(struct gf_map_group *group)
 {
-    struct gf_map_group *group = worker->nodes->group;
-    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+    struct gf_worker *worker = group->worker;
+    const struct gf_charter *charter = worker->peers->charter;
     char dir[GF_DATADIR_PATH_MAX];
     struct gf_replicas_options replicas = {
         .id = charter->id,
         .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
         .entry_size_max = 2 * GF_SHARED_SIZE_MAX,
         .alone = charter->alone,
+        .has_wish = true,
         .changes_data = entry_changes,
         .playable = &group->look,
         .changed = &group->look,
@@ -286,15 +341,32 @@ void gf_map_group_open(struct gf_worker *worker)
         .replicas = &replicas,
     };
 
-    gf_timer_start(worker->core, &group->tick, 0);
-    if (charter->cluster == 0)
-        return;
-    gf_legacy_read(&group->legacy, worker);
+    GF_ASSERT(!group->journal && charter->cluster != 0);
     memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
     snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
     group->journal = gf_journal_open(worker->core, &options, &group->owner);
     group->replicas = gf_journal_replicas(group->journal);
     gf_recovery_allow(group->replicas);
+}
+
+void gf_map_group_open(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    gf_timer_start(worker->core, &group->tick, 0);
+    if (worker->peers->charter->cluster == 0)
+        return;
+    gf_legacy_read(&group->legacy, worker);
+    log_open(group);
+}
+
+void gf_map_group_follow(struct gf_worker *worker)
+{
+    if (worker->nodes->group || worker->peers->charter->seat == GF_NO_SEAT)
+        return;
+    gf_peers_watch(worker, gf_map_group_create(worker));
+    gf_timer_start(worker->core, &worker->nodes->group->tick, 0);
+    log_open(worker->nodes->group);
 }
 
 /* ---- for others ------------------------------------------------------------------------------ */
@@ -337,10 +409,21 @@ const struct gf_view *gf_map_group_view(const struct gf_worker *worker)
 struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker)
 {
     const struct gf_map_group *group = worker->nodes->group;
-    bool has_map = group && group->is_open &&
+    bool has_map = group && group->is_open && group->view.seats_count > 0 &&
                    (!gf_map_state_is_empty(&group->state) || worker->nodes->registrar);
 
     return has_map ? group->replicas : NULL;
+}
+
+struct gf_bytes gf_map_group_map(const struct gf_worker *worker)
+{
+    return gf_buf_bytes(&worker->nodes->group->state.map);
+}
+
+struct gf_voters *gf_map_group_voters(const struct gf_worker *worker)
+{
+    GF_ASSERT(worker->nodes->registrar);
+    return &worker->nodes->group->voters;
 }
 
 uint64_t gf_map_group_shared_version(const struct gf_worker *worker)
@@ -351,7 +434,6 @@ uint64_t gf_map_group_shared_version(const struct gf_worker *worker)
 struct gf_op *gf_map_group_create(struct gf_worker *worker)
 {
     struct gf_map_group *group = gf_alloc(GF_MEMORY_OTHER, sizeof(*group));
-    const struct gf_charter *charter = &worker->server->identity->membership.charter;
 
     *group = (struct gf_map_group){
         .worker = worker,
@@ -359,12 +441,11 @@ struct gf_op *gf_map_group_create(struct gf_worker *worker)
                   .closing = journal_closing,
                   .settled = journal_settled,
                   .failed = journal_failed},
-        .view = {.seats_count = charter->seats_count, .self = charter->seat},
+        .view.seats[0].status.first_leader = GF_NO_SEAT,
         .heir = GF_NO_SEAT,
         .tick.fired = tick_fired,
         .look.done = look_done,
     };
-    group->view.seats[charter->seat].status.first_leader = GF_NO_SEAT;
     worker->nodes->group = group;
     gf_map_recovery_start(worker);
     return &group->look;

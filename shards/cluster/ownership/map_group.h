@@ -1,8 +1,12 @@
-/* The Raft group that keeps the map and the shared commands. Its members are the founders.
+/* The Raft group that keeps the map and the shared commands. Its members are the nodes that have
+ * the seats: the founders at first (voters.h).
  *
  * An entry holds all of both, and is then its own snapshot, or only a change (map_state.h).
  * The group lives on core 0, in the folder map-ID of the data directory. While it leads, it has a
  * registrar (registrar.h).
+ *
+ * A node that loses its seat keeps its log, its term and its vote. So it breaks no promise if it
+ * gets a seat again, and needs no tombstone.
  */
 #pragma once
 
@@ -14,6 +18,7 @@
 struct gf_op;
 struct gf_replicas;
 struct gf_view;
+struct gf_voters;
 struct gf_worker;
 
 #define GF_MAP_GROUP 0 /* its number in its own log */
@@ -22,6 +27,9 @@ struct gf_worker;
  * gf_map_group_open - opens the log, unless the node is blank. */
 struct gf_op *gf_map_group_create(struct gf_worker *worker);
 void gf_map_group_open(struct gf_worker *worker);
+
+/* gf_map_group_follow - does both if the node has got its first seat since its start. */
+void gf_map_group_follow(struct gf_worker *worker);
 
 /* gf_map_group_leave - after gf_peers_leave. */
 void gf_map_group_leave(struct gf_worker *worker);
@@ -44,12 +52,18 @@ void gf_map_group_yield(struct gf_worker *worker, uint32_t seats);
 bool gf_map_group_needs_self(const struct gf_worker *worker);
 
 /* gf_map_group_replicas - NULL: this node does not have the map.
- * gf_map_group_view - of the founders; on one of them. */
+ * gf_map_group_view - of the seats; on a node that has one. */
 struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker);
 const struct gf_view *gf_map_group_view(const struct gf_worker *worker);
 
-/* gf_map_group_shared_version - of the last shared command that this founder's log has played. */
+/* gf_map_group_shared_version - of the last shared command that this node's log has played. */
 uint64_t gf_map_group_shared_version(const struct gf_worker *worker);
+
+/* gf_map_group_map - the bytes of the last map that it has played. */
+struct gf_bytes gf_map_group_map(const struct gf_worker *worker);
+
+/* gf_map_group_voters - for voters.c, while there is a registrar. */
+struct gf_voters *gf_map_group_voters(const struct gf_worker *worker);
 
 /* For the registrar. Both return a position for gf_registrar_settled.
  *

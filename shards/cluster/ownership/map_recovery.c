@@ -9,9 +9,10 @@
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/survivors.h"
+#include "shards/cluster/ownership/voters.h"
 #include "shards/cluster/peers/host.h"
-#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -48,6 +49,7 @@ struct gf_map_recovery {
     const char *advice;   /* that the log has got; or NULL */
     bool has_stood_still; /* in WHOLE, for longer than a lease; and has got none since */
     struct voter voters[GF_SEATS_MAX];
+    uint64_t voters_since; /* of the seats that those are for */
     struct gf_survivors survivors;
     /* Of the last seizure; 0 once the majority is lost again: */
     uint64_t recoveries;
@@ -126,13 +128,16 @@ const char *gf_map_recovery_why_not(const struct gf_worker *worker)
 
 static void voters_note(struct gf_map_recovery *recovery, const struct gf_standing *standing)
 {
-    const struct gf_peer_list *founders = &recovery->worker->server->identity->membership.list;
+    const struct gf_peer_list *founders = &recovery->worker->peers->membership.list;
     const struct gf_view *view = gf_map_group_view(recovery->worker);
 
+    if (recovery->voters_since != recovery->worker->peers->membership.voters_since)
+        memset(recovery->voters, 0, sizeof(recovery->voters));
+    recovery->voters_since = recovery->worker->peers->membership.voters_since;
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         struct voter *voter = &recovery->voters[seat];
 
-        if (view->seats[seat].id != standing->first_ids[seat])
+        if (view->seats[seat].id == 0 || view->seats[seat].id != standing->first_ids[seat])
             continue;
         if (view->seats[seat].connected)
             memcpy(voter->ip, view->seats[seat].ip, sizeof(voter->ip));
@@ -212,6 +217,21 @@ bool gf_map_recovery_begin(struct gf_worker *worker)
     return recovery->phase == SEIZED;
 }
 
+/* This node may have missed that the seats have gone to nodes which it cannot hear. */
+static bool may_have_successors(const struct gf_worker *worker, uint32_t beating_count)
+{
+    struct gf_cluster_map map = {0};
+    uint32_t count = 0;
+
+    if (!gf_cluster_map_parse(&map, gf_map_group_map(worker),
+                              worker->server->router.partitions_count))
+        return true;
+    for (uint32_t i = 0; i < map.nodes_count && map.cluster_version != 0; i++)
+        count += gf_map_node_exists(&map.nodes[i]);
+    gf_cluster_map_deinit(&map);
+    return count > beating_count + gf_map_group_view(worker)->seats_count / 2;
+}
+
 /* Keys that nobody vouches for wait for an operator, who may know that they are good. A recovery
  * that would lose a known change of settings or users is never made unasked. */
 static bool is_due(const struct gf_map_recovery *recovery)
@@ -224,7 +244,8 @@ static bool is_due(const struct gf_map_recovery *recovery)
         atomic_load(&worker->server->stopping) != 0)
         return false;
     survey = gf_survivors_survey(&recovery->survivors, lately_ns(recovery));
-    if (survey.shared_version > gf_map_group_shared_version(worker))
+    if (survey.shared_version > gf_map_group_shared_version(worker) ||
+        may_have_successors(worker, survey.beating_count))
         return false;
     return survey.is_vouched ||
            (limit_ns != 0 && worker->core->now_ns >= recovery->replaced_ns + limit_ns);
@@ -240,6 +261,7 @@ void gf_map_recovery_amend(struct gf_worker *worker, struct gf_cluster_map *map,
         return;
     /* Nodes may have versions that the recovery has lost. */
     map->loss_version = map->version = gf_recoveries_of(term) << GF_RECOVERY_SHIFT;
+    gf_voters_recover(worker, map);
     if (!is_cache(worker))
         return;
     if (recovery->recoveries != gf_recoveries_of(term))

@@ -6,6 +6,7 @@
 #include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/copies.h"
 #include "shards/cluster/ownership/heartbeat.h"
+#include "shards/cluster/ownership/invitations.h"
 #include "shards/cluster/ownership/joining.h"
 #include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/map_group.h"
@@ -28,7 +29,7 @@ void gf_nodes_start(struct gf_worker *worker,
     const struct gf_charter *charter = &worker->server->identity->membership.charter;
     struct gf_nodes *nodes = gf_alloc(GF_MEMORY_OTHER, sizeof(*nodes));
     bool is_first = worker->core->id == 0;
-    bool is_founder = charter->seat != GF_NO_SEAT;
+    bool has_seat = charter->seat != GF_NO_SEAT;
 
     *nodes = (struct gf_nodes){.renewed = renewed};
     gf_list_init(&nodes->arrivals);
@@ -37,7 +38,7 @@ void gf_nodes_start(struct gf_worker *worker,
     worker->nodes = nodes;
     worker->directory = gf_directory_create(worker->server->router.partitions_count);
     gf_releases_follow(worker);
-    gf_peers_start(worker, is_first && is_founder ? gf_map_group_create(worker) : NULL);
+    gf_peers_start(worker, is_first && has_seat ? gf_map_group_create(worker) : NULL);
     gf_relays_start(worker);
     gf_move_out_start(worker);
     gf_weighing_start(worker);
@@ -46,15 +47,15 @@ void gf_nodes_start(struct gf_worker *worker,
         gf_copies_start(worker);
     if (!is_first)
         return;
-    if (is_founder)
+    if (has_seat)
         gf_map_group_open(worker);
-    else
-        gf_joining_start(worker);
+    gf_joining_start(worker);
     if (charter->cluster == 0)
         return;
     gf_ownership_start(worker);
     gf_adoption_start(worker);
     gf_lines_start(worker);
+    gf_invitations_start(worker);
     gf_heartbeat_start(worker);
 }
 
@@ -76,6 +77,7 @@ void gf_nodes_leave(struct gf_worker *worker)
         gf_ownership_leave(worker);
         gf_reach_leave(worker);
         gf_lines_stop(worker);
+        gf_invitations_stop(worker);
     }
     if (nodes->joining)
         gf_joining_leave(worker);

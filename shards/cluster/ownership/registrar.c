@@ -22,8 +22,9 @@
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
-#include "shards/cluster/peers/identity.h"
+#include "shards/cluster/ownership/voters.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/server.h"
@@ -282,7 +283,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
 /* One node that misses the leader is given up. For several, it is cheaper to give up the leader. */
 static void strays_take(struct gf_registrar *registrar, const struct gf_beat *beat)
 {
-    const struct gf_peer_list *founders = &registrar->worker->server->identity->membership.list;
+    const struct gf_peer_list *founders = &registrar->worker->peers->membership.list;
 
     if (!beat->has_strays || !gf_registrar_is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
         return;
@@ -505,6 +506,8 @@ void gf_registrar_tick(struct gf_worker *worker)
     }
     registrar->tick_ns = worker->core->now_ns;
     cuts_look(registrar);
+    if (gf_voters_judge(worker, &registrar->next))
+        (void)change(registrar);
     if ((gf_rooms_judge(&registrar->rooms, &registrar->next) &&
          gf_planner_has_work(&registrar->next, worker->directory->routers)) ||
         gf_releases_judge(&registrar->releases, &registrar->next, worker))

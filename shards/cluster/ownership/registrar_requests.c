@@ -9,6 +9,7 @@
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/registrar_state.h"
 #include "shards/cluster/ownership/state.h"
+#include "shards/cluster/ownership/voters.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -29,7 +30,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
             takers_count += gf_map_node_takes(&map->nodes[i]);
     }
     if (number == GF_NO_NODE)
-        return GF_WISH_NO_NODE;
+        return gf_voters_drain(change(registrar), wish) ? GF_WISH_WAITS : GF_WISH_NO_NODE;
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
         enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
 

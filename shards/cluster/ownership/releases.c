@@ -52,15 +52,18 @@ static const struct gf_node_release *release_of(const struct gf_releases *releas
 /* ---- the version ----------------------------------------------------------------------------- */
 
 /* The highest that all nodes speak; 0 unless all are there and well. The map of a cache forgets a
- * founder that is down. */
+ * voter that is down. */
 static uint8_t version_of_all(const struct gf_releases *releases, const struct gf_cluster_map *map,
                               const struct gf_worker *worker)
 {
-    const struct gf_peer_list *founders = &worker->server->identity->membership.list;
+    const struct gf_membership *own = &worker->server->identity->membership;
     uint8_t version = gf_release_of(&worker->settings)->newest;
 
-    for (uint32_t seat = 0; seat < founders->count; seat++) {
-        if (gf_cluster_map_find(map, founders->seats[seat].text) == GF_NO_NODE)
+    for (uint32_t seat = 0; seat < gf_membership_founders(own)->count; seat++) {
+        const char *name =
+            map->voters.since != 0 ? map->voters.seats[seat].name : own->list.seats[seat].text;
+
+        if (gf_cluster_map_find(map, name) == GF_NO_NODE)
             return 0;
     }
     for (uint32_t i = 0; i < map->nodes_count; i++) {

@@ -26,15 +26,16 @@ struct gf_nodes {
     uint32_t busy_count; /* fanouts and tasks that are under way from here */
     bool has_refused;    /* a move to this core, since the last round */
     bool has_left;
-    struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a founder */
+    struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a voter */
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */
     struct gf_joining *joining;
     struct gf_heartbeat *heartbeat;
+    struct gf_invitations *invitations;
     struct gf_lines *lines;
     struct gf_adoption *adoption;
     struct gf_ownership *ownership;
-    struct gf_map_group *group;       /* of a founder */
+    struct gf_map_group *group;       /* of a node that has or has had a seat */
     struct gf_map_recovery *recovery; /* the same */
     struct gf_registrar *registrar;   /* while that leads */
 };

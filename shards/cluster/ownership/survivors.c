@@ -163,6 +163,7 @@ struct gf_survey gf_survivors_survey(const struct gf_survivors *survivors, uint6
             survey.map_version = it->map_version;
         if (it->shared_version > survey.shared_version)
             survey.shared_version = it->shared_version;
+        survey.beating_count += is_heard(it, since_ns);
         if (is_heard(it, since_ns) && it->map_version != 0)
             survey.is_vouched &= it->has_vouched;
     }

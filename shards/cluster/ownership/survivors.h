@@ -23,7 +23,8 @@ struct gf_survivors {
 struct gf_survey {
     uint64_t map_version;    /* the highest that a beat has named */
     uint64_t shared_version; /* the same */
-    bool is_vouched;         /* by each node that still beats, and has had a map */
+    uint32_t beating_count;
+    bool is_vouched; /* by each node that still beats, and has had a map */
 };
 
 /* All on core 0. */

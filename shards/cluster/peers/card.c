@@ -52,22 +52,27 @@ static bool has_common_version(const struct gf_card *card, const struct gf_peers
 
 static bool is_left_behind(const struct gf_membership *node, const struct gf_membership *converted)
 {
-    if (node->is_spread || !converted->is_converted || node->list.count != converted->list.count ||
-        node->charter.seat == converted->charter.seat)
+    const struct gf_peer_list *founders = gf_membership_founders(converted);
+
+    if (node->is_spread || !converted->is_converted || node->list.count != founders->count ||
+        (node->charter.seat == converted->charter.seat && converted->voters_since == 0))
         return false;
-    return gf_membership_is_empty(node) ? gf_peer_list_equal(&node->list, &converted->list)
+    return gf_membership_is_empty(node) ? gf_peer_list_equal(&node->list, founders)
                                         : is_same_cluster(node, converted);
 }
 
 bool gf_card_is_to_follow(const struct gf_card *card, const struct gf_peers *peers)
 {
-    return is_left_behind(&peers->identity->membership, &card->membership) &&
-           has_common_version(card, peers);
+    const struct gf_membership *own = &peers->membership, *other = &card->membership;
+    bool has_old_list = gf_membership_is_empty(own) && own->is_spread &&
+                        own->copies == other->copies && other->voters_since != 0;
+
+    return (has_old_list || is_left_behind(own, other)) && has_common_version(card, peers);
 }
 
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers)
 {
-    const struct gf_membership *own = &peers->identity->membership;
+    const struct gf_membership *own = &peers->membership;
     const struct gf_membership *other = &card->membership;
     bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
 
@@ -79,6 +84,8 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
         return GF_REFUSAL_OTHER_CLUSTER;
     if (!are_members && !gf_membership_is_empty(own) && !gf_membership_is_empty(other))
         return GF_REFUSAL_OTHER_DATA;
+    if (own->voters_since != other->voters_since) /* a seat may mean another node to each */
+        return has_common_version(card, peers) ? GF_REFUSAL_NOT_NOW : GF_REFUSAL_OTHER_VERSION;
     if (own->list.count != other->list.count)
         return GF_REFUSAL_OTHER_SIZE;
     /* The lists of members differ while an operator changes an address. */

@@ -15,7 +15,8 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
 bool gf_card_is_of_rival(const struct gf_card *card, const struct gf_peers *peers);
 
 /* gf_card_is_to_follow - CLUSTER SPREAD has converted that node's cluster. This node is a member
- * that has missed that, or an empty one with the options of before. It is to take that charter. */
+ * that has missed that, or an empty one with the options of before. Or this node is empty, and the
+ * voters of that node's map have changed. It is to take that charter. */
 bool gf_card_is_to_follow(const struct gf_card *card, const struct gf_peers *peers);
 
 /* gf_card_explain - a refusal by either side, for people. `card` is that of the other node. */

@@ -41,16 +41,39 @@ bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_M
     return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
 }
 
+/* The item that names a node without a list of its own; or NULL. */
+static const struct gf_peer_name *self_find(struct gf_peers *peers, const struct gf_peer_list *list)
+{
+    uint32_t seat =
+        gf_peer_list_find_proven_self(list, &peers->worker->settings, peers->core->driver);
+
+    return seat != GF_NO_SEAT ? &list->seats[seat] : NULL;
+}
+
+static void seat_choose(struct gf_peers *peers, struct gf_membership *next)
+{
+    const struct gf_membership *own = &peers->membership;
+    const struct gf_peer_name *self = &peers->identity->self;
+    const struct gf_peer_name *listed = gf_membership_is_listed(own) ? self : NULL;
+
+    if (own->list.count == 0)
+        listed = self_find(peers, gf_membership_founders(next));
+    next->name = listed && next->voters_since != 0 ? *listed : (struct gf_peer_name){0};
+    if (own->list.count > 0 && own->voters_since == 0 && next->voters_since == 0)
+        next->charter.seat = own->charter.seat; /* the addresses in the two lists may differ */
+    else if (listed || next->voters_since != 0)
+        next->charter.seat = gf_peer_list_find(&next->list, listed ? listed : self);
+    else
+        next->charter.seat = GF_NO_SEAT;
+}
+
 bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member)
 {
     struct gf_membership next = *member;
 
     next.charter.id = peers->charter->id;
-    next.charter.seat = peers->charter->seat;
-    if (peers->identity->membership.list.count == 0)
-        next.charter.seat = gf_peer_list_find_proven_self(&next.list, &peers->worker->settings,
-                                                          peers->core->driver);
-    if (next.charter.seat != peers->charter->seat)
+    seat_choose(peers, &next);
+    if (next.voters_since == 0 && next.charter.seat != gf_seat_of(next.charter.id))
         gf_membership_renew_id(&next, peers->core->driver);
     next.charter.alone = false;
     next.is_stale = false;
@@ -111,4 +134,12 @@ bool gf_forming_raise(struct gf_peers *peers, uint8_t version)
     gf_log_line(GF_LOG_NOTICE, "cluster: its version is now %u; older releases are refused",
                 version);
     return true;
+}
+
+bool gf_forming_store_seats(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    GF_ASSERT(next.voters_since != 0);
+    return store(peers, &next);
 }

@@ -1,6 +1,6 @@
 /* The changes of the charter while the server runs, on core 0.
  *
- * Each returns whether the disk has the change. All but the last two then restart the server.
+ * Each returns whether the disk has the change. All but the last three then restart the server.
  */
 #pragma once
 
@@ -24,3 +24,6 @@ bool gf_forming_end_alone(struct gf_peers *peers);
 
 /* gf_forming_raise - see version.h. */
 bool gf_forming_raise(struct gf_peers *peers, uint8_t version);
+
+/* gf_forming_store_seats - those that the node has taken (seats.h). */
+bool gf_forming_store_seats(struct gf_peers *peers);

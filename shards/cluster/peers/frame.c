@@ -6,7 +6,7 @@
 
 #define HEADER_SIZE 3
 #define LED_LINE "led 1\n"
-#define BODY_MAX 4096                /* some of it is room for later releases */
+#define BODY_MAX 8192 /* half of it until the voters of a map have changed; the rest is spare */
 #define TIME_MAX_US (UINT64_MAX / 4) /* sums of times do not overflow */
 
 _Static_assert(GF_MEMBERSHIP_TEXT_MAX + GF_MODULE_LIST_TEXT_MAX + 256 <= BODY_MAX,
@@ -224,6 +224,7 @@ static uint32_t flags_translate(uint32_t flags)
 
 bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats_count)
 {
+    bool are_seats_fixed = seats_count != GF_PULSE_ANY_SEATS;
     static const char no_tail[GF_PULSE_TAIL_SIZE];
     struct gf_node_status *status = &pulse->status;
     struct reader reader = {.rest = body};
@@ -238,7 +239,8 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     pulse->system_us = take_number(&reader, 8, TIME_MAX_US);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         pulse->ids[seat] = take_number(&reader, 8, seat < seats_count ? UINT64_MAX : 0);
-        reader.failed |= pulse->ids[seat] != 0 && gf_seat_of(pulse->ids[seat]) != seat;
+        reader.failed |=
+            are_seats_fixed && pulse->ids[seat] != 0 && gf_seat_of(pulse->ids[seat]) != seat;
     }
     pulse->takes_lanes = take_number(&reader, 1, 1);
     pulse->announced_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
@@ -254,7 +256,8 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     if (reader.rest.size > 0)
         status->flags |= (uint32_t)take_number(&reader, 1, UINT8_MAX) << 24;
     return !reader.failed &&
-           (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
+           ((status->first_leader < seats_count && status->first_leader < GF_SEATS_MAX) ||
+            status->first_leader == GF_NO_SEAT);
 }
 
 void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)

@@ -94,6 +94,8 @@ struct gf_card {
 };
 
 /* What it keeps saying on a link. */
+#define GF_PULSE_ANY_SEATS GF_NO_SEAT /* as the count of seats, where these can change (seats.h) */
+
 struct gf_pulse {
     struct gf_node_status status;
     uint64_t system_us;         /* its system clock */

@@ -5,6 +5,7 @@
 
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/peers/call.h"
+#include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/welcome.h"
 #include "shards/cluster/peers/wire.h"
@@ -12,7 +13,7 @@
 #include "shards/worker.h"
 
 #define RELAY_VERSION 1u   /* of all that nodes say on relays */
-#define LINE_MARK 0        /* in the place of a lane's id */
+#define LINE_MARK 0        /* in the place of a lane's id; an invitation goes on after it */
 #define MEMBER_TIMEOUTS 6u /* in which a node without a lease calls every founder again */
 
 struct gf_relay_call {
@@ -44,7 +45,15 @@ int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame
     greeting->core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
     greeting->lane = (struct gf_lane_end){0};
     greeting->is_line = gf_loader_left(&loader) == 1 && *loader.at == LINE_MARK;
-    if (gf_loader_left(&loader) > 0 && !greeting->is_line) {
+    greeting->port = 0;
+    greeting->voters_since = 0;
+    if (gf_loader_left(&loader) > 1 && *loader.at == LINE_MARK) {
+        (void)gf_load_u64(&loader); /* the mark */
+        greeting->port = (uint16_t)gf_load_up_to(&loader, UINT16_MAX);
+        greeting->voters_since = gf_load_u64(&loader);
+        if (greeting->port == 0 || greeting->voters_since == 0 || gf_loader_left(&loader) > 0)
+            return GF_EINVAL;
+    } else if (gf_loader_left(&loader) > 0 && !greeting->is_line) {
         greeting->lane.id = gf_load_u64(&loader);
         greeting->lane.cores = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
         greeting->lane.core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
@@ -84,7 +93,7 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     bool is_lane = greeting->lane.id != 0;
     void (*take)(struct gf_worker *, struct gf_wire *, uint64_t) =
         greeting->is_line ? peers->accept_line : peers->accept_relay;
-    bool accepts = (is_lane ? peers->accept_lane != NULL : take != NULL) &&
+    bool accepts = (is_lane ? peers->accept_lane != NULL : take != NULL) && greeting->port == 0 &&
                    greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
@@ -94,8 +103,11 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     gf_frame_put_proved(gf_wire_out(wire),
                         (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
                         visit->key, &visit->opening.nonces);
-    if (greeting->cluster != 0 && greeting->cluster != membership.charter.cluster &&
-        !gf_membership_is_cache(&membership))
+    if (greeting->port != 0 && peers->seats && gf_seats_hear_invitation(peers, visit))
+        atomic_store(&peers->founding_ns,
+                     peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
+    else if (greeting->cluster != 0 && greeting->cluster != membership.charter.cluster &&
+             !gf_membership_is_cache(&membership))
         stranger_hear(peers, visit);
     if (accepts && is_lane)
         peers->accept_lane(peers->worker, wire, greeting);
@@ -168,8 +180,12 @@ static void call_greet(struct gf_relay_call *call)
         gf_save_u64(&saver, peers->core->count);
         gf_save_u64(&saver, peers->core->id);
     }
-    if (call->options.is_line)
+    if (call->options.is_line || call->options.is_invitation)
         gf_save_u64(&saver, LINE_MARK);
+    if (call->options.is_invitation) {
+        gf_save_u64(&saver, gf_settings_main_port(&peers->worker->settings));
+        gf_save_u64(&saver, peers->membership.voters_since);
+    }
     gf_buf_take_chain(&body, &chain);
     gf_frame_put_proved(gf_wire_out(call->wire),
                         (struct gf_frame){GF_FRAME_RELAY_CALL, gf_buf_bytes(&body)},

@@ -27,6 +27,9 @@ struct gf_greeting {
     uint16_t core;           /* of the answerer, modulo its cores */
     struct gf_lane_end lane; /* of the caller; zeroed for a relay */
     bool is_line;            /* for the beacon (ownership/lines.h); since cluster version 3 */
+    /* Of an invitation (seats.h): */
+    uint16_t port;         /* at which the caller takes calls; 0: it is none */
+    uint64_t voters_since; /* of the caller's membership */
 };
 
 /* Borrowed for the callback, except that the owner takes the wire. */
@@ -43,7 +46,8 @@ struct gf_relay_call_options {
     uint64_t to_life;
     bool is_lane;
     bool is_line;
-    uint16_t core; /* of a lane's other end */
+    bool is_invitation; /* it is never accepted */
+    uint16_t core;      /* of a lane's other end */
     void (*done)(void *owner, const struct gf_relay_call_result *result);
     void *owner;
 };

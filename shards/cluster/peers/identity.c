@@ -138,14 +138,19 @@ static void choose_as_member(const struct choice *choice)
     struct gf_membership *membership = &choice->identity->membership;
     struct gf_settings *settings = choice->settings;
     char stored[GF_PEER_LIST_TEXT_MAX];
-    struct gf_peer_list given;
+    struct gf_peer_list given = {0};
     const char *wrong = list_of_options(settings, &given);
 
+    if (!wrong)
+        choice->identity->given = given;
     if (!wrong)
         wrong = list_conflict(&membership->list, &given);
     gf_peer_list_format(&membership->list, stored);
     choice->identity->is_stored = wrong || gf_peer_list_equal(&given, &membership->list);
-    if (wrong && (settings->peers[0] || !membership->is_spread)) {
+    if (membership->voters_since != 0) {
+        choice->identity->is_stored = true;
+        gf_log_line(GF_LOG_NOTICE, "cluster: the map's voters were last %s", stored);
+    } else if (wrong && (settings->peers[0] || !membership->is_spread)) {
         gf_log_line(GF_LOG_WARNING, "peers: %s; this node stays a member of %s", wrong, stored);
     } else if (!choice->identity->is_stored) {
         gf_log_line(GF_LOG_WARNING, "peers: the addresses change; they were %s", stored);
@@ -172,7 +177,8 @@ static int check_loopback(const struct choice *choice)
         const struct gf_peer_name *name =
             seat < list->count ? &list->seats[seat] : &choice->identity->join;
 
-        if (name->port == 0)
+        /* A node has joined under that name without a secret. */
+        if (name->port == 0 || (seat < list->count && choice->identity->membership.ips[seat][0]))
             continue;
         gf_host_resolve(choice->driver, name->host, ip);
         if (!gf_host_is_loopback(ip))
@@ -250,7 +256,7 @@ static void choose_bind(const struct choice *choice)
     const char *host = identity->self.host;
     char ip[GF_NODE_NAME_MAX];
 
-    if (identity->membership.charter.seat == GF_NO_SEAT && !identity->has_secret &&
+    if (!gf_membership_is_listed(&identity->membership) && !identity->has_secret &&
         !gf_host_is_loopback(host))
         return;
     if (!choice->identity->has_secret || strcmp(host, "localhost") == 0) {
@@ -261,13 +267,13 @@ static void choose_bind(const struct choice *choice)
         set_text(&choice->settings->bind, gf_host_is_loopback(host) ? host : "* -::*");
 }
 
-/* A node without a seat is named after its machine, unless it has a node-name. */
+/* A node that no list of peers has named is named after its machine, unless it has a node-name. */
 static int choose_names(const struct choice *choice)
 {
     struct gf_identity *identity = choice->identity;
     const struct gf_settings *settings = choice->settings;
     struct gf_driver *driver = choice->driver;
-    uint32_t seat = identity->membership.charter.seat;
+    struct gf_membership *membership = &identity->membership;
     char host[GF_NODE_NAME_MAX] = "localhost";
 
     if (strlen(settings->cluster_zone) >= GF_ZONE_MAX ||
@@ -276,8 +282,10 @@ static int choose_names(const struct choice *choice)
     if (settings->join[0] &&
         !gf_peer_name_parse(&identity->join, settings->join, gf_settings_main_port(settings)))
         return refuse(choice->why, "join: a node is written host:port, or [IPv6 address]:port");
-    if (seat != GF_NO_SEAT) {
-        identity->self = identity->membership.list.seats[seat];
+    if (gf_membership_is_listed(membership)) {
+        identity->self = membership->voters_since != 0
+                             ? membership->name
+                             : membership->list.seats[membership->charter.seat];
         return GF_OK;
     }
     if (driver->ops->host_name)
@@ -286,6 +294,8 @@ static int choose_names(const struct choice *choice)
                             gf_settings_main_port(settings)))
         return refuse(choice->why,
                       "node-name: this node needs a name of the form host or host:port");
+    if (membership->voters_since != 0) /* a seat belongs to a name, and that may have changed */
+        membership->charter.seat = gf_peer_list_find(&membership->list, &identity->self);
     return GF_OK;
 }
 
@@ -337,7 +347,7 @@ static void drop_sentinel_port(const struct choice *choice)
 
 static int choose_options(const struct choice *choice)
 {
-    const struct gf_peer_list *list = &choice->identity->membership.list;
+    const struct gf_peer_list *list = gf_membership_founders(&choice->identity->membership);
     struct gf_settings *settings = choice->settings;
     char text[GF_PEER_LIST_TEXT_MAX];
     int error = choose_durability(choice);
@@ -659,7 +669,9 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
     atomic_init(&identity->version, membership->version);
     server->hash_seed = membership->hash_seed;
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, %s a spread cluster", identity->self.text,
-                is_founder ? "a founder of" : "which joins");
+                !is_founder                     ? "which joins"
+                : membership->voters_since == 0 ? "a founder of"
+                                                : "a voter of");
     return GF_OK;
 }
 

@@ -1,7 +1,7 @@
 /* Who this node is: worked out from the options and the data directory, before the cores start.
  *
  * A new node goes by its options. A member goes by its disk, and options that differ are a warning.
- * The one thing that they can change is the address of a seat.
+ * The one thing that they can change is the address of a seat, as long as the founders have those.
  *
  * All functions block. On failure they return an error and ret_why, of at least 512 bytes.
  */
@@ -21,10 +21,12 @@ struct gf_identity {
     struct gf_proof_key second_key;
     struct ssl_ctx_st *tls; /* owned (core/tls_psk.h); NULL: this node does not encrypt */
     struct gf_peer_name self;
-    struct gf_peer_name join; /* port 0: the option is not given */
-    uint64_t life;            /* in a spread cluster: random for each start of a server */
-    _Atomic bool votes;       /* for a leader; core 0 writes it */
-    bool is_drained;          /* in a spread cluster: the directory has the file `drained` */
+    struct gf_peer_name join;  /* port 0: the option is not given */
+    struct gf_peer_list given; /* on a member: the option `peers`; count 0: none is valid */
+    uint64_t life;             /* in a spread cluster: random for each start of a server */
+    _Atomic bool votes;        /* for a leader; core 0 writes it */
+    _Atomic bool needs_vote;   /* to be ready: it has kept the seat that it had at its start */
+    bool is_drained;           /* in a spread cluster: the directory has the file `drained` */
     /* The keeper sets these once, in a cluster that is to spread (one_leader/conversion.h): */
     uint64_t spread_founders[GF_SEATS_MAX];
     _Atomic bool is_prepared;

@@ -24,9 +24,23 @@
 
 /* ---- telling the cores --------------------------------------------------------------------- */
 
+/* A copy of a directory may run under the name of another seat. A group takes one lane for an
+ * id. */
+static bool has_twin(const struct gf_peer *peer)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_peer *other = &peer->links->seats[seat];
+
+        if (other != peer && other->view.id == peer->view.id &&
+            (other->wire || other->view.connected))
+            return true;
+    }
+    return false;
+}
+
 static struct gf_contact contact_of(const struct gf_peer *peer)
 {
-    bool has_lanes = peer->wire && peer->is_member && peer->links->takes_lanes;
+    bool has_lanes = peer->wire && peer->is_member && peer->links->takes_lanes && !has_twin(peer);
     struct gf_contact contact = {
         .token = has_lanes ? peer->token : 0,
         .id = peer->view.id,
@@ -43,8 +57,12 @@ static void publish(struct gf_links *links)
     links->has_news = links->is_publishing;
     if (links->is_publishing || links->peers->has_left)
         return;
-    for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++)
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         links->contacts[seat] = contact_of(&links->seats[seat]);
+    if (links->peers->membership.is_spread) { /* only this core has lanes */
+        gf_carriers_follow(links->peers, links->contacts);
+        return;
+    }
     links->is_publishing = true;
     links->peers->busy_count++;
     gf_fanout_start(links->peers->worker, &links->fanout);
@@ -116,13 +134,13 @@ static void peer_disconnect(void *owner, const char *why)
     publish(peer->links);
 }
 
-/* The founders may have lost their directories, while other nodes keep copies. A second cluster
- * would answer that all keys are missing. So seat 0 first listens for calls of such nodes. It
- * does so with the options for one leader, too: they may date from before CLUSTER SPREAD. */
+/* The founders may have lost their directories, while other nodes keep copies or the map. A second
+ * cluster would answer that all keys are missing. So seat 0 first listens for calls of such nodes.
+ * It does so with the options for one leader, too: they may date from before CLUSTER SPREAD. */
 static bool may_have_members(const struct gf_peers *peers)
 {
-    return peers->charter->seat == 0 && !gf_membership_is_cache(&peers->identity->membership) &&
-           !peers->charter->alone && peers->core->now_ns < atomic_load(&peers->founding_ns);
+    return peers->charter->seat == 0 && !peers->charter->alone &&
+           peers->core->now_ns < atomic_load(&peers->founding_ns);
 }
 
 /* Blank nodes have links only to blank nodes, and one with data only to empty ones. */
@@ -150,11 +168,13 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
 {
     struct gf_peer *peer = owner;
     struct gf_links *links = peer->links;
+    const struct gf_membership *own = &links->peers->membership;
     struct gf_pulse pulse;
     bool is_news;
 
     if (frame->kind != GF_FRAME_PULSE ||
-        !gf_pulse_parse(&pulse, frame->body, links->peers->charter->seats_count) ||
+        !gf_pulse_parse(&pulse, frame->body,
+                        own->is_spread ? GF_PULSE_ANY_SEATS : own->list.count) ||
         pulse.ids[peer->seat] != peer->view.id || pulse.version > peer->view.speaks)
         return "it has sent a malformed message";
     if (!gf_version_fits(peer, pulse.version))
@@ -356,6 +376,13 @@ static void peer_call(struct gf_peer *peer)
     struct gf_driver *driver = peers->core->driver;
     struct gf_intent intent = {.purpose = GF_PURPOSE_LINK, .seat = peer->seat};
 
+    if (peers->membership.ips[peer->seat][0]) {
+        peer->tries_stored_ip = !peer->tries_stored_ip || !peer->found_ip[0];
+        memcpy(peer->view.ip,
+               peer->tries_stored_ip ? peers->membership.ips[peer->seat] : peer->found_ip,
+               sizeof(peer->view.ip));
+        publish(peer->links);
+    }
     while (intent.token == 0)
         driver->ops->random(driver, &intent.token, sizeof(intent.token));
     peer->token = intent.token;
@@ -395,7 +422,10 @@ static void take_address(struct gf_links *links, const char *host, const char *i
     for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++) {
         struct gf_seat_view *view = &links->seats[seat].view;
 
-        if (links->seats[seat].has_sure_ip || strcmp(view->host, host) != 0 ||
+        if (strcmp(view->host, host) != 0)
+            continue;
+        snprintf(links->seats[seat].found_ip, sizeof(view->ip), "%s", ip);
+        if (links->seats[seat].has_sure_ip || links->peers->membership.ips[seat][0] ||
             strcmp(view->ip, ip) == 0)
             continue;
         snprintf(view->ip, sizeof(view->ip), "%s", ip);
@@ -513,7 +543,7 @@ void gf_links_pulse(struct gf_links *links)
 
 void gf_links_tick(struct gf_links *links)
 {
-    if (links->are_closed)
+    if (links->are_closed || links->peers->charter->seat == GF_NO_SEAT)
         return;
     for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++)
         peer_tick(&links->seats[seat]);
@@ -526,41 +556,79 @@ void gf_links_tick(struct gf_links *links)
 
 /* ---- start and end ------------------------------------------------------------------------- */
 
+static void peer_init(struct gf_links *links, uint32_t seat)
+{
+    const struct gf_peers *peers = links->peers;
+    const struct gf_peer_name *name = gf_peers_name(peers, seat);
+    struct gf_peer *peer = &links->seats[seat];
+    struct gf_seat_view *view = &peer->view;
+
+    *peer = (struct gf_peer){.links = links, .seat = seat, .why = "it does not answer"};
+    memcpy(view->host, name->host, sizeof(view->host));
+    snprintf(view->ip, sizeof(view->ip), "%.*s", GF_ADDRESS_TEXT_MAX - 1,
+             gf_host_is_numeric(name->host) ? name->host : peers->membership.ips[seat]);
+    view->port = name->port;
+    view->since_ms = gf_core_now_ms(peers->core);
+    view->status.first_leader = GF_NO_SEAT;
+    view->is_unasked = seat != peers->charter->seat;
+    if (seat != peers->charter->seat)
+        return;
+    view->connected = true;
+    view->id = peers->charter->id;
+    view->version = peers->charter->cluster != 0 ? atomic_load(&peers->identity->version) : 0;
+    view->speaks = gf_release_of(&peers->worker->settings)->newest;
+    view->cores = peers->core->count;
+    view->core_ports_first = peers->worker->server->core_ports_first;
+    view->status.flags = GF_NODE_LOADING;
+}
+
 struct gf_links *gf_links_create(struct gf_peers *peers, struct gf_op *changed)
 {
     struct gf_links *links = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*links));
-    struct gf_seat_view *own = &links->seats[peers->charter->seat].view;
 
     links->peers = peers;
     links->changed = changed;
     links->report_ns = peers->core->now_ns;
     links->fanout = (struct gf_fanout){.on_core = publish_arrive, .done = publish_done};
-    for (uint32_t seat = 0; seat < peers->charter->seats_count; seat++) {
-        struct gf_peer *peer = &links->seats[seat];
-
-        *peer = (struct gf_peer){.links = links, .seat = seat, .why = "it does not answer"};
-        memcpy(peer->view.host, gf_peers_name(peers, seat)->host, sizeof(peer->view.host));
-        memcpy(peer->view.ip, peers->contacts[seat].ip, sizeof(peer->view.ip));
-        peer->view.port = gf_peers_name(peers, seat)->port;
-        peer->view.since_ms = gf_core_now_ms(peers->core);
-        peer->view.status.first_leader = GF_NO_SEAT;
-        peer->view.is_unasked = seat != peers->charter->seat;
-    }
-    own->connected = true;
-    own->id = peers->charter->id;
-    own->version = peers->charter->cluster != 0 ? peers->identity->membership.version : 0;
-    own->speaks = gf_release_of(&peers->worker->settings)->newest;
-    own->cores = peers->core->count;
-    own->core_ports_first = peers->worker->server->core_ports_first;
-    own->status.flags = GF_NODE_LOADING;
+    for (uint32_t seat = 0; seat < peers->charter->seats_count; seat++)
+        peer_init(links, seat);
     return links;
+}
+
+void gf_links_reseat(struct gf_links *links, const struct gf_membership *next)
+{
+    struct gf_membership *own = &links->peers->membership;
+    uint32_t kept = 0; /* a bit for each seat */
+
+    GF_ASSERT(own->is_spread && next->voters_since > own->voters_since && !links->are_closed);
+    for (uint32_t seat = 0; seat < own->list.count; seat++) {
+        if (own->charter.seat == next->charter.seat &&
+            gf_peer_list_find(&next->list, &own->list.seats[seat]) == seat) {
+            kept |= 1u << seat;
+        } else if (seat != own->charter.seat) {
+            links->seats[seat].is_member = false; /* this is no incident */
+            peer_disconnect(&links->seats[seat], "the seats have changed");
+        }
+    }
+    *own = *next;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (seat >= own->list.count)
+            links->seats[seat] = (struct gf_peer){0};
+        else if (!(kept >> seat & 1))
+            peer_init(links, seat);
+    }
+    links->report_ns = links->peers->core->now_ns;
+    links->untold_ns = 0;
+    publish(links);
+    tell_office(links);
 }
 
 void gf_links_take_lanes(struct gf_links *links)
 {
     links->takes_lanes = true;
     publish(links);
-    gf_links_pulse(links);
+    if (links->peers->charter->seat != GF_NO_SEAT)
+        gf_links_pulse(links);
 }
 
 void gf_links_close(struct gf_links *links)

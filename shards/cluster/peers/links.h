@@ -31,6 +31,10 @@ struct gf_peer {
     struct gf_wire *line_wire;
     struct gf_recall recall;
 
+    /* Of a seat whose address is stored: calls go there, and to where its name leads, in turn. */
+    char found_ip[GF_ADDRESS_TEXT_MAX];
+    bool tries_stored_ip;
+
     uint64_t call_ns;          /* no call before this time */
     uint64_t accept_ns;        /* no call is accepted before this time */
     uint64_t look_up_ns;       /* no lookup before this time */
@@ -57,6 +61,10 @@ struct gf_links {
 
 struct gf_links *gf_links_create(struct gf_peers *peers, struct gf_op *changed);
 void gf_links_tick(struct gf_links *links);
+
+/* gf_links_reseat - makes `next` the membership of this core. Links end whose seat gets another
+ * node, and all of them if this node gets another seat, or none. */
+void gf_links_reseat(struct gf_links *links, const struct gf_membership *next);
 
 /* gf_links_pulse - sends a pulse on every link now. */
 void gf_links_pulse(struct gf_links *links);

@@ -6,7 +6,9 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/text.h"
 #include "shards/base/settings/settings.h"
+#include "shards/cluster/peers/host.h"
 #include "shards/storage/log/datadir.h"
 
 struct lines {
@@ -58,6 +60,73 @@ static uint64_t take_option(struct lines *lines, const char *name)
     return take_number(lines, name, (uint64_t)row->min, (uint64_t)row->max);
 }
 
+/* Empty if the next line has another name. */
+static struct gf_bytes take_optional_line(struct lines *lines, const char *name)
+{
+    struct lines ahead = {.rest = lines->rest};
+    struct gf_bytes value = take_line(&ahead, name);
+
+    lines->rest = ahead.rest;
+    return value;
+}
+
+static bool text_copy(struct gf_bytes bytes, char *text, size_t capacity)
+{
+    snprintf(text, capacity, "%.*s", (int)(bytes.size < capacity ? bytes.size : 0), bytes.data);
+    return strlen(text) == bytes.size;
+}
+
+static bool name_parse(struct gf_peer_name *name, struct gf_bytes bytes)
+{
+    char text[GF_PEER_TEXT_MAX];
+
+    return text_copy(bytes, text, sizeof(text)) && gf_peer_name_parse(name, text, 0);
+}
+
+bool gf_membership_add_seat(struct gf_membership *membership, struct gf_bytes name,
+                            struct gf_bytes ip)
+{
+    struct gf_peer_list *list = &membership->list;
+    uint32_t seat = list->count;
+
+    if (seat == GF_SEATS_MAX || !name_parse(&list->seats[seat], name) ||
+        gf_peer_list_find(list, &list->seats[seat]) != GF_NO_SEAT ||
+        !text_copy(ip, membership->ips[seat], GF_ADDRESS_TEXT_MAX))
+        return false;
+    if (!gf_host_is_numeric(membership->ips[seat]))
+        membership->ips[seat][0] = '\0';
+    list->count++;
+    return true;
+}
+
+static bool seat_parse(struct gf_membership *membership, struct gf_bytes value)
+{
+    struct gf_bytes name = gf_text_cut(&value, ' ');
+
+    return gf_membership_add_seat(membership, name, value);
+}
+
+static void voters_take(struct gf_membership *membership, struct lines *lines)
+{
+    struct gf_bytes value;
+
+    membership->voters_since = take_optional(lines, "voters-since");
+    if (membership->voters_since == 0)
+        return;
+    lines->failed |= !membership->is_spread || membership->charter.cluster == 0 ||
+                     membership->voters_since > INT64_MAX;
+    membership->founders = membership->list;
+    membership->list = (struct gf_peer_list){0};
+    for (uint32_t seat = 0; seat < membership->founders.count; seat++)
+        lines->failed |= !seat_parse(membership, take_line(lines, "voter"));
+    value = take_optional_line(lines, "leaver");
+    membership->has_leaver = value.size > 0;
+    lines->failed |= value.size > 0 && !seat_parse(membership, value);
+    membership->charter.seat = (uint32_t)take_number(lines, "seat", 0, GF_NO_SEAT);
+    value = take_optional_line(lines, "name");
+    lines->failed |= value.size > 0 && !name_parse(&membership->name, value);
+}
+
 static bool charter_is_valid(const struct gf_charter *charter, bool is_spread)
 {
     bool has_founder = false;
@@ -79,6 +148,7 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     struct lines lines = {.rest = text};
     uint64_t copies;
 
+    *membership = (struct gf_membership){0};
     membership->version = (uint8_t)take_number(&lines, "gofish-cluster", 1, UINT8_MAX);
     charter->id = take_number(&lines, "id", 1, UINT64_MAX);
     charter->cluster = take_number(&lines, "cluster", 0, UINT64_MAX);
@@ -99,8 +169,9 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     lines.failed |= copies != 0 && (!membership->is_spread || (copies != 3 && copies != 5));
     membership->is_converted = take_optional(&lines, "converted");
     lines.failed |= membership->is_converted && copies == 0;
-    charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
+    voters_take(membership, &lines);
+    charter->seats_count = membership->list.count;
     return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
            __builtin_popcountll(membership->partitions) == 1;
 }
@@ -109,6 +180,21 @@ static size_t put_number(char *text, size_t size, const char *name, uint64_t val
 {
     return size + (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "%s %" PRIu64 "\n",
                                    name, value);
+}
+
+static size_t put_voters(char *text, size_t size, const struct gf_membership *membership)
+{
+    size = put_number(text, size, "voters-since", membership->voters_since);
+    for (uint32_t seat = 0; seat < membership->list.count; seat++)
+        size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "%s %s%s%s\n",
+                                 seat < membership->founders.count ? "voter" : "leaver",
+                                 membership->list.seats[seat].text,
+                                 membership->ips[seat][0] ? " " : "", membership->ips[seat]);
+    size = put_number(text, size, "seat", membership->charter.seat);
+    if (membership->name.port != 0)
+        size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "name %s\n",
+                                 membership->name.text);
+    return size;
 }
 
 struct gf_bytes gf_membership_format(const struct gf_membership *membership,
@@ -127,7 +213,7 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
     size = put_number(text, size, "databases", membership->databases);
     size = put_number(text, size, "alone", charter->alone);
     size = put_number(text, size, "stale", membership->is_stale);
-    gf_peer_list_format(&membership->list, list);
+    gf_peer_list_format(gf_membership_founders(membership), list);
     size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n", list);
     if (charter->has_grown)
         size = put_number(text, size, "grown", 1);
@@ -139,6 +225,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
         size = put_number(text, size, "copies", membership->copies);
     if (membership->is_converted)
         size = put_number(text, size, "converted", 1);
+    if (membership->voters_since != 0)
+        size = put_voters(text, size, membership);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

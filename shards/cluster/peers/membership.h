@@ -17,6 +17,15 @@
  *     copies 3                        only in a spread cluster with logs
  *     converted 1                     only in a spread cluster that has had one leader
  *
+ * Once the voters of a spread cluster's map have changed (seats.h), `peers` names the founders, the
+ * id tells no seat, and these lines follow:
+ *
+ *     voters-since 4                  of two such lists, the later has the higher number
+ *     voter d:6379 10.0.0.4           three or five lines, by seat; perhaps with an address
+ *     leaver a:6379                   only while one of three is replaced; it has a fourth seat
+ *     seat 7                          of this node; 7: none
+ *     name a:6379                     only on a node that has got its name from a list of peers
+ *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
  * The file is replaced as a whole. Each start makes the file `gofish` agree with it, so a crash
@@ -27,7 +36,8 @@
 #include "shards/cluster/peers/peer_list.h"
 #include "shards/storage/log/charter.h"
 
-#define GF_MEMBERSHIP_TEXT_MAX (512 + GF_PEER_LIST_TEXT_MAX)
+#define GF_MEMBERSHIP_TEXT_MAX                                                                     \
+    (640 + 2 * GF_PEER_LIST_TEXT_MAX + GF_PEER_TEXT_MAX + GF_SEATS_MAX * GF_ADDRESS_TEXT_MAX)
 
 struct gf_membership {
     struct gf_charter charter;
@@ -38,10 +48,34 @@ struct gf_membership {
     uint64_t recoveries; /* that this cluster descends from; they all keep the hash seed */
     bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
     uint8_t copies;      /* of each partition of a spread cluster; 0: one, without a log */
-    bool is_spread;      /* then `list` has only the founders */
+    bool is_spread;      /* then `list` has only the voters of the map */
     bool is_converted;   /* by CLUSTER SPREAD; the options of its nodes may not say `spread` */
     struct gf_peer_list list;
+    uint64_t voters_since; /* 0: the founders have the seats, and all that follows is zeroed */
+    bool has_leaver;       /* in the last seat */
+    char ips[GF_SEATS_MAX][GF_ADDRESS_TEXT_MAX]; /* where a seat's node last was; or empty */
+    struct gf_peer_list founders;
+    struct gf_peer_name name; /* port 0: the options name this node */
 };
+
+static inline const struct gf_peer_list *
+gf_membership_founders(const struct gf_membership *membership)
+{
+    return membership->voters_since != 0 ? &membership->founders : &membership->list;
+}
+
+/* gf_membership_is_listed - this node's name comes from a list of peers. */
+static inline bool gf_membership_is_listed(const struct gf_membership *membership)
+{
+    return membership->voters_since != 0 ? membership->name.port != 0
+                                         : membership->charter.seat != GF_NO_SEAT;
+}
+
+/* gf_membership_votes - this node has a seat, and not that of the leaver. */
+static inline bool gf_membership_votes(const struct gf_membership *membership)
+{
+    return membership->charter.seat < membership->list.count - membership->has_leaver;
+}
 
 static inline bool gf_membership_is_empty(const struct gf_membership *membership)
 {
@@ -56,6 +90,11 @@ static inline bool gf_membership_is_cache(const struct gf_membership *membership
 bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text);
 struct gf_bytes gf_membership_format(const struct gf_membership *membership,
                                      char text[GF_MEMBERSHIP_TEXT_MAX]);
+
+/* gf_membership_add_seat - at the end of its list. false: the name is wrong or taken, or the list
+ * is full. */
+bool gf_membership_add_seat(struct gf_membership *membership, struct gf_bytes name,
+                            struct gf_bytes ip);
 
 /* These block. They return the disk's errors; read also GF_ENOENT and GF_ECORRUPT. */
 int gf_membership_read(struct gf_membership *membership, struct gf_driver *driver, const char *dir);

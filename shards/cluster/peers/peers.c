@@ -11,6 +11,7 @@
 #include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/links.h"
+#include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/version.h"
 #include "shards/server.h"
 
@@ -34,6 +35,8 @@ static void peers_tick(struct gf_timer *timer)
     gf_door_tick(peers);
     gf_carriers_tick(peers);
     consider_lanes(peers);
+    if (peers->seats)
+        gf_seats_tick(peers);
     if (peers->links)
         gf_links_tick(peers->links);
 }
@@ -49,7 +52,8 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .worker = worker,
         .core = worker->core,
         .identity = worker->server->identity,
-        .charter = &worker->server->identity->membership.charter,
+        .membership = worker->server->identity->membership,
+        .charter = &peers->membership.charter,
         .beacon = is_spread ? NULL : worker->server->beacon,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
@@ -68,10 +72,18 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         if (seat < peers->charter->seats_count && gf_host_is_numeric(host))
             memcpy(peers->contacts[seat].ip, host, strlen(host) + 1);
     }
+    if (worker->core->id == 0)
+        gf_seats_start(peers);
     if (worker->core->id == 0 && peers->charter->seat != GF_NO_SEAT)
         peers->links = gf_links_create(peers, changed);
     gf_door_open(peers);
     gf_timer_start(peers->core, &peers->tick, 0);
+}
+
+void gf_peers_watch(struct gf_worker *worker, struct gf_op *changed)
+{
+    GF_ASSERT(!worker->peers->links->changed);
+    worker->peers->links->changed = changed;
 }
 
 void gf_peers_carry(struct gf_worker *worker, struct gf_replicas *replicas)
@@ -95,6 +107,8 @@ void gf_peers_leave(struct gf_worker *worker)
     gf_timer_stop(peers->core, &peers->tick);
     gf_door_close(peers);
     gf_carriers_leave(peers);
+    if (peers->seats)
+        gf_seats_leave(peers);
     if (peers->links)
         gf_links_close(peers->links);
     gf_calls_leave(peers);
@@ -108,8 +122,10 @@ bool gf_peers_are_quiet(const struct gf_worker *worker)
 void gf_peers_stop(struct gf_worker *worker)
 {
     GF_ASSERT(gf_peers_are_quiet(worker));
-    if (worker->peers)
+    if (worker->peers) {
         gf_free(GF_MEMORY_OTHER, worker->peers->links);
+        gf_free(GF_MEMORY_OTHER, worker->peers->seats);
+    }
     gf_free(GF_MEMORY_OTHER, worker->peers);
     worker->peers = NULL;
 }
@@ -199,11 +215,14 @@ void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
 {
     const struct gf_peers *peers = worker->peers;
     const char *bind = worker->server->bind_numeric;
-    const char *ip = peers->links ? peers->links->reached_ip : relay_ip;
+    bool has_seat = peers->charter->seat != GF_NO_SEAT;
+    const char *ip = has_seat ? peers->links->reached_ip : "";
 
+    if (!ip[0] && (!has_seat || peers->membership.voters_since != 0))
+        ip = relay_ip;
     if (gf_host_is_numeric(peers->identity->self.host))
         ip = peers->identity->self.host;
-    else if (peers->links && !ip[0])
+    else if (has_seat && !ip[0])
         ip = gf_links_public_ip(peers->links, peers->charter->seat);
     else if (ip[0] && !gf_host_is_listened_on(ip, bind))
         ip = bind + strspn(bind, " -");

@@ -13,7 +13,10 @@ struct gf_worker;
  * node comes or goes, or its flags or its first_leader change. */
 void gf_peers_start(struct gf_worker *worker, struct gf_op *changed);
 
-/* gf_peers_carry - on core 0 of a spread cluster's founder: the lanes are for this one group. */
+/* gf_peers_watch - `changed`, for a node that has got its first seat since then. */
+void gf_peers_watch(struct gf_worker *worker, struct gf_op *changed);
+
+/* gf_peers_carry - on core 0 of a spread cluster's voter: the lanes are for this one group. */
 void gf_peers_carry(struct gf_worker *worker, struct gf_replicas *replicas);
 
 /* gf_peers_open_lanes - on every core, once the logs of all cores are open. */
@@ -52,7 +55,7 @@ bool gf_peers_has_hung_up(const struct gf_worker *worker, const char *name);
 
 /* gf_peers_own_ip - where the other nodes reach this one; empty if that is not known yet.
  *
- * relay_ip   this end of a relay to a founder; or empty
+ * relay_ip   this end of a relay to a voter; or empty
  */
 void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
                      char ret_ip[GF_ADDRESS_TEXT_MAX]);

@@ -26,7 +26,8 @@ struct gf_peers {
     struct gf_worker *worker;
     struct gf_core *core;
     const struct gf_identity *identity;
-    const struct gf_charter *charter;
+    struct gf_membership membership;  /* that of the identity, with the latest seats (seats.h) */
+    const struct gf_charter *charter; /* in that */
     struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */
     /* Takes the wire of a relay from the node with that life. NULL: relays are refused. */
     void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
@@ -54,15 +55,16 @@ struct gf_peers {
     uint32_t guests_count;
     struct gf_ration handshakes; /* steps of TLS; one at most for each call and each guest */
     struct gf_list carriers[GF_SEATS_MAX];
-    struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
+    struct gf_links *links;   /* on core 0 of a node that has or has had a seat; owned */
+    struct gf_seats *seats;   /* on core 0; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
-    _Atomic uint64_t founding_ns; /* on core 0 of a blank founder with logs: it waits until then */
+    _Atomic uint64_t founding_ns; /* on core 0 of a blank founder: it waits until then */
 };
 
 /* gf_peers_membership - with the version that the disk has now. */
 static inline struct gf_membership gf_peers_membership(const struct gf_peers *peers)
 {
-    struct gf_membership membership = peers->identity->membership;
+    struct gf_membership membership = peers->membership;
 
     membership.version = atomic_load(&peers->identity->version);
     return membership;
@@ -70,5 +72,5 @@ static inline struct gf_membership gf_peers_membership(const struct gf_peers *pe
 
 static inline const struct gf_peer_name *gf_peers_name(const struct gf_peers *peers, uint32_t seat)
 {
-    return &peers->identity->membership.list.seats[seat];
+    return &peers->membership.list.seats[seat];
 }

@@ -45,7 +45,7 @@ void gf_version_raise(struct gf_peers *peers, uint8_t version)
         return;
     if (!gf_forming_raise(peers, version)) {
         peers->raise_ns = peers->core->now_ns + RETRY_REST_NS;
-    } else if (links) {
+    } else if (links && peers->charter->seat != GF_NO_SEAT) {
         links->seats[peers->charter->seat].view.version = version;
         gf_links_pulse(links);
     }

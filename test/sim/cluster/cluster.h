@@ -59,6 +59,7 @@ struct sim_cluster {
     /* What faults have done: */
     bool compares;          /* the copies, each second */
     bool may_fail_entries;  /* the memory of followers was tampered with */
+    uint64_t voters;        /* a bit for each node that the map has named as a voter */
     uint32_t wipes;         /* and forgotten nodes, since all last had a vote */
     uint64_t troubled_ns;   /* when the last stall, silence or slow operation ends */
     bool may_refuse_writes; /* memory or a disk may still count as full */

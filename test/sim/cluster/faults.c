@@ -268,7 +268,8 @@ static void wipe(struct sim_member *victim)
 {
     struct sim_cluster *cluster = victim->cluster;
     uint32_t voters = cluster->founders > 0 ? cluster->founders : cluster->size;
-    bool counts = victim->seat < voters || cluster->has_copies;
+    bool counts =
+        victim->seat < voters || cluster->has_copies || (cluster->voters >> victim->seat & 1);
     uint32_t fewest = cluster->has_copies && cluster->copies < voters ? cluster->copies : voters;
 
     crash(victim);

@@ -249,16 +249,16 @@ uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *
 {
     struct sim_cluster *cluster = spared->cluster;
     const struct gf_cluster_map *map = &sim_health_worker(spared, 0)->directory->map;
-    uint32_t founders_left = cluster->founders / 2;
+    uint32_t voters_left = cluster->founders / 2;
     uint64_t alive = 0;
 
     for (uint32_t seat = cluster->size; seat-- > 0 && has_majority(cluster, map, partition);) {
         struct sim_member *member = &cluster->members[seat];
 
-        if (member == spared || (seat < cluster->founders && founders_left == 0) ||
+        if (member == spared || (sim_health_votes(member) && voters_left == 0) ||
             !gf_map_copies_have(&map->partitions[partition].copies, sim_health_node(map, member)))
             continue;
-        founders_left -= seat < cluster->founders;
+        voters_left -= sim_health_votes(member);
         sim_cluster_say(cluster, "FAULT crash_for_good, node %u", seat);
         sim_member_crash(member, true, SIM_LASTING_NS);
     }

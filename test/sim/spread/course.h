@@ -61,7 +61,7 @@ void sim_course_add(struct sim_cluster *cluster);
 void sim_course_add_spares(struct sim_cluster *cluster, uint32_t spares_count);
 
 /* sim_course_crash_majority - copies of the partition crash for good until it has no majority. The
- * founders keep theirs, and `spared` stays. Returns a bit for each partition that still has one. */
+ * voters keep theirs, and `spared` stays. Returns a bit for each partition that still has one. */
 uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *spared);
 
 /* sim_course_hang_up - the other node takes the victim for dead, and is cut off from it. */

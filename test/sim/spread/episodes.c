@@ -25,16 +25,17 @@ static void restart(struct sim_member *member)
     sim_member_stop(member, sim_cluster_span(member->cluster, 2));
 }
 
-static bool founders_are_ready(const struct sim_cluster *cluster)
+static bool voters_are_ready(const struct sim_cluster *cluster)
 {
-    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
-        if (!sim_health_is_ready(&cluster->members[seat]))
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (sim_health_votes(&cluster->members[seat]) &&
+            !sim_health_is_ready(&cluster->members[seat]))
             return false;
     }
     return true;
 }
 
-/* `keeper` stays able to take all keys, and one founder stops at a time. */
+/* `keeper` stays able to take all keys, and one voter stops at a time. */
 static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
 {
     struct sim_member *member = sim_course_draw(cluster);
@@ -49,9 +50,8 @@ static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
         sim_course_get_busy(cluster);
         if (!sim_one_in(cluster->world, 3))
             sim_course_drain(member, true);
-    } else if (cluster->has_copies
-                   ? !sim_health_lack(cluster)
-                   : member->seat >= cluster->founders || founders_are_ready(cluster)) {
+    } else if (cluster->has_copies ? !sim_health_lack(cluster)
+                                   : !sim_health_votes(member) || voters_are_ready(cluster)) {
         restart(member);
     }
 }
@@ -424,16 +424,16 @@ static void lose_target(struct sim_cluster *cluster)
         sim_course_await(cluster, moves_lack);
 }
 
-/* The map's leader reaches no other founder, and has a change to make. */
+/* The map's leader reaches no other voter, and has a change to make. */
 static void cut_leader(struct sim_cluster *cluster)
 {
-    for (uint32_t from = 0; from < cluster->founders; from++) {
+    for (uint32_t from = 0; from < cluster->size; from++) {
         if (!sim_health_worker(&cluster->members[from], 0)->nodes->registrar)
             continue;
         sim_cluster_say(cluster, "FAULT cut_leader, node %u", from);
-        for (uint32_t to = 0; to < cluster->founders; to++)
+        for (uint32_t to = 0; to < cluster->size; to++)
             cluster->network.routes[from][to].is_cut = cluster->network.routes[to][from].is_cut =
-                to != from;
+                to != from && sim_health_votes(&cluster->members[to]);
         sim_cache_user_connect(&sim_course.users.all[SIM_OPERATOR], &cluster->members[from]);
     }
     sim_course_drain(sim_course_draw(cluster), sim_one_in(cluster->world, 2));
@@ -445,6 +445,8 @@ static void cut_leader(struct sim_cluster *cluster)
 /* All founders lose their disks, and found the cluster anew. */
 static void lose_founders(struct sim_cluster *cluster)
 {
+    if (!sim_health_founders_vote(cluster))
+        return;
     sim_course_get_busy(cluster);
     if (cluster->has_copies) {
         sim_trial_lose_founders(cluster);
@@ -604,6 +606,8 @@ static const struct episode {
     {.name = "cut-off", .play = cut_off, .one_in = 6},
     {.name = "cut-leader", .play = cut_leader, .one_in = 6},
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},
+    {.name = "outlive", .play = sim_trial_outlive, .one_in = 8},
+    {.name = "interrupt", .play = sim_trial_interrupt, .one_in = 6},
     {.name = "regain", .play = sim_trial_regain, .one_in = 4, .needs_copies = true},
     {.name = "retire", .play = sim_trial_retire, .one_in = 4, .needs_copies = true},
     {.name = "relapse", .play = sim_trial_relapse, .one_in = 12, .needs_copies = true},
@@ -632,6 +636,7 @@ static const struct episode extras[] = {
     {.name = "empty-founders", .play = sim_trial_empty_founders},
     {.name = "move", .play = sim_trial_move, .is_planned = true, .shape = sim_trial_shape_placed},
     {.name = "load", .play = sim_trial_load, .is_planned = true, .shape = sim_trial_shape_placed},
+    {.name = "old-seats", .play = sim_trial_old_seats},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

@@ -6,11 +6,12 @@
 
 #include "shards/base/placement/planner.h"
 #include "shards/base/placement/planner_shares.h"
+#include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/peers/identity.h"
-#include "shards/cluster/peers/peers.h"
 #include "shards/cluster/routing/state.h"
 #include "sim/spread/copies.h"
+#include "sim/spread/course.h"
 
 /* Steps between two looks ... */
 #define MAPS_STEPS 8     /* for a new map, if no key can be lost with it */
@@ -82,8 +83,25 @@ struct sim_member *sim_health_keeper(struct sim_cluster *cluster)
     struct sim_member *member = cluster->members;
 
     while (!sim_health_worker(member, 0)->nodes->registrar)
-        SIM_CHECK(cluster->world, ++member < cluster->members + cluster->founders);
+        SIM_CHECK(cluster->world, ++member < cluster->members + cluster->size);
     return member;
+}
+
+bool sim_health_votes(const struct sim_member *member)
+{
+    const struct gf_map_voters *voters = &sim_course.health.voters;
+
+    return voters->since == 0 ? member->seat < member->cluster->founders
+                              : gf_map_voters_have(voters, sim_health_name(member));
+}
+
+bool sim_health_founders_vote(const struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (sim_health_votes(&cluster->members[seat]) != (seat < cluster->founders))
+            return false;
+    }
+    return true;
 }
 
 static bool has_lease(const struct sim_member *member, const struct gf_worker *worker)
@@ -200,6 +218,10 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
         health->partitions[id] = *it;
     }
     health->version = map->version;
+    health->voters = map->voters;
+    cluster->voters = 0;
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        cluster->voters |= (uint64_t)sim_health_votes(&cluster->members[seat]) << seat;
     health->leader_life = map->leader_life;
     if (has_moves)
         sim_cache_users_hurry(health->users, health->users->streams ? 16 : 6);
@@ -327,17 +349,19 @@ uint32_t sim_health_join_limit(const struct gf_cluster_map *map, const struct si
            (are_equal ? 0 : takers_count / 2);
 }
 
-static bool founders_vote(struct sim_cluster *cluster)
+static const char *voters_lack(struct sim_cluster *cluster, const struct gf_cluster_map *map)
 {
-    struct gf_view view = {0};
-
-    gf_peers_look(sim_member_enter(cluster->members, 0), &view);
-    gf_core_enter(NULL);
-    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
-        if (!(view.seats[seat].status.flags & GF_NODE_VOTES))
-            return false;
+    for (uint32_t seat = 0; seat < map->voters.count; seat++) {
+        if (gf_map_voters_change(&map->voters) || gf_map_voters_is_due(map, seat))
+            return "a voter is not replaced";
     }
-    return true;
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        const struct sim_member *member = &cluster->members[seat];
+
+        if (sim_health_votes(member) != atomic_load(&member->node.server.identity->votes))
+            return "a voter does not vote, or another node does";
+    }
+    return NULL;
 }
 
 const char *sim_health_lack(struct sim_cluster *cluster)
@@ -361,7 +385,7 @@ const char *sim_health_lack(struct sim_cluster *cluster)
         }
     }
     lack = map_lack(&first->directory->map, cluster->size);
-    return lack || founders_vote(cluster) ? lack : "a founder does not vote";
+    return lack ? lack : voters_lack(cluster, &first->directory->map);
 }
 
 static void core_print(const struct sim_member *member, const struct gf_worker *worker)
@@ -393,6 +417,10 @@ static void core_print(const struct sim_member *member, const struct gf_worker *
     putchar('\n');
     if (worker->durable.open)
         sim_groups_print(worker->durable.replicas);
+    if (!worker->nodes->group || !gf_map_group_replicas(worker))
+        return;
+    printf("  the map's group, as %" PRIu64 ":\n", sim_health_id(member));
+    sim_groups_print(gf_map_group_replicas(worker));
 }
 
 void sim_health_print(const struct sim_cluster *cluster)

@@ -19,6 +19,7 @@ struct sim_health {
     uint64_t leader_life;
     uint64_t former_id; /* before the founders lost their disks; or 0 */
     struct gf_map_partition partitions[SIM_PARTITIONS_MAX];
+    struct gf_map_voters voters;
     uint32_t moves_count;  /* that have ended */
     uint32_t copies_count; /* that the maps have given to nodes */
     struct sim_group groups[SIM_PARTITIONS_MAX];
@@ -49,10 +50,15 @@ struct sim_member *sim_health_owner(struct sim_cluster *cluster, uint16_t partit
 /* sim_health_keeper - the leader of the map, in a healthy cluster. */
 struct sim_member *sim_health_keeper(struct sim_cluster *cluster);
 
+/* sim_health_votes - the node has a seat by the newest map, or is its leaver.
+ * sim_health_founders_vote - and no other node does. */
+bool sim_health_votes(const struct sim_member *member);
+bool sim_health_founders_vote(const struct sim_cluster *cluster);
+
 /* sim_health_is_ready - it has a lease, and is not to stop. */
 bool sim_health_is_ready(const struct sim_member *member);
 
-/* sim_health_lack - NULL if all nodes serve by one map, which is balanced, and all founders vote.
+/* sim_health_lack - NULL if all nodes serve by one map, which is balanced, and its voters vote.
  * Otherwise what is wrong. */
 const char *sim_health_lack(struct sim_cluster *cluster);
 

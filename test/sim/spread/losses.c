@@ -14,7 +14,7 @@
 
 static struct sim_member *leader_find(struct sim_cluster *cluster)
 {
-    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
         const struct gf_worker *worker = sim_health_worker(&cluster->members[seat], 0);
 
         if (worker && worker->nodes->registrar)
@@ -78,8 +78,9 @@ void sim_losses_strand(struct sim_cache_users *users)
     if (!leader || cluster->size < cluster->founders + 2)
         return;
     sim_cluster_say(cluster, "FAULT strand, node %u", leader->seat);
-    for (uint32_t seat = cluster->founders; seat < cluster->size; seat++)
-        cluster->network.routes[leader->seat][seat].is_cut = true;
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        cluster->network.routes[leader->seat][seat].is_cut =
+            !sim_health_votes(&cluster->members[seat]);
     sim_cluster_run(cluster, CUT_LIMIT * cluster->timeout_ns);
     one_is_out_check(users);
 }
@@ -112,7 +113,7 @@ void sim_losses_lose_two(struct sim_cache_users *users)
     struct sim_member *leader = leader_find(cluster);
     uint64_t limit_ns = cluster->world->now_ns + STEADY_SPAN * cluster->timeout_ns;
 
-    if (!leader || cluster->size == cluster->founders)
+    if (!leader || sim_health_votes(&cluster->members[cluster->size - 1]))
         return;
     sim_cluster_say(cluster, "FAULT lose_two, nodes %u and %u", leader->seat, cluster->size - 1);
     sim_member_crash(leader, false, LASTING_NS);

@@ -31,6 +31,9 @@ static const char *leaving_lack(struct sim_cluster *cluster)
     for (uint32_t seat = 0; seat < cluster->size; seat++) {
         uint16_t node = sim_health_node(map_of(witness), &cluster->members[seat]);
 
+        if (is_leaving(&cluster->members[seat]) &&
+            sim_voter_is_to_go(map_of(witness), &cluster->members[seat]))
+            return "a voter is not replaced";
         if (is_leaving(&cluster->members[seat]) && node != GF_NO_NODE &&
             gf_cluster_map_held(map_of(witness), node) > 0)
             return "the copies of a node are not replaced";
@@ -70,7 +73,7 @@ void sim_trial_regain(struct sim_cluster *cluster)
 }
 
 /* The operator deletes drained nodes with their disks, as soon as the map says that they hold
- * nothing. The founders keep theirs, because the map's log is on them. */
+ * nothing. A voter without a successor keeps its disk. */
 void sim_trial_retire(struct sim_cluster *cluster)
 {
     uint32_t count = 1 + (uint32_t)sim_below(cluster->world, RETIRED_MAX);
@@ -92,8 +95,8 @@ void sim_trial_retire(struct sim_cluster *cluster)
         if (is_leaving(member) && sim_copies_is_member(&sim_course.health, member))
             sim_fail(cluster->world, "a drain is done while a log names node %u", seat);
     }
-    for (uint32_t seat = cluster->founders; seat < cluster->size; seat++) {
-        if (is_leaving(&cluster->members[seat]))
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (is_leaving(&cluster->members[seat]) && !sim_health_votes(&cluster->members[seat]))
             sim_course_wipe(&cluster->members[seat], SIM_LASTING_NS);
     }
     sim_course_get_busy(cluster);
@@ -136,9 +139,8 @@ void sim_trial_replace(struct sim_cluster *cluster)
     first = sim_course_draw(cluster);
     do
         second = sim_course_draw(cluster);
-    while (second == first ||
-           (first->seat < cluster->founders && second->seat < cluster->founders &&
-            cluster->size > cluster->founders));
+    while (second == first || (sim_health_votes(first) && sim_health_votes(second) &&
+                               cluster->size > cluster->founders));
     sim_course_get_busy(cluster);
     sim_faults_lose(first);
     sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + SIM_AFTERMATH) * cluster->timeout_ns);

@@ -3,6 +3,8 @@
 
 #include "sim/cluster/cluster.h"
 
+struct gf_cluster_map;
+
 /* Of members (trials.c). */
 void sim_trial_regain(struct sim_cluster *cluster);
 void sim_trial_retire(struct sim_cluster *cluster);
@@ -50,6 +52,13 @@ void sim_trial_empty_founders(struct sim_cluster *cluster);
 uint32_t sim_trial_shape_placed(struct sim_cluster *cluster);
 void sim_trial_move(struct sim_cluster *cluster);
 void sim_trial_load(struct sim_cluster *cluster);
+
+/* Of the map's voters (voters.c). They also suit a cache. */
+void sim_trial_outlive(struct sim_cluster *cluster);
+void sim_trial_interrupt(struct sim_cluster *cluster);
+void sim_trial_old_seats(struct sim_cluster *cluster); /* only that */
+/* sim_voter_is_to_go - by this map, as CLUSTER STATUS tells it. */
+bool sim_voter_is_to_go(const struct gf_cluster_map *map, const struct sim_member *member);
 
 /* Of releases (update.c). It also suits a cache. */
 void sim_trial_update(struct sim_cluster *cluster);

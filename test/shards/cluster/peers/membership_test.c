@@ -43,3 +43,34 @@ Test(membership, lines_of_a_later_release_are_passed_over)
     cr_expect(gf_membership_parse(&membership, GF_BYTES(SEATLESS REST "spread 1\nzone a\n")));
     cr_expect(membership.is_spread);
 }
+
+#define SPREAD FOUNDER REST "spread 1\n"
+#define VOTERS "voters-since 4\nvoter d:4 10.0.0.4\nvoter e:5\nvoter c:3\n"
+
+Test(membership, later_voters_have_the_seats_and_the_id_tells_none)
+{
+    cr_expect(is_written_back(SPREAD VOTERS "seat 7\nname b:2\n"));
+    cr_expect(membership.charter.seat == GF_NO_SEAT && gf_membership_is_listed(&membership));
+    cr_expect_str_eq(membership.list.seats[0].text, "d:4");
+    cr_expect_str_eq(membership.ips[0], "10.0.0.4");
+    cr_expect_str_eq(gf_membership_founders(&membership)->seats[0].text, "a:1");
+    cr_expect(is_written_back(SPREAD VOTERS "leaver b:2\nseat 3\n"));
+    cr_expect(membership.charter.seats_count == 4 && !gf_membership_votes(&membership));
+    cr_expect(is_written_back(SPREAD VOTERS "seat 2\n") && gf_membership_votes(&membership));
+}
+
+Test(membership, wrong_voters_are_refused)
+{
+    static const char *const texts[] = {
+        FOUNDER REST VOTERS "seat 0\n",
+        SPREAD VOTERS,
+        SPREAD VOTERS "seat 3\n",
+        SPREAD VOTERS "leaver e:5\nseat 0\n",
+        SPREAD VOTERS "voter f:6\nseat 0\n",
+        SPREAD VOTERS "seat 0\nname b\n",
+        SPREAD "voters-since 4\nvoter d:4\nvoter e:5\nseat 0\n",
+    };
+
+    for (size_t i = 0; i < GF_COUNT(texts); i++)
+        cr_expect_not(gf_membership_parse(&membership, gf_bytes_of(texts[i])), "text %zu", i);
+}
