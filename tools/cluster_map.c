@@ -119,6 +119,8 @@ static void line_parse(struct cluster *cluster, struct gf_bytes line)
         cluster->copies = number_after(line, "copies=");
     } else if (gf_bytes_is(kind, "founder")) {
         node_after(cluster, line, "name=")->is_founder = true;
+    } else if (gf_bytes_is(kind, "voter")) {
+        node_after(cluster, line, "name=")->loses_vote = number_after(line, ",leaves=");
     } else if (gf_bytes_is(kind, "node")) {
         member_parse(node_after(cluster, line, "name="), line);
     } else if (gf_bytes_is(kind, "move")) {
@@ -175,8 +177,8 @@ const struct node *cluster_find(const struct cluster *cluster, const char *name)
     size_t size = strlen(name);
 
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
-        if (!node->is_member || strncmp(node->name, name, size) != 0 ||
-            !strchr(".:", node->name[size]))
+        if (!(node->is_member || node->is_founder || node->loses_vote) ||
+            strncmp(node->name, name, size) != 0 || !strchr(".:", node->name[size]))
             continue;
         if (found)
             client_fail(CLIENT_FAILED, "both %s and %s begin with %s", found->name, node->name,

@@ -11,8 +11,9 @@
 
 struct node {
     char name[TEXT_MAX];
-    bool is_founder;
+    bool is_founder; /* it has a seat among the voters of the map */
     /* From the map. */
+    bool loses_vote; /* it votes, and is being replaced */
     bool is_member;
     bool keeps_map;
     bool is_leaving;

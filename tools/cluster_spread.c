@@ -51,6 +51,8 @@ static const char *state_of(const struct cluster *cluster, const struct node *no
 
 static const char *role_of(const struct cluster *cluster, const struct node *node)
 {
+    if (node->loses_vote)
+        return "is replaced";
     if (!node->is_founder)
         return "-";
     if (node->has_answered && !node->votes)
@@ -95,7 +97,7 @@ static void nodes_print(const struct cluster *cluster)
         width = (int)strlen(node->name) > width ? (int)strlen(node->name) : width;
     printf("%-*s  state     partitions  share  ", width, "node");
     copies_columns_print(cluster, "copies", "zone");
-    puts("      keys   used MB  limit MB  founder");
+    puts("      keys   used MB  limit MB  voter");
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
         node_print(cluster, node, width);
 }
@@ -168,13 +170,12 @@ static bool founders_print(const struct cluster *cluster)
         first = !first && node->is_founder && node->votes ? node : first;
     }
     if (!cluster->own->is_leased && 2 * voters < count)
-        printf(
-            "\nIf no node has a lease, start the founders that are down. If most have lost their\n"
-            "directories, run gofish-cluster recover on %s.\n",
-            first ? first->name : "one that has kept its own");
+        printf("\nIf no node has a lease, start the voters that are down. If most have lost their\n"
+               "directories, run gofish-cluster recover on %s.\n",
+               first ? first->name : "one that has kept its own");
     if (voters < count && cluster->own->is_leased)
         printf(
-            "\nOnly %d of the %d founders are there and vote. No node serves with fewer than %d.\n",
+            "\nOnly %d of the %d voters are there and vote. No node serves with fewer than %d.\n",
             voters, count, count / 2 + 1);
     return voters == count;
 }
@@ -273,14 +274,16 @@ static void evictions_warn(const struct cluster *cluster, const struct node *dra
  * so may be a member of any partition whose copies change. NULL: the map has forgotten it. */
 static bool is_empty(const struct cluster *cluster, const struct node *node)
 {
-    if (node && node->copies > 0)
+    if (node && (node->copies > 0 || node->loses_vote))
         return false;
     return (node && node->has_answered) || !cluster->copies_change;
 }
 
 static void rest_print(const struct cluster *cluster, const struct node *node)
 {
-    if (cluster->copies > 1)
+    if (node->copies == 0 && node->loses_vote)
+        puts("Its vote for the map is left.");
+    else if (cluster->copies > 1)
         printf("%" PRId64 " copies are left.\n", node->copies);
     else
         printf("%" PRId64 " partitions and %" PRId64 " keys are left.\n", node->partitions,
@@ -323,17 +326,18 @@ static void drain_wait(struct cluster *cluster, struct client *client,
     time_t shown_s = -1;
     struct waits waits = {0};
     bool has_begun = false;
+    bool was_there = cluster_find(cluster, name) && cluster_find(cluster, name)->is_member;
 
     for (;; usleep(LOOK_US)) {
         const struct node *node;
 
         cluster_read(cluster, client, options->timeout_s);
         node = cluster_find(cluster, name);
-        if (cluster->copies == 1 && (!node || node->is_down))
+        if (cluster->copies == 1 && was_there && (!node || !node->is_member || node->is_down))
             client_fail(CLIENT_FAILED, "%s has stopped or is lost", name);
-        if (has_begun && node && !node->is_drained)
+        if (has_begun && node && node->is_member && !node->is_drained)
             client_fail(CLIENT_FAILED, "the drain was cancelled");
-        has_begun |= !node || node->is_drained;
+        has_begun |= !node || !node->is_member || node->is_drained;
         if (has_begun && is_empty(cluster, node))
             return;
         if (progress_has_stalled(&progress, cluster, options->patience_s))
@@ -351,16 +355,19 @@ int spread_drain(struct client *client, const struct spread_options *options)
 {
     static struct cluster cluster;
     struct node node = drain_send(&cluster, client, options, NULL);
+    const struct node *rest;
 
     printf("%s is being drained. That goes on without this program; --cancel ends it.\n",
            node.name);
     evictions_warn(&cluster, &node);
     drain_wait(&cluster, client, options, node.name);
-    printf(node.is_down ? "%s is replaced.\n" : "%s is empty.\n", node.name);
-    if (node.is_founder && node.is_down)
-        puts("It is a founder. The map needs a node of that name again, with any directory.");
+    rest = cluster_find(&cluster, node.name);
+    printf(node.is_down || !node.is_member ? "%s is replaced.\n" : "%s is empty.\n", node.name);
+    if (rest && rest->is_founder)
+        printf("It still votes for the map, because no other node can take over its vote%s.\n",
+               cluster.cluster_version < 3 ? " before all are updated" : ". Add one");
     else if (node.is_founder)
-        puts("It is a founder, and still helps to keep the map. Keep it running, or replace it.");
+        puts("Another node votes for the map in its place.");
     return 0;
 }
 

@@ -92,11 +92,11 @@ class Spread(Cluster):
                 f"{info(node) if node in self.live() else ''}\n{node.log()[-3000:]}" for node in self))
 
     def map_leader(self):
-        """The founder that has most recently begun to keep the map."""
+        """The node that has most recently begun to keep the map."""
         def since(node):
             return [line.split()[1:3] for line in node.log().splitlines() if KEEPS_MAP in line][-1:]
 
-        return max((node for node in self.nodes[:FOUNDERS] if node in self.live()), key=since)
+        return max((node for node in self.live()), key=since)
 
     def key_on(self, node, prefix="key"):
         """The name of a missing key that this node owns. The cluster is settled, and idle."""

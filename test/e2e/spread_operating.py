@@ -233,7 +233,7 @@ class Status(Case):
         second.pause()
         self.check_tool(DEGRADED, rf"{second.name} +(SILENT|MISSING)", leader)
         second.kill()
-        self.wait_status(DEGRADED, rf"(?s){second.name} +MISSING.*Only 2 of the 3 founders", leader)
+        self.wait_status(DEGRADED, rf"(?s){second.name} +MISSING.*Only 2 of the 3 voters", leader)
         third.kill()
         self.wait_status(NO_LEADER, "NO LEASE", cluster[3])
         self.check_tool(NO_LEADER, "no lease", cluster[3], "drain")
@@ -333,7 +333,7 @@ class Draining(Case):
         self.wait(lambda: share(node) == 4)
 
         for founder in cluster.others(node):
-            self.check_tool(0, "It is a founder", founder, "drain")
+            self.check_tool(0, "Another node votes|It still votes", founder, "drain")
         self.check_tool(1, "no other node", node, "drain")
         self.assertEqual(keys_count(node), len(KEYS))
         node.end()   # now the drained ones must do
