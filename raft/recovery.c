@@ -77,6 +77,13 @@ void gf_recovery_meet(struct gf_replica *replica, uint64_t term)
     gf_wish_drop_log(replica);
 }
 
+void gf_recovery_begin_empty(struct gf_replicas *replicas, uint16_t group, uint64_t recoveries)
+{
+    GF_ASSERT(recoveries >= 2);
+    gf_recovery_meet(gf_replica_find(replicas, group), (recoveries - 1) << GF_RECOVERY_SHIFT);
+    gf_recovery_seize(replicas, group, recoveries);
+}
+
 bool gf_recovery_is_awaited(const struct gf_replica *replica)
 {
     const struct gf_group_history *history = &replica->history;

@@ -36,6 +36,10 @@ struct gf_log_end gf_recovery_end(const struct gf_replicas *replicas, uint16_t g
 /* gf_recovery_seize - unless the group has had that many recoveries already. */
 void gf_recovery_seize(struct gf_replicas *replicas, uint16_t group, uint64_t recoveries);
 
+/* gf_recovery_begin_empty - the same with an empty log. It counts as two recoveries: the last
+ * two. */
+void gf_recovery_begin_empty(struct gf_replicas *replicas, uint16_t group, uint64_t recoveries);
+
 /* ---- within raft/ ---------------------------------------------------------------------------- */
 
 /* gf_recovery_meet - before the replica learns of this term. */

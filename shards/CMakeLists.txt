@@ -200,6 +200,7 @@ gf_library(shards
   cluster/ownership/legacy.c
   cluster/ownership/lines.c
   cluster/ownership/map_group.c
+  cluster/ownership/map_rebuild.c
   cluster/ownership/map_recovery.c
   cluster/ownership/map_state.c
   cluster/ownership/move_in.c

@@ -39,7 +39,8 @@ static const char usage[] =
     "  move PARTITION NAME    move it to that node, keep it there, and wait; takes --patience\n"
     "      --release          in place of NAME: let the cluster place it again\n"
     "  recover [PARTITION]    go on without a majority that is lost for good\n"
-    "      --yes              do not ask for confirmation\n\n"
+    "      --yes              do not ask for confirmation\n"
+    "      --force            make a new map, if no voter has kept its directory\n\n"
     "Any node can be asked:\n"
     "  --host NAME        of the node (127.0.0.1)\n"
     "  --port NUMBER      its port (6379)\n"
@@ -459,7 +460,8 @@ static int run_with_leader(struct client *client, const struct arguments *argume
 static int run_spread(struct client *client, const struct arguments *arguments)
 {
     struct spread_options options = {arguments->name, arguments->timeout_s, arguments->patience_s,
-                                     arguments->yes,  arguments->target,    arguments->key};
+                                     arguments->yes,  arguments->force,     arguments->target,
+                                     arguments->key};
 
     if (is_action(arguments, "hand-over"))
         client_fail(CLIENT_FAILED, "in a spread cluster all nodes lead; drain empties one");

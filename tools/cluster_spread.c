@@ -388,7 +388,7 @@ static void map_recover(const struct cluster *cluster, struct client *client,
     if (!cluster->own->is_founder)
         client_fail(CLIENT_FAILED,
                     "this node has no lease. If no node has one, recover on a founder "
-                    "that has kept its directory");
+                    "or later voter that has kept its directory. If none has, use --force");
     printf("WARNING: %s is to go on with its own copy of the map. This cannot be undone.\n"
            "  * The last changes of settings and function libraries may be LOST.\n"
            "  * If the missing founders still run elsewhere, there will be two clusters.\n",
@@ -403,6 +403,26 @@ static void map_recover(const struct cluster *cluster, struct client *client,
     puts("\nThe map has a leader again, and the other founders can join it.");
     if (cluster->copies > 1)
         puts("If the action status then shows partitions without a majority, recover once more.");
+}
+
+static void map_rebuild(const struct cluster *cluster, struct client *client,
+                        const struct spread_options *options)
+{
+    printf(
+        "WARNING: %s is to make a new map. This cannot be undone.\n"
+        "  * If a voter with its directory can return, recover there instead.\n"
+        "  * If the voters still run elsewhere, there will be two clusters.\n"
+        "  * Settings, users and libraries are LOST if this node has restarted since the loss.\n",
+        cluster->own->name);
+    if (cluster->copies == 1)
+        puts("  * ALL KEYS of the cache are LOST.");
+    if (!options->yes)
+        ask_to_confirm("recover");
+    ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS", "FORCE", NULL});
+    puts("\nThere is a new map.");
+    if (cluster->copies > 1)
+        puts("Wait until the action status lists ALL nodes that have kept their directories.\n"
+             "Then recover once more: each partition goes on with the latest of their logs.");
 }
 
 /* Returns how many it has listed. */
@@ -436,7 +456,7 @@ int spread_recover(struct client *client, const struct spread_options *options)
     if (cluster.copies == 1 && options->name)
         client_fail(CLIENT_USAGE, "a cache recovers only its map, and no single partition");
     if (!cluster.own->is_leased) {
-        map_recover(&cluster, client, options);
+        (options->force ? map_rebuild : map_recover)(&cluster, client, options);
         return 0;
     }
     if (losses_print(&cluster, options->name) == 0)

@@ -8,6 +8,7 @@ struct spread_options {
     unsigned timeout_s;  /* for each answer */
     unsigned patience_s; /* for a drain or a move that makes no progress */
     bool yes;            /* a recovery needs no confirmation */
+    bool force;          /* ... and makes a new map */
     const char *target;  /* of a move; NULL releases the partition */
     const char *key;     /* whose partition is to be shown; or NULL */
 };

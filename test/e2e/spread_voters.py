@@ -8,10 +8,11 @@ import threading
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from spread_nodes import FOUNDERS                # noqa: E402
-from spread_operating import Case, fill, tool    # noqa: E402
-from support.fixture import run                  # noqa: E402
-from support.resp import Closed, plain           # noqa: E402
+from spread_copies import held                             # noqa: E402
+from spread_nodes import FOUNDERS, Spread, info            # noqa: E402
+from spread_operating import NO_LEADER, Case, fill, tool   # noqa: E402
+from support.fixture import eventually, run                # noqa: E402
+from support.resp import Closed, plain                     # noqa: E402
 
 ELECTION_MS = 500
 
@@ -101,6 +102,32 @@ class Database(VotersCase):
         self.assertFalse(any("they form" in founder.log() for founder in founders))
         self.check_written(founders[0], written)
         self.wait(lambda: voters(newcomer) == names(founders))
+
+    def test_a_map_is_built_from_the_logs_that_are_left(self):
+        """Each key has a copy in each zone, and the founders' zone is lost."""
+        cluster = self.enterContext(Spread(copies_count=3, partitions=16, election_ms=ELECTION_MS, size=5, start=False))
+        for node, zone in zip(cluster, "aaabc"):
+            node.options += ["--cluster-zone", zone]
+        cluster.start()
+        self.wait(lambda: cluster.is_settled() and all(held(node) == 16 for node in cluster.nodes[FOUNDERS:]))
+        self.wait_status(0, "5 nodes hold", cluster[0])
+        fill(cluster[0])
+        cluster[0].call("CONFIG", "SET", "maxmemory-samples", 7)
+        first, second = cluster.nodes[FOUNDERS:]
+        self.check_error(first.call("CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS", "FORCE"), "may still have the map")
+        for founder in cluster.nodes[:FOUNDERS]:
+            founder.kill()
+        self.wait_status(NO_LEADER, "", first)
+        self.check_tool(1, "use --force", first, "recover", "--yes")
+        self.assertTrue(eventually(lambda: "There is a new map" in tool(first, "recover", "--yes", "--force")[1], 120))
+        self.wait(lambda: info(first).get("cluster_nodes") == "2" and second.name in voters(first))
+        self.check_tool(0, "They serve again", second, "recover", "--yes")
+        self.check_keys(first)
+        newcomer = self.join(cluster, second)
+        self.wait_status(0, "3 nodes hold", first)
+        self.assertEqual(voters(first), names([first, second, newcomer]))
+        self.assertEqual(plain(newcomer.call("CONFIG", "GET", "maxmemory-samples"))[1], b"7")
+        self.check_keys(newcomer)
 
 
 class Cache(VotersCase):

@@ -115,6 +115,10 @@ gf_add_test(sim_spread_outlive BUILDS release LIMIT 900 LABELS sim
 gf_add_test(sim_spread_copies_outlive BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 2..3 --episode outlive --copies)
 sim_test(sim_spread_interrupt 1..6 3..3     --episode interrupt)
+gf_add_test(sim_spread_rebuild BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..2 --episode rebuild)
+gf_add_test(sim_spread_copies_rebuild BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..3 --episode rebuild --copies)
 gf_add_test(sim_spread_old_seats BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..2 --episode old-seats)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim

@@ -8,6 +8,7 @@
 #include "shards/admin/commands/topology.h"
 #include "shards/cluster/one_leader/conversion.h"
 #include "shards/cluster/one_leader/office.h"
+#include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/execution/clients/conn.h"
@@ -479,18 +480,32 @@ static bool map_recover(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
+static bool map_rebuild(struct gf_worker *worker, struct errand *errand)
+{
+    const char *why = gf_map_rebuild_why_not(worker);
+
+    if (why)
+        return errand_end(errand, why);
+    gf_map_rebuild_begin(worker);
+    errand->step = map_recovery_watch;
+    errand->has_begun = true;
+    errand->failure = "it has begun, but the node has no lease yet";
+    return false;
+}
+
 /* For partitions, routing/admin_request.c goes on. A cache has only its map to recover. */
 static void recover_spread(struct gf_exec *x, struct errand plan)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
     uint32_t count = worker->server->router.partitions_count;
-    bool is_map = gf_args_skip_if(x->args, "MAP") || !worker->durable.serving;
+    bool is_forced = gf_args_skip_if(x->args, "FORCE");
+    bool is_map = is_forced || gf_args_skip_if(x->args, "MAP") || !worker->durable.serving;
 
     if (!is_map && gf_args_skip_if(x->args, "PARTITION"))
         (void)gf_args_next_range(x->args, 0, count - 1, GF_MSG_OUT_OF_RANGE);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    plan.step = map_recover;
+    plan.step = is_forced ? map_rebuild : map_recover;
     if (is_map)
         errand_start(x, plan);
     else

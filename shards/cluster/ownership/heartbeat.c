@@ -48,8 +48,9 @@ struct gf_heartbeat {
     uint64_t map_version;
     uint64_t lease_end_ns;
     uint64_t said_ns; /* the start, or the last line about a refusal */
-    bool is_leased;   /* as the log was told */
-    bool goes;        /* it waits for no move any more */
+    uint64_t map_heard_ns;
+    bool is_leased; /* as the log was told */
+    bool goes;      /* it waits for no move any more */
     bool has_left;
     char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a voter */
     uint64_t progress;                /* of leaving ... */
@@ -113,6 +114,7 @@ static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
     if (gf_bytes_parse_u64(gf_resp_next_text(&rest), &wave))
         gf_ownership_wave(worker, (struct gf_wave_news){wave, asked_ns});
     heartbeat->unanswered_ticks = 0;
+    heartbeat->map_heard_ns = worker->core->now_ns;
     heartbeat->lease_end_ns = asked_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS);
     lease_pass_on(heartbeat);
 }
@@ -143,11 +145,14 @@ static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
     heartbeat->next_seat = gf_bytes_parse_u64(seat, &leader) && leader < GF_SEATS_MAX
                                ? (uint32_t)leader
                                : heartbeat->seat + 1;
+    if (why.size > 0 || (gf_bytes_parse_u64(seat, &leader) && leader < GF_SEATS_MAX))
+        heartbeat->map_heard_ns = heartbeat->worker->core->now_ns;
 }
 
 static void out_take(struct gf_heartbeat *heartbeat)
 {
     heartbeat->unanswered_ticks = 0;
+    heartbeat->map_heard_ns = heartbeat->worker->core->now_ns;
     waiting_say(heartbeat, GF_BYTES("this node and some others cannot call each other"));
 }
 
@@ -338,6 +343,16 @@ void gf_heartbeat_look(struct gf_worker *worker)
         beat_send(heartbeat);
 }
 
+uint64_t gf_heartbeat_map_heard_ns(const struct gf_worker *worker)
+{
+    return worker->nodes->heartbeat->map_heard_ns;
+}
+
+void gf_heartbeat_own_ip(const struct gf_worker *worker, char ret_ip[GF_ADDRESS_TEXT_MAX])
+{
+    gf_peers_own_ip(worker, worker->nodes->heartbeat->own_ip, ret_ip);
+}
+
 /* ---- leaving --------------------------------------------------------------------------------- */
 
 static bool has_taker(const struct gf_directory *directory)
@@ -471,8 +486,10 @@ void gf_heartbeat_start(struct gf_worker *worker)
 {
     struct gf_heartbeat *heartbeat = gf_alloc(GF_MEMORY_OTHER, sizeof(*heartbeat));
 
-    *heartbeat = (struct gf_heartbeat){
-        .worker = worker, .said_ns = worker->core->now_ns, .tick.fired = tick_fired};
+    *heartbeat = (struct gf_heartbeat){.worker = worker,
+                                       .said_ns = worker->core->now_ns,
+                                       .map_heard_ns = gf_core_clock_ns(worker->core),
+                                       .tick.fired = tick_fired};
     worker->nodes->heartbeat = heartbeat;
     gf_timer_start(worker->core, &heartbeat->tick, 0);
 }

@@ -7,6 +7,10 @@
  */
 #pragma once
 
+#include <stdint.h>
+
+#include "core/driver.h"
+
 struct gf_worker;
 
 /* All on core 0. */
@@ -16,3 +20,9 @@ void gf_heartbeat_stop(struct gf_worker *worker);
 
 /* gf_heartbeat_look - something that a beat tells may have changed. */
 void gf_heartbeat_look(struct gf_worker *worker);
+
+/* gf_heartbeat_map_heard_ns - the start, or when a voter has last shown that it has the map. */
+uint64_t gf_heartbeat_map_heard_ns(const struct gf_worker *worker);
+
+/* gf_heartbeat_own_ip - as in a beat; empty if it is not known. */
+void gf_heartbeat_own_ip(const struct gf_worker *worker, char ret_ip[GF_ADDRESS_TEXT_MAX]);

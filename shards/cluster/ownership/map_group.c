@@ -13,6 +13,7 @@
 #include "shards/base/placement/shared.h"
 #include "shards/cluster/one_leader/health.h"
 #include "shards/cluster/one_leader/policy.h"
+#include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/legacy.h"
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/ownership/map_state.h"
@@ -41,6 +42,7 @@ struct gf_map_group {
     bool resigns;              /* its last batch has not been abandoned yet */
     uint64_t tenure;           /* in which it serves */
     struct gf_map_state state; /* after the last entry that it has played or appended */
+    uint64_t empty_recoveries; /* with which it is to begin empty; or 0 */
     struct gf_legacy legacy;
     struct gf_view view; /* without seats while this node has none */
     struct gf_voters voters;
@@ -61,7 +63,8 @@ static struct gf_map_group *group_of(struct gf_journal_owner *owner)
 /* The first map would lack the settings and libraries of the former cluster. */
 static bool cannot_found(const struct gf_map_group *group)
 {
-    return group->legacy.is_lacking && gf_map_state_is_empty(&group->state);
+    return group->legacy.is_lacking && gf_map_state_is_empty(&group->state) &&
+           gf_recoveries_of(gf_map_group_term(group->worker)) == 0;
 }
 
 static void serve(struct gf_map_group *group, const struct gf_standing *standing)
@@ -70,7 +73,8 @@ static void serve(struct gf_map_group *group, const struct gf_standing *standing
     struct gf_bytes shared = gf_buf_bytes(&group->state.shared);
 
     if (gf_map_state_is_empty(&group->state))
-        shared = gf_buf_bytes(&group->legacy.shared);
+        shared = gf_recoveries_of(standing->first_term) > 0 ? gf_adoption_list(group->worker)
+                                                            : gf_buf_bytes(&group->legacy.shared);
     group->tenure = standing->tenure;
     gf_voters_init(&group->voters, group->worker);
     gf_journal_serve(group->journal);
@@ -233,6 +237,10 @@ static void look(struct gf_map_group *group)
         retire(group);
         return;
     }
+    if (group->is_open && group->empty_recoveries != 0) {
+        gf_recovery_begin_empty(group->replicas, GF_MAP_GROUP, group->empty_recoveries);
+        group->empty_recoveries = 0;
+    }
     if (group->is_open)
         play(group);
     standing = standing_of(group);
@@ -367,6 +375,12 @@ void gf_map_group_follow(struct gf_worker *worker)
     gf_peers_watch(worker, gf_map_group_create(worker));
     gf_timer_start(worker->core, &worker->nodes->group->tick, 0);
     log_open(worker->nodes->group);
+}
+
+void gf_map_group_begin_empty(struct gf_worker *worker, uint64_t recoveries)
+{
+    GF_ASSERT(!worker->nodes->registrar && worker->peers->charter->seat != GF_NO_SEAT);
+    worker->nodes->group->empty_recoveries = recoveries;
 }
 
 /* ---- for others ------------------------------------------------------------------------------ */

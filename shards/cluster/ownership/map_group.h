@@ -31,6 +31,9 @@ void gf_map_group_open(struct gf_worker *worker);
 /* gf_map_group_follow - does both if the node has got its first seat since its start. */
 void gf_map_group_follow(struct gf_worker *worker);
 
+/* gf_map_group_begin_empty - as gf_recovery_begin_empty, as soon as the log is open. */
+void gf_map_group_begin_empty(struct gf_worker *worker, uint64_t recoveries);
+
 /* gf_map_group_leave - after gf_peers_leave. */
 void gf_map_group_leave(struct gf_worker *worker);
 bool gf_map_group_is_quiet(const struct gf_worker *worker);

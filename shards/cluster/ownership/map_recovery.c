@@ -7,6 +7,7 @@
 #include "raft/replicas.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/survivors.h"
 #include "shards/cluster/ownership/voters.h"
@@ -106,7 +107,8 @@ static const char *why_not(const struct gf_worker *worker, uint32_t deposed)
     uint32_t voters_count = 0;
 
     if (!gf_map_group_replicas(worker))
-        return "this node does not have the map; ask a founder that has kept its directory";
+        return "this node does not have the map; ask a founder or later voter that has kept its "
+               "directory";
     view = gf_map_group_view(worker);
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         const struct gf_seat_view *node = &view->seats[seat];
@@ -262,6 +264,10 @@ void gf_map_recovery_amend(struct gf_worker *worker, struct gf_cluster_map *map,
     /* Nodes may have versions that the recovery has lost. */
     map->loss_version = map->version = gf_recoveries_of(term) << GF_RECOVERY_SHIFT;
     gf_voters_recover(worker, map);
+    if (logged_version == 0) {
+        gf_map_rebuild_found(worker, map);
+        return;
+    }
     if (!is_cache(worker))
         return;
     if (recovery->recoveries != gf_recoveries_of(term))

@@ -16,6 +16,7 @@
 #include "shards/cluster/ownership/beat.h"
 #include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/registrar_state.h"
@@ -508,6 +509,8 @@ void gf_registrar_tick(struct gf_worker *worker)
     cuts_look(registrar);
     if (gf_voters_judge(worker, &registrar->next))
         (void)change(registrar);
+    if (gf_map_rebuild_judge(&registrar->next, registrar->rooms.holdings))
+        (void)change(registrar);
     if ((gf_rooms_judge(&registrar->rooms, &registrar->next) &&
          gf_planner_has_work(&registrar->next, worker->directory->routers)) ||
         gf_releases_judge(&registrar->releases, &registrar->next, worker))
@@ -552,7 +555,7 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
     state_take(&registrar->committed, registrar);
     registrar->wave = term << 32;
     gf_map_recovery_amend(worker, &registrar->next, term);
-    if (map.size == 0 && worker->nodes->copies)
+    if (registrar->next.version == 0 && worker->nodes->copies)
         copies_found(registrar, &worker->server->identity->membership);
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
         registrar->heard_ns[number] = registrar->since_ns;

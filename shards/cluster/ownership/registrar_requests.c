@@ -7,6 +7,7 @@
 #include "shards/base/placement/shared.h"
 #include "shards/base/placement/waits.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/registrar_state.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/voters.h"
@@ -129,7 +130,8 @@ static bool is_early_to_recover(const struct gf_registrar *registrar, const stru
             !gf_registrar_is_unheard(registrar, i, RECOVER_TIMEOUTS))
             return true;
     }
-    return !gf_registrar_is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS);
+    return !gf_registrar_is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS) ||
+           gf_map_rebuild_waits(&registrar->next, registrar->rooms.holdings);
 }
 
 static enum gf_wish_result recover(struct gf_registrar *registrar, const struct gf_wish *wish)

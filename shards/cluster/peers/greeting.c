@@ -67,10 +67,11 @@ static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
 {
     atomic_store(&peers->worker->server->workers[0].peers->founding_ns,
                  peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
-    gf_incident_log(peers->worker, GF_INCIDENT_PEER,
-                    "cluster: a node of cluster %" PRIu64 " calls, so no new cluster forms; give "
-                    "the founders their directories back, or empty those of all nodes",
-                    cluster);
+    gf_incident_log(
+        peers->worker, GF_INCIDENT_PEER,
+        "cluster: a node of cluster %" PRIu64 " calls, so no new cluster forms; give "
+        "the founders their directories back, or run gofish-cluster recover --force on that node",
+        cluster);
 }
 
 /* Only a call to a founder names no life. */

@@ -2,7 +2,8 @@
  *
  * The seats say who has links and lanes for the map's group, and whom the other nodes ask for their
  * leases. They decide no vote: the group's log does. So a node takes a later list wherever it
- * meets one, even before its disk has it. Such a list always comes from a committed map.
+ * meets one, even before its disk has it. Such a list comes from a committed map, or from a rebuild
+ * of the map.
  *
  * A voter *invites* nodes that may have an old list or none. Such a node calls back, and takes the
  * voter's list; a blank one joins. So former founders with empty directories form no second

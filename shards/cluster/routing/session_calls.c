@@ -375,7 +375,8 @@ static bool cancels_save(const struct gf_conn *conn, const struct gf_bytes *word
 static bool recovers_partitions(const struct gf_conn *conn, const struct gf_bytes *words,
                                 uint32_t count)
 {
-    return has_logs(conn, words, count) && !gf_bytes_is(words[count - 1], "MAP");
+    return has_logs(conn, words, count) && !gf_bytes_is(words[count - 1], "MAP") &&
+           !gf_bytes_is(words[count - 1], "FORCE");
 }
 
 /* The other filters of CLIENT KILL, like CLIENT LIST, speak of one node. */

@@ -20,7 +20,7 @@ void sim_copies_follow(struct sim_health *health, struct sim_member *member, uin
     struct gf_worker *worker = &member->node.server.workers[core];
     const char *violation;
 
-    if (!worker->durable.open)
+    if (!worker->durable.open || health->has_seized)
         return;
     violation = sim_groups_check(worker->durable.replicas, health->groups, VOTERS_MAX,
                                  member->node.machine.processes);

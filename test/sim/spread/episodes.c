@@ -637,6 +637,7 @@ static const struct episode extras[] = {
     {.name = "move", .play = sim_trial_move, .is_planned = true, .shape = sim_trial_shape_placed},
     {.name = "load", .play = sim_trial_load, .is_planned = true, .shape = sim_trial_shape_placed},
     {.name = "old-seats", .play = sim_trial_old_seats},
+    {.name = "rebuild", .play = sim_trial_rebuild},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

@@ -77,8 +77,10 @@ static bool prelude_play(struct loss *loss)
             loss->kept_partitions |=
                 (uint64_t)has(survivors, sim_health_owner(cluster, (uint16_t)id)->seat) << id;
         return true;
-    case 1: /* the loss meets moves */
-        sim_course_drain(sim_course_draw(cluster), false);
+    case 1: /* the loss meets moves; a founder that could be replaced would save the majority */
+        sim_course_drain(cluster->size > cluster->founders ? &cluster->members[cluster->size - 1]
+                                                           : sim_course_draw(cluster),
+                         false);
         sim_course_get_busy(cluster);
         return true;
     case 2:

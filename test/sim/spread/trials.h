@@ -56,6 +56,7 @@ void sim_trial_load(struct sim_cluster *cluster);
 /* Of the map's voters (voters.c). They also suit a cache. */
 void sim_trial_outlive(struct sim_cluster *cluster);
 void sim_trial_interrupt(struct sim_cluster *cluster);
+void sim_trial_rebuild(struct sim_cluster *cluster);
 void sim_trial_old_seats(struct sim_cluster *cluster); /* only that */
 /* sim_voter_is_to_go - by this map, as CLUSTER STATUS tells it. */
 bool sim_voter_is_to_go(const struct gf_cluster_map *map, const struct sim_member *member);

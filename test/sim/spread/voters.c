@@ -332,3 +332,96 @@ void sim_trial_old_seats(struct sim_cluster *cluster)
             sim_fail(cluster->world, "a founder with old seats recovers the map");
     }
 }
+
+/* ---- all voters lose their disks ------------------------------------------------------------- */
+
+/* Each partition must keep a copy that is up to date. */
+static bool is_bearable(const struct sim_cluster *cluster, const struct sim_member *laggard)
+{
+    const struct gf_cluster_map *map = &sim_health_worker(laggard, 0)->directory->map;
+
+    for (uint32_t id = 0; id < cluster->partitions && cluster->has_copies; id++) {
+        uint32_t count = 0;
+
+        for (const struct sim_member *it = cluster->members; it < cluster->members + cluster->size;
+             it++)
+            count += !sim_health_votes(it) && it != laggard &&
+                     gf_map_copies_have(&map->partitions[id].copies, sim_health_node(map, it));
+        if (count == 0)
+            return false;
+    }
+    return true;
+}
+
+/* Nodes join until the voters and one more node can be lost. Returns that one; or NULL. */
+static struct sim_member *laggard_find(struct sim_cluster *cluster)
+{
+    spares_add(cluster, cluster->copies);
+    for (;;) {
+        for (uint32_t seat = cluster->founders; seat < cluster->size; seat++) {
+            if (is_bearable(cluster, &cluster->members[seat]))
+                return &cluster->members[seat];
+        }
+        if (cluster->size >= SIM_NODES_MAX)
+            return NULL;
+        sim_course_add(cluster);
+        sim_course_await(cluster, sim_health_lack);
+    }
+}
+
+static const char *rebuild_lack(struct sim_cluster *cluster)
+{
+    if (gf_recoveries_of(sim_course.health.version) > 0)
+        return NULL;
+    (void)sim_course_try(leaver, "CLUSTER RECOVER ACCEPT-DATA-LOSS FORCE");
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    return "the map is not rebuilt";
+}
+
+static const char *owners_lack(struct sim_cluster *cluster)
+{
+    for (uint32_t id = 0; id < cluster->partitions; id++) {
+        if (sim_course.health.partitions[id].owner == GF_NO_NODE) {
+            (void)sim_course_try(leaver, "CLUSTER RECOVER ACCEPT-DATA-LOSS");
+            return "a partition is not recovered";
+        }
+    }
+    return NULL;
+}
+
+/* One other node has missed the last writes. A database must keep them all the same. The voters
+ * return empty after the rebuild, and tell the way to nodes that have restarted. */
+void sim_trial_rebuild(struct sim_cluster *cluster)
+{
+    struct sim_member *laggard = laggard_find(cluster);
+    bool do_restart = sim_one_in(cluster->world, 2);
+
+    if (!laggard || cluster->is_async)
+        return;
+    sim_member_crash(laggard, true, SIM_LASTING_NS);
+    sim_cache_users_hurry(&sim_course.users, 8);
+    sim_cluster_run(cluster, 2 * SIM_AFTERMATH * cluster->timeout_ns);
+    sim_course_quiet(cluster);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    sim_course.health.has_seized = true;
+    gone = cluster->voters;
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (is_gone(&cluster->members[seat]))
+            sim_course_wipe(&cluster->members[seat], SIM_LASTING_NS);
+        else if (do_restart || seat == laggard->seat)
+            sim_member_crash(&cluster->members[seat], true, 0);
+    }
+    leaver = NULL;
+    leaver = stayer_draw(cluster);
+    sim_course_await(cluster, rebuild_lack);
+    sim_faults_heal(cluster);
+    gone = 0;
+    sim_course_await(cluster, leases_lack);
+    sim_course_await(cluster, owners_lack);
+    leaver = NULL;
+    sim_course.users.are_paused = false;
+    sim_course_await(cluster, sim_health_lack);
+    sim_cluster_run(cluster, SIM_AFTERMATH * cluster->timeout_ns);
+    memset(sim_course.health.groups, 0, sizeof(sim_course.health.groups));
+    sim_course.health.has_seized = false;
+}
