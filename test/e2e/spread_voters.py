@@ -49,11 +49,13 @@ class VotersCase(Case):
         self.assertEqual(plain(node.call("MGET", *keys)), [key.encode() for key in keys])
 
     def join(self, cluster, member):
-        """A node that knows only this member."""
+        """A node that knows only this member, and is named after its machine."""
         node = cluster.add(start=False)
-        node.options = ["--join", member.name, "--pin-cores", "no", "--node-name", node.name,
+        node.options = ["--join", member.name, "--pin-cores", "no",
                         "--cluster-election-timeout", plain(member.call("CONFIG", "GET", "cluster-election-timeout"))[1].decode()]
         node.start()
+        node.wait_log("this node serves")
+        node.name = re.search(r"this node serves, as (\S+)", node.log())[1]
         return node
 
     def remove_founders(self, cluster):
@@ -145,6 +147,20 @@ class Cache(VotersCase):
         status, said = tool(third, "drain")
         self.assertEqual(status, 0, said)
         self.assertIn("It still votes for the map", said)
+
+    def test_voters_that_are_named_after_their_machine_find_each_other_again(self):
+        cluster = self.settled(copies_count=1, election_ms=ELECTION_MS)
+        others = [self.join(cluster, cluster[0]) for _ in range(FOUNDERS)]
+        cluster.wait_settled()
+        fill(cluster[0])
+        self.check_written(others[0], self.remove_founders(cluster))
+        self.check_keys(others[0])
+        for node in others:
+            node.kill()
+        for node in others:
+            node.start()
+        cluster.wait_settled()
+        self.assertEqual(voters(others[0]), names(others))
 
 
 if __name__ == "__main__":

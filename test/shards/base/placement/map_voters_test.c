@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "shards/base/placement/cluster_map.h"
+#include "shards/base/placement/wire_format.h"
 
 #define PARTITIONS 4
 
