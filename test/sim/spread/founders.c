@@ -33,7 +33,7 @@ static struct loss loss_draw(struct sim_cluster *cluster)
     count += (uint32_t)sim_below(cluster->world, cluster->founders - count);
     for (uint32_t i = 1; i <= count; i++)
         loss.lost |= UINT64_C(1) << (first + i) % cluster->founders;
-    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
         cluster->members[seat].options = REPLACE_AFTER_OPTION;
         sim_member_enter(&cluster->members[seat], 0)->settings.cluster_replace_after =
             REPLACE_AFTER_S;
@@ -129,6 +129,16 @@ static void keys_check(const struct loss *loss, bool is_late)
     }
 }
 
+/* A founder that was cut off for long has been replaced. */
+static struct sim_member *heir_find(const struct loss *loss)
+{
+    struct sim_member *heir = loss->heir;
+
+    while (!sim_health_votes(heir) || has(loss->lost, heir->seat))
+        heir = &loss->cluster->members[(heir->seat + 1) % loss->cluster->size];
+    return heir;
+}
+
 void sim_trial_empty_founders(struct sim_cluster *cluster)
 {
     struct sim_world *world = cluster->world;
@@ -156,7 +166,7 @@ void sim_trial_empty_founders(struct sim_cluster *cluster)
             sim_fail(world, "the map is not recovered");
         sim_cluster_run(cluster, cluster->timeout_ns / 10);
         if (has_operator)
-            (void)sim_course_try(loss.heir, "CLUSTER RECOVER ACCEPT-DATA-LOSS");
+            (void)sim_course_try(heir_find(&loss), "CLUSTER RECOVER ACCEPT-DATA-LOSS");
     }
     keys_check(&loss, !has_operator && world->now_ns >= late_ns);
     sim_course_get_busy(cluster);
