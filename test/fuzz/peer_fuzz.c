@@ -58,7 +58,7 @@ static void try_pulse(struct gf_bytes input, struct gf_buf *flat)
     struct gf_pulse pulse;
     struct gf_bytes known;
 
-    if (!gf_pulse_parse(&pulse, input, 3))
+    if (!gf_pulse_parse(&pulse, input, 3) && !gf_pulse_parse(&pulse, input, GF_PULSE_ANY_SEATS))
         return;
     gf_pulse_put(&out, &pulse);
     known = frame_of(&out, flat).body; /* without the fields of later releases */

@@ -34,6 +34,8 @@ static struct loss loss_draw(struct sim_cluster *cluster)
     for (uint32_t i = 1; i <= count; i++)
         loss.lost |= UINT64_C(1) << (first + i) % cluster->founders;
     for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (has(loss.lost, seat)) /* they would replace a founder that is cut off */
+            continue;
         cluster->members[seat].options = REPLACE_AFTER_OPTION;
         sim_member_enter(&cluster->members[seat], 0)->settings.cluster_replace_after =
             REPLACE_AFTER_S;
@@ -129,7 +131,7 @@ static void keys_check(const struct loss *loss, bool is_late)
     }
 }
 
-/* A founder that was cut off for long has been replaced. */
+/* A founder that was cut off for long may have been replaced. */
 static struct sim_member *heir_find(const struct loss *loss)
 {
     struct sim_member *heir = loss->heir;
