@@ -24,8 +24,8 @@
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/ownership/voters.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
-#include "shards/cluster/peers/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/server.h"
@@ -284,14 +284,11 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
 /* One node that misses the leader is given up. For several, it is cheaper to give up the leader. */
 static void strays_take(struct gf_registrar *registrar, const struct gf_beat *beat)
 {
-    const struct gf_peer_list *founders = &registrar->worker->peers->membership.list;
+    uint32_t seat = gf_map_voters_find(&registrar->next.voters, beat->node.name);
 
-    if (!beat->has_strays || !gf_registrar_is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
-        return;
-    for (uint32_t seat = 0; seat < founders->count; seat++) {
-        if (strcmp(founders->seats[seat].text, beat->node.name) == 0)
-            gf_map_group_yield(registrar->worker, 1u << seat);
-    }
+    if (beat->has_strays && seat != GF_NO_SEAT &&
+        gf_registrar_is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
+        gf_map_group_yield(registrar->worker, 1u << seat);
 }
 
 /* A lease that waits for its confirmation is not put off by a later beat. */

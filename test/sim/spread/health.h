@@ -20,7 +20,7 @@ struct sim_health {
     uint64_t former_id; /* before the founders lost their disks; or 0 */
     struct gf_map_partition partitions[SIM_PARTITIONS_MAX];
     struct gf_map_voters voters;
-    bool has_seized; /* partitions are being recovered, which breaks the rules of their groups */
+    bool has_seized;       /* partitions are being recovered, against the rules of their groups */
     uint32_t moves_count;  /* that have ended */
     uint32_t copies_count; /* that the maps have given to nodes */
     struct sim_group groups[SIM_PARTITIONS_MAX];
