@@ -10,7 +10,7 @@
  *
  * Clients keep their connections, unless they have state that only a leader could serve.
  *
- * Failure: a node that is starting or rebuilding its keys, or whose requests do not end, restarts instead.
+ * Failure: a node restarts instead if it is starting or rebuilding, or if its requests do not end.
  * On close: the ordinary shutdown begins while it drains, or after it has opened.
  */
 #pragma once

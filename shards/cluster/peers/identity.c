@@ -8,6 +8,7 @@
 
 #include "core/tls_context.h"
 #include "core/tls_psk.h"
+#include "shards/base/placement/client_ids.h"
 #include "shards/base/partitions/release.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/cluster/peers/host.h"

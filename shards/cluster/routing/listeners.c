@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/listeners.h"
 
 #include "core/alloc.h"
+#include "shards/base/placement/client_ids.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"

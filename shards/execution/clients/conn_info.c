@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "shards/base/placement/client_ids.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/worker.h"
