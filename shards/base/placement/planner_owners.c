@@ -347,6 +347,7 @@ static uint32_t movable_count(const struct gf_cluster_map *map, uint16_t node)
         const struct gf_map_partition *it = &map->partitions[id];
 
         count += it->owner != node && it->outsize == 0 &&
+                 (it->pin.cause == GF_PIN_NONE || it->pin.node != node) &&
                  (gf_map_copies_have(&it->copies, node) || it->copies.leaver == node);
     }
     return count;

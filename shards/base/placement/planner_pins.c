@@ -49,6 +49,21 @@ bool gf_pin_may_replace(const struct gf_cluster_map *map, uint32_t id, uint32_t 
            mates_count(map, &it->copies, index, it->copies.nodes[index]);
 }
 
+static void move_call_off(struct gf_map_partition *it)
+{
+    it->target = GF_NO_NODE;
+    it->move = 0;
+}
+
+void gf_pin_end(struct gf_cluster_map *map, uint32_t id)
+{
+    struct gf_map_partition *it = &map->partitions[id];
+
+    if (map->copies_count == 0 && it->pin.cause != GF_PIN_NONE && it->target == it->pin.node)
+        move_call_off(it);
+    it->pin = (struct gf_map_pin){0};
+}
+
 static bool has_gone(const struct gf_map_node *node)
 {
     return !gf_map_node_exists(node) || node->is_drained || node->is_given_up;
@@ -63,6 +78,9 @@ static bool has_ended(const struct gf_cluster_map *map, const struct node *nodes
     if (has_gone(node) || it->copies.outgrown == pin->node + 1)
         return true;
     if (!gf_pin_has_keys(it, pin->node) && (node->life == 0 || node->is_full))
+        return true;
+    if (pin->cause == GF_PIN_LOAD && it->move == 0 && it->copies.change == 0 &&
+        !gf_pin_has_room(map, id, pin->node))
         return true;
     if (pin->cause == GF_PIN_LOAD)
         return node->excess_size > 0 || has_gone(&map->nodes[pin->origin]) ||
@@ -123,9 +141,9 @@ static bool move_count(struct gf_cluster_map *map, struct node *nodes, uint32_t 
 {
     struct gf_map_partition *it = &map->partitions[id];
 
-    if (gf_pin_holds(map, id) && it->owner == it->pin.node && it->move != 0) {
-        it->target = GF_NO_NODE;
-        it->move = 0;
+    if (gf_pin_holds(map, id) && it->move != 0 &&
+        (map->copies_count == 0 ? it->target != it->pin.node : it->owner == it->pin.node)) {
+        move_call_off(it);
         return true;
     }
     if (it->move != 0) {
@@ -145,7 +163,7 @@ bool gf_planner_pins_run(struct gf_cluster_map *map)
             map->partitions[id].pin.cause == GF_PIN_OPERATOR;
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         if (map->partitions[id].pin.cause != GF_PIN_NONE && has_ended(map, nodes, id)) {
-            map->partitions[id].pin = (struct gf_map_pin){0};
+            gf_pin_end(map, id);
             has_changed = true;
         }
         has_changed |= move_count(map, nodes, id);

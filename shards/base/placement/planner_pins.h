@@ -9,7 +9,7 @@
  *   - when its node is drained, is given up, or leaves the map;
  *   - when that node is down or full, and does not have the partition yet;
  *   - when that node has an excess: a pin by load at once, an operator's when all else has gone;
- *   - for a pin by load, when its origin has gone, or has the partition again.
+ *   - for a pin by load, when its origin has gone or has the partition again, or its node no room.
  */
 #pragma once
 
@@ -40,3 +40,6 @@ bool gf_pin_may_replace(const struct gf_cluster_map *map, uint32_t id, uint32_t 
 /* gf_planner_pins_run - ends pins, and begins the moves that the others ask for. It comes first in
  * gf_planner_run. Returns whether the map has changed. */
 bool gf_planner_pins_run(struct gf_cluster_map *map);
+
+/* gf_pin_end - without copies, a move to the pin's node ends too: it would be tried for ever. */
+void gf_pin_end(struct gf_cluster_map *map, uint32_t id);

@@ -85,7 +85,7 @@ static enum gf_wish_result pin_set(struct gf_registrar *registrar, const struct 
     id = (uint32_t)number;
     if (wish->kind == GF_WISH_RELEASE) {
         gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is released", id);
-        change(registrar)->partitions[id].pin = (struct gf_map_pin){0};
+        gf_pin_end(change(registrar), id);
         return GF_WISH_WAITS;
     }
     if (to == GF_NO_NODE)

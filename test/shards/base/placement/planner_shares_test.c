@@ -379,6 +379,57 @@ Test(planner_shares, node_that_is_short_of_memory_gives_its_pinned_partition_las
     cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
 }
 
+Test(planner_shares, pin_to_a_crowded_node_does_not_stop_its_relief)
+{
+    uint32_t id = 0;
+
+    found_equal(3, 5, "");
+    while (map.partitions[id].owner == 0 || !gf_map_copies_have(&map.partitions[id].copies, 0))
+        id++;
+    pin(id, 0);
+    for (uint32_t round = 0; round < 20 * PARTITIONS; round++) {
+        map.mean_size = map.nodes[0].excess_size = 1;
+        for (uint16_t node = 1; node < 5; node++)
+            map.nodes[node].ease_size = GB;
+        (void)step();
+    }
+    cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
+}
+
+Test(planner_shares, move_of_a_cache_ends_with_its_pin_and_follows_a_new_one)
+{
+    struct gf_map_partition *it;
+    uint16_t first, second;
+
+    found_equal(0, 3, "");
+    it = &map.partitions[0];
+    first = (it->owner + 1) % 3;
+    second = (it->owner + 2) % 3;
+    pin(0, first);
+    (void)gf_planner_run(&map, routers);
+    cr_assert_eq(it->target, first);
+    pin(0, second);
+    (void)gf_planner_run(&map, routers);
+    cr_expect_eq(it->target, second);
+    map.nodes[first].is_full = map.nodes[second].is_full = true;
+    (void)gf_planner_run(&map, routers);
+    cr_expect(it->pin.cause == GF_PIN_NONE && it->move == 0);
+}
+
+Test(planner_shares, pin_by_load_ends_if_its_node_has_lost_the_room)
+{
+    uint16_t owner, other;
+
+    found_equal(0, 3, "");
+    owner = map.partitions[0].owner;
+    other = (owner + 1) % 3;
+    map.partitions[0].pin =
+        (struct gf_map_pin){.cause = GF_PIN_LOAD, .node = other, .origin = owner};
+    map.nodes[other].is_tight = true;
+    (void)settle();
+    cr_expect(map.partitions[0].pin.cause == GF_PIN_NONE && map.partitions[0].owner == owner);
+}
+
 /* ---- load ------------------------------------------------------------------------------------ */
 
 static uint32_t rates[PARTITIONS];
