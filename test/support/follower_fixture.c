@@ -24,6 +24,8 @@ static bool list_next(struct gf_play *ret_play)
 #define gf_replicas_rewind(replicas) follower_here()->rewinds++
 #define gf_replicas_standing(replicas) (*follower_here())
 #define gf_apply_start copy_start
+#define gf_apply_may_go_on copy_may_go_on
+#define gf_apply_go_on copy_go_on
 #define gf_apply_leave copy_leave
 #define gf_apply_stop copy_stop
 #define gf_apply_is_at copy_is_at
