@@ -99,6 +99,24 @@ class Sharing(SharedCase):
                         [state_of(it) for it in cluster])
         self.assertGreater(len(state_of(a)[1]), 1)
 
+    def test_a_pause_reaches_all_nodes_or_none_if_its_client_has_gone(self):
+        a, b, _ = self.start()
+
+        def is_paused(node):
+            """A script without keys waits for nothing else."""
+            with node.client(0.3) as client, contextlib.suppress(TimeoutError):
+                client.call("EVAL", "return 1", 0)
+                return False
+            return True
+
+        for _ in range(8):
+            with a.client() as client:
+                client.send_raw(resp.encode(["PING"]) + resp.encode(["CLIENT", "PAUSE", 600000, "WRITE"]))
+                client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.assertEqual(a.call("CONFIG", "SET", "timeout", 0), resp.OK)
+            self.assertTrue(eventually(lambda: is_paused(a) == is_paused(b), 20))
+            self.assertEqual(a.call("CLIENT", "UNPAUSE"), resp.OK)
+
     def test_of_two_changes_in_conflict_one_is_refused(self):
         """They arrive while the map's leader stands still, so neither is shared before the other."""
         cluster = self.start()

@@ -24,6 +24,7 @@ struct pause_fanout {
     bool is_shared;      /* by GF_PAUSE_OPTION */
     char end_status[GF_PAUSE_STATUS_MAX];
     bool begun;
+    bool has_proposed;
     struct gf_quiescence wave;
     int64_t last_result; /* of the wave before */
 };
@@ -57,6 +58,7 @@ static void pause_propose(struct pause_fanout *pause)
     if (pause->ends ||
         (worker->pause.until_ms != 0 && strcmp(status, worker->settings.client_pause_status) != 0))
         gf_shared_propose_status(&pause->fanout, GF_PAUSE_OPTION, status);
+    pause->has_proposed = true;
 }
 
 static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -95,10 +97,20 @@ static bool pause_again(struct gf_fanout_command *fanout)
     return false;
 }
 
+/* `again` is skipped if the client has gone, but the pause has reached this node's cores. */
+static void pause_deinit(struct gf_fanout_command *fanout)
+{
+    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+
+    if (pause->is_shared && !pause->has_proposed)
+        pause_propose(pause);
+}
+
 static const struct gf_fanout_command_kind pause_kind = {
     .size = sizeof(struct pause_fanout),
     .on_core = pause_on_core,
     .again = pause_again,
+    .deinit = pause_deinit,
 };
 
 static const struct gf_fanout_command_kind logged_pause_kind = {
