@@ -12,6 +12,7 @@
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/search/search.h"
+#include "shards/storage/log/archive.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
@@ -70,6 +71,7 @@ static void core_replace(struct gf_worker *worker)
     gf_gate_shut(worker); /* clients may have come in since the last round */
     gf_node_retire(worker);
     worker->layout = gf_server_layout(worker->server);
+    gf_archive_leave(worker); /* a backup that went on would miss what the map keeps */
     gf_batching_deinit(worker);
     gf_config_log_forget(worker);
     gf_listeners_close_sentinel_port(worker);

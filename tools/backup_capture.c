@@ -162,6 +162,7 @@ static void partition_restart(struct capture *capture, uint16_t id)
     struct gf_chain chain = {0};
 
     capture->places[id] = (struct gf_log_place){0};
+    capture->shared_version = 0; /* if the files were put back, the map has gone back too */
     gf_save_u64(&(struct gf_saver){.chain = &chain}, id);
     chunk_begin(capture, BACKUP_CHUNK_RESTART);
     gf_buf_take_chain(&capture->chunk, &chain);

@@ -495,6 +495,28 @@ class SpreadOut(Case):
         self.open_accounts(node)
         self.assertEqual(plain(node.call("ARCHIVE", "MARK", 1))[0], CUT_LATE)
 
+    def test_a_hold_stops_a_script_in_a_transaction(self):
+        node = max(self.start(), key=share)
+        self.open_accounts(node)
+        for words in ("OPEN", 1, 60, ""), ("PREPARE", 1), ("HOLD", 1, 200):
+            self.assertEqual(node.call("ARCHIVE", *words), OK)
+        with node.client(60) as client:
+            client.pipeline([("MULTI",), ("EVAL", "return redis.call('INCR', KEYS[1])", 1, "key"), ("EXEC",)])
+        self.assertEqual(plain(node.call("ARCHIVE", "MARK", 1))[0], CUT_LATE)
+
+    def test_an_archive_of_the_leader_begins_anew_when_its_cluster_spreads(self):
+        cluster = self.enterContext(Convertible(*OPTIONS, *FEW, secret=True))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        with self.archiving(leader):
+            self.must(leader, "CLUSTER", "SPREAD")
+            cluster.wait_settled()
+            self.share_something(leader)
+            self.wait(lambda: len(self.spans()) == 2)
+            self.wait_archived()
+        with self.restored() as copy:
+            self.check_shared(copy)
+
     def test_an_archive_has_no_gap_when_nodes_join_and_leave(self):
         """During the first drain the tool stands still, so that the entries which it needs next go."""
         cluster = self.enterContext(Spread(*OPTIONS, size=4, partitions=8, copies_count=3, secret=True))

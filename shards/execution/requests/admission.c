@@ -22,6 +22,7 @@
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/words.h"
 #include "shards/storage/memory/headroom.h"
+#include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
 static enum gf_admission_verdict check_known(struct gf_admission *a)
@@ -294,12 +295,22 @@ static bool users_lack_disk(const struct gf_admission *a)
            gf_durable_admits(a->worker, GF_WRITE | GF_ALL_KEYS) == GF_DURABLE_FULL;
 }
 
+/* A script that is alone waits for a backup's cut by itself (scripts/job.c). */
+static uint32_t disk_flags_of(const struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+    bool may_write = transaction && gf_transaction_is_exec(a->command) &&
+                     transaction->has_scripts && (transaction->flags & GF_MAY_REPLICATE);
+
+    return flags_of(a) | (may_write && gf_cut_holds(a->worker) ? GF_WRITE : 0);
+}
+
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
     if (!leads(a) || was_queued_elsewhere(a))
         return GF_ADMIT_GO;
-    switch (users_lack_disk(a) ? GF_DURABLE_FULL : gf_durable_admits(a->worker, flags_of(a))) {
+    switch (users_lack_disk(a) ? GF_DURABLE_FULL : gf_durable_admits(a->worker, disk_flags_of(a))) {
     case GF_DURABLE_GO:
         return GF_ADMIT_GO;
     case GF_DURABLE_LATER:
