@@ -246,13 +246,22 @@ class OneLeader(Table, unittest.TestCase):
     shown = {"down": "(?i:down)", "old-release": "not updated"}
 
     def create(self):
-        return Cluster(*OPTIONS, start=False)
+        return Cluster(*OPTIONS, start=False, secret=True)
 
     def settle(self):
         self.cluster.wait_ready()
 
     def make_lead(self, node):
         self.until(lambda: node.leads() or ask(node, "CLUSTER", "FAILOVER") is None)
+
+    def check_full(self, small):
+        """It passes requests on, although it has never read all of its log. It trusts no user that may be gone."""
+        super().check_full(small)
+        self.until(lambda: self.sick.call("SET", "passed", 1) == resp.OK)
+        with self.sick.client() as earlier:
+            self.assertFalse(earlier.call("SLOWLOG", "LEN").is_error())
+            self.assertEqual(self.healthy.call("ACL", "SETUSER", "new"), resp.OK)
+            self.until(lambda: earlier.call("SLOWLOG", "LEN").is_error())
 
 
 class Database(Table, unittest.TestCase):

@@ -65,6 +65,7 @@ struct gf_map_node {
     bool is_tight;        /* further copies would fill it */
     bool is_broken;       /* and loading: it cannot apply its log */
     bool has_full_disk;   /* and is full: it can serve no write that needs memory */
+    bool has_full_memory; /* and counts as that: it applies no entries, so it can serve nothing */
 };
 
 /* The nodes that are to keep a partition's log. This is a wish: the log itself says who its members

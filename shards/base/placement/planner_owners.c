@@ -45,7 +45,7 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
 
     if (number == it->owner || gf_map_copies_lack(&it->copies, index))
         return false;
-    if (owner->has_full_disk && gf_map_node_takes(owner) &&
+    if (owner->has_full_disk && !owner->has_full_memory && gf_map_node_takes(owner) &&
         !gf_majority_has_disks(planner->map, &it->copies))
         return false;
     if (planner->nodes[number].is_fit)
@@ -85,7 +85,8 @@ static void partition_count(struct planner *planner, uint32_t id)
 }
 
 /* A lacking copy is a choice, because the log may be ahead of the map. A broken node is the last
- * one: a single entry can break all copies' nodes, and their other partitions are still sound. */
+ * one: a single entry can break all copies' nodes, and their other partitions are still sound.
+ * Only one with full memory is worse. */
 static void orphan_place(struct planner *planner, uint32_t id)
 {
     struct gf_map_partition *it = &planner->map->partitions[id];
@@ -94,7 +95,8 @@ static void orphan_place(struct planner *planner, uint32_t id)
     for (uint32_t i = 0; i < it->copies.count; i++) {
         const struct gf_map_node *node = &planner->map->nodes[it->copies.nodes[i]];
         const struct gf_load *load = &planner->loads.nodes[it->copies.nodes[i]];
-        uint64_t flaws = 16u * node->is_broken + 8u * gf_map_copies_lack(&it->copies, i) +
+        uint64_t flaws = 16u * (node->is_broken || node->has_full_memory) +
+                         8u * (gf_map_copies_lack(&it->copies, i) || node->has_full_memory) +
                          4u * node->is_leaving + 2u * (node->is_loading || node->has_full_disk) +
                          node->is_drained;
         uint64_t cost =

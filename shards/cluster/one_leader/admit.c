@@ -108,6 +108,13 @@ static bool may_be_stranger(const struct gf_admission *a)
            a->worker->view.leader != GF_NO_SEAT;
 }
 
+/* The leader does not wait for such a node before it confirms that a user has lost its rights. */
+static bool misses_revocations(const struct gf_worker *worker)
+{
+    return worker->gate->has_old_access && (worker->view.seats[worker->view.self].status.flags &
+                                            (GF_NODE_BROKEN | GF_NODE_FULL_MEMORY));
+}
+
 static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
 {
     if (!a->worker->view.readable || gf_gate_is_overdue(a->worker, a->worker->gate->access_ns))
@@ -140,6 +147,8 @@ enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
     place = gf_place_of(a->conn, a->command, a->words, a->words_count);
     if (may_be_stranger(a) && (place != GF_PLACE_HERE || (a->command->flags & GF_ADMIN)))
         return wait_for_password(a);
+    if (place != GF_PLACE_LEADER && (a->command->flags & GF_ADMIN) && misses_revocations(a->worker))
+        return refuse(a, GF_MSG_LOADING);
     switch (place) {
     case GF_PLACE_HERE:
         return run_here(a);

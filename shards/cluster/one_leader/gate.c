@@ -239,9 +239,12 @@ void gf_gate_look(struct gf_worker *worker)
     gf_access_look(worker);
     if (view->leader == GF_NO_SEAT || !worker->access.is_unconfirmed)
         gate->access_ns = worker->core->now_ns;
+    if (view->leader != GF_NO_SEAT)
+        gate->has_old_access = worker->access.is_unconfirmed;
     if (view->role != gate->role)
         change_role(gate, view->role);
-    gate->has_loaded |= view->readable || view->role == GF_ROLE_LEADER;
+    gate->has_loaded |= view->readable || view->role == GF_ROLE_LEADER ||
+                        (view->seats[view->self].status.flags & GF_NODE_FULL_MEMORY);
     worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
     if (view->role != GF_ROLE_LEADER)
         worker->attention |= GF_ATTENTION_GATE;

@@ -29,16 +29,19 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *di
            worker->core->now_ns - disk->written_ns > limit_ns;
 }
 
+/* A peer that stands aside makes no further node do so, or a majority could. */
 static bool outruns(const struct gf_vitals *peer, const struct gf_vitals *own)
 {
-    return gf_slow_disk_is_outrun(own->sync_ms, peer->sync_ms);
+    return !(peer->flags & ~own->flags & GF_VITALS_SIDELINED) &&
+           gf_slow_disk_is_outrun(own->sync_ms, peer->sync_ms);
 }
 
 /* A node that is being filled writes far more than its peers, so its times prove nothing new. */
 static bool disk_looks_slow(struct gf_worker *worker, const struct gf_slow_disk *disk)
 {
     struct gf_replicas *replicas = worker->durable.replicas;
-    struct gf_vitals own = {.sync_ms = gf_vitals_sync_times(replicas).usual_ms};
+    struct gf_vitals own = {.sync_ms = gf_vitals_sync_times(replicas).usual_ms,
+                            .flags = disk->is_slow ? GF_VITALS_SIDELINED : 0};
     bool is_loading = worker->view.seats[worker->view.self].status.flags & GF_NODE_LOADING;
     struct gf_vitals_tally tally;
 

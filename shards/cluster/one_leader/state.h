@@ -23,6 +23,7 @@ struct gf_gate {
     uint32_t closing_count;      /* upstreams that only wait for the driver */
     uint32_t placeholders_count; /* see upstream.h */
     bool has_loaded;             /* it has read its log once, and the cluster's settings in it */
+    bool has_old_access;         /* the last known leader had other users or passwords */
     bool is_shut;                /* every request waits, until the node has spread */
     bool has_detours;            /* there may be tunnels of more than one hop */
     struct gf_timer sweep;       /* runs while the node yields or is deposed */

@@ -68,10 +68,11 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->modules = gf_module_list_parse(gf_load_bytes(loader));
     beat->node.is_broken =
         beat->node.id != 0 && (beat->flags & (GF_NODE_BROKEN | GF_NODE_SLOW_DISK));
+    beat->node.has_full_memory = beat->node.id != 0 && (beat->flags & GF_NODE_FULL_MEMORY);
     if (beat->flags & GF_NODE_FULL_MEMORY) /* it catches up only after copies have moved */
         beat->node.is_loading = false;
     beat->node.is_loading |= beat->node.is_broken;
-    beat->node.is_full |= beat->node.id != 0 && (beat->flags & GF_NODE_FULL_MEMORY);
+    beat->node.is_full |= beat->node.has_full_memory;
     beat->node.has_full_disk =
         beat->node.is_full && (beat->flags & (GF_NODE_BAD_DISK | GF_NODE_FULL_MEMORY));
     beat->memory.loaded_count = (uint32_t)gf_load_up_to(loader, UINT32_MAX);

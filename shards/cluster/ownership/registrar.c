@@ -232,7 +232,8 @@ static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *
     return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
            a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
            a->is_loading != b->is_loading || a->is_full != b->is_full ||
-           a->is_broken != b->is_broken || a->has_full_disk != b->has_full_disk;
+           a->is_broken != b->is_broken || a->has_full_disk != b->has_full_disk ||
+           a->has_full_memory != b->has_full_memory;
 }
 
 /* It counts only if the node has the partition's latest wish. */

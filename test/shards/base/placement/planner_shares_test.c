@@ -306,6 +306,22 @@ Test(planner_shares, any_changes_end_with_all_pins_met)
     }
 }
 
+Test(planner_shares, node_with_full_memory_gets_no_orphan_and_keeps_none)
+{
+    uint32_t owned_count;
+
+    found_equal(3, 3, "");
+    owned_count = gf_cluster_map_owned(&map, 2);
+    map.nodes[2].is_full = map.nodes[2].has_full_disk = map.nodes[2].has_full_memory = true;
+    map.nodes[1].is_loading = map.nodes[1].is_broken = true;
+    gf_cluster_map_remove(&map, 0);
+    (void)settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 2), owned_count);
+    map.nodes[1].is_loading = map.nodes[1].is_broken = false;
+    (void)settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 1), PARTITIONS);
+}
+
 /* ---- pins ------------------------------------------------------------------------------------ */
 
 Test(planner_shares, pin_keeps_the_zones_and_outlasts_joins_but_not_a_drain)
