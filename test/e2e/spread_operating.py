@@ -332,8 +332,10 @@ class Draining(Case):
         node.start()
         self.wait(lambda: share(node) == 4)
 
-        for founder in cluster.others(node):
-            self.check_tool(0, "Another node votes|It still votes", founder, "drain")
+        first, *rest = cluster.others(node)
+        self.check_tool(0, "Another node votes", first, "drain")
+        for founder in rest:
+            self.check_tool(0, "It still votes", founder, "drain")
         self.check_tool(1, "no other node", node, "drain")
         self.assertEqual(keys_count(node), len(KEYS))
         node.end()   # now the drained ones must do

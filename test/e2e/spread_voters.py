@@ -72,6 +72,8 @@ class VotersCase(Case):
         writer.ends.set()
         writer.join()
         self.assertEqual(writer.faults, [])
+        gone = [founder.name.encode() for founder in cluster.nodes[:FOUNDERS]]
+        self.wait(lambda: not any(name in plain(cluster[-1].call("CLUSTER", "HEALTH")) for name in gone))
         return writer.written
 
 

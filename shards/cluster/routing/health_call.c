@@ -6,6 +6,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -66,13 +67,13 @@ static struct gf_bytes absence_of(const struct gf_worker *worker, const struct g
 }
 
 /* The map may have changed while the round waited, so parties are found by their lives. A cache
- * forgets a node that is down, and only the list of founders still has its name. */
+ * forgets a node that is down, and only the list of voters still has its name. */
 void gf_health_call_join(const struct gf_worker *worker, struct gf_bytes own,
                          struct gf_round_of_nodes *round, struct gf_chain *reply)
 {
     const struct gf_cluster_map *map = &worker->directory->map;
     const struct gf_identity *identity = worker->server->identity;
-    const struct gf_peer_list *founders = &identity->membership.list;
+    const struct gf_membership *voters = &worker->peers->membership;
     struct part *parts = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1u) * sizeof(*parts));
     int64_t newest = part_parse(own).speaks;
     struct gf_chain text = {0};
@@ -94,8 +95,9 @@ void gf_health_call_join(const struct gf_worker *worker, struct gf_bytes own,
         else if (gf_map_node_exists(node) && strcmp(node->name, identity->self.text) != 0)
             line_write(&text, node->name, absence_of(worker, node));
     }
-    for (uint32_t seat = 0; seat < founders->count && map->version != 0; seat++) {
-        const char *name = founders->seats[seat].text;
+    for (uint32_t seat = 0; seat < voters->list.count - voters->has_leaver && map->version != 0;
+         seat++) {
+        const char *name = voters->list.seats[seat].text;
 
         if (gf_cluster_map_find(map, name) == GF_NO_NODE && strcmp(name, identity->self.text) != 0)
             line_write(&text, name, GF_BYTES("down"));
