@@ -183,6 +183,8 @@ static uint64_t recoveries_next(const struct gf_map_recovery *recovery)
     const struct gf_view *view = gf_map_group_view(recovery->worker);
     uint64_t latest = recovery->newest_version;
 
+    if (recovery->worker->peers->membership.voters_since > latest)
+        latest = recovery->worker->peers->membership.voters_since;
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         if (view->seats[seat].status.term > latest)
             latest = view->seats[seat].status.term;
@@ -220,18 +222,22 @@ bool gf_map_recovery_begin(struct gf_worker *worker)
 }
 
 /* This node may have missed that the seats have gone to nodes which it cannot hear. */
-static bool may_have_successors(const struct gf_worker *worker, uint32_t beating_count)
+static bool may_have_successors(const struct gf_map_recovery *recovery)
 {
+    const struct gf_worker *worker = recovery->worker;
     struct gf_cluster_map map = {0};
-    uint32_t count = 0;
+    uint32_t unheard_count = 0;
 
     if (!gf_cluster_map_parse(&map, gf_map_group_map(worker),
                               worker->server->router.partitions_count))
         return true;
-    for (uint32_t i = 0; i < map.nodes_count && map.cluster_version != 0; i++)
-        count += gf_map_node_exists(&map.nodes[i]);
+    for (uint32_t i = 0; i < map.nodes_count && map.cluster_version != 0; i++) {
+        unheard_count +=
+            gf_map_node_exists(&map.nodes[i]) &&
+            !gf_survivors_have(&recovery->survivors, map.nodes[i].name, lately_ns(recovery));
+    }
     gf_cluster_map_deinit(&map);
-    return count > beating_count + gf_map_group_view(worker)->seats_count / 2;
+    return unheard_count > gf_map_group_view(worker)->seats_count / 2;
 }
 
 /* Keys that nobody vouches for wait for an operator, who may know that they are good. A recovery
@@ -247,7 +253,7 @@ static bool is_due(const struct gf_map_recovery *recovery)
         return false;
     survey = gf_survivors_survey(&recovery->survivors, lately_ns(recovery));
     if (survey.shared_version > gf_map_group_shared_version(worker) ||
-        may_have_successors(worker, survey.beating_count))
+        may_have_successors(recovery))
         return false;
     return survey.is_vouched ||
            (limit_ns != 0 && worker->core->now_ns >= recovery->replaced_ns + limit_ns);

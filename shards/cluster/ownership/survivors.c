@@ -20,6 +20,7 @@ struct survivor {
     bool has_vouched;
     /* From its last beat: */
     uint64_t heard_ns; /* 0: there was none */
+    char name[GF_MAP_NAME_MAX];
     uint64_t map_version;
     uint64_t shared_version;
     bool has_handed; /* the target of a move has all keys of ... */
@@ -95,6 +96,7 @@ void gf_survivors_hear(struct gf_survivors *survivors, const struct gf_beat *bea
         return;
     survivor = survivor_touch(survivors, beat->node.life);
     survivor->heard_ns = survivors->worker->core->now_ns;
+    memcpy(survivor->name, beat->node.name, sizeof(survivor->name));
     survivor->map_version = beat->map_version;
     survivor->shared_version = beat->shared_version;
     survivor->has_handed = beat->handed != 0;
@@ -163,11 +165,19 @@ struct gf_survey gf_survivors_survey(const struct gf_survivors *survivors, uint6
             survey.map_version = it->map_version;
         if (it->shared_version > survey.shared_version)
             survey.shared_version = it->shared_version;
-        survey.beating_count += is_heard(it, since_ns);
         if (is_heard(it, since_ns) && it->map_version != 0)
             survey.is_vouched &= it->has_vouched;
     }
     return survey;
+}
+
+bool gf_survivors_have(const struct gf_survivors *survivors, const char *name, uint64_t since_ns)
+{
+    for (const struct survivor *it = NULL; (it = survivor_next(survivors, it));) {
+        if (is_heard(it, since_ns) && strcmp(it->name, name) == 0)
+            return true;
+    }
+    return false;
 }
 
 void gf_survivors_select(struct gf_survivors *survivors, uint64_t since_ns, bool needs_vouch)

@@ -23,8 +23,7 @@ struct gf_survivors {
 struct gf_survey {
     uint64_t map_version;    /* the highest that a beat has named */
     uint64_t shared_version; /* the same */
-    uint32_t beating_count;
-    bool is_vouched; /* by each node that still beats, and has had a map */
+    bool is_vouched;         /* by each node that still beats, and has had a map */
 };
 
 /* All on core 0. */
@@ -41,6 +40,9 @@ void gf_survivors_poll(struct gf_survivors *survivors);
 
 /* gf_survivors_survey - a node still beats if it was heard from `since_ns` on. */
 struct gf_survey gf_survivors_survey(const struct gf_survivors *survivors, uint64_t since_ns);
+
+/* gf_survivors_have - a node of that name still beats, in whichever life. */
+bool gf_survivors_have(const struct gf_survivors *survivors, const char *name, uint64_t since_ns);
 
 /* gf_survivors_select - forgets the nodes that were not heard from `since_ns` on, and with
  * `needs_vouch` those that have not vouched. gf_survivors_forget - that one, too. */
