@@ -1,6 +1,9 @@
 /* Takes a later list of seats, stores it, and tells the other cores. See seats.h. */
 #include "shards/cluster/peers/seats.h"
 
+#include <inttypes.h>
+
+#include "core/log.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/greeting.h"
@@ -15,6 +18,7 @@
 struct gf_seats {
     struct gf_peers *peers;
     uint64_t stored_since;
+    uint64_t declined_cluster;  /* it has invited this node, whose options say one leader */
     uint64_t store_ns;          /* nothing is stored before */
     struct gf_relay_call *call; /* to a voter that has invited this node; or NULL */
     struct gf_fanout fanout;    /* brings `told` to the other cores */
@@ -161,7 +165,18 @@ static bool is_to_join(const struct gf_peers *peers, uint64_t cluster)
 {
     const struct gf_membership *own = &peers->membership;
 
-    return gf_membership_is_empty(own) || (!own->is_spread && own->charter.cluster == cluster);
+    if (gf_membership_is_empty(own))
+        return cluster != peers->seats->declined_cluster;
+    return !own->is_spread && own->charter.cluster == cluster;
+}
+
+static void decline(struct gf_peers *peers, uint64_t cluster)
+{
+    peers->seats->declined_cluster = cluster;
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: spread cluster %" PRIu64 " takes this node for one of its founders; "
+                "without the option spread, this node does not join it",
+                cluster);
 }
 
 static void call_done(void *owner, const struct gf_relay_call_result *result)
@@ -175,9 +190,10 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
         return;
     if (!is_to_join(peers, other->charter.cluster))
         gf_seats_follow_node(peers, other);
-    else if (atomic_load(&peers->worker->server->stopping) == 0 &&
-             (peers->membership.is_spread || other->is_converted) &&
-             gf_forming_join(peers, other) && peers->links)
+    else if (!peers->membership.is_spread && !other->is_converted)
+        decline(peers, other->charter.cluster);
+    else if (atomic_load(&peers->worker->server->stopping) == 0 && gf_forming_join(peers, other) &&
+             peers->links)
         gf_links_close(peers->links);
 }
 
