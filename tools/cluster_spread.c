@@ -411,7 +411,8 @@ static void map_rebuild(const struct cluster *cluster, struct client *client,
     printf(
         "WARNING: %s is to make a new map. This cannot be undone.\n"
         "  * If a voter with its directory can return, recover there instead.\n"
-        "  * If the voters still run elsewhere, there will be two clusters.\n"
+        "  * If this node is only cut off, the new map REPLACES that of the healthy nodes when\n"
+        "    they meet again. A cache is then emptied, and a database stops or loses writes.\n"
         "  * Settings, users and libraries are LOST if this node has restarted since the loss.\n",
         cluster->own->name);
     if (cluster->copies == 1)
