@@ -43,7 +43,7 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
     const struct gf_map_node *node = &planner->map->nodes[number];
     const struct gf_map_node *owner = &planner->map->nodes[it->owner];
 
-    if (number == it->owner || gf_map_copies_lack(&it->copies, index))
+    if (number == it->owner || gf_map_copies_lack(&it->copies, index) || node->has_full_memory)
         return false;
     if (owner->has_full_disk && !owner->has_full_memory && gf_map_node_takes(owner) &&
         !gf_majority_has_disks(planner->map, &it->copies))
