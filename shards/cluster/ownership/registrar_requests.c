@@ -60,7 +60,7 @@ static uint16_t node_named(const struct gf_cluster_map *map, struct gf_bytes nam
 }
 
 /* A new leader knows no sizes until it has heard the nodes. */
-static bool is_early_to_move(const struct gf_registrar *registrar)
+static bool is_early_to_judge(const struct gf_registrar *registrar)
 {
     for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
         uint64_t life = registrar->next.nodes[i].life;
@@ -212,7 +212,7 @@ void gf_registrar_explain(struct gf_worker *worker, struct gf_buf *text)
     const struct gf_registrar *registrar = worker->nodes->registrar;
     struct gf_buf advice = {0};
 
-    if (!registrar || is_early_to_move(registrar))
+    if (!registrar || is_early_to_judge(registrar))
         return;
     gf_waits_write(&registrar->next, registrar->asks_to_stop, text);
     if (gf_waits_advise(&registrar->next, &advice))
@@ -231,7 +231,7 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
         return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
     if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
         return GF_WISH_WAITS;
-    if (wish->kind == GF_WISH_MOVE && is_early_to_move(registrar))
+    if ((wish->kind == GF_WISH_MOVE || wish->kind == GF_WISH_DRAIN) && is_early_to_judge(registrar))
         return GF_WISH_WAITS;
     if (wish->kind == GF_WISH_RECOVER)
         result = recover(registrar, wish);
