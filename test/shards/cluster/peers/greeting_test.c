@@ -84,7 +84,7 @@ Test(greeting, blank_node_is_refused_and_learns_the_cluster)
 Test(greeting, blank_answerer_says_that_it_has_no_cluster)
 {
     relay_call_accept(&call);
-    relays.identity.membership = (struct gf_membership){0};
+    relays.peers.membership = relays.identity.membership = (struct gf_membership){0};
     answer();
     expect_failure("it belongs to no cluster yet", 0);
 }
