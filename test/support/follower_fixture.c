@@ -2,6 +2,7 @@
 #include "support/follower_fixture.h"
 
 #include "core/core.h"
+#include "shards/storage/memory/overflow.h"
 
 static struct follower *followers[GF_CORES_MAX];
 
@@ -23,6 +24,7 @@ static bool list_next(struct gf_play *ret_play)
 #define gf_replicas_next(replicas, ret_play) list_next(ret_play)
 #define gf_replicas_rewind(replicas) follower_here()->rewinds++
 #define gf_replicas_standing(replicas) (*follower_here())
+#define gf_overflow_look(worker, replicas) (void)(worker) /* it has no replicas to halt */
 #define gf_apply_start copy_start
 #define gf_apply_may_go_on copy_may_go_on
 #define gf_apply_go_on copy_go_on
