@@ -164,6 +164,19 @@ class Cache(VotersCase):
         cluster.wait_settled()
         self.assertEqual(voters(others[0]), names(others))
 
+    def test_a_cluster_with_one_leader_forms_where_the_founders_were(self):
+        cluster = self.settled(size=6, copies_count=1, election_ms=ELECTION_MS)
+        founders = cluster.nodes[:FOUNDERS]
+        self.remove_founders(cluster)
+        for founder in founders:
+            founder.wipe()
+            founder.options = ["--cluster-size", FOUNDERS, "--peers", cluster.peers, "--pin-cores", "no"]
+            founder.start()
+            if founder is founders[0]:
+                founder.wait_log("does not join it")
+        self.wait(lambda: any(node.leads() for node in founders))
+        self.wait_status(0, "3 nodes", cluster[-1])
+
 
 if __name__ == "__main__":
     run()

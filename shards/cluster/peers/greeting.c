@@ -77,6 +77,8 @@ static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
 /* Only a call to a founder names no life. */
 static void stranger_hear(struct gf_peers *peers, const struct gf_visit *visit)
 {
+    if (gf_seats_have_declined(peers, visit->greeting.cluster))
+        return;
     if (peers->charter->cluster == 0 && peers->charter->seat == 0)
         founding_put_off(peers, visit->greeting.cluster);
     else if (peers->charter->cluster != 0 && visit->greeting.to_life == 0)

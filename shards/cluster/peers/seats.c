@@ -160,6 +160,11 @@ void gf_seats_follow_node(struct gf_peers *peers, const struct gf_membership *ot
 
 /* ---- invitations ----------------------------------------------------------------------------- */
 
+bool gf_seats_have_declined(const struct gf_peers *peers, uint64_t cluster)
+{
+    return peers->seats && peers->seats->declined_cluster == cluster;
+}
+
 /* A member with one leader has missed CLUSTER SPREAD. */
 static bool is_to_join(const struct gf_peers *peers, uint64_t cluster)
 {

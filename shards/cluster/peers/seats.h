@@ -27,3 +27,7 @@ void gf_seats_follow_node(struct gf_peers *peers, const struct gf_membership *ot
 
 /* gf_seats_hear_invitation - returns whether this node is to join the caller's cluster. */
 bool gf_seats_hear_invitation(struct gf_peers *peers, const struct gf_visit *visit);
+
+/* gf_seats_have_declined - that spread cluster has invited this node, which is to have one leader.
+ * On other cores than 0 it is false. */
+bool gf_seats_have_declined(const struct gf_peers *peers, uint64_t cluster);
