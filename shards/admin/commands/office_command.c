@@ -8,6 +8,7 @@
 #include "shards/admin/commands/topology.h"
 #include "shards/cluster/one_leader/conversion.h"
 #include "shards/cluster/one_leader/office.h"
+#include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/peers/peers.h"
@@ -480,6 +481,13 @@ static bool map_recover(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
+/* The answer cannot wait for a lease: that comes with the loss of this node's partitions, which
+ * closes its waiting clients. */
+static bool map_rebuild_watch(struct gf_worker *worker, struct errand *errand)
+{
+    return gf_map_group_leader(worker) != GF_NO_SEAT && errand_end(errand, NULL);
+}
+
 static bool map_rebuild(struct gf_worker *worker, struct errand *errand)
 {
     const char *why = gf_map_rebuild_why_not(worker);
@@ -487,9 +495,9 @@ static bool map_rebuild(struct gf_worker *worker, struct errand *errand)
     if (why)
         return errand_end(errand, why);
     gf_map_rebuild_begin(worker);
-    errand->step = map_recovery_watch;
+    errand->step = map_rebuild_watch;
     errand->has_begun = true;
-    errand->failure = "it has begun, but the node has no lease yet";
+    errand->failure = "it has begun, but the map has no leader yet";
     return false;
 }
 
