@@ -32,8 +32,8 @@ HEADER_SIZE = 88
 MAY_LEAK = {"LSAN_OPTIONS": "detect_leaks=0"}   # a tool that fails ends where it is
 
 
-def flipped(data, offset):
-    return data[:offset] + bytes([data[offset] ^ 2]) + data[offset + 1:]
+def flipped(data, offset, bits=2):
+    return data[:offset] + bytes([data[offset] ^ bits]) + data[offset + 1:]
 
 
 def sealed(part):
@@ -287,7 +287,8 @@ class Pipe(Case):
     def test_a_log_that_does_not_read_is_refused(self):
         stream, kind = self.tool("take", "-"), HEADER_SIZE + 9   # of the first chunk; its format follows
         self.refused("does not read", stdin=sealed(flipped(stream, kind)))
-        self.refused("newer version", stdin=sealed(flipped(stream, kind + 1)))
+        self.refused("newer version", stdin=sealed(flipped(stream, kind + 1, 64)))
+        self.refused("does not read", stdin=sealed(flipped(stream, kind + 1, stream[kind + 1])))   # format 0
 
     def test_an_archive(self):
         with open(self.files, "wb") as output:

@@ -33,7 +33,7 @@ int gf_archive_load_origin(struct gf_loader *loader, struct gf_archive_origin *r
     origin.cores_count = (uint16_t)gf_load_up_to(loader, GF_CORES_MAX);
     origin.is_spread = gf_load_up_to(loader, 1);
     origin.is_standalone = gf_load_up_to(loader, 1);
-    if (!gf_loader_ok(loader) || __builtin_popcount(origin.partitions_count) != 1 ||
+    if (!gf_loader_ok(loader) || format == 0 || __builtin_popcount(origin.partitions_count) != 1 ||
         origin.cores_count == 0 || origin.cores_count > origin.partitions_count)
         return GF_ECORRUPT;
     *ret_origin = origin;
