@@ -11,7 +11,7 @@ sys.path[:0] = [TESTS, os.path.join(TESTS, "e2e")]
 from faults import cut                                      # noqa: E402
 from machines import Node, isolate, publish_names           # noqa: E402
 from spread_load import ask, writers                        # noqa: E402
-from spread_nodes import FOUNDERS, KEEPS_MAP, OPTIONS       # noqa: E402
+from spread_nodes import FOUNDERS, KEEPS_MAP, OPTIONS, are_even  # noqa: E402
 from support.fixture import binary, eventually, run         # noqa: E402
 from support.server import PATIENCE                         # noqa: E402
 
@@ -44,7 +44,7 @@ class Cuts(unittest.TestCase):
     def wait_shared(self, nodes):
         def is_shared():
             shares = [share(node) for node in nodes]
-            return sum(shares) == PARTITIONS and max(shares) - min(shares) <= 1
+            return sum(shares) == PARTITIONS and are_even(shares, nodes)
 
         self.assertTrue(eventually(is_shared, 60), "\n".join(node.stderr() for node in self.nodes))
 

@@ -12,7 +12,7 @@ sys.path[:0] = [TESTS, os.path.join(TESTS, "e2e")]
 from faults import cut, killed                              # noqa: E402
 from machines import Node, isolate, publish_names           # noqa: E402
 from spread_copies import ACCOUNTS, COPIES, Bank, Teller    # noqa: E402
-from spread_nodes import FOUNDERS                           # noqa: E402
+from spread_nodes import FOUNDERS, are_even                 # noqa: E402
 from support import resp                                    # noqa: E402
 from support.fixture import binary, eventually, run         # noqa: E402
 from support.server import PATIENCE                         # noqa: E402
@@ -46,7 +46,7 @@ class Machines:
 
     def is_even(self, nodes):
         shares = [figure(node, "served") for node in nodes]
-        return (sum(shares) == PARTITIONS and max(shares) - min(shares) <= 1
+        return (sum(shares) == PARTITIONS and are_even(shares, nodes)
                 and all(figure(node, "moving") == 0 and node.is_ready() for node in nodes))
 
 

@@ -95,7 +95,7 @@ class Recording(Case):
         for copies, driver in ((1, "auto"), (3, "epoll")):
             with self.subTest(copies=copies):
                 cluster = self.behind_proxy(Spread(*SMALL, "--io-driver", driver, size=4, partitions=4,
-                                                   cores=(1, 2, 1, 1), copies_count=copies, secret=True,
+                                                   cores=(1, 1, 1, 2), copies_count=copies, secret=True,
                                                    start=False))
                 for node in cluster[:3]:
                     node.start()

@@ -115,7 +115,7 @@ class Everywhere(unittest.TestCase):
         cluster.wait_ready()
         for node in cluster:
             self.insist(node, f"/set/{node.port}/v")
-        self.insist(cluster[0], "/api/cluster/spread", {}, until=lambda: "restarts as a founder" in cluster[0].log())
+        self.insist(cluster[0], "/api/cluster/spread", {}, until=lambda: "this node has spread" in cluster[0].log())
         cluster.wait_settled()
         self.assertEqual(ask(cluster[1], "/api/cluster")[1]["kind"], "spread")
         self.assertEqual(ask(cluster[1], "/", ["MGET", *(node.port for node in cluster)]), (200, {"result": ["v"] * 3}))

@@ -10,7 +10,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from spread_load import TRANSFER, Load, ask, owners, slot_of, writers   # noqa: E402
-from spread_nodes import FOUNDERS, Spread, info, share                  # noqa: E402
+from spread_nodes import FOUNDERS, Spread, are_even, info, share        # noqa: E402
 from support import resp                                                # noqa: E402
 from support.fixture import eventually, run                             # noqa: E402
 from support.server import PATIENCE                                     # noqa: E402
@@ -47,9 +47,8 @@ class Faults(unittest.TestCase):
     def check_even(self):
         self.cluster.wait_settled()
         nodes = self.cluster.live()
-        per_core = self.cluster.partitions / sum(node.cores for node in nodes)
-        beyond = [share(node) - int(per_core * node.cores + 0.5) for node in nodes]
-        self.assertLessEqual(max(beyond) - min(beyond), 1, beyond)
+        shares = [share(node) for node in nodes]
+        self.assertTrue(are_even(shares, nodes), shares)
 
     def test_three_nodes_become_nine_and_three_again_under_transfers(self):
         # No lease may lapse, although twelve busy threads may share two cores.

@@ -33,6 +33,13 @@ def info(node, section="cluster"):
     return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
+def are_even(shares, nodes):
+    """The nodes' numbers of partitions follow their cores."""
+    per_core = sum(shares) / sum(node.cores for node in nodes)
+    beyond = [count - int(per_core * node.cores + 0.5) for count, node in zip(shares, nodes)]
+    return max(beyond) - min(beyond) <= 1
+
+
 def share(node):
     """How many partitions it serves."""
     return int(info(node).get("partitions_served", 0))
