@@ -19,11 +19,6 @@
 #define RECORD_WORDS 4u
 
 /* Of the keeper. */
-struct gf_config_log {
-    struct gf_settings settings; /* those of the start, changed by all records */
-    bool has_record[];           /* by row */
-};
-
 static struct gf_config_log *log_of(struct gf_worker *keeper)
 {
     if (!keeper->config_log) {

@@ -11,10 +11,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "shards/base/settings/settings.h"
+
 struct gf_bytes;
 struct gf_option;
-struct gf_settings;
 struct gf_worker;
+
+struct gf_config_log {
+    struct gf_settings settings; /* those of the start, changed by all records */
+    bool has_record[];           /* by row */
+};
 
 /* gf_config_log_add - CONFIG SET has changed an option of this core. The leader's keeper logs it,
  * if it is shared. */

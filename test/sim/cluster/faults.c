@@ -2,6 +2,7 @@
 #include "sim/cluster/faults.h"
 
 #include "raft/replicas.h"
+#include "shards/admin/commands/config_log.h"
 #include "shards/cluster/one_leader/office.h"
 
 #define LONG_TIMEOUTS 6 /* a fault that ends by itself lasts at most so long */
@@ -206,6 +207,8 @@ static void memory_limit(struct sim_member *member, uint64_t size)
         struct gf_worker *worker = sim_member_enter(member, core);
 
         worker->settings.maxmemory = size;
+        if (worker->config_log) /* it has a copy of the start's settings */
+            worker->config_log->settings.maxmemory = size;
         gf_maxmemory_apply(worker);
     }
     gf_core_enter(NULL);
