@@ -64,7 +64,8 @@ static uint32_t vitals_compare(struct gf_worker *worker, struct gf_slow_disk *di
                         worker->settings.cluster_election_timeout);
     gf_overflow_look(worker, replicas);
     gf_overflow_describe(worker, &vitals);
-    if (disk->is_slow)
+    /* The cores share the disk, and one that is being filled does not notice by itself. */
+    if (disk->is_slow || (worker->view.seats[worker->view.self].status.flags & GF_NODE_SLOW_DISK))
         vitals.flags |= GF_VITALS_SIDELINED;
     if (gf_view_has_version(&worker->view, VITALS_VERSION))
         gf_vitals_tell(replicas, &vitals);
