@@ -324,6 +324,8 @@ static void one_watch(const struct row *row, uint64_t others, uint64_t struck_ns
         await(is_noticed, "the trouble is not noticed");
     noticed_ns = cluster->world->now_ns;
     sim_cluster_say(cluster, "NOTICED");
+    if (is_cache() && row->strike == fill_memory) /* it may have got one while it had room */
+        others &= ~sick_partitions();
     for (int i = 0; i < 10 * (RECOVERY_TIMEOUTS + WATCHED_TIMEOUTS); i++) {
         pass(cluster->timeout_ns / 10);
         if (stands_aside && i >= 10 * RECOVERY_TIMEOUTS && sick_partitions() != 0)
