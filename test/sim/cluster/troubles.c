@@ -290,6 +290,15 @@ static const struct row {
 
 /* ---- one cell -------------------------------------------------------------------------------- */
 
+/* After `cluster-replace-after`, others may have its copies and its vote. */
+static bool is_replaced(const char *name)
+{
+    const struct gf_directory *directory = worker_of(ward.healthy)->directory;
+
+    return directory && gf_cluster_map_find(&directory->map, name) == GF_NO_NODE &&
+           directory->map.voters.since != 0 && !gf_map_voters_have(&directory->map.voters, name);
+}
+
 static void naming_check(const char *word)
 {
     const char *text = sim_writers_ask(ward.healthy, "CLUSTER HEALTH");
@@ -297,6 +306,8 @@ static void naming_check(const char *word)
     const char *end = strchr(text, '\n');
 
     if (word[0] == '\0' && (text[0] == '\0' || strstr(text, "other-modules")))
+        return;
+    if (text[0] == '\0' && is_replaced(name))
         return;
     if (strncmp(text, name, strlen(name)) != 0 || !strstr(text, word) || !end || end[1] != '\0')
         sim_fail(ward.cluster->world, "CLUSTER HEALTH does not name %s alone as %s: %s", name, word,
