@@ -14,7 +14,7 @@
 
 /* gf_groups_spread - the groups have had one leader until now. They have no lanes, and the journal
  * does not serve. `founders` is as in gf_replicas_options. */
-void gf_groups_spread(struct gf_replicas *replicas, const uint64_t founders[GF_SEATS_MAX]);
+void gf_groups_spread(struct gf_replicas *set, const uint64_t founders[GF_SEATS_MAX]);
 
 /* What the server wants of one group. Zeroed: nothing. */
 struct gf_group_wish {

@@ -16,7 +16,7 @@ void gf_weighing_stop(struct gf_worker *worker);
 
 /* gf_weighing_size - the bytes of a partition of this core, by the last pass. On a core with little
  * data it weighs them now. */
-uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t partition);
+uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t id);
 
 /* gf_weighing_look - the directory has been renewed.
  *

@@ -57,8 +57,9 @@ static uint32_t draw(uint32_t limit)
 
 static struct gf_map_node node_make(struct shape shape, bool has_id)
 {
-    struct gf_map_node node = {.life = ++lives_count,
-                               .id = has_id ? lives_count : 0,
+    uint32_t life = ++lives_count;
+    struct gf_map_node node = {.life = life,
+                               .id = has_id ? life : 0,
                                .zone = {shape.zone},
                                .cores = shape.cores,
                                .limit = {shape.gb * GB, evicts}};
