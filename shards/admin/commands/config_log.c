@@ -18,7 +18,6 @@
 
 #define RECORD_WORDS 4u
 
-/* Of the keeper. */
 static struct gf_config_log *log_of(struct gf_worker *keeper)
 {
     if (!keeper->config_log) {

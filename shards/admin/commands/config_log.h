@@ -17,6 +17,7 @@ struct gf_bytes;
 struct gf_option;
 struct gf_worker;
 
+/* Of the keeper. */
 struct gf_config_log {
     struct gf_settings settings; /* those of the start, changed by all records */
     bool has_record[];           /* by row */

@@ -9,5 +9,5 @@ struct gf_exec;
 
 void gf_cluster_partitions_run(struct gf_exec *x);
 
-/* gf_cluster_move_run - it only checks the words. routing/wishes.c takes them on. */
+/* gf_cluster_move_run - it only checks the words. routing/admin_request.c takes them on. */
 void gf_cluster_move_run(struct gf_exec *x);

@@ -46,7 +46,7 @@ static const char *state_of(const struct gf_map_node *node)
     if (node->life == 0)
         return node->cut_life != 0 ? "is cut off" : "is down";
     if (node->is_broken)
-        return "cannot apply its log, or has a slow disk";
+        return "cannot apply its log or has a slow disk";
     if (node->has_full_memory)
         return "has full memory";
     if (node->is_loading)

@@ -16,8 +16,8 @@ enum gf_message_id gf_admin_request_propose(struct gf_batch *batch,
                                             const struct gf_proposal *proposal,
                                             uint64_t known_version);
 
-/* gf_admin_request_send - for a CLUSTER DRAIN or RECOVER that has succeeded on this node with this
- * reply. When the map has it, that becomes the reply of the call; or else an error does. */
+/* gf_admin_request_send - for a CLUSTER DRAIN, MOVE or RECOVER that has succeeded on this node with
+ * this reply. When the map has it, that becomes the reply of the call; or else an error does. */
 void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
                            struct gf_bytes reply);
 

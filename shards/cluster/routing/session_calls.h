@@ -5,7 +5,7 @@
  *   CLIENT PAUSE, UNPAUSE, before version 3          all nodes
  *   SAVE, BGSAVE, BGREWRITEAOF                       all nodes; SAVE needs all their answers
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
- *   CLUSTER DRAIN, RECOVER                           the map's leader
+ *   CLUSTER DRAIN, MOVE, RECOVER                     the map's leader
  *   WATCH, CLIENT TRACKING                           watches.h, listeners.h
  *
  * A command that changes shared state says itself what the others must run: its proposal goes to
