@@ -1,8 +1,6 @@
-add_library(sim_types_world OBJECT episodes.c trial.c samples.c ../../module/tally.c
+add_library(sim_types_world OBJECT episodes.c trial.c samples.c
             ../outside/capture.c ../outside/load.c ../outside/restore.c
             ../cluster/scenes/probe.c ../cluster/scenes/stage.c)
-set_source_files_properties(../../module/tally.c PROPERTIES
-                            INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/include/gofish)
 target_link_libraries(sim_types_world PUBLIC sim_world tools_backup)
 
 add_executable(sim_types)
