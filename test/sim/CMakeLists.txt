@@ -82,9 +82,8 @@ gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
 gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --episode large-entry)
-# Seed 37 has the trouble of 13, in which a large rewrite makes two writes late.
-gf_add_test(sim_cluster_troubles BUILDS release LIMIT 900 LABELS sim
-            COMMAND sim_cluster --seeds 1..12,14..24,37 --episode troubles)
+gf_add_test(sim_cluster_troubles BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..24 --episode troubles)
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 

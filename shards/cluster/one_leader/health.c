@@ -36,31 +36,37 @@ static bool outruns(const struct gf_vitals *peer, const struct gf_vitals *own)
            gf_slow_disk_is_outrun(own->sync_ms, peer->sync_ms);
 }
 
-/* A node that is being filled writes far more than its peers, so its times prove nothing new. */
-static bool disk_looks_slow(struct gf_worker *worker, const struct gf_slow_disk *disk)
+/* A node that is being filled writes far more than its peers, so its times prove nothing new. But
+ * a slow disk may be the very reason why it has to be filled. */
+static bool disk_looks_slow(struct gf_worker *worker, struct gf_disk_watch *disk)
 {
     struct gf_replicas *replicas = worker->durable.replicas;
-    struct gf_vitals own = {.sync_ms = gf_vitals_sync_times(replicas).usual_ms,
-                            .flags = disk->is_slow ? GF_VITALS_SIDELINED : 0};
+    struct gf_sync_times times = gf_vitals_sync_times(replicas);
+    struct gf_vitals own = {.sync_ms = times.usual_ms,
+                            .flags = disk->slow.is_slow ? GF_VITALS_SIDELINED : 0};
+    uint64_t timeout_ms = worker->settings.cluster_election_timeout;
     bool is_loading = worker->view.seats[worker->view.self].status.flags & GF_NODE_LOADING;
     struct gf_vitals_tally tally;
 
-    if (!gf_slow_disk_is_suspect(own.sync_ms, worker->settings.cluster_election_timeout))
+    if (!is_loading)
+        disk->lagged_first = gf_slow_disk_is_suspect(times.worst_ms, timeout_ms);
+    if (!gf_slow_disk_is_suspect(own.sync_ms, timeout_ms))
         return false;
     tally = gf_vitals_count(replicas, outruns, &own);
     if (tally.won_count <= tally.groups_count / 2)
         return false;
     gf_vitals_probe(replicas); /* or an idle disk would keep its old times */
-    return disk->is_slow || (!is_loading && tally.learning_count == 0);
+    return disk->slow.is_slow || (disk->lagged_first && tally.learning_count == 0);
 }
 
 /* The troubles that only a comparison with the peers shows. */
-static uint32_t vitals_compare(struct gf_worker *worker, struct gf_slow_disk *disk)
+static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *watch)
 {
+    struct gf_slow_disk *disk = &watch->slow;
     struct gf_replicas *replicas = worker->durable.replicas;
     struct gf_vitals vitals = {.sync_ms = gf_vitals_sync_times(replicas).worst_ms};
 
-    gf_slow_disk_follow(disk, disk_looks_slow(worker, disk), 1 + worker->core->now_ns / 1000000,
+    gf_slow_disk_follow(disk, disk_looks_slow(worker, watch), 1 + worker->core->now_ns / 1000000,
                         worker->settings.cluster_election_timeout);
     gf_overflow_look(worker, replicas);
     gf_overflow_describe(worker, &vitals);
@@ -95,7 +101,7 @@ uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
 
     GF_ASSERT(worker->durable.open);
     if (worker->durable.replicas)
-        flags |= vitals_compare(worker, &disk->slow);
+        flags |= vitals_compare(worker, disk);
     if (disk_is_bad(worker, disk))
         flags |= GF_NODE_BAD_DISK;
     if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))

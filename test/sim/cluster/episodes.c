@@ -457,6 +457,10 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
                     (unsigned)(cluster->timeout_ns / SIM_MS));
     if (!only && cluster->world->seed % WITNESS_SEEDS == 0)
         sim_cluster_draw_witnesses(cluster);
+    if (only && episode_find(only) == &troubles) { /* or writes would wait for the network */
+        cluster->world->climate.is_wide = true;
+        cluster->world->climate.piece_max = 16384;
+    }
     for (uint32_t seat = 0; seat < cluster->size; seat++)
         (void)sim_cluster_add(cluster);
     sim_users_init(&users, cluster);

@@ -425,8 +425,7 @@ void sim_troubles_play(struct sim_member *leader)
     ward.cluster = cluster;
     ward.sick = &cluster->members[(leader->seat + distance) % voters];
     ward.healthy = &cluster->members[(ward.sick->seat + 1) % voters];
-    world->climate.is_wide = true;
-    world->climate.piece_max = 16384;
+    GF_ASSERT(world->climate.is_wide);
     cluster->tail_size = 0;
     cluster->may_refuse_writes = true;
     for (uint32_t seat = 0; seat < cluster->size && row->equip; seat++) {
