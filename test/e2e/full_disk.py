@@ -72,6 +72,14 @@ class FullDisk(unittest.TestCase):
         with server.client(60) as client:
             self.assertTrue(eventually(lambda: client.call("SET", "new", "1") == resp.OK, 30))
 
+    def check_taken(self, client, writes):
+        """A refusal ends with the next rewrites."""
+        def refusals():
+            return {reply.value for reply in client.pipeline(writes) if reply != resp.OK}
+
+        if not eventually(lambda: not refusals(), 30):
+            self.assertEqual(refusals(), set())
+
     def test_tiny_keys_are_deleted_one_by_one_across_a_crash(self):
         server = self.node(cores=1, megabytes=2)
         keys = self.fill(server, 1)
@@ -153,7 +161,7 @@ class FullDisk(unittest.TestCase):
             self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100 and
                                        b"disk that is full" in sick.call("HEALTH").value, 60))
             for _ in range(150):   # more than the other disks hold
-                self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
+                self.check_taken(client, writes)
         for _ in range(30):   # more than the map's log has room for
             self.assertFalse(well.call("SCRIPT", "LOAD", f"return '{os.urandom(50000).hex()}'").is_error())
             self.assertEqual(well.call("SCRIPT", "FLUSH"), resp.OK)
@@ -167,6 +175,18 @@ class FullDisk(unittest.TestCase):
         cluster.wait_settled()
         self.assertEqual(resp.plain(sick.call("MGET", "last", "key:0")), [b"1", writes[0][2]])
 
+    def test_a_leader_with_room_does_not_fill_its_followers_disks(self):
+        cluster = self.spread(3, 8)
+        leader = cluster[0]
+        subprocess.run(["mount", "-o", "remount,size=200m", leader.options[-1]], check=True)
+        tag = "{%s}" % cluster.key_on(leader)
+        writes = [("SET", f"{tag}{i}", os.urandom(10000)) for i in range(50)]
+        with leader.client(60) as client:
+            for _ in range(80):   # five times as much as the other disks hold
+                self.check_taken(client, writes)
+        for node in cluster:
+            self.assertNotIn("the disk is full", node.log())
+
     def test_a_spread_cluster_keeps_within_its_disks(self):
         cluster = self.spread(4, 8)
         keys = self.fill(cluster[0], 500)
@@ -176,8 +196,8 @@ class FullDisk(unittest.TestCase):
         self.check_writes_go_on(cluster[0])
         with cluster[0].client(60) as client:
             writes = [("SET", key, os.urandom(500)) for key in keys[-100:]]
-            for _ in range(200):   # more than the disk holds; a refusal ends with the next rewrites
-                self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
+            for _ in range(200):   # more than the disk holds
+                self.check_taken(client, writes)
 
 
 def run_with_own_mounts():

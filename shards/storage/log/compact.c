@@ -427,9 +427,14 @@ static bool compact_is_idle(const struct gf_compact *compact)
 
 void gf_compact_look(struct gf_worker *worker)
 {
+    const struct gf_serving *serving = worker->durable.serving;
+    bool needs_files =
+        worker->durable.replicas && worker->record.on && gf_compact_needs_old_files(worker);
+
     if (worker->durable.replicas)
-        gf_replicas_need_room(worker->durable.replicas,
-                              worker->record.on && gf_compact_needs_old_files(worker));
+        gf_replicas_need_room(worker->durable.replicas, needs_files);
+    if (needs_files && serving && serving->asking_ns == 0) /* the next tick may be too late */
+        gf_groups_ask_rewrites(worker->durable.replicas, gf_compact_old_size(worker));
     if (worker->record.on && compact_is_idle(&worker->compact) && gf_compact_may_write(worker))
         compact_defer(worker);
 }

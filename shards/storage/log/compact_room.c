@@ -28,8 +28,10 @@
 #define GAIN_PART 4u     /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
 #define UNSEEN_SIZE (128u << 20)
-#define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
-#define RATIO_MAX 1000u /* no log is believed that says more */
+#define IN_FLIGHT_SIZE_MAX (32u << 20)
+#define IN_FLIGHT_PART 3u /* of a core's part of the disk, at most */
+#define RATIO 1.2         /* bytes of the log for one of the data, before that is known */
+#define RATIO_MAX 1000u   /* no log is believed that says more */
 #define PPM 1000000u
 #define ASKING_TIMEOUTS 4u     /* without a file going: the rewrites of other nodes do not come */
 #define LONG_PART 10u          /* of the node's data: a longer command calls for a round */
@@ -541,6 +543,16 @@ bool gf_compact_may_write(const struct gf_worker *worker)
     return has_begun(worker) ? !is_stuck(worker) : is_due(worker);
 }
 
+/* Bytes that the leaders of a spread cluster may still send once they are told to wait. */
+static uint64_t in_flight_size(const struct gf_worker *worker)
+{
+    uint64_t size = worker->compact.capacity / worker->server->cores_count / IN_FLIGHT_PART;
+
+    if (!worker->durable.serving)
+        return 0;
+    return size < IN_FLIGHT_SIZE_MAX ? size : IN_FLIGHT_SIZE_MAX;
+}
+
 /* Bytes that others may write now: this round needs its room, and when it has ended, and what was
  * before it has gone, the next one does. That one's size is estimated again when this one ends. If
  * it then lacks the least bit of room, it never begins: hence the margin. */
@@ -552,9 +564,9 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t next = gf_compact_next_need_size(worker) + gf_compact_round_size(worker) / NEXT_PART;
     uint64_t after = less(size_left(worker) + next, old);
     uint64_t now = gf_compact_need_size(worker);
+    uint64_t margin = worker->settings.durability_segment_size + in_flight_size(worker);
 
-    return less(gf_compact_share_size(worker),
-                (now > after ? now : after) + worker->settings.durability_segment_size);
+    return less(gf_compact_share_size(worker), (now > after ? now : after) + margin);
 }
 
 bool gf_compact_awaits_leaders(const struct gf_worker *worker)

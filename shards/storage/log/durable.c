@@ -286,22 +286,28 @@ static void disk_look(struct gf_worker *worker)
     uint64_t waiting = gf_journal_waiting(durable->journal);
     bool scarce = gf_compact_is_scarce(worker);
     enum gf_reserve_state reserve = scarce ? reserve_look(worker) : GF_RESERVE_KEPT;
+    bool is_full = room != SIZE_MAX || reserve == GF_RESERVE_REACHED;
+    bool needs_room = (scarce && gf_compact_needs_room(worker)) || reserve == GF_RESERVE_UNSURE;
+    bool followers_await_room = gf_shortage_of_followers(worker, GF_SHORTAGE_ROOM);
     const bool now[GF_DISK_STATES] = {
-        [GF_DISK_SCARCE] = scarce || followers_lack_disk(worker) || gf_compact_is_pressed(worker) ||
+        [GF_DISK_SCARCE] = scarce || followers_lack_disk(worker) || followers_await_room ||
+                           gf_compact_is_pressed(worker) ||
                            gf_journal_paces_writes(durable->journal),
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
         [GF_DISK_BEHIND] =
             worker->view.throttled || is_epoch_late(worker) ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
-            (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
-            (scarce && gf_compact_needs_room(worker)) || reserve == GF_RESERVE_UNSURE ||
-            outruns(worker),
-        [GF_DISK_FULL] = room != SIZE_MAX || reserve == GF_RESERVE_REACHED,
+            (scarce && room == SIZE_MAX && has_no_sure_place(worker)) || needs_room ||
+            followers_await_room || outruns(worker),
+        [GF_DISK_FULL] = is_full,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
         [GF_DISK_BLOCKED] = is_blocked(worker),
     };
 
     flush_early(durable, waiting);
+    if (is_full != durable->disk[GF_DISK_FULL] || (needs_room && !is_full) != durable->awaits_room)
+        gf_shortage_look(worker);
+    durable->awaits_room = needs_room && !is_full;
     for (int i = 0; i < GF_DISK_STATES; i++) {
         if (now[i] != durable->disk[i])
             disk_set(worker, i, now[i]);

@@ -34,14 +34,14 @@ struct gf_shortage {
 
 /* ---- all cores ------------------------------------------------------------------------------- */
 
-bool gf_shortage_of_followers(const struct gf_worker *worker, enum gf_shortage_flag flag)
+bool gf_shortage_of_followers(const struct gf_worker *worker, uint32_t wanted)
 {
     uint32_t flags = 0;
 
     for (uint16_t core = 0; worker->maxmemory.shortage && core < worker->core->count; core++)
         flags |= atomic_load_explicit(&worker->server->workers[core].maxmemory.followers_lack,
                                       memory_order_relaxed);
-    return (flags & flag) != 0;
+    return (flags & wanted) != 0;
 }
 
 static uint64_t node_keys(const struct gf_worker *worker, bool only_evictable)
@@ -124,6 +124,12 @@ static bool may_hold_unevictable(const struct gf_worker *worker)
     return holds;
 }
 
+static bool stands_aside(const struct gf_worker *worker)
+{
+    return worker->view.seats[worker->view.self].status.flags &
+           (GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY | GF_NODE_BROKEN);
+}
+
 static struct gf_need need_find(struct gf_worker *worker)
 {
     uint64_t missing = gf_maxmemory_missing_size(worker);
@@ -135,6 +141,8 @@ static struct gf_need need_find(struct gf_worker *worker)
 
     if (atomic_load_explicit(&worker->server->disk[GF_DISK_FULL], memory_order_relaxed) > 0)
         need.flags |= GF_SHORTAGE_DISK;
+    else if (worker->durable.awaits_room && !stands_aside(worker))
+        need.flags |= GF_SHORTAGE_ROOM;
     if (missing == 0 || lag_ms == UINT64_MAX ||
         worker->maxmemory.overflow.state == GF_OVERFLOW_HALTED)
         return need;
@@ -194,7 +202,7 @@ static void look_fired(struct gf_timer *timer)
     shortage->has_told = has_need;
     needs_take(worker, need.amount);
     gf_maxmemory_heed(worker);
-    if (gf_shortage_of_followers(worker, GF_SHORTAGE_DISK))
+    if (gf_shortage_of_followers(worker, GF_SHORTAGE_DISK | GF_SHORTAGE_ROOM))
         worker->attention |= GF_ATTENTION_DISK;
     if (shortage->owed_size > 0 || need.amount > 0)
         gf_background_poke(worker);

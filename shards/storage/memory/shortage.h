@@ -6,6 +6,7 @@
  *   is near its limit, and may evict  bytes for each key   evicts that from the shared partitions
  *   is far over it                    GF_SHORTAGE_WAIT     lets writes wait
  *   is over it, and may not evict     GF_SHORTAGE_MEMORY   refuses growth with OOM
+ *   needs its disk for the rewrites   GF_SHORTAGE_ROOM     lets writes wait
  *   has only its disk's reserve left  GF_SHORTAGE_DISK     refuses growth with MISCONF, if the
  *                                                          partition has no majority without it
  *
@@ -29,17 +30,19 @@ enum gf_shortage_flag {
     GF_SHORTAGE_WAIT = 1u << 0,
     GF_SHORTAGE_MEMORY = 1u << 1,
     GF_SHORTAGE_DISK = 1u << 2,
+    GF_SHORTAGE_ROOM = 1u << 3,
 };
 
 /* gf_shortage_start - the core's log is open. gf_shortage_stop - fine if it has not started. */
 void gf_shortage_start(struct gf_worker *worker, struct gf_replicas *replicas);
 void gf_shortage_stop(struct gf_worker *worker);
 
-/* gf_shortage_look - at each tick, and when only eviction can make room. The look comes soon. */
+/* gf_shortage_look - at each tick, and when a need may have changed. The look comes soon. */
 void gf_shortage_look(struct gf_worker *worker);
 
-/* gf_shortage_of_followers - some follower of this node has that shortage. false on other nodes. */
-bool gf_shortage_of_followers(const struct gf_worker *worker, enum gf_shortage_flag flag);
+/* gf_shortage_of_followers - some follower of this node has one of these flags. false on other
+ * nodes. */
+bool gf_shortage_of_followers(const struct gf_worker *worker, uint32_t wanted);
 
 /* gf_shortage_has_keys - the node holds keys that it, or their leaders, may evict.
  * gf_shortage_evictable_size - the bytes of its data that they take, about. */
