@@ -31,8 +31,9 @@ struct schedule {
     /* The core rewrites all of its partitions in a round, and then releases its old files. */
     bool has_rounds;
     uint16_t (*next)(const struct gf_worker *worker);
-    void (*tick)(struct gf_worker *worker);                             /* only with copies */
-    void (*request)(struct gf_worker *worker);                          /* of all partitions */
+    void (*tick)(struct gf_worker *worker);    /* only with copies */
+    void (*hurry)(struct gf_worker *worker);   /* the next tick may be too late; may be NULL */
+    void (*request)(struct gf_worker *worker); /* of all partitions */
     void (*refused)(struct gf_claim *claim, enum gf_claim_refusal why); /* NULL: it waits on */
 };
 
@@ -427,14 +428,13 @@ static bool compact_is_idle(const struct gf_compact *compact)
 
 void gf_compact_look(struct gf_worker *worker)
 {
-    const struct gf_serving *serving = worker->durable.serving;
-    bool needs_files =
-        worker->durable.replicas && worker->record.on && gf_compact_needs_old_files(worker);
+    if (worker->durable.replicas) {
+        bool needs_files = worker->record.on && gf_compact_needs_old_files(worker);
 
-    if (worker->durable.replicas)
         gf_replicas_need_room(worker->durable.replicas, needs_files);
-    if (needs_files && serving && serving->asking_ns == 0) /* the next tick may be too late */
-        gf_groups_ask_rewrites(worker->durable.replicas, gf_compact_old_size(worker));
+        if (needs_files && schedule_of(worker)->hurry)
+            schedule_of(worker)->hurry(worker);
+    }
     if (worker->record.on && compact_is_idle(&worker->compact) && gf_compact_may_write(worker))
         compact_defer(worker);
 }
@@ -477,6 +477,12 @@ static void groups_tick(struct gf_worker *worker)
         compact_asked(worker);
 }
 
+static void groups_hurry(struct gf_worker *worker)
+{
+    if (worker->durable.serving->asking_ns == 0)
+        gf_groups_ask_rewrites(worker->durable.replicas, gf_compact_old_size(worker));
+}
+
 static void groups_request(struct gf_worker *worker)
 {
     gf_groups_ask_rewrites(worker->durable.replicas, UINT64_MAX);
@@ -490,6 +496,7 @@ static const struct schedule *schedule_of(const struct gf_worker *worker)
         .has_rounds = true, .next = round_next, .tick = round_tick, .request = round_request};
     static const struct schedule by_groups = {.next = groups_next,
                                               .tick = groups_tick,
+                                              .hurry = groups_hurry,
                                               .request = groups_request,
                                               .refused = compact_refused};
 

@@ -543,12 +543,12 @@ bool gf_compact_may_write(const struct gf_worker *worker)
     return has_begun(worker) ? !is_stuck(worker) : is_due(worker);
 }
 
-/* Bytes that the leaders of a spread cluster may still send once they are told to wait. */
+/* Bytes that the leaders on other nodes may still send once they are told to wait. */
 static uint64_t in_flight_size(const struct gf_worker *worker)
 {
     uint64_t size = worker->compact.capacity / worker->server->cores_count / IN_FLIGHT_PART;
 
-    if (!worker->durable.serving)
+    if (!worker->layout.splits_keys)
         return 0;
     return size < IN_FLIGHT_SIZE_MAX ? size : IN_FLIGHT_SIZE_MAX;
 }

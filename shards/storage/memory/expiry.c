@@ -104,8 +104,8 @@ void gf_expiry_announce(struct gf_worker *worker)
     uint64_t now_ms = gf_core_now_ms(worker->core);
     uint64_t activity;
 
-    if (!(gf_view_is_cluster(&worker->view) || worker->directory) ||
-        !worker->memory_hooks->has_log(worker) || worker->memory_hooks->follows(worker)) {
+    if (!worker->layout.has_copies || !worker->memory_hooks->has_log(worker) ||
+        worker->memory_hooks->follows(worker)) {
         background->announced = 0;
         return;
     }
