@@ -10,6 +10,7 @@
 #include "modules/keys/digest.h"
 #include "modules/keyspace/cursor.h"
 #include "raft/refresh.h"
+#include "shards/base/placement/directory.h"
 #include "shards/storage/log/record_page.h"
 #include "shards/storage/log/repair.h"
 #include "shards/worker.h"
@@ -19,7 +20,7 @@
 #define STEP_COST 16u    /* of a DIGEST itself, in the unit of GF_DIGEST_COST_MAX */
 #define REST_NS 200000u  /* between two slices */
 #define TICK_SLICES 16u  /* in the background */
-#define WAITS_MAX 10000u /* slices; a key that is locked for longer waits for the next pass */
+#define WAITS_MAX 10000u /* slices; what is locked or moves for longer waits for the next pass */
 #define MARGIN_MS 1000u  /* what expires so soon is left out: the clocks of cores differ a little */
 
 /* The bytes of a DIGEST: these numbers, little-endian. Whole keys need only the first three. */
@@ -240,6 +241,16 @@ static bool part_log(struct gf_scrub *scrub, const struct gf_partition *partitio
     return scrub->part.form != 0 && (scrub->part.offset > 0 || --scrub->parts_left > 0);
 }
 
+/* Its owner may be about to hand it over, and then leaves it out of its own pass. */
+static bool is_coming(const struct gf_worker *worker, uint16_t id)
+{
+    const struct gf_directory *directory = worker->directory;
+    const struct gf_map_partition *it = directory->map.partitions;
+
+    return directory->self != GF_NO_NODE &&
+           (it[id].owner == directory->self || it[id].target == directory->self);
+}
+
 /* Returns its cost. */
 static uint64_t scrub_step(struct gf_scrub *scrub)
 {
@@ -250,6 +261,8 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
     struct plan plan;
 
     if (!gf_serving_has(worker->durable.serving, id)) {
+        if (scrub->is_asked && is_coming(worker, id) && ++scrub->waits <= WAITS_MAX)
+            return GF_DIGEST_COST_MAX;
         partitions_leave(scrub, scrub->left - 1);
         return 1;
     }
@@ -316,6 +329,7 @@ void gf_scrub_now(struct gf_worker *worker)
 
     partitions_leave(scrub, worker->owned_count);
     scrub->is_asked = true;
+    scrub->waits = 0;
     slice_schedule(scrub);
 }
 
