@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The way of docs/layouts.md: one node becomes three, and then nine, while clients move money."""
+"""The way of docs/layouts.md under load: one node becomes three, then nine, and the first three go."""
 
 import os
 import sys
@@ -7,8 +7,9 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from spread_conversion import KEEPS_CLIENTS, Conversion, ask_to_spread   # noqa: E402
-from spread_copies import Bank, Teller, held                             # noqa: E402
+from spread_copies import ACCOUNTS, Bank, Teller, held                   # noqa: E402
 from spread_nodes import Convertible, share                              # noqa: E402
+from spread_voters import VotersCase                                     # noqa: E402
 from support import resp                                                 # noqa: E402
 from support.fixture import eventually, run                              # noqa: E402
 from support.server import Server                                        # noqa: E402
@@ -17,7 +18,7 @@ KEYS = {f"key:{number}": f"value:{number}".encode() for number in range(2000)}
 PARTITIONS = 256
 
 
-class Growth(Conversion, Bank):
+class Growth(Conversion, Bank, VotersCase):
     def one_becomes_three(self):
         cluster = self.enterContext(Convertible("--durability-segment-size", "1mb",
                                                 "--cluster-election-timeout", 2000, start=False))
@@ -48,13 +49,19 @@ class Growth(Conversion, Bank):
             self.assertEqual(resp.plain(node.call("MGET", *KEYS)), list(KEYS.values()))
             self.assertEqual(node.call("FCALL", "old", 0), resp.number(1))
 
-    def test_one_node_becomes_nine(self):
+    def test_one_node_becomes_nine_and_the_first_three_go(self):
         self.cluster = self.one_becomes_three()
         self.start_tellers(kinds=(lambda cluster, number: Teller(cluster, number, cluster),) * 2)
         self.three_become_nine()
         self.check_keys()
         self.check()
         self.assertEqual([teller.errors for teller in self.tellers], [{}] * 2)
+
+        accounts = self.cluster[3].call("MGET", *ACCOUNTS)
+        written = self.remove_founders(self.cluster)
+        self.check_keys()
+        self.check_written(self.cluster[-1], written)
+        self.assertEqual(self.cluster[-1].call("MGET", *ACCOUNTS), accounts)
 
 
 if __name__ == "__main__":
