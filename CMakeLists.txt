@@ -49,6 +49,16 @@ if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCH
   add_link_options(-fuse-ld=mold)
 endif()
 
+# gf_link_plainly(<program>...) - without link-time optimisation, which takes minutes for each program
+# that holds most of the server. gcc's objects carry plain code as well for that.
+if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+  add_compile_options(-ffat-lto-objects)
+  set(GF_PLAIN_LINK -fno-lto)
+endif()
+function(gf_link_plainly)
+  set_property(TARGET ${ARGN} APPEND PROPERTY LINK_OPTIONS ${GF_PLAIN_LINK})
+endfunction()
+
 # The architecture, in one table: a folder may use these folders and no others.
 set(GF_USES_core)
 set(GF_USES_protocol core)

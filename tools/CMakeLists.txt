@@ -30,6 +30,7 @@ target_sources(backup PRIVATE backup_marks.c backup_replay.c backup_scratch.c ba
                               backup_copy.c backup_link.c backup_load.c backup_room.c
                               backup_shared.c backup_spool.c)
 add_dependencies(backup gofish) # verify and restore start it
+gf_link_plainly(backup compare inspect rdb_export)
 if(NOT GF_TESTS)
   return()
 endif()

@@ -87,8 +87,9 @@ gf_add_test(sim_cluster_troubles BUILDS debug LIMIT 900 LABELS sim
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 
-# Only this simulator plays enough seeds to pay for its link in the release build.
+# Only this simulator plays enough seeds to pay for being compiled in the release build.
 add_subdirectory(spread)
+gf_link_plainly(sim_cluster sim_spread)
 set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
 sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
@@ -150,7 +151,7 @@ gf_add_test(sim_spread_troubles BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..24 --episode troubles)
 gf_add_test(sim_spread_copies_troubles BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..25,33 --copies --episode troubles)
-gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
+gf_add_test(sim_spread_census BUILDS full LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
