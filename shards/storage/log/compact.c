@@ -479,7 +479,9 @@ static void groups_tick(struct gf_worker *worker)
 
 static void groups_hurry(struct gf_worker *worker)
 {
-    if (worker->durable.serving->asking_ns == 0)
+    const struct gf_serving *serving = worker->durable.serving;
+
+    if (serving->asking_ns == 0 && serving->log_size != gf_journal_size(worker->durable.journal))
         gf_groups_ask_rewrites(worker->durable.replicas, gf_compact_old_size(worker));
 }
 

@@ -258,6 +258,11 @@ static bool followers_lack_disk(const struct gf_worker *worker)
     return worker->view.lacks_disks || gf_shortage_of_followers(worker, GF_SHORTAGE_DISK);
 }
 
+static bool followers_await_room(const struct gf_worker *worker)
+{
+    return gf_shortage_of_followers(worker, GF_SHORTAGE_ROOM);
+}
+
 /* On a full disk, the rewrite may be waiting for the very writes that make room. */
 static bool outruns(const struct gf_worker *worker)
 {
@@ -288,9 +293,9 @@ static void disk_look(struct gf_worker *worker)
     enum gf_reserve_state reserve = scarce ? reserve_look(worker) : GF_RESERVE_KEPT;
     bool is_full = room != SIZE_MAX || reserve == GF_RESERVE_REACHED;
     bool needs_room = (scarce && gf_compact_needs_room(worker)) || reserve == GF_RESERVE_UNSURE;
-    bool followers_await_room = gf_shortage_of_followers(worker, GF_SHORTAGE_ROOM);
+    bool awaits_room = needs_room && !is_full && gf_compact_awaits_leaders(worker);
     const bool now[GF_DISK_STATES] = {
-        [GF_DISK_SCARCE] = scarce || followers_lack_disk(worker) || followers_await_room ||
+        [GF_DISK_SCARCE] = scarce || followers_lack_disk(worker) || followers_await_room(worker) ||
                            gf_compact_is_pressed(worker) ||
                            gf_journal_paces_writes(durable->journal),
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
@@ -298,16 +303,16 @@ static void disk_look(struct gf_worker *worker)
             worker->view.throttled || is_epoch_late(worker) ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
             (scarce && room == SIZE_MAX && has_no_sure_place(worker)) || needs_room ||
-            followers_await_room || outruns(worker),
+            outruns(worker),
         [GF_DISK_FULL] = is_full,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
         [GF_DISK_BLOCKED] = is_blocked(worker),
     };
 
     flush_early(durable, waiting);
-    if (is_full != durable->disk[GF_DISK_FULL] || (needs_room && !is_full) != durable->awaits_room)
+    if (is_full != durable->disk[GF_DISK_FULL] || awaits_room != durable->awaits_room)
         gf_shortage_look(worker);
-    durable->awaits_room = needs_room && !is_full;
+    durable->awaits_room = awaits_room;
     for (int i = 0; i < GF_DISK_STATES; i++) {
         if (now[i] != durable->disk[i])
             disk_set(worker, i, now[i]);
@@ -393,7 +398,7 @@ static enum gf_durable_verdict verdict_of(struct gf_worker *worker, uint32_t fla
     }
     if (disk_is(worker, GF_DISK_BLOCKED) && gf_epochs_are_on(worker))
         return GF_DURABLE_FULL; /* the other cores would wait for ever */
-    if (disk_is(worker, GF_DISK_BEHIND))
+    if (disk_is(worker, GF_DISK_BEHIND) || followers_await_room(worker))
         return flags & GF_WRITE ? GF_DURABLE_LATER : GF_DURABLE_GO;
     if (!disk_is(worker, GF_DISK_FULL)) {
         if (!disk_is(worker, GF_DISK_SCARCE))

@@ -47,6 +47,7 @@ struct gf_scrub {
     uint32_t slices_left; /* until the next tick, unless it is asked */
     uint32_t left;        /* partitions; it is at owned[left - 1] */
     uint32_t waits;
+    uint32_t arrival_waits; /* of the whole pass */
     struct gf_entry_walk walk;
     struct gf_digest_part part; /* the next one of the large value at `walk` ... */
     uint64_t parts_left;        /* ... which may grow faster than it is read; 0: there is none */
@@ -261,7 +262,7 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
     struct plan plan;
 
     if (!gf_serving_has(worker->durable.serving, id)) {
-        if (scrub->is_asked && is_coming(worker, id) && ++scrub->waits <= WAITS_MAX)
+        if (scrub->is_asked && is_coming(worker, id) && ++scrub->arrival_waits <= WAITS_MAX)
             return GF_DIGEST_COST_MAX;
         partitions_leave(scrub, scrub->left - 1);
         return 1;
@@ -329,7 +330,7 @@ void gf_scrub_now(struct gf_worker *worker)
 
     partitions_leave(scrub, worker->owned_count);
     scrub->is_asked = true;
-    scrub->waits = 0;
+    scrub->arrival_waits = 0;
     slice_schedule(scrub);
 }
 

@@ -124,10 +124,12 @@ static bool may_hold_unevictable(const struct gf_worker *worker)
     return holds;
 }
 
-static bool stands_aside(const struct gf_worker *worker)
+/* Not a node that is sick, or far behind. */
+static bool is_waited_for(const struct gf_worker *worker, uint64_t lag_ms)
 {
-    return worker->view.seats[worker->view.self].status.flags &
-           (GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY | GF_NODE_BROKEN);
+    return lag_ms < worker->settings.cluster_election_timeout &&
+           !(worker->view.seats[worker->view.self].status.flags &
+             (GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY | GF_NODE_BROKEN));
 }
 
 static struct gf_need need_find(struct gf_worker *worker)
@@ -141,7 +143,7 @@ static struct gf_need need_find(struct gf_worker *worker)
 
     if (atomic_load_explicit(&worker->server->disk[GF_DISK_FULL], memory_order_relaxed) > 0)
         need.flags |= GF_SHORTAGE_DISK;
-    else if (worker->durable.awaits_room && !stands_aside(worker))
+    else if (worker->durable.awaits_room && is_waited_for(worker, lag_ms))
         need.flags |= GF_SHORTAGE_ROOM;
     if (missing == 0 || lag_ms == UINT64_MAX ||
         worker->maxmemory.overflow.state == GF_OVERFLOW_HALTED)
