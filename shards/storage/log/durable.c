@@ -310,9 +310,9 @@ static void disk_look(struct gf_worker *worker)
     };
 
     flush_early(durable, waiting);
-    if (is_full != durable->disk[GF_DISK_FULL] || awaits_room != durable->awaits_room)
+    if (is_full != durable->disk[GF_DISK_FULL])
         gf_shortage_look(worker);
-    durable->awaits_room = awaits_room;
+    gf_shortage_await_room(worker, awaits_room);
     for (int i = 0; i < GF_DISK_STATES; i++) {
         if (now[i] != durable->disk[i])
             disk_set(worker, i, now[i]);

@@ -88,7 +88,6 @@ struct gf_durable {
     bool open;                 /* everything was read (loading.h) */
     bool sync;                 /* answers wait */
     bool disk[GF_DISK_STATES]; /* what this core has said of it */
-    bool awaits_room;          /* writes wait until its leaders have freed some by rewrites */
     uint64_t waiting_max;      /* bytes on their way to it: more, and writes wait */
     uint64_t waiting_alarm;    /* ... more, and memory is looked at; at most waiting_max */
     uint64_t start_size;       /* bytes that the start itself has appended */

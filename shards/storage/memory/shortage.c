@@ -28,7 +28,8 @@ struct gf_shortage {
     struct gf_timer look;
     uint64_t looked_ns;
     int64_t owed_size; /* bytes to evict; below 0 after a large key */
-    bool has_told;     /* of a need, at the last look */
+    bool awaits_room;
+    bool has_told; /* of a need, at the last look */
     struct shortage_partition partitions[];
 };
 
@@ -143,7 +144,7 @@ static struct gf_need need_find(struct gf_worker *worker)
 
     if (atomic_load_explicit(&worker->server->disk[GF_DISK_FULL], memory_order_relaxed) > 0)
         need.flags |= GF_SHORTAGE_DISK;
-    else if (worker->durable.awaits_room && is_waited_for(worker, lag_ms))
+    else if (worker->maxmemory.shortage->awaits_room && is_waited_for(worker, lag_ms))
         need.flags |= GF_SHORTAGE_ROOM;
     if (missing == 0 || lag_ms == UINT64_MAX ||
         worker->maxmemory.overflow.state == GF_OVERFLOW_HALTED)
@@ -219,6 +220,16 @@ void gf_shortage_look(struct gf_worker *worker)
 
     if (shortage && gf_timer_is_idle(&shortage->look))
         gf_timer_start(worker->core, &shortage->look, past_ns < LOOK_NS ? LOOK_NS - past_ns : 0);
+}
+
+void gf_shortage_await_room(struct gf_worker *worker, bool awaits)
+{
+    struct gf_shortage *shortage = worker->maxmemory.shortage;
+
+    if (!shortage || shortage->awaits_room == awaits)
+        return;
+    shortage->awaits_room = awaits;
+    gf_shortage_look(worker);
 }
 
 static void heard_done(struct gf_op *op, int result)

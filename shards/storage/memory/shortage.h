@@ -40,6 +40,9 @@ void gf_shortage_stop(struct gf_worker *worker);
 /* gf_shortage_look - at each tick, and when a need may have changed. The look comes soon. */
 void gf_shortage_look(struct gf_worker *worker);
 
+/* gf_shortage_await_room - whether the core's writes wait until rewrites have freed its disk. */
+void gf_shortage_await_room(struct gf_worker *worker, bool awaits);
+
 /* gf_shortage_of_followers - some follower of this node has one of these flags. false on other
  * nodes. */
 bool gf_shortage_of_followers(const struct gf_worker *worker, uint32_t wanted);
