@@ -229,6 +229,8 @@ gf_library(shards
   cluster/transport/resp.c
   cluster/transport/seat_query.c
   cluster/transport/served.c
+  cluster/transport/stream.c
+  cluster/transport/stream_v2.c
 
   cluster/one_leader/admit.c
   cluster/one_leader/conversion.c
@@ -253,7 +255,6 @@ gf_library(shards
   cluster/peers/call.c
   cluster/peers/card.c
   cluster/peers/carrier.c
-  cluster/peers/dial.c
   cluster/peers/door.c
   cluster/peers/forming.c
   cluster/peers/frame.c

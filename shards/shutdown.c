@@ -160,8 +160,10 @@ void gf_shutdown_poll(struct gf_worker *worker)
     }
     shutdown->is_overdue = now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS;
     close_clients(worker, !shutdown->is_overdue);
-    if (gf_list_empty(&worker->conns) || shutdown->is_overdue)
+    if (gf_list_empty(&worker->conns) || shutdown->is_overdue) {
         gf_spread_leave(worker);
+        gf_node_hang_up(worker, shutdown->is_overdue);
+    }
     if (shutdown->is_overdue)
         give_up_waiting(worker);
     if (!shutdown->quiet && gf_listeners_stopped(worker) && gf_shutdown_is_quiet(worker)) {
@@ -183,6 +185,7 @@ void gf_shutdown_now(struct gf_worker *worker)
     gf_indexes_leave(worker);
     gf_spread_leave(worker);
     gf_node_leave(worker);
+    gf_node_hang_up(worker, true);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||

@@ -43,6 +43,8 @@ static void core_drain(struct gf_worker *worker, struct core_report *report)
 {
     worker->handovers_stopped += !report->is_shut;
     gf_gate_shut(worker);
+    if (report->is_shut) /* the last replies have had a round to leave */
+        gf_node_hang_up(worker, false);
     *report = (struct core_report){
         .is_shut = true,
         .is_quiet = gf_node_is_quiet(worker) && gf_gate_is_quiet(worker) &&

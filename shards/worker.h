@@ -110,9 +110,10 @@ struct gf_worker {
     uint64_t seed;                   /* series of exec seeds                             */
     struct gf_words words;           /* scratch of the parser                            */
     struct gf_ahead ahead[GF_CONN_AHEAD];
-    struct gf_list conns;         /* gf_conn.link, oldest first; owned                */
-    _Atomic uint32_t conns_count; /* written here, read by every core's listener      */
-    struct gf_list requests_free; /* pool of struct gf_request                        */
+    struct gf_list conns;           /* gf_conn.link, oldest first; owned                */
+    _Atomic uint32_t conns_count;   /* written here, read by every core's listener      */
+    _Atomic uint32_t streams_count; /* of those, the ones of other nodes' clients */
+    struct gf_list requests_free;   /* pool of struct gf_request                        */
     uint32_t requests_free_count;
     uint32_t requests_live;
     uint64_t requests_generation; /* of new requests (request.h) */

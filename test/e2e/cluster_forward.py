@@ -182,6 +182,31 @@ class ThroughFollower(Case):
         for expected in OK, *[value] * 40, OK:
             self.assertTrue(self.client.read().value == expected)
 
+    def test_clients_share_a_connection_and_do_not_count_toward_the_leaders_limit(self):
+        def files_count():
+            return len(os.listdir(f"/proc/{self.leader.process.pid}/fd"))
+
+        own = self.connect(self.leader)
+        self.addCleanup(own.call, "CONFIG", "SET", "maxclients", ask(own, "CONFIG GET maxclients")[1])
+        before = files_count()
+        for _ in range(100):
+            self.connect(self.follower, "INCR n")
+        self.assertLess(files_count(), before + 20)
+        self.assertEqual(ask(own, "CONFIG SET maxclients 50"), OK)
+        self.assertEqual(self.leader.call("GET", "n").value, b"100")
+
+    def test_requests_behind_a_blocked_one_hold_up_no_other_client(self):
+        value = os.urandom(100000)
+        requests = encode(["BLPOP", "list", 0]) + encode(["APPEND", "k", value]) * 200
+        with ThreadPoolExecutor() as pool:
+            sent = pool.submit(self.client.send_raw, requests)
+            self.wait(lambda: b"blocked_clients:1" in self.leader.call("INFO", "clients").value)
+            self.assertEqual(ask_all(self.connect(self.follower), "EXISTS k", "RPUSH list x"), [0, 1])
+            self.assertEqual([plain(self.client.read()) for _ in range(201)],
+                             [[b"list", b"x"], *range(100000, 20000001, 100000)])
+            sent.result()
+        self.assertTrue(self.client.call("GET", "k").value == value * 200)
+
     def test_a_reply_over_the_limit_closes_only_its_client(self):
         self.addCleanup(self.leader.call, "CONFIG", "SET", "client-output-buffer-limit",
                         "normal 1gb 256mb 60")

@@ -93,7 +93,7 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
         return wait_for_leader(a, a->worker->gate->sync_ns);
     if (gf_moved_reply(a))
         return GF_ADMIT_REFUSE;
-    if (!conn->upstream || conn->upstream->socket.handle < 0)
+    if (!conn->upstream || !conn->upstream->has_connected)
         return connect_to_leader(a);
     if (!gf_upstream_is_ready(conn->upstream))
         return hold(conn);

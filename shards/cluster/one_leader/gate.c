@@ -6,6 +6,7 @@
 #include "shards/cluster/one_leader/place.h"
 #include "shards/cluster/one_leader/state.h"
 #include "shards/cluster/one_leader/upstream.h"
+#include "shards/cluster/transport/relay.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/script_store/catalog.h"
@@ -169,6 +170,16 @@ static void tunnels_look(struct gf_gate *gate)
     }
 }
 
+/* The clients of these streams have been disconnected, and may send their requests again. So the
+ * first ones must not arrive when the network returns. */
+static void lost_relays_reset(struct gf_worker *worker)
+{
+    for (uint32_t seat = 0; seat < worker->view.seats_count; seat++) {
+        if (!worker->view.seats[seat].connected && seat != worker->view.leader)
+            gf_relays_reset(worker, seat);
+    }
+}
+
 static bool delays_stop(const struct gf_conn *conn)
 {
     return may_send(conn) && conn->session.from_peer && !is_orphan(conn);
@@ -255,6 +266,7 @@ void gf_gate_look(struct gf_worker *worker)
         link = gf_list_next(&gate->upstreams, link);
         gf_upstream_look(upstream);
     }
+    lost_relays_reset(worker);
     waiting_wake(gate);
 }
 

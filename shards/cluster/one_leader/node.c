@@ -5,6 +5,7 @@
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/one_leader/office.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/transport/relay.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -45,6 +46,7 @@ void gf_node_start(struct gf_worker *worker, void (*spread)(struct gf_worker *wo
     gf_gate_start(worker);
     gf_apply_start(worker);
     gf_peers_start(worker, changed);
+    gf_relays_start_seats(worker);
     gf_listeners_accept(worker);
     worker->durable.owner.opened = log_opened;
     if (worker->server->charter.cluster != 0)
@@ -62,15 +64,22 @@ void gf_node_leave(struct gf_worker *worker)
     gf_apply_leave(worker);
 }
 
+void gf_node_hang_up(struct gf_worker *worker, bool is_urgent)
+{
+    if (worker->gate && (is_urgent || gf_relays_have_answered(worker)))
+        gf_relays_leave(worker);
+}
+
 bool gf_node_is_quiet(const struct gf_worker *worker)
 {
-    return !worker->gate ||
-           (worker->shutdown.has_left && gf_peers_are_quiet(worker) && gf_apply_is_idle(worker));
+    return !worker->gate || (worker->shutdown.has_left && gf_relays_are_quiet(worker) &&
+                             gf_peers_are_quiet(worker) && gf_apply_is_idle(worker));
 }
 
 void gf_node_retire(struct gf_worker *worker)
 {
     GF_ASSERT(gf_node_is_quiet(worker));
+    gf_relays_stop(worker);
     gf_peers_stop(worker);
     if (worker->office)
         gf_office_stop(worker);
@@ -83,6 +92,7 @@ void gf_node_stop(struct gf_worker *worker)
 {
     if (!worker->gate)
         return;
+    gf_relays_stop(worker);
     gf_peers_stop(worker);
     gf_apply_stop(worker);
     gf_gate_stop(worker);

@@ -20,7 +20,7 @@ struct gf_gate {
     uint64_t access_ns;          /* ... or with another password */
     struct gf_list waiting;      /* gf_conn.gate_link: held until the next look at most */
     struct gf_list upstreams;    /* gf_upstream.link; owned */
-    uint32_t closing_count;      /* upstreams that only wait for the driver */
+    uint32_t closing_count;      /* upstreams that only wait to be freed */
     uint32_t placeholders_count; /* see upstream.h */
     bool has_loaded;             /* it has read its log once, and the cluster's settings in it */
     bool has_old_access;         /* the last known leader had other users or passwords */

@@ -3,7 +3,6 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "core/tls_stream.h"
 #include "shards/cluster/one_leader/state.h"
 #include "shards/cluster/one_leader/tunnel_request.h"
 #include "shards/cluster/peers/peers.h"
@@ -12,11 +11,6 @@
 #include "shards/worker.h"
 
 #define WINDOW_SIZE (256 * 1024) /* bytes that may wait behind a send, in each direction */
-
-static struct gf_driver *driver_of(const struct gf_upstream *upstream)
-{
-    return gf_socket_driver(upstream->socket, upstream->worker->core);
-}
 
 /* ---- the placeholder ----------------------------------------------------------------------- */
 
@@ -56,29 +50,17 @@ static void placeholder_abandon(struct gf_upstream *upstream)
 
 /* ---- a client that reads slowly ------------------------------------------------------------- */
 
-static void receive_if_wanted(struct gf_upstream *upstream)
-{
-    struct gf_driver *driver = driver_of(upstream);
-
-    if (upstream->receiving || upstream->stalled)
-        return;
-    upstream->receiving = true;
-    driver->ops->recv_start(driver, upstream->socket.handle, &upstream->recv);
-}
-
 static void stall_end(struct gf_upstream *upstream)
 {
     upstream->stalled = false;
     upstream->conn->send.op.done = upstream->worker->conn_hooks->sent;
-    receive_if_wanted(upstream);
+    gf_stream_hold(upstream->stream, false);
 }
 
 /* The client's output is discarded, or the leader has closed: at its output limit, say. */
 static bool stall_is_pointless(const struct gf_upstream *upstream)
 {
-    struct gf_driver *driver = driver_of(upstream);
-
-    return upstream->conn->broken || driver->ops->hung_up(driver, upstream->socket.handle);
+    return upstream->conn->broken || gf_stream_has_hung_up(upstream->stream);
 }
 
 /* Completes the client's sends while its upstream is stalled. */
@@ -93,13 +75,9 @@ static void client_sent(struct gf_op *op, int result)
 
 static void stall_begin(struct gf_upstream *upstream)
 {
-    struct gf_driver *driver = driver_of(upstream);
-
     upstream->stalled = true;
     upstream->conn->send.op.done = client_sent;
-    if (!upstream->stopping)
-        driver->ops->recv_stop(driver, &upstream->recv);
-    upstream->stopping = true;
+    gf_stream_hold(upstream->stream, true);
 }
 
 /* ---- the end ------------------------------------------------------------------------------- */
@@ -108,30 +86,20 @@ static void close_done(struct gf_op *op, int result)
 {
     struct gf_upstream *upstream = gf_container(op, struct gf_upstream, closed);
 
-    (void)result; /* the handle is gone either way */
+    (void)result; /* always GF_OK */
     upstream->worker->gate->closing_count--;
-    gf_socket_deinit(upstream->socket, upstream->worker);
-    gf_chain_clear(&upstream->out);
-    gf_chain_clear(&upstream->leaving);
     gf_chain_clear(&upstream->arriving);
     gf_buf_deinit(&upstream->record);
     gf_free(GF_MEMORY_OTHER, upstream);
 }
 
-/* By a reset: many short-lived clients would otherwise use up the ports in TIME_WAIT. */
 static void close_start(struct gf_upstream *upstream)
 {
-    struct gf_driver *driver = driver_of(upstream);
-
     upstream->conn = NULL;
     upstream->worker->gate->closing_count++;
     gf_list_remove(&upstream->link);
-    gf_dial_cancel(&upstream->dial);
-    gf_core_defer_cancel(upstream->worker->core, &upstream->flush);
-    if (upstream->socket.handle >= 0)
-        driver->ops->close(driver, upstream->socket.handle, false, &upstream->closed);
-    else
-        close_done(&upstream->closed, GF_OK);
+    gf_stream_close(upstream->stream);
+    gf_core_defer(upstream->worker->core, GF_PHASE_LAST, &upstream->closed);
 }
 
 void gf_upstream_end(struct gf_upstream *upstream)
@@ -169,7 +137,7 @@ static bool is_outdated(const struct gf_upstream *upstream)
 
     if (view->leader == upstream->seat)
         return false;
-    if (upstream->socket.handle < 0 || !view->seats[upstream->seat].connected)
+    if (!upstream->has_connected || !view->seats[upstream->seat].connected)
         return true;
     return view->leader != GF_NO_SEAT &&
            (!upstream->placeholder || gf_gate_is_overdue(upstream->worker, upstream->alive_ns));
@@ -180,10 +148,10 @@ static bool is_alive(const struct gf_upstream *upstream)
     const struct gf_worker *worker = upstream->worker;
     uint32_t leader = worker->view.leader;
 
-    if (upstream->socket.handle >= 0)
+    if (upstream->has_connected)
         return leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled;
-    return gf_dial_is_moving_up(&upstream->dial) || gf_peers_is_busy(worker, upstream->seat) ||
-           gf_peers_is_busy(worker, worker->view.self);
+    return (upstream->stream && gf_stream_is_moving_up(upstream->stream)) ||
+           gf_peers_is_busy(worker, upstream->seat) || gf_peers_is_busy(worker, worker->view.self);
 }
 
 void gf_upstream_look(struct gf_upstream *upstream)
@@ -198,68 +166,24 @@ void gf_upstream_look(struct gf_upstream *upstream)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-static void send_next(struct gf_upstream *upstream)
-{
-    struct gf_driver *driver = driver_of(upstream);
-    uint32_t count = 0;
-
-    if (gf_chain_empty(&upstream->leaving)) {
-        if (gf_chain_empty(&upstream->out))
-            return;
-        upstream->leaving = upstream->out;
-        upstream->out = (struct gf_chain){0};
-        gf_chain_seal(&upstream->leaving);
-        gf_gate_wake(upstream->conn);
-    }
-    for (struct gf_chunk *c = upstream->leaving.first; c && count < GF_CONN_SEND_PARTS; c = c->next)
-        upstream->parts[count++] = (struct gf_bytes){.data = c->data, .size = c->used};
-    upstream->send.parts = upstream->parts;
-    upstream->send.parts_count = count;
-    upstream->send.sent = 0;
-    driver->ops->send(driver, upstream->socket.handle, &upstream->send);
-}
-
-/* After a failure nothing more is sent. The receive ends too, behind the replies that did
- * arrive. */
-static void send_done(struct gf_op *op, int result)
-{
-    struct gf_upstream *upstream = gf_container(op, struct gf_upstream, send.op);
-
-    if (!upstream->conn || result <= 0)
-        return;
-    gf_chain_consume(&upstream->leaving, upstream->send.sent);
-    send_next(upstream);
-}
-
-static void flush_done(struct gf_op *op, int result)
-{
-    struct gf_upstream *upstream = gf_container(op, struct gf_upstream, flush);
-
-    (void)result; /* always GF_OK */
-    if (gf_chain_empty(&upstream->leaving))
-        send_next(upstream);
-}
-
 bool gf_upstream_is_ready(const struct gf_upstream *upstream)
 {
-    return upstream->socket.handle >= 0 && gf_chain_size(&upstream->out) < WINDOW_SIZE;
+    return upstream->has_connected && gf_stream_unsent(upstream->stream) < WINDOW_SIZE;
 }
 
 void gf_upstream_send(struct gf_upstream *upstream, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_reply request; /* it has the same format */
 
-    GF_ASSERT(upstream->socket.handle >= 0);
+    GF_ASSERT(upstream->has_connected);
     if (!upstream->placeholder)
         placeholder_begin(upstream);
-    gf_reply_init(&request, &upstream->out, 2);
+    gf_reply_init(&request, gf_stream_out(upstream->stream), 2);
     gf_reply_array(&request, count);
     for (uint32_t i = 0; i < count; i++)
         gf_reply_bulk(&request, words[i]);
     gf_reply_end(&request);
     upstream->sent++;
-    if (!gf_op_is_deferred(&upstream->flush))
-        gf_core_defer(upstream->worker->core, GF_PHASE_SEND, &upstream->flush);
 }
 
 /* ---- replies ------------------------------------------------------------------------------- */
@@ -318,20 +242,11 @@ static bool take_envelopes(struct gf_upstream *upstream, struct gf_bytes input)
     return true;
 }
 
-static void recv_done(struct gf_op *op, int result)
+static void stream_received(void *owner, struct gf_bytes bytes)
 {
-    struct gf_upstream *upstream = gf_container(op, struct gf_upstream, recv.op);
-    struct gf_bytes input = {.data = upstream->recv.data, .size = (size_t)result};
+    struct gf_upstream *upstream = owner;
 
-    if (!upstream->conn)
-        return;
-    if (result == GF_ECANCELED) {
-        upstream->receiving = false;
-        upstream->stopping = false;
-        receive_if_wanted(upstream);
-        return;
-    }
-    if (result <= 0 || !take_envelopes(upstream, input)) {
+    if (!take_envelopes(upstream, bytes)) {
         gf_upstream_end(upstream);
         return;
     }
@@ -341,36 +256,37 @@ static void recv_done(struct gf_op *op, int result)
     gf_upstream_look(upstream);
 }
 
-static void progress_done(struct gf_op *op, int result)
-{
-    struct gf_upstream *upstream = gf_container(op, struct gf_upstream, progress);
-
-    (void)result; /* always GF_OK */
-    upstream->alive_ns = upstream->worker->core->now_ns;
-}
-
 /* ---- the start ----------------------------------------------------------------------------- */
 
-/* After a failure, the waiting request dials again at the next look. */
-static void dial_done(struct gf_dial *dial, struct gf_socket socket)
+static void stream_writable(void *owner)
 {
-    struct gf_upstream *upstream = gf_container(dial, struct gf_upstream, dial);
+    struct gf_upstream *upstream = owner;
 
-    if (socket.handle < 0)
-        return;
-    if (socket.tls)
-        gf_tls_stream_watch(socket.tls, &upstream->progress);
-    upstream->socket = socket;
-    upstream->alive_ns = upstream->worker->core->now_ns;
-    receive_if_wanted(upstream);
+    if (!upstream->has_connected)
+        upstream->alive_ns = upstream->worker->core->now_ns;
+    upstream->has_connected = true;
     gf_gate_wake(upstream->conn);
 }
 
+/* If it has never opened, the waiting request dials again at the next look. */
+static void stream_ended(void *owner)
+{
+    struct gf_upstream *upstream = owner;
+
+    upstream->stream = NULL;
+    if (upstream->has_connected)
+        gf_upstream_end(upstream);
+}
+
+static const struct gf_stream_hooks stream_hooks = {
+    .writable = stream_writable, .received = stream_received, .ended = stream_ended};
+
 void gf_upstream_dial(struct gf_upstream *upstream)
 {
-    GF_ASSERT(upstream->socket.handle < 0);
-    if (!upstream->dial.call)
-        gf_dial_start(upstream->worker, &upstream->dial, upstream->seat);
+    GF_ASSERT(!upstream->has_connected);
+    if (!upstream->stream)
+        upstream->stream =
+            gf_stream_open(upstream->worker, upstream->seat, &stream_hooks, upstream);
 }
 
 void gf_upstream_open(struct gf_conn *conn, uint32_t seat)
@@ -382,14 +298,8 @@ void gf_upstream_open(struct gf_conn *conn, uint32_t seat)
         .worker = conn->worker,
         .conn = conn,
         .seat = seat,
-        .socket.handle = -1,
         .alive_ns = conn->worker->core->now_ns,
-        .dial.done = dial_done,
         .closed.done = close_done,
-        .send.op.done = send_done,
-        .flush.done = flush_done,
-        .recv.op.done = recv_done,
-        .progress.done = progress_done,
     };
     gf_list_push_back(&conn->worker->gate->upstreams, &upstream->link);
     conn->upstream = upstream;

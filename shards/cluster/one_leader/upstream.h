@@ -1,6 +1,6 @@
-/* One client's connection to the leader. Over there it is a tunnel (clients/tunnel.h).
+/* One client's stream to the leader. Over there it is a tunnel (clients/tunnel.h).
  *
- * Happy path: requests collect in `out` and leave once a turn. Replies stream into the client's
+ * Happy path: requests leave once a turn. Replies stream into the client's
  * output. While any request is unanswered, a placeholder is first in conn->requests. So whatever
  * waits for a connection's earlier requests also waits for these.
  *
@@ -10,14 +10,14 @@
  * Failure: nothing is ever sent twice. If the client loses a reply or its state on the leader, it
  * is disconnected after the replies that did arrive. Otherwise it notices nothing.
  *
- * On close: the upstream leaves its client at once, and is freed when the driver is done.
+ * On close: the upstream leaves its client at once, and is freed at the end of the turn.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/cluster/peers/dial.h"
+#include "shards/cluster/transport/stream.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/envelope.h"
 
@@ -26,26 +26,17 @@ struct gf_upstream {
     struct gf_worker *worker;
     struct gf_conn *conn; /* NULL: it is closing */
     uint32_t seat;
-    struct gf_dial dial;
-    struct gf_socket socket; /* a negative handle: not connected yet */
-    uint64_t alive_ns;       /* when it was opened; once connected, when it last looked healthy */
+    struct gf_stream *stream; /* NULL between two attempts to connect; owned */
+    bool has_connected;
+    uint64_t alive_ns; /* when it was opened; once connected, when it last looked healthy */
     struct gf_op closed;
 
     /* To the leader. */
-    uint64_t sent;                  /* requests, those in `out` included */
+    uint64_t sent;                  /* requests, those that have not left included */
     struct gf_request *placeholder; /* or NULL; owned */
-    struct gf_chain out;
-    struct gf_chain leaving;
-    struct gf_bytes parts[GF_CONN_SEND_PARTS];
-    struct gf_send_op send;
-    struct gf_op flush;
 
     /* From the leader. */
-    struct gf_recv_op recv;
-    struct gf_op progress; /* a part of a TLS record has arrived */
-    bool receiving;
-    bool stopping; /* the receive was asked to stop */
-    bool stalled;  /* the client has too much output */
+    bool stalled; /* the client has too much output */
     struct gf_envelope_reader reader;
     struct gf_chain arriving; /* of an envelope that cannot go to the client yet */
     struct gf_buf record;     /* of a GF_ENVELOPE_SESSION */

@@ -114,10 +114,12 @@ static void call_end(struct gf_call *call, struct gf_call_result result)
 {
     void (*done)(void *owner, const struct gf_call_result *result) = call->done;
     void *owner = call->owner;
+    bool is_for_clients =
+        call->intent.purpose == GF_PURPOSE_CLIENT || call->intent.purpose == GF_PURPOSE_RELAY;
 
     if (!result.why)
         call->wire = NULL;
-    else if (call->intent.purpose == GF_PURPOSE_CLIENT && !result.card)
+    else if (is_for_clients && !result.card)
         gf_recall_soon(call->peers, call->intent.seat);
     gf_call_cancel(call);
     done(owner, &result);

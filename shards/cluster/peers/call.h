@@ -9,8 +9,8 @@ struct gf_call;
 struct gf_call_result {
     const char *why;            /* it has failed; or NULL */
     bool lasts;                 /* ... and will fail again until an operator acts */
-    const struct gf_card *card; /* of a link, a lane or a refusal */
-    struct gf_wire *wire;       /* of a link or a lane */
+    const struct gf_card *card; /* with a wire, or of a refusal */
+    struct gf_wire *wire;       /* of a link, a lane or a relay */
     struct gf_socket socket;    /* of a client connection or a line */
 };
 

@@ -167,7 +167,7 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
 
     if (error != GF_OK)
         return error;
-    card->intent.purpose = (enum gf_purpose)take_number(&reader, 1, GF_PURPOSE_LINE);
+    card->intent.purpose = (enum gf_purpose)take_number(&reader, 1, GF_PURPOSE_RELAY);
     card->intent.seat = (uint32_t)take_number(&reader, 1, GF_SEATS_MAX - 1);
     card->intent.core = (uint16_t)take_number(&reader, 2, GF_CORES_MAX - 1);
     card->intent.token = take_number(&reader, 8, UINT64_MAX);

@@ -53,13 +53,19 @@ struct gf_nonces {
     char answerer[GF_NONCE_SIZE];
 };
 
-enum gf_purpose { GF_PURPOSE_LINK, GF_PURPOSE_LANE, GF_PURPOSE_CLIENT, GF_PURPOSE_LINE };
+enum gf_purpose {
+    GF_PURPOSE_LINK,
+    GF_PURPOSE_LANE,
+    GF_PURPOSE_CLIENT, /* one stream, with a node of version 2 or below (transport/stream.h) */
+    GF_PURPOSE_LINE,
+    GF_PURPOSE_RELAY, /* for all streams of a core; since version 3 */
+};
 
 /* What a caller wants. */
 struct gf_intent {
     enum gf_purpose purpose;
     uint32_t seat;  /* that it means to reach */
-    uint16_t core;  /* over there, for a lane */
+    uint16_t core;  /* over there, for a lane; for a relay, modulo its cores */
     uint64_t token; /* random; a link, its line and its lanes have the same */
 };
 

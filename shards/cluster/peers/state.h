@@ -31,6 +31,8 @@ struct gf_peers {
     struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */
     /* Takes the wire of a relay from the node with that life. NULL: relays are refused. */
     void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
+    /* The same in a cluster with one leader, where a node is known by its seat. */
+    void (*accept_seat)(struct gf_worker *worker, struct gf_wire *wire, uint32_t seat);
     void (*accept_lane)(struct gf_worker *worker, struct gf_wire *wire,
                         const struct gf_greeting *greeting);
     void (*accept_line)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);

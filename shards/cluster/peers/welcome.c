@@ -62,6 +62,8 @@ static enum gf_refusal purpose_judge(const struct gf_peers *peers, const struct 
         return gf_links_judge(peers->links, card);
     if (card->intent.purpose == GF_PURPOSE_LINE)
         return gf_line_judge(peers->links, card);
+    if (card->intent.purpose == GF_PURPOSE_RELAY)
+        return peers->accept_seat ? GF_REFUSAL_NONE : GF_REFUSAL_NOT_NOW;
     return gf_carriers_judge(peers, card);
 }
 
@@ -83,6 +85,8 @@ static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
         gf_links_accept(peers->links, card, wire);
     else if (card->intent.purpose == GF_PURPOSE_LINE)
         gf_line_accept(peers->links, card, wire);
+    else if (card->intent.purpose == GF_PURPOSE_RELAY)
+        peers->accept_seat(peers->worker, wire, card->membership.charter.seat);
     else
         gf_carriers_accept(peers, card, wire);
 }
@@ -129,6 +133,8 @@ static void welcome_card(struct gf_peers *peers, const struct gf_visit *visit)
     enum gf_refusal refusal = gf_card_judge(&visit->card, peers);
     uint16_t core = intent->purpose == GF_PURPOSE_LANE ? intent->core : 0;
 
+    if (intent->purpose == GF_PURPOSE_RELAY)
+        core = intent->core % peers->core->count;
     if (refusal == GF_REFUSAL_OTHER_CLUSTER && peers->core->id != 0)
         transfer_start(peers, visit, 0); /* it may come from a rival */
     else if (refusal != GF_REFUSAL_NONE)

@@ -22,11 +22,14 @@ struct gf_circuit {
     uint32_t number;
     struct gf_link idle_link;
     const struct gf_circuit_hooks *hooks; /* NULL: it has no owner */
+    void (*writable)(void *owner);        /* only of a stream */
     void *owner;
     struct gf_circuit_terms terms;
     bool is_created;  /* the other end knows the number */
     bool has_begun;   /* ... and this owner's terms */
     bool is_finished; /* FINISH follows `out` */
+    bool is_held;
+    struct gf_relay_credit credit; /* without a limit, unless it is a stream */
     struct gf_chain out;
     struct gf_resp_scanner scanner;
     struct gf_buf in; /* the beginning of a reply */
@@ -49,10 +52,13 @@ struct gf_circuit_terms gf_circuit_terms_of(const struct gf_conn *conn)
 static void requests_put(struct gf_circuit *circuit, struct gf_chain *out)
 {
     size_t size = gf_chain_size(&circuit->out);
-    size_t left = size = size < GF_RELAY_PIECE_MAX ? size : GF_RELAY_PIECE_MAX;
+    size_t most =
+        circuit->credit.own < GF_RELAY_PIECE_MAX ? circuit->credit.own : GF_RELAY_PIECE_MAX;
+    size_t left = size = size < most ? size : most;
 
     if (size == 0)
         return;
+    circuit->credit.own -= size;
     gf_relay_put_header(out, GF_RELAY_REQUESTS, circuit->number, size);
     gf_chain_seal(&circuit->out);
     for (const struct gf_chunk *chunk = circuit->out.first; left > 0; chunk = chunk->next) {
@@ -63,6 +69,8 @@ static void requests_put(struct gf_circuit *circuit, struct gf_chain *out)
         left -= bytes.size;
     }
     gf_chain_consume(&circuit->out, size);
+    if (gf_chain_empty(&circuit->out) && circuit->writable)
+        circuit->writable(circuit->owner);
 }
 
 static bool circuit_send(struct gf_relay_sender *sender, struct gf_chain *out)
@@ -77,7 +85,7 @@ static bool circuit_send(struct gf_relay_sender *sender, struct gf_chain *out)
     }
     requests_put(circuit, out);
     if (!gf_chain_empty(&circuit->out))
-        return true;
+        return circuit->credit.own > 0;
     if (circuit->is_finished)
         gf_relay_put_header(out, GF_RELAY_FINISH, circuit->number, 0);
     return false;
@@ -90,7 +98,11 @@ static struct gf_circuit *circuit_create(struct gf_relay *relay)
     while (gf_relay_table_find(&relay->circuits, relay->free_number))
         relay->free_number++;
     *circuit = (struct gf_circuit){
-        .sender.send = circuit_send, .relay = relay, .number = relay->free_number++};
+        .sender.send = circuit_send,
+        .relay = relay,
+        .number = relay->free_number++,
+        .credit.own = UINT64_MAX,
+    };
     gf_relay_table_set(&relay->circuits, circuit->number, circuit);
     return circuit;
 }
@@ -133,6 +145,19 @@ struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circu
     return circuit;
 }
 
+struct gf_circuit *gf_circuit_open_stream(struct gf_relay *relay,
+                                          const struct gf_circuit_hooks *hooks,
+                                          void (*writable)(void *owner), void *owner)
+{
+    struct gf_circuit *circuit =
+        gf_circuit_open(relay, &(struct gf_circuit_terms){0}, hooks, owner);
+
+    GF_ASSERT(gf_relay_has_streams(relay) && !circuit->is_created);
+    circuit->writable = writable;
+    circuit->credit = (struct gf_relay_credit){.peer = GF_RELAY_GRANT_SIZE};
+    return circuit;
+}
+
 struct gf_chain *gf_circuit_out(struct gf_circuit *circuit)
 {
     struct gf_relay *relay = circuit->relay;
@@ -146,6 +171,14 @@ struct gf_chain *gf_circuit_out(struct gf_circuit *circuit)
 size_t gf_circuit_unsent(const struct gf_circuit *circuit)
 {
     return gf_chain_size(&circuit->out);
+}
+
+void gf_circuit_hold(struct gf_circuit *circuit, bool holds)
+{
+    GF_ASSERT(gf_relay_has_streams(circuit->relay) && circuit->is_created);
+    circuit->is_held = holds;
+    if (!holds)
+        gf_relay_grant(circuit->relay, circuit->number, &circuit->credit);
 }
 
 uint32_t gf_circuit_number(const struct gf_circuit *circuit)
@@ -218,12 +251,40 @@ static void reply_refuse(struct gf_circuit *circuit)
     hooks->ended(circuit->owner, true);
 }
 
+/* The circuit stays until the other end has answered its CLOSE. */
+static const char *stream_receive(struct gf_circuit *circuit, struct gf_bytes bytes)
+{
+    if (bytes.size > circuit->credit.peer)
+        return "it sends without credit";
+    circuit->credit.peer -= bytes.size;
+    if (circuit->hooks)
+        circuit->hooks->replied(circuit->owner, bytes);
+    if (circuit->hooks && !circuit->is_held)
+        gf_relay_grant(circuit->relay, circuit->number, &circuit->credit);
+    return NULL;
+}
+
+void gf_circuit_granted(struct gf_relay *relay, uint32_t number)
+{
+    struct gf_circuit *circuit = gf_relay_table_find(&relay->circuits, number);
+
+    if (!circuit || !circuit->is_created || !circuit->hooks)
+        return;
+    circuit->credit.own += GF_RELAY_GRANT_SIZE;
+    if (gf_chain_empty(&circuit->out))
+        circuit->writable(circuit->owner);
+    else
+        (void)gf_circuit_out(circuit);
+}
+
 const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes)
 {
     struct gf_circuit *circuit = gf_relay_table_find(&relay->circuits, number);
 
     if (!circuit || !circuit->is_created)
         return "it answers on a circuit that does not exist";
+    if (gf_relay_has_streams(relay))
+        return stream_receive(circuit, bytes);
     while (bytes.size > 0 && circuit->hooks && circuit->has_begun) {
         size_t size = gf_resp_scan(&circuit->scanner, bytes);
         struct gf_bytes piece = {.data = bytes.data, .size = size > 0 ? size : bytes.size};

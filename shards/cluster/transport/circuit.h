@@ -40,7 +40,8 @@ struct gf_circuit_terms {
 };
 
 struct gf_circuit_hooks {
-    /* A whole reply, a bounce or a push (resp.h); borrowed until this returns. */
+    /* A whole reply, a bounce or a push (resp.h); of a stream, any bytes. Borrowed until this
+     * returns. */
     void (*replied)(void *owner, struct gf_bytes reply);
     /* The circuit is gone. */
     void (*ended)(void *owner, bool may_have_run);
@@ -52,6 +53,12 @@ struct gf_circuit_terms gf_circuit_terms_of(const struct gf_conn *conn);
 struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circuit_terms *terms,
                                    const struct gf_circuit_hooks *hooks, void *owner);
 
+/* gf_circuit_open_stream - on a relay to a seat. `writable` tells that it has opened, or that all
+ * it was given has left. */
+struct gf_circuit *gf_circuit_open_stream(struct gf_relay *relay,
+                                          const struct gf_circuit_hooks *hooks,
+                                          void (*writable)(void *owner), void *owner);
+
 /* gf_circuit_own - gives a circuit that has nothing unanswered to another owner. */
 void gf_circuit_own(struct gf_circuit *circuit, const struct gf_circuit_hooks *hooks, void *owner);
 
@@ -60,6 +67,9 @@ struct gf_chain *gf_circuit_out(struct gf_circuit *circuit);
 
 /* gf_circuit_unsent - bytes that wait for their turn on the relay. */
 size_t gf_circuit_unsent(const struct gf_circuit *circuit);
+
+/* gf_circuit_hold - of a stream: its other end gets no further credit for now. */
+void gf_circuit_hold(struct gf_circuit *circuit, bool holds);
 
 /* gf_circuit_number - by which another circuit of its relay can name it (gf_served_sibling). */
 uint32_t gf_circuit_number(const struct gf_circuit *circuit);

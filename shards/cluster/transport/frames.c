@@ -83,6 +83,15 @@ void gf_relay_signal(struct gf_relay *relay, enum gf_relay_frame kind, uint32_t 
         gf_relay_put_header(out, kind, number, 0);
 }
 
+void gf_relay_grant(struct gf_relay *relay, uint32_t number, struct gf_relay_credit *credit)
+{
+    if (credit->peer > GF_RELAY_GRANT_SIZE / 2)
+        return;
+    credit->peer += GF_RELAY_GRANT_SIZE;
+    gf_relay_signal(relay, relay->is_accepted ? GF_RELAY_MORE_REQUESTS : GF_RELAY_MORE_REPLIES,
+                    number);
+}
+
 void gf_relay_offer(struct gf_relay *relay, struct gf_relay_sender *sender)
 {
     if (gf_link_is_free(&sender->link))
@@ -144,6 +153,17 @@ static const char *terms_take(struct gf_relay *relay)
     return gf_served_open(relay, number_of(relay), &terms, kind_of(relay) == GF_RELAY_CREATE);
 }
 
+static bool may_arrive(const struct gf_relay *relay, enum gf_relay_frame kind)
+{
+    bool is_from_caller = kind < GF_RELAY_REPLIES || kind == GF_RELAY_MORE_REPLIES;
+
+    if (gf_relay_has_streams(relay)
+            ? kind == GF_RELAY_REUSE || kind == GF_RELAY_FINISH
+            : kind == GF_RELAY_MORE_REQUESTS || kind == GF_RELAY_MORE_REPLIES)
+        return false;
+    return relay->is_loop || relay->is_accepted == is_from_caller;
+}
+
 static const char *header_take(struct gf_relay *relay)
 {
     enum gf_relay_frame kind = kind_of(relay);
@@ -151,8 +171,7 @@ static const char *header_take(struct gf_relay *relay)
     uint32_t size = (uint32_t)number_at(relay->header + 4, 4);
     bool has_data = kind == GF_RELAY_REQUESTS || kind == GF_RELAY_REPLIES;
 
-    if ((!relay->is_loop && relay->is_accepted != (kind < GF_RELAY_REPLIES)) ||
-        number >= GF_RELAY_CIRCUITS_MAX ||
+    if (!may_arrive(relay, kind) || number >= GF_RELAY_CIRCUITS_MAX ||
         (!has_data && size != header_size_of(relay) - GF_RELAY_HEADER_SIZE))
         return "it has sent a malformed frame";
     switch (kind) {
@@ -164,8 +183,7 @@ static const char *header_take(struct gf_relay *relay)
         relay->data_left = size;
         return NULL;
     case GF_RELAY_FINISH:
-        gf_served_receive(relay, number, GF_BYTES(""));
-        return NULL;
+        return gf_served_receive(relay, number, GF_BYTES(""));
     case GF_RELAY_CLOSE:
         gf_served_close(relay, number);
         return NULL;
@@ -177,6 +195,12 @@ static const char *header_take(struct gf_relay *relay)
     case GF_RELAY_CLOSED:
     case GF_RELAY_RESET:
         gf_circuit_closed(relay, number, kind == GF_RELAY_RESET);
+        return NULL;
+    case GF_RELAY_MORE_REQUESTS:
+        gf_circuit_granted(relay, number);
+        return NULL;
+    case GF_RELAY_MORE_REPLIES:
+        gf_served_granted(relay, number);
         return NULL;
     }
     return "it has sent an unknown frame";
@@ -197,8 +221,7 @@ static const char *data_take(struct gf_relay *relay, struct gf_bytes *rest)
     relay->data_left -= (uint32_t)data.size;
     if (kind_of(relay) == GF_RELAY_REPLIES)
         return gf_circuit_receive(relay, number_of(relay), data);
-    gf_served_receive(relay, number_of(relay), data);
-    return NULL;
+    return gf_served_receive(relay, number_of(relay), data);
 }
 
 const char *gf_relay_receive(struct gf_relay *relay, struct gf_bytes bytes)

@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/peers.h"
@@ -23,14 +24,27 @@ static struct gf_relay *relay_of(struct gf_link *link)
     return gf_container(link, struct gf_relay, link);
 }
 
+static bool is_calling(const struct gf_relay *relay)
+{
+    return relay->call || relay->seat_call;
+}
+
+static bool peer_is_busy(const struct gf_relay *relay)
+{
+    return gf_relay_has_streams(relay) ? gf_peers_is_busy(relay->worker, relay->seat)
+                                       : gf_peers_life_is_busy(relay->worker, relay->life);
+}
+
 /* The owners of circuits may open others meanwhile. Those wait for the next connection. */
 static void relay_disconnect(struct gf_relay *relay)
 {
     struct gf_relay_table old = {0};
 
     gf_relay_call_cancel(relay->call);
+    gf_call_cancel(relay->seat_call);
     gf_wire_close(relay->wire);
     relay->call = NULL;
+    relay->seat_call = NULL;
     relay->wire = NULL;
     relay->header_size = relay->data_left = relay->silent_ticks = 0;
     relay->probed_ns = 0;
@@ -102,6 +116,15 @@ static const struct gf_wire_hooks wire_hooks = {
     .broken = relay_fail,
 };
 
+static void wire_take(struct gf_relay *relay, struct gf_wire *wire)
+{
+    relay->wire = wire;
+    gf_wire_own(wire, &wire_hooks, relay);
+    relay->failing_ns = 0;
+    relay->silent_ticks = 0;
+    relay->probed_ns = 0;
+}
+
 static void call_done(void *owner, const struct gf_relay_call_result *result)
 {
     struct gf_relay *relay = owner;
@@ -110,14 +133,10 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     char own_ip[GF_ADDRESS_TEXT_MAX] = "";
 
     relay->call = NULL;
-    relay->wire = result->wire;
-    if (relay->wire) {
-        gf_wire_own(relay->wire, &wire_hooks, relay);
+    if (result->wire) {
+        wire_take(relay, result->wire);
         driver->ops->addresses(driver, relay->wire->socket.handle, &local, &remote);
         gf_host_of(&local, own_ip);
-        relay->failing_ns = 0;
-        relay->silent_ticks = 0;
-        relay->probed_ns = 0;
     }
     if (relay->greeted)
         relay->greeted(relay->owner,
@@ -130,9 +149,24 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
         relay_fail(relay, result->why);
 }
 
-static void pump_done(struct gf_op *op, int result)
+static void seat_call_done(void *owner, const struct gf_call_result *result)
 {
-    struct gf_relay *relay = gf_container(op, struct gf_relay, pump);
+    struct gf_relay *relay = owner;
+
+    relay->seat_call = NULL;
+    if (result->why) {
+        relay_fail(relay, result->why);
+        return;
+    }
+    wire_take(relay, result->wire);
+    gf_relay_pump(relay);
+}
+
+static void call_start(struct gf_relay *relay)
+{
+    struct gf_peers *peers = relay->worker->peers;
+    struct gf_intent intent = {
+        .purpose = GF_PURPOSE_RELAY, .seat = relay->seat, .core = peers->core->id};
     struct gf_relay_call_options options = {
         .ip = relay->ip,
         .port = relay->port,
@@ -141,6 +175,16 @@ static void pump_done(struct gf_op *op, int result)
         .owner = relay,
     };
 
+    if (gf_relay_has_streams(relay))
+        relay->seat_call = gf_call_start(peers, &intent, seat_call_done, relay);
+    else
+        relay->call = gf_relay_call_start(peers, &options);
+}
+
+static void pump_done(struct gf_op *op, int result)
+{
+    struct gf_relay *relay = gf_container(op, struct gf_relay, pump);
+
     (void)result; /* always GF_OK */
     if (relay->worker->relays->has_left)
         relay_fail(relay, "this node is stopping");
@@ -148,8 +192,8 @@ static void pump_done(struct gf_op *op, int result)
         relay_fail(relay, "it has too many circuits");
     else if (relay->wire || relay->is_loop)
         gf_relay_pump(relay);
-    else if (!relay->call && !gf_list_empty(&relay->senders))
-        relay->call = gf_relay_call_start(relay->worker->peers, &options);
+    else if (!is_calling(relay) && !gf_list_empty(&relay->senders))
+        call_start(relay);
 }
 
 static void deliver_done(struct gf_op *op, int result)
@@ -173,8 +217,11 @@ static struct gf_relay *relay_create(struct gf_worker *worker, uint64_t life)
 {
     struct gf_relay *relay = gf_alloc(GF_MEMORY_OTHER, sizeof(*relay));
 
-    *relay = (struct gf_relay){
-        .worker = worker, .life = life, .pump.done = pump_done, .deliver.done = deliver_done};
+    *relay = (struct gf_relay){.worker = worker,
+                               .life = life,
+                               .seat = GF_NO_SEAT,
+                               .pump.done = pump_done,
+                               .deliver.done = deliver_done};
     gf_list_init(&relay->senders);
     gf_list_init(&relay->idle);
     gf_list_push_back(&worker->relays->all, &relay->link);
@@ -197,8 +244,16 @@ static void relay_accept(struct gf_worker *worker, struct gf_wire *wire, uint64_
     struct gf_relay *relay = relay_create(worker, life);
 
     relay->is_accepted = true;
-    relay->wire = wire;
-    gf_wire_own(wire, &wire_hooks, relay);
+    wire_take(relay, wire);
+}
+
+static void seat_accept(struct gf_worker *worker, struct gf_wire *wire, uint32_t seat)
+{
+    struct gf_relay *relay = relay_create(worker, 0);
+
+    relay->seat = seat;
+    relay->is_accepted = true;
+    wire_take(relay, wire);
 }
 
 /* ---- all of a core --------------------------------------------------------------------------- */
@@ -221,6 +276,40 @@ struct gf_relay *gf_relay_to(struct gf_worker *worker, uint16_t node)
         (*relay)->life = peer->life;
     }
     return *relay;
+}
+
+/* With a new link, the seat may have another process, or another address. */
+struct gf_relay *gf_relay_to_seat(struct gf_worker *worker, uint32_t seat)
+{
+    struct gf_relay **relay = &worker->relays->by_seat[seat];
+    uint64_t token = worker->peers->contacts[seat].token;
+
+    if (*relay && (*relay)->token != token)
+        gf_relay_retire(*relay);
+    if (!*relay) {
+        *relay = relay_create(worker, 0);
+        (*relay)->seat = seat;
+        (*relay)->token = token;
+    }
+    return *relay;
+}
+
+void gf_relay_retire(struct gf_relay *relay)
+{
+    GF_ASSERT(gf_relay_has_streams(relay) && !relay->is_accepted);
+    if (!relay->is_parting)
+        relay->worker->relays->by_seat[relay->seat] = NULL;
+    relay->is_parting = true;
+}
+
+void gf_relays_reset(struct gf_worker *worker, uint32_t seat)
+{
+    struct gf_list *all = &worker->relays->all;
+
+    for (struct gf_link *link = gf_list_peek_front(all); link; link = gf_list_next(all, link)) {
+        if (relay_of(link)->seat == seat && !relay_of(link)->is_accepted && relay_of(link)->wire)
+            relay_fail(relay_of(link), "its link has ended");
+    }
 }
 
 bool gf_relay_has_rested(const struct gf_relay *relay, uint64_t since_ns)
@@ -260,7 +349,7 @@ bool gf_relay_is_hung(const struct gf_relay *relay)
 
     return relay->probed_ns != 0 &&
            worker->core->now_ns >= relay->probed_ns + gf_directory_timeouts_ns(worker, 1) / 2 &&
-           !gf_peers_life_is_busy(worker, relay->life);
+           !peer_is_busy(relay);
 }
 
 /* A node that stops politely still answers what it was asked, and closes its relays itself. */
@@ -306,16 +395,17 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
 
 static void relay_tick(struct gf_relay *relay)
 {
-    if (relay->is_parting && !relay->wire && !relay->call) {
+    if (relay->is_parting &&
+        (gf_relay_has_streams(relay) ? relay->circuits.count == 0 : !relay->wire && !relay->call)) {
         gf_relay_destroy(relay);
         return;
     }
     if (!relay->wire) {
-        if (!relay->call && gf_directory_is_overdue(relay->worker, relay->rest_end_ns))
+        if (!is_calling(relay) && gf_directory_is_overdue(relay->worker, relay->rest_end_ns))
             relay->failing_ns = 0;
         return;
     }
-    if (relay->silent_ticks >= PING_TICKS && gf_peers_life_is_busy(relay->worker, relay->life))
+    if (relay->silent_ticks >= PING_TICKS && peer_is_busy(relay))
         relay->silent_ticks--; /* this tick does not count */
     if (relay->silent_ticks >= PING_TICKS && !relay->is_accepted)
         gf_directory_suspect(relay->worker->directory, relay->life);
@@ -357,7 +447,7 @@ uint32_t gf_relays_count(const struct gf_worker *worker)
     return count;
 }
 
-void gf_relays_start(struct gf_worker *worker)
+static void relays_create(struct gf_worker *worker)
 {
     struct gf_relays *relays = gf_alloc(GF_MEMORY_OTHER, sizeof(*relays));
 
@@ -371,12 +461,49 @@ void gf_relays_start(struct gf_worker *worker)
     worker->relays = relays;
     relays->loop = relay_create(worker, worker->peers->identity->life);
     relays->loop->is_loop = true;
-    worker->peers->accept_relay = relay_accept;
     gf_timer_start(worker->core, &relays->tick, gf_directory_timeouts_ns(worker, 1));
 }
 
+void gf_relays_start(struct gf_worker *worker)
+{
+    relays_create(worker);
+    worker->peers->accept_relay = relay_accept;
+}
+
+void gf_relays_start_seats(struct gf_worker *worker)
+{
+    relays_create(worker);
+    worker->peers->accept_seat = seat_accept;
+}
+
+static bool serves_streams(const struct gf_relay *relay)
+{
+    return relay->is_accepted && gf_relay_has_streams(relay);
+}
+
+static bool has_sent_all(const struct gf_wire *wire)
+{
+    return gf_chain_empty(&wire->output.out) && gf_chain_empty(&wire->leaving);
+}
+
+bool gf_relays_have_answered(const struct gf_worker *worker)
+{
+    const struct gf_list *all = &worker->relays->all;
+
+    for (struct gf_link *link = gf_list_peek_front(all); link; link = gf_list_next(all, link)) {
+        if (serves_streams(relay_of(link)) && !has_sent_all(relay_of(link)->wire))
+            return false;
+    }
+    return true;
+}
+
+/* A reset would drop the replies that the system still holds. */
 static void relay_leave(struct gf_relay *relay)
 {
+    if (serves_streams(relay) && has_sent_all(relay->wire)) {
+        gf_wire_finish(relay->wire);
+        relay->wire = NULL;
+    }
     relay_fail(relay, "this node is stopping");
 }
 
@@ -384,6 +511,7 @@ void gf_relays_leave(struct gf_worker *worker)
 {
     worker->relays->has_left = true;
     worker->peers->accept_relay = NULL;
+    worker->peers->accept_seat = NULL;
     gf_timer_stop(worker->core, &worker->relays->tick);
     relays_visit(worker->relays, relay_leave);
 }

@@ -15,7 +15,12 @@ struct gf_membership;
 struct gf_relay;
 struct gf_worker;
 
+/* gf_relays_start - between the nodes of a map. gf_relays_start_seats - between the seats of a
+ * cluster with one leader. */
 void gf_relays_start(struct gf_worker *worker);
+void gf_relays_start_seats(struct gf_worker *worker);
+/* gf_relays_have_answered - the system has all replies to the streams of other nodes. */
+bool gf_relays_have_answered(const struct gf_worker *worker);
 /* gf_relays_leave - all circuits end, and so will those that are opened later. */
 void gf_relays_leave(struct gf_worker *worker);
 /* gf_relays_are_quiet - after gf_relays_leave: no circuit is left. */
@@ -29,6 +34,14 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
 /* gf_relay_to - the relay to a node of the directory's map. Valid until the next turn. */
 struct gf_relay *gf_relay_to(struct gf_worker *worker, uint16_t node);
 struct gf_relay *gf_relay_to_self(struct gf_worker *worker);
+
+/* gf_relay_to_seat - for streams (stream.h). gf_relay_retire - the next stream gets a new relay,
+ * and this one ends with its last circuit. */
+struct gf_relay *gf_relay_to_seat(struct gf_worker *worker, uint32_t seat);
+void gf_relay_retire(struct gf_relay *relay);
+
+/* gf_relays_reset - the relays to this seat end, and what has not arrived there is dropped. */
+void gf_relays_reset(struct gf_worker *worker, uint32_t seat);
 
 /* gf_relay_is_resting - it has just failed, so a circuit would fail too.
  * gf_relay_is_overdue - it has failed for so long that requests wait no more. */

@@ -1,8 +1,7 @@
-/* One command, sent to all other nodes of a cluster with one leader. Such a cluster has no relays,
- * so each node gets a connection of its own for it (peers/dial.h).
+/* One command, sent to all other nodes of a cluster with one leader.
  *
- * Happy path: each connected seat is dialled, gets the request, and answers with a bulk string.
- * Its connection is closed then.
+ * Happy path: each connected seat gets the request on a stream of its own, and answers with a bulk
+ * string. Its stream is closed then.
  *
  * Failure: a node that cannot be called, or answers anything else, has no text.
  *

@@ -1,12 +1,15 @@
 /* The driver of a circuit's connection. See served.h.
  *
- * It cannot stop receiving, because the relay is shared. The caller limits what it has unanswered.
+ * It cannot stop receiving at once, because the relay is shared. A stream stops when its caller has
+ * used up its credit. The caller of any other circuit limits what it has unanswered.
  */
 #include "shards/cluster/transport/served.h"
 
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "shards/cluster/peers/state.h"
+#include "shards/cluster/peers/wire.h"
 #include "shards/cluster/transport/state.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/permit.h"
@@ -22,10 +25,13 @@ struct gf_served {
     struct gf_conn *conn;
     struct gf_circuit_terms terms;
     uint64_t bounced;
+    struct gf_relay_credit credit; /* without a limit, unless it is a stream */
+    bool is_stream;
+    bool is_stopping;        /* `recv` is to end */
     struct gf_recv_op *recv; /* those that are in flight; or NULL */
     struct gf_send_op *send;
     struct gf_op *close;
-    struct gf_op complete; /* of `send` and `close` */
+    struct gf_op complete; /* of those */
 };
 
 /* A parcel or a list of keys is one word, so a lowered proto-max-bulk-len must not apply. Clients'
@@ -46,17 +52,23 @@ static void complete_soon(struct gf_served *served)
 static void complete_done(struct gf_op *op, int result)
 {
     struct gf_served *served = gf_container(op, struct gf_served, complete);
-    struct gf_send_op *send = served->send;
     struct gf_op *close = served->close;
+    struct gf_send_op *send = served->send;
+    struct gf_recv_op *recv;
 
     (void)result; /* always GF_OK */
-    served->send = NULL;
-    if (send)
+    if (send && (close || send->parts_count == 0)) {
+        served->send = NULL;
         send->op.done(&send->op, close ? GF_ECANCELED : 1);
+    }
+    recv = served->recv;
+    if (recv && (close || (served->is_stopping && served->credit.peer == 0))) {
+        served->recv = NULL;
+        served->is_stopping = false;
+        recv->op.done(&recv->op, GF_ECANCELED);
+    }
     if (!close)
         return;
-    if (served->recv)
-        served->recv->op.done(&served->recv->op, GF_ECANCELED);
     close->done(close, GF_OK);
     gf_free(GF_MEMORY_OTHER, served);
 }
@@ -67,8 +79,10 @@ static bool served_send(struct gf_relay_sender *sender, struct gf_chain *out)
     struct gf_served *served = gf_container(sender, struct gf_served, sender);
     struct gf_send_op *send = served->send;
     struct gf_bytes *part = send->parts;
-    size_t size = part->size < GF_RELAY_PIECE_MAX ? part->size : GF_RELAY_PIECE_MAX;
+    size_t most = served->credit.own < GF_RELAY_PIECE_MAX ? served->credit.own : GF_RELAY_PIECE_MAX;
+    size_t size = part->size < most ? part->size : most;
 
+    served->credit.own -= size;
     gf_relay_put_header(out, GF_RELAY_REPLIES, served->number, size);
     gf_chain_append(out, (struct gf_bytes){.data = part->data, .size = size});
     *part = (struct gf_bytes){.data = part->data + size, .size = part->size - size};
@@ -79,7 +93,26 @@ static bool served_send(struct gf_relay_sender *sender, struct gf_chain *out)
     }
     if (send->parts_count == 0)
         complete_soon(served);
-    return send->parts_count > 0;
+    return send->parts_count > 0 && served->credit.own > 0;
+}
+
+static void send_go_on(struct gf_served *served)
+{
+    if (!served->send || served->send->parts_count == 0 || served->credit.own == 0)
+        return;
+    gf_relay_offer(served->relay, &served->sender);
+    gf_relay_pump(served->relay);
+}
+
+/* After the connection has begun to receive, has received, or wants to stop. */
+static void credit_look(struct gf_served *served)
+{
+    if (!served->is_stream || !served->relay)
+        return;
+    if (!served->is_stopping)
+        gf_relay_grant(served->relay, served->number, &served->credit);
+    else if (served->credit.peer == 0)
+        complete_soon(served);
 }
 
 static void relay_forget(struct gf_served *served)
@@ -93,30 +126,34 @@ static void relay_forget(struct gf_served *served)
 
 static void driver_recv_start(struct gf_driver *driver, int handle, struct gf_recv_op *op)
 {
-    (void)handle; /* there is none */
+    (void)handle; /* none, or the relay's */
     served_of(driver)->recv = op;
+    credit_look(served_of(driver));
 }
 
 static void driver_recv_stop(struct gf_driver *driver, struct gf_recv_op *op)
 {
-    GF_ASSERT(served_of(driver)->recv == op);
+    struct gf_served *served = served_of(driver);
+
+    GF_ASSERT(served->recv == op);
+    served->is_stopping = served->is_stream;
+    credit_look(served);
 }
 
 static void driver_send(struct gf_driver *driver, int handle, struct gf_send_op *op)
 {
     struct gf_served *served = served_of(driver);
 
-    (void)handle; /* there is none */
+    (void)handle; /* none, or the relay's */
     served->send = op;
-    gf_relay_offer(served->relay, &served->sender);
-    gf_relay_pump(served->relay);
+    send_go_on(served);
 }
 
 static void driver_close(struct gf_driver *driver, int handle, bool linger, struct gf_op *op)
 {
     struct gf_served *served = served_of(driver);
 
-    (void)handle; /* there is none */
+    (void)handle; /* none, or the relay's */
     served->close = op;
     complete_soon(served);
     if (!served->relay)
@@ -140,21 +177,40 @@ static char *text_copy(const char *text)
     return memcpy(gf_alloc(GF_MEMORY_OTHER, strlen(text) + 1), text, strlen(text) + 1);
 }
 
-static struct gf_served *served_create(struct gf_relay *relay, uint32_t number)
+static struct gf_session circuit_session(struct gf_worker *worker)
 {
-    struct gf_worker *worker = relay->worker;
-    struct gf_served *served = gf_alloc(GF_MEMORY_OTHER, sizeof(*served));
-    struct gf_session session = {
+    return (struct gf_session){
         .resp = 2,
-        .authenticated = true,
-        .from_peer = true,
         .is_circuit = true,
         .peer = text_copy("relay:0"),
         .local = text_copy("relay:0"),
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
     };
+}
 
+/* It counts as a client, with the relay's addresses. */
+static struct gf_session stream_session(const struct gf_relay *relay)
+{
+    struct gf_driver *driver = relay->worker->core->driver;
+    struct gf_session session = gf_session_begin(relay->worker);
+    struct gf_address local, peer;
+
+    driver->ops->addresses(driver, relay->wire->socket.handle, &local, &peer);
+    session.local = text_copy(local.text);
+    session.peer = text_copy(peer.text);
+    session.is_stream = true;
+    return session;
+}
+
+static struct gf_served *served_create(struct gf_relay *relay, uint32_t number)
+{
+    struct gf_worker *worker = relay->worker;
+    struct gf_served *served = gf_alloc(GF_MEMORY_OTHER, sizeof(*served));
+    bool is_stream = gf_relay_has_streams(relay);
+    struct gf_session session = is_stream ? stream_session(relay) : circuit_session(worker);
+
+    session.authenticated = session.from_peer = true;
     *served = (struct gf_served){
         .driver.ops = &driver_ops,
         .sender.send = served_send,
@@ -162,10 +218,14 @@ static struct gf_served *served_create(struct gf_relay *relay, uint32_t number)
         .relay = relay,
         .number = number,
         .caller = relay->life,
+        .credit.own = is_stream ? GF_RELAY_GRANT_SIZE : UINT64_MAX,
+        .is_stream = is_stream,
         .complete.done = complete_done,
     };
     gf_relay_table_set(&relay->served, number, served);
-    served->conn = gf_conn_open_on(worker, &served->driver, -1, &session);
+    /* By a stream's handle, a blocked command sees in time that the other node has gone. */
+    served->conn = gf_conn_open_on(worker, &served->driver,
+                                   is_stream ? relay->wire->socket.handle : -1, &session);
     return served;
 }
 
@@ -200,24 +260,43 @@ const char *gf_served_open(struct gf_relay *relay, uint32_t number,
     if (terms->db >= relay->worker->settings.databases || (creates && served) ||
         (served && served->conn->tracking))
         return "it has sent terms that cannot be";
-    if (creates && relay->worker->shutdown.since_ms != 0)
+    if (creates && (relay->worker->shutdown.since_ms != 0 || relay->worker->peers->has_left))
         gf_relay_signal(relay, GF_RELAY_CLOSED, number);
+    else if (gf_relay_has_streams(relay))
+        (void)served_create(relay, number);
     else if (creates || served)
         terms_take(creates ? served_create(relay, number) : served, terms);
     return NULL;
 }
 
-void gf_served_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes)
+const char *gf_served_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes)
 {
     struct gf_served *served = gf_relay_table_find(&relay->served, number);
     struct gf_recv_op *recv = served ? served->recv : NULL;
 
+    if (served && served->is_stream) {
+        if (bytes.size > served->credit.peer)
+            return "it sends without credit";
+        served->credit.peer -= bytes.size;
+    }
     if (!recv)
-        return;
+        return NULL;
     if (bytes.size == 0)
         served->recv = NULL;
     recv->data = bytes.data;
     recv->op.done(&recv->op, (int)bytes.size);
+    credit_look(served);
+    return NULL;
+}
+
+void gf_served_granted(struct gf_relay *relay, uint32_t number)
+{
+    struct gf_served *served = gf_relay_table_find(&relay->served, number);
+
+    if (!served)
+        return;
+    served->credit.own += GF_RELAY_GRANT_SIZE;
+    send_go_on(served);
 }
 
 void gf_served_close(struct gf_relay *relay, uint32_t number)

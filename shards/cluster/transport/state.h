@@ -7,10 +7,15 @@
  *
  * The terms of CREATE and REUSE are the client (8 bytes), the version (8), waited_ms (4), the
  * database (2), the flags (1), waited_since_us (8) and the user (8).
+ *
+ * On a relay between two seats, all circuits are streams (stream.h). Their terms mean nothing, and
+ * each end sends only as many bytes as the other has granted, GF_RELAY_GRANT_SIZE at a time. The
+ * server begins with one grant. The caller's first one tells it that the stream is open.
  */
 #pragma once
 
 #include "core/core.h"
+#include "raft/seat.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 
@@ -18,6 +23,7 @@
 #define GF_RELAY_TERMS_SIZE 39u
 #define GF_RELAY_PIECE_MAX 65536u        /* bytes that one circuit sends before the next */
 #define GF_RELAY_CIRCUITS_MAX (1u << 20) /* on one relay */
+#define GF_RELAY_GRANT_SIZE (256u << 10) /* the next is due when half of that is left */
 
 enum gf_relay_frame {
     /* From the caller. */
@@ -32,6 +38,15 @@ enum gf_relay_frame {
     GF_RELAY_PONG,
     GF_RELAY_CLOSED, /* it has answered all that has run */
     GF_RELAY_RESET,
+    /* Grants, from the server and from the caller. */
+    GF_RELAY_MORE_REQUESTS,
+    GF_RELAY_MORE_REPLIES,
+};
+
+/* Bytes that the two ends of a stream may still send. */
+struct gf_relay_credit {
+    uint64_t own;
+    uint64_t peer;
 };
 
 /* One end of a circuit that has something to send. */
@@ -52,15 +67,18 @@ struct gf_relay {
     struct gf_worker *worker;
     struct gf_link link; /* gf_relays.all */
     uint64_t life;       /* of the other node; 0: any */
+    uint32_t seat;       /* in place of that and its address; or GF_NO_SEAT */
+    uint64_t token;      /* of the link to that seat, when the relay was made */
     char ip[GF_ADDRESS_TEXT_MAX];
     uint16_t port;
     bool is_accepted; /* the other node has called */
-    bool is_parting;  /* its node has left the map politely */
+    bool is_parting;  /* its node has left the map politely; or its seat has a newer relay */
     bool is_loop;     /* to this node itself */
     void (*greeted)(void *owner, const struct gf_relay_news *news); /* or NULL */
     void *owner;
 
     struct gf_relay_call *call; /* or NULL */
+    struct gf_call *seat_call;  /* in its place, to a seat; or NULL */
     struct gf_wire *wire;       /* or NULL */
     struct gf_chain looped;     /* in place of a wire */
     struct gf_op deliver;       /* ... at the next turn */
@@ -87,6 +105,7 @@ struct gf_relay {
 struct gf_relays {
     struct gf_list all;        /* gf_relay.link; owned, but for those of gf_relay_create */
     struct gf_relay **by_node; /* GF_NODES_MAX of them; NULL until they are used; owned */
+    struct gf_relay *by_seat[GF_SEATS_MAX]; /* the same */
     struct gf_relay *loop;
     struct gf_timer tick;
     struct gf_worker *worker;
@@ -96,6 +115,11 @@ struct gf_relays {
 static inline void *gf_relay_table_find(const struct gf_relay_table *table, uint64_t number)
 {
     return number < table->capacity ? table->items[number] : NULL;
+}
+
+static inline bool gf_relay_has_streams(const struct gf_relay *relay)
+{
+    return relay->seat != GF_NO_SEAT;
 }
 
 void gf_relay_table_set(struct gf_relay_table *table, uint32_t number, void *item);
@@ -109,6 +133,9 @@ void gf_relay_put_terms(struct gf_chain *out, const struct gf_circuit_terms *ter
 /* gf_relay_signal - a frame without bytes, ahead of all senders. Lost without a connection. */
 void gf_relay_signal(struct gf_relay *relay, enum gf_relay_frame kind, uint32_t number);
 
+/* gf_relay_grant - lets the other end of a stream send more, if that is due. */
+void gf_relay_grant(struct gf_relay *relay, uint32_t number, struct gf_relay_credit *credit);
+
 /* gf_relay_offer - queues the sender. gf_relay_pump - lets senders take turns while the connection
  * has room. */
 void gf_relay_offer(struct gf_relay *relay, struct gf_relay_sender *sender);
@@ -121,12 +148,14 @@ const char *gf_relay_receive(struct gf_relay *relay, struct gf_bytes bytes);
 /* ---- circuit.c and served.c; those that return a text as gf_relay_receive does --------------- */
 
 const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes);
+void gf_circuit_granted(struct gf_relay *relay, uint32_t number);
 void gf_circuit_closed(struct gf_relay *relay, uint32_t number, bool may_have_run);
 
 const char *gf_served_open(struct gf_relay *relay, uint32_t number,
                            const struct gf_circuit_terms *terms, bool creates);
 /* gf_served_receive - no bytes: the caller has finished. */
-void gf_served_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes);
+const char *gf_served_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes);
+void gf_served_granted(struct gf_relay *relay, uint32_t number);
 void gf_served_close(struct gf_relay *relay, uint32_t number);
 /* gf_served_cut - the connection forgets its relay, and closes. */
 void gf_served_cut(struct gf_relay *relay, uint32_t number);

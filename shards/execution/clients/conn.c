@@ -18,11 +18,18 @@ static const struct gf_parser_limits sentinel_limits = {
 };
 
 /* Only this core writes the count, so it needs no atomic addition. */
-static void count_conns(struct gf_worker *worker, int by)
+static void count_add(_Atomic uint32_t *count, int by)
 {
-    uint32_t count = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
+    atomic_store_explicit(count, atomic_load_explicit(count, memory_order_relaxed) + (uint32_t)by,
+                          memory_order_relaxed);
+}
 
-    atomic_store_explicit(&worker->conns_count, count + (uint32_t)by, memory_order_relaxed);
+static void count_conn(const struct gf_conn *conn, int by)
+{
+    if (!conn->session.is_circuit)
+        count_add(&conn->worker->conns_count, by);
+    if (conn->session.is_stream)
+        count_add(&conn->worker->streams_count, by);
 }
 
 void gf_conn_start_receiving(struct gf_conn *conn)
@@ -72,7 +79,7 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
     gf_permit_bind(conn, session->user);
 
     gf_list_push_back(&worker->conns, &conn->link);
-    count_conns(worker, !session->is_circuit);
+    count_conn(conn, 1);
     gf_conn_start_receiving(conn);
     return conn;
 }
@@ -157,7 +164,7 @@ void gf_conn_forget(struct gf_conn *conn)
     gf_core_defer_cancel(worker->core, &conn->resume);
     gf_lobby_remove(conn);
     gf_client_memory_forget(conn);
-    count_conns(worker, -!conn->session.is_circuit);
+    count_conn(conn, -1);
     if (conn->pins == 0)
         conn_free(conn);
 }

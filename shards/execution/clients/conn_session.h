@@ -55,8 +55,9 @@ struct gf_session {
     bool on_http_port;        /* its driver translates HTTP (http/); it stays on its core */
     bool runs_own_commands;   /* ... and sends fixed ones now, which no renaming affects */
     bool is_internal;         /* the server is its client (outbound/); it stays on its core */
-    bool from_peer;           /* another node of the cluster opened it (peers/dial.h)    */
+    bool from_peer;           /* another node of the cluster opened it */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (transport/) */
+    bool is_stream;           /* ... or as a stream on one (transport/stream.h) */
     bool read_only;           /* READONLY: a follower may answer its reads               */
     bool needs_tls;           /* came in on a port that takes no plain clients */
     uint32_t waited_ms;       /* of a circuit: its blocking command has waited so long elsewhere */

@@ -44,12 +44,17 @@ uint32_t gf_listener_clients_count(const struct gf_worker *worker)
     return all > in_lobby ? all - in_lobby : 0; /* that core may have gone on between the loads */
 }
 
+/* A stream takes no file, and its client counts on its own node. */
 static uint32_t clients_of_node(const struct gf_server *server)
 {
     uint32_t sum = 0;
 
-    for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += gf_listener_clients_count(&server->workers[core]);
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        uint32_t all = gf_listener_clients_count(&server->workers[core]);
+        uint32_t streams = atomic_load(&server->workers[core].streams_count);
+
+        sum += all > streams ? all - streams : 0;
+    }
     return sum;
 }
 

@@ -14,8 +14,9 @@ static bool conn_must_stay(const struct gf_conn *conn)
 {
     return conn->session.monitor || conn->subscriber || conn->tracking || conn->redirect_target ||
            conn->transaction || !gf_list_empty(&conn->watches) || conn->upstream ||
-           conn->session.tunnel.hops > 1 || conn->session.is_circuit || conn->remote ||
-           conn->session.is_anchored || conn->session.on_http_port || conn->session.is_internal;
+           conn->session.tunnel.hops > 1 || conn->session.is_circuit || conn->session.is_stream ||
+           conn->remote || conn->session.is_anchored || conn->session.on_http_port ||
+           conn->session.is_internal;
 }
 
 static bool conn_is_quiet(const struct gf_conn *conn)
