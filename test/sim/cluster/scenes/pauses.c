@@ -1,5 +1,6 @@
 /* Scenes in which nodes stand still for a while, or cannot be called. */
 #include "raft/replicas.h"
+#include "shards/cluster/transport/relay.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/scenes/probe.h"
 #include "sim/cluster/scenes/scenes.h"
@@ -150,14 +151,45 @@ void sim_scene_pause_last(struct sim_member *leader)
     gf_core_enter(NULL);
 }
 
-/* A firewall goes up around the leader. Its connections stay, but peers get no new ones. */
+struct reset {
+    struct gf_op op;
+    struct gf_worker *worker; /* NULL: it is done */
+    uint32_t seat;
+};
+
+static void reset_run(struct gf_op *op, int result)
+{
+    struct reset *reset = gf_container(op, struct reset, op);
+
+    (void)result; /* always GF_OK */
+    gf_relays_reset(reset->worker, reset->seat);
+    reset->worker = NULL;
+}
+
+/* Only a core's own turn may close its sockets. */
+static void relays_reset(struct sim_member *member, uint32_t seat)
+{
+    for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
+        struct reset reset = {{.done = reset_run}, sim_member_enter(member, core), seat};
+
+        gf_core_defer(reset.worker->core, GF_PHASE_WORK, &reset.op);
+        gf_core_enter(NULL);
+        while (reset.worker)
+            sim_cluster_step(member->cluster);
+    }
+}
+
+/* A firewall goes up around the leader. Its connections stay, but peers get no new ones. One
+ * follower has lost its relays, or its clients would not need any. */
 void sim_scene_one_way(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *follower = sim_stage_follower(leader, 1);
     struct sim_probe probe;
 
     leader->node.machine.refuses_machines = true;
-    sim_probe_open(&probe, sim_stage_follower(leader, 1));
+    relays_reset(follower, leader->seat);
+    sim_probe_open(&probe, follower);
     sim_probe_send(&probe, "SET %s 1", sim_stage_key(leader).name);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, sim_cluster_leader(cluster) != leader);
     if (sim_cluster_leader(cluster) == leader)
