@@ -136,6 +136,13 @@ static void halt(const struct look *look)
     overflow->state = GF_OVERFLOW_HALTED;
 }
 
+/* The core has had no share since it was full, and only a share stops its applier in time. */
+static void resume(const struct look *look)
+{
+    look->worker->maxmemory.overflow.state = GF_OVERFLOW_CATCHING_UP;
+    gf_maxmemory_check(look->worker);
+}
+
 static void rewrites_ask(const struct look *look)
 {
     struct gf_overflow *overflow = &look->worker->maxmemory.overflow;
@@ -161,7 +168,7 @@ static void state_advance(const struct look *look)
         break;
     case GF_OVERFLOW_HALTED:
         if (look->free_parts >= RESUME_PARTS || has_only_equals(look))
-            overflow->state = GF_OVERFLOW_CATCHING_UP;
+            resume(look);
         else
             rewrites_ask(look);
         break;
