@@ -74,11 +74,13 @@ class FullDisk(unittest.TestCase):
 
     def check_taken(self, client, writes):
         """A refusal ends with the next rewrites."""
-        def refusals():
-            return {reply.value for reply in client.pipeline(writes) if reply != resp.OK}
+        refusals = []
 
-        if not eventually(lambda: not refusals(), 30):
-            self.assertEqual(refusals(), set())
+        def are_taken():
+            refusals[:] = {reply.value for reply in client.pipeline(writes) if reply != resp.OK}
+            return not refusals
+
+        self.assertTrue(eventually(are_taken, 30), refusals)
 
     def test_tiny_keys_are_deleted_one_by_one_across_a_crash(self):
         server = self.node(cores=1, megabytes=2)
