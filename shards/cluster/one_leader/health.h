@@ -16,7 +16,7 @@ struct gf_disk_watch {
     uint64_t written;    /* batches on it */
     uint64_t waiting;    /* bytes for it; a large batch takes many writes */
     uint64_t written_ns; /* when it last made progress, or nothing was waiting */
-    bool lagged_first;   /* a write was slow when the node last was not loading */
+    bool lagged_first;   /* a recent write was slow; not updated while the node loads */
     struct gf_slow_disk slow;
 };
 

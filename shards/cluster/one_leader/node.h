@@ -18,7 +18,7 @@ void gf_node_leave(struct gf_worker *worker);
 /* gf_node_hang_up - nor does it pass requests on, or take those of other nodes. Unless it is
  * urgent, it does nothing while replies are leaving; so repeat it. */
 void gf_node_hang_up(struct gf_worker *worker, bool is_urgent);
-/* gf_node_is_quiet - nothing of both is under way. gf_node_stop - when the log is quiet, too. */
+/* gf_node_is_quiet - the core has done both. gf_node_stop - when the log is quiet, too. */
 bool gf_node_is_quiet(const struct gf_worker *worker);
 void gf_node_stop(struct gf_worker *worker);
 

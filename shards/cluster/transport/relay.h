@@ -19,7 +19,7 @@ struct gf_worker;
  * cluster with one leader. */
 void gf_relays_start(struct gf_worker *worker);
 void gf_relays_start_seats(struct gf_worker *worker);
-/* gf_relays_have_answered - the system has all replies to the streams of other nodes. */
+/* gf_relays_have_answered - all replies to streams have been handed to the kernel. */
 bool gf_relays_have_answered(const struct gf_worker *worker);
 /* gf_relays_leave - all circuits end, and so will those that are opened later. */
 void gf_relays_leave(struct gf_worker *worker);

@@ -31,7 +31,7 @@ struct gf_served {
     struct gf_recv_op *recv; /* those that are in flight; or NULL */
     struct gf_send_op *send;
     struct gf_op *close;
-    struct gf_op complete; /* of those */
+    struct gf_op complete; /* ends `recv`, `send` and `close` */
 };
 
 /* A parcel or a list of keys is one word, so a lowered proto-max-bulk-len must not apply. Clients'

@@ -10,7 +10,7 @@
  *
  * On a relay between two seats, all circuits are streams (stream.h). Their terms mean nothing, and
  * each end sends only as many bytes as the other has granted, GF_RELAY_GRANT_SIZE at a time. The
- * server begins with one grant. The caller's first one tells it that the stream is open.
+ * server may send that much from the start. Its first grant tells the caller that it is open.
  */
 #pragma once
 
