@@ -3,6 +3,9 @@
  * The planner prefers to keep all copies of a partition in one team. A node then sends its batches
  * and heartbeats to few peers, and most pairs of nodes can fail without stopping a partition. No
  * copy moves only for that, so nodes that join one at a time share partitions with many others.
+ *
+ * Where the nodes' cores differ, each node is a team of its own: a team serves only what it holds,
+ * so the large nodes of one could not take work from the small nodes of another.
  */
 #pragma once
 

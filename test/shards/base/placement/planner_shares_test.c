@@ -213,6 +213,25 @@ Test(planner_shares, database_holds_by_memory_and_serves_by_cores)
     HELD(32, 128, 128, 96);
 }
 
+/* In teams, the four large nodes would get no more than their teams hold. */
+Test(planner_shares, nodes_that_join_together_serve_by_cores)
+{
+    for (seed = 1; seed <= SEEDS; seed++) {
+        uint32_t shares[GF_NODES_MAX];
+
+        chance = (struct test_random){seed};
+        FOUND(3, {1, 0, 0}, {2, 0, 0}, {1, 0, 0});
+        for (uint16_t i = 3; i < 9; i++)
+            (void)join((struct shape){1 + i % 2, 0, 0});
+        (void)settle();
+        gf_shares_count(&map, GF_SHARE_OWNED, shares);
+        for (uint16_t i = 0; i < map.nodes_count; i++)
+            CHECK(abs((int)gf_cluster_map_owned(&map, i) - (int)shares[i]) <= 1);
+    }
+    FOUND(3, {1, 0, 0}, {1, 0, 0}, {1, 0, 0}, {3, 0, 0}, {3, 0, 0}, {3, 0, 0});
+    OWNED(11, 11, 11, 32, 32, 32);
+}
+
 Test(planner_shares, older_cluster_keeps_equal_shares)
 {
     FOUND(0, {1, 1, 0}, {1, 1, 0}, {2, 2, 0}, {4, 4, 0});
