@@ -348,6 +348,13 @@ static enum gf_order after_suspended(struct gf_office *office)
     return GF_ORDER_REPORT;
 }
 
+/* With a bare majority in reach, commits wait for each of its disks, and would do so for ever. */
+static bool lacks_a_disk(const struct gf_office *office)
+{
+    return (own_seat(office)->status.flags & GF_NODE_BAD_DISK) ||
+           gf_policy_lacks_disks(&office->round.view);
+}
+
 static enum gf_order after_yielding(struct gf_office *office)
 {
     if (is_drained(office))
@@ -356,10 +363,8 @@ static enum gf_order after_yielding(struct gf_office *office)
         return GF_ORDER_REPORT;
     if (office->stopping_ns != 0)
         return depose(office, "it stops, and its commands do not end");
-    /* With a bare majority in reach, they wait for this disk, and would do so for ever. */
-    if ((own_seat(office)->status.flags & GF_NODE_BAD_DISK) && !office->report.is_settled &&
-        office->heir != GF_NO_SEAT)
-        return depose(office, "its disk takes no writes, and its commands do not end");
+    if (lacks_a_disk(office) && !office->report.is_settled && office->heir != GF_NO_SEAT)
+        return depose(office, "a disk that it needs takes no writes, and its commands do not end");
     gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
     office->gave_up_ns = now_ns(office);
     office->spreads = false;

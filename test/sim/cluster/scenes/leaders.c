@@ -197,13 +197,16 @@ void sim_scene_slow_votes(struct sim_member *leader)
     (void)sim_stage_await_leader(cluster, leader);
 }
 
-/* The leader reaches a bare majority, so each commit needs its own disk. That fills up while a
- * joint holds its locks. The others are well, and must take over, if need be by way of a
- * witness. */
+/* The leader reaches a bare majority, so each commit needs every disk of it. One fills up while a
+ * joint holds its locks: the leader's or, if a third node can take over, a follower's. The others
+ * are well, and must take over, if need be by way of a witness. */
 void sim_scene_full_leader(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
-    struct sim_disk *disk = &leader->node.machine.disk;
+    bool is_follower =
+        cluster->size == 5 && sim_stage_has_heir(leader, 4) && cluster->world->seed % 3 != 0;
+    struct sim_member *victim = is_follower ? sim_stage_follower(leader, 3) : leader;
+    struct sim_disk *disk = &victim->node.machine.disk;
     struct sim_key key = sim_stage_key(leader);
     struct sim_probe probe;
 
