@@ -364,6 +364,17 @@ static bool is_flagged_or_has_grown(void)
     return is_flagged() || has_grown();
 }
 
+/* Its copies stay if any other place would be in a worse zone: it still stores their logs. */
+static bool is_needed_for_zones(void)
+{
+    const struct sim_cluster *cluster = ward.cluster;
+    uint32_t zones = 0;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        zones |= seat != ward.sick->seat ? 1u << cluster->members[seat].zone : 0;
+    return !(zones >> ward.sick->zone & 1) && (uint32_t)__builtin_popcount(zones) < cluster->copies;
+}
+
 /* The node may shed partitions before it is full, and may lead again afterwards. */
 static void shedding_watch(const struct row *row)
 {
@@ -375,7 +386,7 @@ static void shedding_watch(const struct row *row)
     pass((RECOVERY_TIMEOUTS + WATCHED_TIMEOUTS) * cluster->timeout_ns);
     promptness_check(UINT64_MAX, noticed_ns + RECOVERY_TIMEOUTS * cluster->timeout_ns,
                      "writes should work again, and do not");
-    if (row->strike == fill_memory)
+    if (row->strike == fill_memory && !is_needed_for_zones())
         await(all_are_well, "the sick node does not catch up with fewer copies");
 }
 
