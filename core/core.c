@@ -108,6 +108,7 @@ static void core_awake(void *context)
     gf_visits_close(core);
     gf_mesh_awake(core);
     gf_core_advance(core);
+    atomic_store_explicit(&core->turn_since_ns, core->now_ns, memory_order_relaxed);
 }
 
 /* How long this turn may sleep. Deferred work, and messages that are not yet out or not yet in,
@@ -299,6 +300,7 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))
         happened += core_deferred_run(core, GF_PHASE_LAST);
     core_count_turn(core);
+    atomic_store_explicit(&core->turn_since_ns, 0, memory_order_relaxed);
     return happened > 0;
 }
 

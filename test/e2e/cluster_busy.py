@@ -2,6 +2,7 @@
 """Long turns and large entries: a node that works keeps its place, one that is blocked does not."""
 
 import os
+import time
 import unittest
 
 from cluster_nodes import LEADS, Cluster
@@ -17,9 +18,9 @@ class Busy(unittest.TestCase):
     def setUp(self):
         self.start(secret=False)
 
-    def start(self, secret):
+    def start(self, secret, cores=2):
         self.cluster = self.enterContext(Cluster(
-            "--enable-debug-command", "yes", "--loglevel", "verbose", cores=2,
+            "--enable-debug-command", "yes", "--loglevel", "verbose", cores=cores,
             election_ms=ELECTION_MS, secret=secret))
         for node in self.cluster:
             node.wait_log("the beacon is connected", 2)
@@ -57,6 +58,21 @@ class Busy(unittest.TestCase):
 
     def test_a_leader_stays_while_all_followers_are_in_long_turns(self):
         self.check_write_waits(self.followers, self.leader)
+
+    def test_nothing_is_popped_for_a_followers_client_that_has_left_during_a_long_turn(self):
+        self.doCleanups()
+        self.start(secret=False, cores=1)
+        clients = []
+        for _ in range(3):
+            clients.append(self.begin(self.followers[0], "BLPOP", "queue", 0))
+            self.assertTrue(eventually(
+                lambda: b"blocked_clients:%d\r" % len(clients) in self.leader.call("INFO", "clients").value, 30))
+        with self.leader.client(60) as pusher:
+            pusher.send_raw(resp.encode(("DEBUG", "SPIN", LONG_S)) + resp.encode(("RPUSH", "queue", "a", "b")))
+            time.sleep(0.2)   # an earlier hang-up would be read in time
+            clients[0].close()
+            self.assertEqual([resp.plain(pusher.read()) for _ in range(2)], [b"OK", 2])
+        self.assertEqual([resp.plain(client.read())[1] for client in clients[1:]], [b"a", b"b"])
 
     def test_a_blocked_leader_is_replaced(self):
         self.begin(self.leader, "DEBUG", "SLEEP", 3600)   # either core; the other one runs on

@@ -10,6 +10,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define LONG_TURN_NS 100000000u /* a hang-up that is unread for less counts as still on its way */
+
 static struct gf_wait_line *line_of(struct gf_key_node *node)
 {
     return node ? gf_container(node, struct gf_wait_line, keyed) : NULL;
@@ -295,6 +297,13 @@ static bool place_is_due(const struct gf_wait_place *place, const struct gf_obje
            gf_wait_place_is_served_by(place, value);
 }
 
+/* A busy core may have a hang-up to read. A pop must not take an element for that client. */
+static bool may_have_hung_up(const struct gf_worker *worker, const struct gf_waiter *waiter)
+{
+    return waiter->is_relayed && waiter->pops &&
+           gf_core_turn_age_ns(worker->core, waiter->home->core) > LONG_TURN_NS;
+}
+
 /* The line may be gone afterwards, or on loan. */
 static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *place)
 {
@@ -305,7 +314,9 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     if ((waiter->command->flags & GF_WRITE) && !waiter->is_lazy)
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
-    if (waiter->pops)
+    if (may_have_hung_up(worker, waiter))
+        gf_wait_step(worker, waiter, GF_WAIT_CONFIRM, 0);
+    else if (waiter->pops)
         gf_waiter_look(worker, place, GF_WAIT_TURN);
     else if (waiter->is_scout)
         gf_wait_step(worker, waiter, GF_WAIT_WOKEN, 0);

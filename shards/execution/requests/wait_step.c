@@ -57,6 +57,9 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
     case GF_WAIT_WOKEN:
         gf_waiter_woken(waiter);
         break;
+    case GF_WAIT_CONFIRM:
+        gf_waiter_confirm(waiter);
+        break;
     case GF_WAIT_ANSWERED:
         gf_waiter_answered(waiter);
         break;

@@ -74,6 +74,7 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
         .tracks = request->tracks,
     };
     waiter->handle = conn->handle;
+    waiter->is_relayed = conn->session.is_stream;
     waiter->since_ns = conn->worker->core->now_ns - conn->session.waited_ms * UINT64_C(1000000);
     waiter->returns = conn->session.waited_since_us != 0;
     waiter->since_us =

@@ -45,6 +45,7 @@ enum gf_wait_step {
     GF_WAIT_LEAVE,    /* take the waiter out of this core's lines                        */
     GF_WAIT_BLOCKED,  /* home: it is in all its lines                                    */
     GF_WAIT_WOKEN,    /* home: a scout has its turn                                      */
+    GF_WAIT_CONFIRM,  /* home: read the sockets; RUN if the client is still there        */
     GF_WAIT_ANSWERED, /* home: the client's request has its reply                        */
     GF_WAIT_RELEASED, /* home: the ticket that was TAKEN while it became ENDING is free  */
 };
@@ -101,6 +102,7 @@ struct gf_waiter {
     bool on_one_key;   /* ... and it has no destination                              */
     bool needs_key;    /* XREADGROUP, or a strict one: it fails when its key goes    */
     bool is_lazy;      /* it takes nothing, so one run in a turn of the core will do */
+    bool is_relayed;   /* its hang-up is a frame on a relay, which only its home reads */
     bool is_scout;     /* see gf_waiter_start_scout                                  */
 
     /* Of the core that has TAKEN the ticket. */
@@ -159,6 +161,7 @@ void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
 /* The steps at home (waiters.c). */
 void gf_waiter_blocked(struct gf_waiter *waiter);
 void gf_waiter_woken(struct gf_waiter *waiter);
+void gf_waiter_confirm(struct gf_waiter *waiter);
 void gf_waiter_answered(struct gf_waiter *waiter);
 void gf_waiter_released(struct gf_waiter *waiter);
 

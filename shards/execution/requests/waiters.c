@@ -213,6 +213,15 @@ static void retry_start(struct gf_waiter *waiter)
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 
+/* The timer fires in a later turn, which begins with what the sockets have brought. */
+void gf_waiter_confirm(struct gf_waiter *waiter)
+{
+    if (waiter->finished)
+        return;
+    waiter->retry_timer.fired = retry_fired;
+    gf_timer_start(waiter->home->core, &waiter->retry_timer, NS_PER_MS);
+}
+
 void gf_waiters_let_pass(struct gf_conn *conn)
 {
     struct gf_request *first;
