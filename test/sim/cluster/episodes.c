@@ -222,20 +222,26 @@ static void restore_old_disk(struct sim_users *users)
     calm_end(users);
 }
 
+/* A leader gives up while a large value crawls over a narrow network. Then it is asked again. */
 static void hand_over(struct sim_users *users)
 {
     struct sim_cluster *cluster = users->cluster;
     const struct sim_member *leader;
     uint64_t since_ns;
+    uint32_t long_count;
 
     calm_begin(users, GF_NO_SEAT);
     leader = sim_cluster_leader(cluster);
     since_ns = cluster->world->now_ns;
+    long_count = users->long_count;
     get_busy(users);
     while (!sim_faults_hand_over(cluster))
         bear(cluster, since_ns, "the leader finds nobody to hand over to");
-    while (!sim_cluster_leader(cluster) || sim_cluster_leader(cluster) == leader)
+    while (!sim_cluster_leader(cluster) || sim_cluster_leader(cluster) == leader) {
+        if (users->long_count != long_count && sim_faults_hand_over(cluster))
+            long_count = users->long_count;
         bear(cluster, since_ns, "the hand-over does not happen");
+    }
     calm_end(users);
 }
 

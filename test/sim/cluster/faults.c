@@ -194,6 +194,7 @@ static bool takes_limit(const struct sim_member *member, uint64_t size)
 
     return sim_member_view(member) ||
            (member->runs && member->node.started == server->cores_count &&
+            atomic_load(&server->stopping) == 0 && !atomic_load(&server->restarts) &&
             !atomic_load(&server->has_left) && server->workers[0].settings.maxmemory != size);
 }
 

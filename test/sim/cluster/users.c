@@ -86,6 +86,12 @@ static void turn_schedule(struct sim_user *user, uint64_t delay_ns)
     sim_schedule(user->client.world, &user->turn, delay_ns);
 }
 
+static bool is_long(const struct sim_call *call)
+{
+    return strstr(call->text, " big:") &&
+           call->world->now_ns - call->request.sent_ns > 2 * call->users->cluster->timeout_ns;
+}
+
 static void call_ended(struct sim_request *request, const struct sim_reply *reply)
 {
     struct sim_call *call = gf_container(request, struct sim_call, request);
@@ -99,6 +105,7 @@ static void call_ended(struct sim_request *request, const struct sim_reply *repl
     if (reply && !is_refusal(reply)) {
         sim_call_expect(call, reply->kind != SIM_REPLY_ERROR || call->may_fail, text);
         call->users->answers_count++;
+        call->users->long_count += is_long(call);
         if (call->answered)
             call->answered(call, reply);
     } else if (is_promised(user)) {

@@ -27,6 +27,7 @@ struct sim_users {
     uint32_t calls_count;       /* under way */
     uint64_t answers_count;
     uint64_t written_ns; /* when the latest acknowledged write was sent */
+    uint32_t long_count; /* calls on large values that took over two election timeouts */
     uint32_t promised;   /* a bit for each seat where no call may be refused or lost */
     bool are_paused;
     bool may_lose; /* acknowledged writes */
