@@ -40,7 +40,8 @@ static void node_log(struct gf_log *log, const char *line, size_t size)
 {
     struct sim_node *node = log->context;
 
-    snprintf(node->said, sizeof(node->said), "%.*s", (int)size, line);
+    if (!node->machine.ended) /* a line of a node that starts just then may go astray */
+        snprintf(node->said, sizeof(node->said), "%.*s", (int)size, line);
     if (node->logged)
         node->logged(node);
     else if (node->world->trace)
