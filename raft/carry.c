@@ -154,7 +154,8 @@ static void carry_start(struct gf_replica *replica, uint64_t room_size)
         .last_term = gf_history_term_of(history, history->last_index),
         .room_size = room_size,
     };
-    carry->scan = gf_scan_open(replica->set->wal, history->base.mark, &carry->op);
+    carry->scan = gf_scan_open_groups(replica->set->wal, gf_group_filter_of(history->group),
+                                      history->base.mark, &carry->op);
     replica->set->carry = carry;
     gf_replicas_defer(replica->set, &carry->op);
 }

@@ -105,8 +105,9 @@ static struct gf_follower *follower_on(struct gf_replica *replica, const struct 
     return seat != GF_NO_SEAT ? &replica->followers[seat] : NULL;
 }
 
-/* Sends what is in memory. Returns where a scan finds the rest; UINT64_MAX: there is none. */
-static uint64_t lane_send(struct gf_lane *lane)
+/* Sends what is in memory. Returns where a scan finds the rest, and adds its groups to
+ * `groups`; UINT64_MAX: there is none. */
+static uint64_t lane_send(struct gf_lane *lane, struct gf_group_filter *groups)
 {
     const struct gf_replicas *set = lane->set;
     uint64_t first = UINT64_MAX;
@@ -120,6 +121,7 @@ static uint64_t lane_send(struct gf_lane *lane)
             uint64_t position = gf_history_position_of(&replica->history, follower->next);
 
             first = position < first ? position : first;
+            gf_group_filter_add(groups, replica->history.group);
         }
     }
     return first;
@@ -163,7 +165,8 @@ static void scan_fail(struct gf_lane *lane, int error)
 void gf_feed_catch_up(struct gf_op *op, int result)
 {
     struct gf_lane *lane = gf_container(op, struct gf_lane, catch_up);
-    uint64_t position = lane_send(lane);
+    struct gf_group_filter groups = {0};
+    uint64_t position = lane_send(lane, &groups);
     enum gf_scan_result found = GF_SCAN_RECORD;
     struct gf_record record;
 
@@ -177,7 +180,7 @@ void gf_feed_catch_up(struct gf_op *op, int result)
     if (!lane->scan && lane->set->tick < lane->set->scan_tick)
         return;
     if (!lane->scan) {
-        lane->scan = gf_scan_open(lane->set->wal, position, op);
+        lane->scan = gf_scan_open_groups(lane->set->wal, groups, position, op);
         lane->scan_is_idle = true;
     }
     for (size_t size = 0; size < TURN_SIZE && gf_lane_has_room(lane) &&

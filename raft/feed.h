@@ -5,7 +5,7 @@
  * flow as far as the lane has credit:
  *
  *   in memory          at once
- *   only on the disk   by one scan for all groups of the lane
+ *   only on the disk   by one scan for those groups of the lane that need it
  *   before the base    RESET; the follower begins again at the base
  */
 #pragma once

@@ -150,7 +150,7 @@ static enum step frame_accept(struct gf_recover *r)
 {
     if (r->frame.oldest > r->segment.number || r->frame.position >= r->end)
         return recover_damaged(r, r->reader.index, r->reader.offset);
-    gf_segments_index(r->segments, &r->segment, &r->frame);
+    gf_segments_index(r->segments, &r->segment, &r->frame, r->reader.blocks.data);
     if (r->position == 0) {
         r->whole.position = r->frame.position;
         r->is_inside = true;

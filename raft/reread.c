@@ -32,7 +32,8 @@ static enum gf_reread_result disk_next(struct gf_reread *reread, struct gf_recor
 
         if (!reread->scan) {
             reread->scan =
-                gf_scan_open(history->wal, gf_history_position_of(history, index), reread->ready);
+                gf_scan_open_groups(history->wal, gf_group_filter_of(history->group),
+                                    gf_history_position_of(history, index), reread->ready);
             reread->scan_is_idle = true;
         }
         found = gf_scan_next(reread->scan, ret_record);

@@ -37,6 +37,8 @@ struct gf_scan {
     struct gf_op *ready; /* NULL: the scan is closed */
     uint64_t position;   /* earlier frames are skipped */
     struct gf_segments_end end;
+    struct gf_group_filter groups; /* valid if is_filtered */
+    bool is_filtered;
     bool is_waiting;
     int error; /* the first one */
 
@@ -104,6 +106,7 @@ static void piece_done(struct gf_op *op, int result)
     struct gf_scan *scan = piece->scan;
 
     scan->in_flight--;
+    scan->segments->reads_count--;
     piece->has_arrived = true;
     if (scan->error == GF_OK)
         scan->error =
@@ -142,38 +145,62 @@ static void piece_start(struct gf_scan *scan, struct piece *piece, struct gf_str
     piece->position = stretch.position;
     piece->has_arrived = false;
     scan->in_flight++;
+    scan->segments->reads_count++;
     driver_of(scan)->ops->file_read_at(driver_of(scan), scan->handle, &piece->read);
 }
 
-static void stretch_read(struct gf_scan *scan, const struct gf_segments_item *item)
+/* The segment's file is closed after the last read from it. */
+static void segment_leave(struct gf_scan *scan)
 {
-    struct piece *piece = &scan->pieces[scan->started++ % GF_READER_PIECES];
-    struct gf_stretch stretch = item->stretches[scan->stretch++];
+    if (scan->handle >= 0 && scan->finished < scan->started) {
+        struct piece *last = &scan->pieces[(scan->started - 1) % GF_READER_PIECES];
+
+        GF_ASSERT(last->number == scan->number);
+        last->handle = scan->handle;
+        scan->handle = -1;
+    }
+    handle_close(scan, &scan->handle);
+    scan->number++;
+    scan->stretch = 0;
+}
+
+/* Reads the next stretch, or passes over it. */
+static void stretch_take(struct gf_scan *scan, const struct gf_segments_item *item)
+{
+    struct gf_stretch stretch = item->stretches[scan->stretch];
     bool is_last =
         item->number == scan->end.number && stretch.offset + stretch.size >= scan->end.offset;
 
     if (is_last) /* it may have grown since the scan was opened */
         stretch.size = scan->end.offset - stretch.offset;
-    piece_start(scan, piece, stretch);
-    if (is_last || scan->stretch == item->stretches_count) {
-        piece->handle = scan->handle;
-        scan->handle = -1;
-        scan->number++;
-        scan->stretch = 0;
+    if (!scan->is_filtered || gf_group_filters_meet(&scan->groups, &stretch.groups)) {
+        if (scan->handle < 0 && !segment_open(scan, item))
+            return;
+        piece_start(scan, &scan->pieces[scan->started++ % GF_READER_PIECES], stretch);
     }
+    if (++scan->stretch == item->stretches_count || is_last)
+        segment_leave(scan);
 }
 
-/* Keeps all pieces busy, and unpins the segments that are done. */
+static bool may_read(const struct gf_scan *scan)
+{
+    uint64_t used_count = scan->started - scan->finished;
+
+    if (scan->is_filtered && used_count > 0 && scan->segments->reads_count >= GF_READER_PIECES)
+        return false;
+    return used_count < GF_READER_PIECES;
+}
+
+/* Keeps the pieces busy, and unpins the segments that are done. */
 static void scan_read_ahead(struct gf_scan *scan)
 {
-    while (scan->error == GF_OK && scan->number <= scan->end.number &&
-           scan->started - scan->finished < GF_READER_PIECES) {
+    while (scan->error == GF_OK && scan->number <= scan->end.number && may_read(scan)) {
         const struct gf_segments_item *item = gf_segments_find(scan->segments, scan->number);
 
         if (item->stretches_count == 0) /* obsolete before the log was opened */
             scan->number++;
-        else if (scan->handle >= 0 || segment_open(scan, item))
-            stretch_read(scan, item);
+        else
+            stretch_take(scan, item);
     }
     if (scan->finished < scan->started)
         gf_segments_pin(scan->segments, &scan->pin, piece_current(scan)->number);
@@ -212,11 +239,15 @@ static void frame_take(struct gf_scan *scan, struct piece *piece)
     scan->records.size = scan->frame.size - GF_FRAME_HEADER_SIZE;
 }
 
-/* Returns whether a record is whole. */
+/* Returns whether a record is whole and wanted. The rest of another group's large record may lie in
+ * stretches that are not read. */
 static bool record_take(struct gf_scan *scan, struct gf_record *ret_record)
 {
     int error = gf_record_read(&scan->records, ret_record);
 
+    if (error == GF_OK && scan->is_filtered &&
+        !gf_group_filter_has(&scan->groups, ret_record->group))
+        return false;
     if (error == GF_OK && (scan->frame.left > 0 || scan->large.left > 0)) {
         error = gf_large_add(&scan->large, &scan->frame, ret_record);
         *ret_record = scan->large.record;
@@ -280,13 +311,7 @@ static void scan_seek(struct gf_scan *scan, uint64_t oldest)
         scan->stretch++;
 }
 
-struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready)
-{
-    return gf_scan_open_pinned(wal, &(struct gf_segments_pin){0}, position, ready);
-}
-
-struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments_pin *pin,
-                                    uint64_t position, struct gf_op *ready)
+static struct gf_scan *scan_create(struct gf_wal *wal, uint64_t position, struct gf_op *ready)
 {
     struct gf_scan *scan = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*scan));
 
@@ -298,11 +323,37 @@ struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments
     scan->handle = -1;
     for (int i = 0; i < GF_READER_PIECES; i++)
         scan->pieces[i] = (struct piece){.scan = scan, .handle = -1};
-    if (position < scan->end.position) {
-        scan_seek(scan, pin->number);
+    return scan;
+}
+
+static struct gf_scan *scan_start(struct gf_scan *scan, uint64_t oldest)
+{
+    if (scan->position < scan->end.position) {
+        scan_seek(scan, oldest);
         scan_read_ahead(scan);
     }
     return scan;
+}
+
+struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready)
+{
+    return scan_start(scan_create(wal, position, ready), 0);
+}
+
+struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments_pin *pin,
+                                    uint64_t position, struct gf_op *ready)
+{
+    return scan_start(scan_create(wal, position, ready), pin->number);
+}
+
+struct gf_scan *gf_scan_open_groups(struct gf_wal *wal, struct gf_group_filter groups,
+                                    uint64_t position, struct gf_op *ready)
+{
+    struct gf_scan *scan = scan_create(wal, position, ready);
+
+    scan->groups = groups;
+    scan->is_filtered = true;
+    return scan_start(scan, 0);
 }
 
 void gf_scan_close(struct gf_scan *scan)

@@ -8,6 +8,7 @@
 
 #include <stdint.h>
 
+#include "raft/group_filter.h"
 #include "raft/record.h"
 
 struct gf_op;
@@ -27,6 +28,11 @@ enum gf_scan_result {
 struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready);
 /* gf_scan_open_pinned - the same, and it may begin in a released segment that `pin` keeps. */
 struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments_pin *pin,
+                                    uint64_t position, struct gf_op *ready);
+/* gf_scan_open_groups - like gf_scan_open, but it owes only the records of these groups, and reads
+ * no stretch that has none. It reads ahead only while the log's scans have few reads in flight:
+ * many copies may be made at once, and each write would wait in the disk's queue behind them. */
+struct gf_scan *gf_scan_open_groups(struct gf_wal *wal, struct gf_group_filter groups,
                                     uint64_t position, struct gf_op *ready);
 
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);

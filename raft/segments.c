@@ -101,8 +101,19 @@ static struct gf_stretch *stretch_add(struct gf_segments_item *item, uint64_t po
     return &item->stretches[count];
 }
 
+/* Whoever reads a malformed record reports it. */
+static void stretch_add_groups(struct gf_stretch *stretch, const struct gf_frame *frame,
+                               const char *data)
+{
+    struct gf_bytes records = {data + GF_FRAME_HEADER_SIZE, frame->size - GF_FRAME_HEADER_SIZE};
+    struct gf_record record;
+
+    while (records.size > 0 && gf_record_read(&records, &record) == GF_OK)
+        gf_group_filter_add(&stretch->groups, record.group);
+}
+
 void gf_segments_index(struct gf_segments *segments, const struct gf_segment *segment,
-                       const struct gf_frame *frame)
+                       const struct gf_frame *frame, const char *data)
 {
     struct gf_segments_item *item = gf_segments_find(segments, segment->number);
     uint32_t size = (uint32_t)gf_frame_room(frame->size);
@@ -117,6 +128,7 @@ void gf_segments_index(struct gf_segments *segments, const struct gf_segment *se
     if (last->size > 0 && last->size + size > segments->stretch_size)
         last = stretch_add(item, frame->position, last->offset + last->size);
     last->size += size;
+    stretch_add_groups(last, frame, data);
     segments->indexed = (struct gf_segments_end){.number = item->number,
                                                  .offset = last->offset + last->size,
                                                  .position = frame->position + 1};

@@ -20,6 +20,7 @@
 #include "core/driver.h"
 #include "core/list.h"
 #include "core/timer.h"
+#include "raft/group_filter.h"
 #include "raft/segment.h"
 
 struct gf_core;
@@ -33,6 +34,7 @@ struct gf_stretch {
     uint64_t position; /* of the first one */
     uint32_t offset;
     uint32_t size;
+    struct gf_group_filter groups; /* that have records in it */
 };
 
 struct gf_segments_item {
@@ -75,6 +77,7 @@ struct gf_segments {
     struct gf_segments_end indexed;
     struct gf_segments_end durable; /* of the last whole batch; set by the owner */
     struct gf_list pins;
+    uint32_t reads_count;   /* of all scans, in flight */
     uint32_t closing_scans; /* closed, with reads in flight */
 };
 
@@ -117,9 +120,10 @@ struct gf_segments_item *gf_segments_find(struct gf_segments *segments, uint64_t
 const struct gf_segments_item *gf_segments_holding(const struct gf_segments *segments,
                                                    uint64_t position, uint64_t oldest);
 
-/* gf_segments_index - note the next frame of the log, which lies in `segment`. */
+/* gf_segments_index - note the next frame of the log, which lies in `segment`. `data` are its
+ * bytes, from the header on; payloads are not looked at. */
 void gf_segments_index(struct gf_segments *segments, const struct gf_segment *segment,
-                       const struct gf_frame *frame);
+                       const struct gf_frame *frame, const char *data);
 
 /* gf_segments_pin - set a pin, or move it. gf_segments_unpin - fine if it is not set. */
 void gf_segments_pin(struct gf_segments *segments, struct gf_segments_pin *pin, uint64_t number);

@@ -336,7 +336,7 @@ static size_t frames_seal(struct gf_wal *wal)
         frame.oldest = wal->oldest_written;
         gf_frame_write(&frame, batch->data + at);
         gf_frame_seal(batch->data + at, wal->tail.segment.salt);
-        gf_segments_index(&wal->segments, &wal->tail.segment, &frame);
+        gf_segments_index(&wal->segments, &wal->tail.segment, &frame, batch->data + at);
         at += gf_frame_room(frame.size);
     }
     return at - wal->written;

@@ -1,6 +1,8 @@
 /* Reading a log while it is open. */
 #include <criterion/criterion.h>
+#include <string.h>
 
+#include "raft/reader.h"
 #include "raft/scan.h"
 #include "raft/segments.h"
 #include "support/wal_fixture.h"
@@ -284,4 +286,95 @@ Test(scan, gives_what_was_durable_while_the_log_goes_on)
             ended += run_until_crash();
     }
     cr_assert_gt(ended, 200);
+}
+
+/* ---- some groups ----------------------------------------------------------------------------- */
+
+#define GROUP_STEP 13 /* the fixture's, from one record to the next */
+
+static void (*real_read_at)(struct gf_driver *driver, int handle, struct gf_file_op *op);
+static uint64_t read_size;
+
+static void read_at_counted(struct gf_driver *driver, int handle, struct gf_file_op *op)
+{
+    read_size += op->size;
+    real_read_at(driver, handle, op);
+}
+
+/* Checks that the scan gives all records of the group of the first one, and no others. Returns the
+ * bytes that it has read. */
+static uint64_t group_read(uint64_t first)
+{
+    const struct gf_driver_ops *real = fixture.core.driver->ops;
+    struct gf_driver_ops counting = *real;
+    struct reading reading = {.ready.done = reading_ready};
+    enum gf_scan_result result;
+    struct gf_record record;
+    uint64_t next = first;
+
+    real_read_at = real->file_read_at;
+    counting.file_read_at = read_at_counted;
+    fixture.core.driver->ops = &counting;
+    read_size = 0;
+    reading.scan = gf_scan_open_groups(
+        fixture.wal, gf_group_filter_of((uint16_t)(first * GROUP_STEP)), 0, &reading.ready);
+    while ((result = gf_scan_next(reading.scan, &record)) != GF_SCAN_END) {
+        cr_assert_neq(result, GF_SCAN_FAILED);
+        if (result == GF_SCAN_WAIT) {
+            wal_fixture_turn(&fixture);
+            continue;
+        }
+        cr_assert_eq(record.index, next);
+        wal_fixture_compare(&fixture, &record);
+        next += UINT64_C(64) * GF_GROUP_FILTER_WORDS;
+    }
+    cr_assert_gt(next, fixture.safe);
+    reading_close(&reading);
+    fixture.core.driver->ops = real;
+    return read_size;
+}
+
+/* With records that are larger than a stretch or a segment, and also after a start. */
+Test(scan, of_one_group_gives_its_records_and_reads_little_else)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        wal_fixture_deinit(&fixture);
+        wal_fixture_init(&fixture, seed);
+        fixture.options.segment_size = (uint32_t)(seed * seed * 8) * GF_FILE_BLOCK;
+        fixture.options.read_ahead_size = 1;
+        fixture.payload_max = 200000;
+        log_open();
+        write_batches(70);
+        for (int run = 0; run < 2; run++) {
+            uint64_t size = 0;
+
+            for (uint64_t first = 1; first <= 100; first++)
+                size += group_read(first);
+            cr_assert_lt(size / 100, disk->size / 5);
+            wal_fixture_close(&fixture);
+            log_open();
+        }
+        wal_fixture_close(&fixture);
+    }
+}
+
+Test(scan, many_of_some_groups_have_few_reads_in_flight)
+{
+    struct reading readings[6];
+    struct gf_group_filter all;
+
+    memset(&all, 0xff, sizeof(all));
+    fixture.options.read_ahead_size = 1;
+    fixture.payload_max = 60000;
+    log_open();
+    write_batches(50);
+    for (size_t i = 0; i < GF_COUNT(readings); i++) {
+        readings[i] =
+            (struct reading){.ready.done = reading_ready, .wanted = 1, .end = fixture.safe};
+        readings[i].scan = gf_scan_open_groups(fixture.wal, all, 0, &readings[i].ready);
+        cr_assert_eq(gf_wal_segments(fixture.wal)->reads_count, GF_READER_PIECES + i);
+    }
+    for (size_t i = 0; i < GF_COUNT(readings); i++)
+        cr_assert_eq(reading_finish(&readings[i]), GF_SCAN_END);
+    wal_fixture_close(&fixture);
 }

@@ -323,6 +323,13 @@ struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op
     return scan;
 }
 
+struct gf_scan *gf_scan_open_groups(struct gf_wal *wal, struct gf_group_filter groups,
+                                    uint64_t position, struct gf_op *ready)
+{
+    (void)groups; /* a scan may give more than it owes */
+    return gf_scan_open(wal, position, ready);
+}
+
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record)
 {
     return scan->offset < disk.size && records_next(&disk, &scan->offset, ret_record)
