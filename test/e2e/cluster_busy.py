@@ -68,10 +68,12 @@ class Busy(unittest.TestCase):
             self.assertTrue(eventually(
                 lambda: b"blocked_clients:%d\r" % len(clients) in self.leader.call("INFO", "clients").value, 30))
         with self.leader.client(60) as pusher:
-            pusher.send_raw(resp.encode(("DEBUG", "SPIN", LONG_S)) + resp.encode(("RPUSH", "queue", "a", "b")))
+            pusher.send_raw(b"".join(map(resp.encode, [
+                ("DEBUG", "SPIN", LONG_S), ("RPUSH", "queue", "a", "b"), ("CLIENT", "PAUSE", 600_000, "WRITE")])))
             time.sleep(0.2)   # an earlier hang-up would be read in time
             clients[0].close()
-            self.assertEqual([resp.plain(pusher.read()) for _ in range(2)], [b"OK", 2])
+            self.assertEqual([resp.plain(pusher.read()) for _ in range(3)], [b"OK", 2, b"OK"])
+            self.assertEqual(pusher.call("CLIENT", "UNPAUSE"), resp.OK)
         self.assertEqual([resp.plain(client.read())[1] for client in clients[1:]], [b"a", b"b"])
 
     def test_a_blocked_leader_is_replaced(self):

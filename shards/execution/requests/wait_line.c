@@ -315,7 +315,7 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     if (may_have_hung_up(worker, waiter))
-        gf_wait_step(worker, waiter, GF_WAIT_CONFIRM, 0);
+        gf_wait_step(worker, waiter, GF_WAIT_CONFIRM, (uint32_t)(place - waiter->places));
     else if (waiter->pops)
         gf_waiter_look(worker, place, GF_WAIT_TURN);
     else if (waiter->is_scout)

@@ -58,7 +58,7 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
         gf_waiter_woken(waiter);
         break;
     case GF_WAIT_CONFIRM:
-        gf_waiter_confirm(waiter);
+        gf_waiter_confirm(&waiter->places[index]);
         break;
     case GF_WAIT_ANSWERED:
         gf_waiter_answered(waiter);

@@ -45,7 +45,7 @@ enum gf_wait_step {
     GF_WAIT_LEAVE,    /* take the waiter out of this core's lines                        */
     GF_WAIT_BLOCKED,  /* home: it is in all its lines                                    */
     GF_WAIT_WOKEN,    /* home: a scout has its turn                                      */
-    GF_WAIT_CONFIRM,  /* home: read the sockets; RUN if the client is still there        */
+    GF_WAIT_CONFIRM,  /* home: TURN, once that core has read its sockets again            */
     GF_WAIT_ANSWERED, /* home: the client's request has its reply                        */
     GF_WAIT_RELEASED, /* home: the ticket that was TAKEN while it became ENDING is free  */
 };
@@ -81,6 +81,9 @@ struct gf_wait_place {
     /* Of `core`. */
     bool looking;              /* a LOOK waits for the key's lock                          */
     struct gf_link leave_link; /* gf_partition.waited_leaving                              */
+
+    /* Of the waiter's home. */
+    bool awaits_turn; /* after a CONFIRM */
 };
 
 struct gf_waiter {
@@ -119,6 +122,8 @@ struct gf_waiter {
     /* Of its home. */
     struct gf_timer timer;
     struct gf_timer retry_timer;
+    struct gf_timer confirm_timer;
+    uint64_t confirm_turn; /* gf_core.turns, at the last CONFIRM */
     enum gf_wait_end end;
     bool blocked;
     bool finished;
@@ -161,7 +166,7 @@ void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
 /* The steps at home (waiters.c). */
 void gf_waiter_blocked(struct gf_waiter *waiter);
 void gf_waiter_woken(struct gf_waiter *waiter);
-void gf_waiter_confirm(struct gf_waiter *waiter);
+void gf_waiter_confirm(struct gf_wait_place *place);
 void gf_waiter_answered(struct gf_waiter *waiter);
 void gf_waiter_released(struct gf_waiter *waiter);
 

@@ -39,6 +39,7 @@ void gf_waiter_answered(struct gf_waiter *waiter)
     waiter->home->stats.timed_waits -= waiter->blocked && waiter->timeout_ms > 0;
     gf_timer_stop(waiter->home->core, &waiter->timer);
     gf_timer_stop(waiter->home->core, &waiter->retry_timer);
+    gf_timer_stop(waiter->home->core, &waiter->confirm_timer);
     if (conn)
         conn_unblock(conn);
     if (conn && waiter->hung_up)
@@ -213,13 +214,40 @@ static void retry_start(struct gf_waiter *waiter)
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 
-/* The timer fires in a later turn, which begins with what the sockets have brought. */
-void gf_waiter_confirm(struct gf_waiter *waiter)
+/* A later turn of the core begins with what the sockets have brought. */
+static void confirm_fired(struct gf_timer *timer)
 {
+    struct gf_waiter *waiter = gf_container(timer, struct gf_waiter, confirm_timer);
+    struct gf_worker *worker = waiter->home;
+    struct gf_conn *conn = waiter->request->conn;
+
+    if (atomic_load(&worker->core->turns) == waiter->confirm_turn) {
+        gf_timer_start(worker->core, timer, NS_PER_MS);
+        return;
+    }
+    (void)gf_waiter_acquire(waiter);
+    if (conn && conn->ended)
+        (void)waiter_end(waiter, GF_WAIT_GONE);
+    for (uint32_t i = 0; i < waiter->places_count; i++) {
+        if (!waiter->places[i].awaits_turn)
+            continue;
+        waiter->places[i].awaits_turn = false;
+        gf_wait_step(worker, waiter, GF_WAIT_TURN, i);
+    }
+    gf_waiter_release(waiter);
+    gf_waiters_after(worker);
+}
+
+void gf_waiter_confirm(struct gf_wait_place *place)
+{
+    struct gf_waiter *waiter = place->waiter;
+
     if (waiter->finished)
         return;
-    waiter->retry_timer.fired = retry_fired;
-    gf_timer_start(waiter->home->core, &waiter->retry_timer, NS_PER_MS);
+    place->awaits_turn = true;
+    waiter->confirm_turn = atomic_load(&waiter->home->core->turns);
+    waiter->confirm_timer.fired = confirm_fired;
+    gf_timer_start(waiter->home->core, &waiter->confirm_timer, NS_PER_MS);
 }
 
 void gf_waiters_let_pass(struct gf_conn *conn)
