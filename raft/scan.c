@@ -239,16 +239,15 @@ static void frame_take(struct gf_scan *scan, struct piece *piece)
     scan->records.size = scan->frame.size - GF_FRAME_HEADER_SIZE;
 }
 
-/* Returns whether a record is whole and wanted. The rest of another group's large record may lie in
- * stretches that are not read. */
+/* Returns whether a record is whole. A large one of another group is dropped, because its rest may
+ * lie in stretches that are not read. */
 static bool record_take(struct gf_scan *scan, struct gf_record *ret_record)
 {
     int error = gf_record_read(&scan->records, ret_record);
 
-    if (error == GF_OK && scan->is_filtered &&
-        !gf_group_filter_has(&scan->groups, ret_record->group))
-        return false;
     if (error == GF_OK && (scan->frame.left > 0 || scan->large.left > 0)) {
+        if (scan->is_filtered && !gf_group_filter_has(&scan->groups, ret_record->group))
+            return false;
         error = gf_large_add(&scan->large, &scan->frame, ret_record);
         *ret_record = scan->large.record;
     }

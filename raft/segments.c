@@ -101,7 +101,7 @@ static struct gf_stretch *stretch_add(struct gf_segments_item *item, uint64_t po
     return &item->stretches[count];
 }
 
-/* Whoever reads a malformed record reports it. */
+/* It stops at a malformed record, which the reader of the log reports. */
 static void stretch_add_groups(struct gf_stretch *stretch, const struct gf_frame *frame,
                                const char *data)
 {
