@@ -20,6 +20,7 @@ static void team_fill(const struct gf_cluster_map *map, const uint16_t *zones, u
     }
 }
 
+/* Below GF_MAP_VERSIONED, shares do not go by cores. */
 static bool do_cores_differ(const struct gf_cluster_map *map)
 {
     uint16_t cores = 0;

@@ -348,7 +348,7 @@ static enum gf_order after_suspended(struct gf_office *office)
     return GF_ORDER_REPORT;
 }
 
-/* With a bare majority in reach, commits wait for each of its disks, and would do so for ever. */
+/* A leader that reaches a bare majority needs the disks of all those nodes for each commit. */
 static bool lacks_a_disk(const struct gf_office *office)
 {
     return (own_seat(office)->status.flags & GF_NODE_BAD_DISK) ||
