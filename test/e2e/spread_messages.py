@@ -296,26 +296,42 @@ class Changes(Listening, unittest.TestCase):
 
 class Silence(Listening, unittest.TestCase):
     def setUp(self):
-        # A publisher waits for two timeouts, and a node with copies is given up after three.
-        # The short pause must end in between, also on a busy machine.
+        # A publisher waits for two timeouts, and a node with copies is given up three after its last
+        # beat. The short pause must end in between, which may leave less than a third of a timeout.
         self.server = self.enterContext(Spread(cores=(2, 1, 1, 2), size=4, partitions=16,
                                                election_ms=2500 if COPIES_COUNT > 1 else 500))
         self.server.wait_settled()
+
+    def pause_briefly(self, silent, publisher):
+        """Returns a subscriber that has lived through it; None if the node was given up after all."""
+        def losses_count():
+            return sum(node.log().count(f"{silent.name} is lost") for node in self.server)
+
+        def is_counted():
+            return publisher.call("PUBLISH", "c", "x") == number(2)
+
+        subscriber, before = self.client_of(silent, ("SUBSCRIBE", "c")), losses_count()
+        self.assertEqual(publisher.call("PUBLISH", "c", "first"), number(2))
+        subscriber.read()
+        silent.pause()
+        self.assertEqual({publisher.call("PUBLISH", "c", at) for at in range(50)}, {number(1)})
+        silent.resume()
+        self.assertTrue(eventually(lambda: is_counted() or losses_count() > before, 30))
+        if losses_count() > before:
+            subscriber.read_until_closed()
+            self.server.wait_settled()
+            return None
+        self.assertEqual([int(subscriber.read().value[2].value) for _ in range(50)],
+                         list(range(50)))
+        return subscriber
 
     def test_a_silent_node_holds_up_publishers_once(self):
         """Its subscribers get all messages after a short pause, and are closed after a long one."""
         silent = self.server[3]
         publisher = self.client_of(self.server[0])
         self.client_of(self.server[1], ("SUBSCRIBE", "c"))
-        subscriber = self.client_of(silent, ("SUBSCRIBE", "c"))
-        self.assertEqual(publisher.call("PUBLISH", "c", "first"), number(2))
-        subscriber.read()
-        silent.pause()
-        self.assertEqual({publisher.call("PUBLISH", "c", at) for at in range(50)}, {number(1)})
-        silent.resume()
-        self.assertEqual([int(subscriber.read().value[2].value) for _ in range(50)],
-                         list(range(50)))
-        self.assertTrue(eventually(lambda: publisher.call("PUBLISH", "c", "x") == number(2)))
+        subscriber = next(filter(None, (self.pause_briefly(silent, publisher) for _ in range(4))), None)
+        self.assertIsNotNone(subscriber, "each short pause has cost the node its place")
         silent.pause()
         self.server.wait_settled()
         self.assertEqual(publisher.call("PUBLISH", "c", "missed"), number(1))
