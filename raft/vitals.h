@@ -1,7 +1,7 @@
 /* What the cores of a group tell each other about their disks and their memory.
  *
  * By comparing, a node learns that it alone is in trouble, and that the others can do without it.
- * The server judges (shards/cluster/one_leader/health.h). Vitals go over all lanes when they
+ * The server judges (shards/cluster/tenure/health.h). Vitals go over all lanes when they
  * change, from version 3 of a cluster on.
  */
 #pragma once

@@ -235,7 +235,6 @@ gf_library(shards
   cluster/one_leader/admit.c
   cluster/one_leader/conversion.c
   cluster/one_leader/gate.c
-  cluster/one_leader/health.c
   cluster/one_leader/moved.c
   cluster/one_leader/node.c
   cluster/one_leader/office.c
@@ -246,11 +245,14 @@ gf_library(shards
   cluster/one_leader/rebuild.c
   cluster/one_leader/round.c
   cluster/one_leader/sentinel_events.c
-  cluster/one_leader/slow_disk.c
   cluster/one_leader/state.c
   cluster/one_leader/supervisor.c
   cluster/one_leader/tunnel_request.c
   cluster/one_leader/upstream.c
+
+  cluster/tenure/health.c
+  cluster/tenure/slow_disk.c
+  cluster/tenure/tenure.c
 
   cluster/peers/call.c
   cluster/peers/card.c

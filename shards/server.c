@@ -277,6 +277,7 @@ struct gf_node_layout gf_server_layout(const struct gf_server *server)
         return (struct gf_node_layout){.has_peers = true,
                                        .has_copies = gf_identity_has_copies(server),
                                        .splits_keys = true,
+                                       .mixes_leaders = gf_identity_has_copies(server),
                                        .needs_lease = true};
     if (server->charter.seats_count > 0)
         return (struct gf_node_layout){.has_peers = true,

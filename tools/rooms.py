@@ -31,6 +31,7 @@ ROOMS = {
         "cluster/routing": "a request's way in a spread cluster; transactions over nodes",
         "cluster/ownership": "the map's leader, leases, and moves of partitions between nodes",
         "cluster/one_leader": "which node leads; taking office, and leaving it; clients of the others",
+        "cluster/tenure": "a node's health, and how it ceases to serve, in every layout with copies",
         "cluster/transport": "many streams of requests on one connection between two nodes",
         "cluster/peers": "connections to the other nodes; forming a cluster",
         "execution/scripts": "EVAL and FCALL: the keys and slices of a script",

@@ -140,7 +140,7 @@ static int64_t read_timeout(struct gf_args *args)
 
 static void wait_in_cluster(struct gf_exec *x, struct gf_copies_wanted wanted)
 {
-    if (gf_session_of(x)->worker->durable.serving)
+    if (gf_session_of(x)->worker->layout.mixes_leaders)
         gf_wait_nodes(x, wanted);
     else
         gf_wait_copies(x, wanted);

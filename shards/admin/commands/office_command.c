@@ -130,7 +130,7 @@ bool gf_office_has_cluster(struct gf_exec *x)
 
     if (gf_view_is_cluster(&worker->view))
         return true;
-    if (worker->durable.serving)
+    if (worker->layout.mixes_leaders)
         gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
                                "a spread cluster places its slots and their copies itself. Start a "
                                "node with --join to add it; CLUSTER DRAIN empties one, or replaces "
@@ -507,7 +507,7 @@ static void recover_spread(struct gf_exec *x, struct errand plan)
     const struct gf_worker *worker = gf_session_of(x)->worker;
     uint32_t count = worker->server->router.partitions_count;
     bool is_forced = gf_args_skip_if(x->args, "FORCE");
-    bool is_map = is_forced || gf_args_skip_if(x->args, "MAP") || !worker->durable.serving;
+    bool is_map = is_forced || gf_args_skip_if(x->args, "MAP") || !worker->layout.mixes_leaders;
 
     if (!is_map && gf_args_skip_if(x->args, "PARTITION"))
         (void)gf_args_next_range(x->args, 0, count - 1, GF_MSG_OUT_OF_RANGE);

@@ -18,6 +18,9 @@ struct gf_node_layout {
     /* Other nodes own some of the keys, and run the requests of their own clients. So a request may
      * have to leave, and a transaction may be a part of a larger one. */
     bool splits_keys;
+    /* A core leads some groups of its log and follows others. So it cannot rewrite that log alone,
+     * and each partition may have another successor. */
+    bool mixes_leaders;
     /* The node may be cut off without knowing it, so it serves only while it has a lease. */
     bool needs_lease;
     /* Requests may read the keys of a partition while the node applies its leader's entries. */

@@ -45,7 +45,7 @@ enum gf_node_flag {
     GF_NODE_REFUSES = 1u << 17,        /* it leads, and refuses writes (stats/obstacle.h) */
     GF_NODE_UNCALLABLE = 1u << 18,     /* a peer cannot open connections to it */
     GF_NODE_CANNOT_CALL = 1u << 19,    /* shifted by a seat: it cannot call that node */
-    GF_NODE_SLOW_DISK = 1u << 24,      /* far slower than its peers' (one_leader/slow_disk.h) */
+    GF_NODE_SLOW_DISK = 1u << 24,      /* far slower than its peers' (tenure/slow_disk.h) */
     GF_NODE_FULL_MEMORY = 1u << 25,    /* it stands aside, for lack of memory (memory/overflow.h) */
     /* Before CLUSTER SPREAD. Of a leader: it asks for that. Of a follower: it passes no request
      * on, and the leader has answered all that do not block. */

@@ -54,8 +54,7 @@ static void waiting_wake(struct gf_gate *gate)
 /* It has something on this node that only a leader can serve. */
 static bool is_bound(const struct gf_conn *conn)
 {
-    return conn->blocked || !gf_list_empty(&conn->watches) || conn->tracking ||
-           conn->redirect_target || conn->session.monitor || !gf_place_only_hears_sentinel(conn);
+    return gf_fence_has_state(conn) || conn->redirect_target || !gf_place_only_hears_sentinel(conn);
 }
 
 /* A running EXEC pins its connection, and needs it open for a complete reply. */
@@ -67,26 +66,21 @@ static void close_if_bound(struct gf_conn *conn)
     gf_conn_close(conn, true);
 }
 
-/* A connection that is moving between cores has nothing under way, and needs no such look. */
-static void cut_off_if_waiting(struct gf_conn *conn)
+static bool is_involved(const struct gf_conn *conn)
 {
     if (conn->session.on_sentinel_port && conn->pins == 0 && conn->position == 0)
-        return; /* its output does not speak of data */
-    if (is_bound(conn) || gf_upstream_local_requests(conn) > 0 || conn->pins > 0 ||
-        conn->order.waves || !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link))
-        gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "this node no longer leads");
-    conn->position = 0;
+        return false; /* its output does not speak of data */
+    return is_bound(conn) || gf_upstream_local_requests(conn) > 0 || gf_fence_has_output(conn);
 }
 
-/* Repeated, because commands that are under way may still block, or start a script. */
+const struct gf_fence gf_gate_fence = {is_involved, "this node no longer leads"};
+
+/* Repeated, because commands that are under way may still block. */
 static void sweep_fired(struct gf_timer *timer)
 {
     struct gf_gate *gate = gf_container(timer, struct gf_gate, sweep);
 
-    if (gate->role == GF_ROLE_YIELDING)
-        conns_each(gate->worker, close_if_bound);
-    else
-        gf_scripts_abort(gate->worker);
+    conns_each(gate->worker, close_if_bound);
     gf_timer_start(gate->worker->core, timer, SWEEP_NS);
 }
 
@@ -98,6 +92,7 @@ static void change_role(struct gf_gate *gate, enum gf_role role)
     gf_timer_stop(worker->core, &gate->sweep);
     switch (role) {
     case GF_ROLE_LEADER:
+    case GF_ROLE_DEPOSED: /* the tenure has closed the fence */
         break;
     case GF_ROLE_FOLLOWER:
         gf_pause_end(worker); /* held requests go to the new leader */
@@ -106,11 +101,8 @@ static void change_role(struct gf_gate *gate, enum gf_role role)
     case GF_ROLE_YIELDING:
         sweep_fired(&gate->sweep);
         break;
-    case GF_ROLE_DEPOSED:
     case GF_ROLE_SUSPENDED:
-        conns_each(worker, cut_off_if_waiting);
-        if (role == GF_ROLE_DEPOSED)
-            sweep_fired(&gate->sweep);
+        gf_fence_close(worker, &gf_gate_fence);
         break;
     }
 }

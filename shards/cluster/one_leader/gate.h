@@ -3,14 +3,17 @@
 
 #include <stdbool.h>
 
+#include "shards/cluster/tenure/tenure.h"
 #include "shards/execution/requests/admission.h"
 
 /* gf_gate_start - before the core's first turn; its role is GF_ROLE_FOLLOWER, without a leader. */
 void gf_gate_start(struct gf_worker *worker);
 void gf_gate_stop(struct gf_worker *worker);
 
-/* gf_gate_look - worker->view has been renewed. When this returns on a node that is deposed or
- * suspended, no answer or push that is under way can reach a client of this core any more. */
+/* The clients that a deposed or suspended leader closes. */
+extern const struct gf_fence gf_gate_fence;
+
+/* gf_gate_look - worker->view has been renewed. A node that is now suspended closes that fence. */
 void gf_gate_look(struct gf_worker *worker);
 
 /* gf_gate_is_drained - while it leaves office: nothing that this core has admitted can

@@ -42,9 +42,8 @@ void gf_node_start(struct gf_worker *worker, void (*spread)(struct gf_worker *wo
         gf_log_line(GF_LOG_NOTICE, "cluster: this node is a witness: it stores the log and votes, "
                                    "but holds no keys");
     worker->attention |= GF_ATTENTION_LOADING;
-    gf_durable_init(worker);
+    gf_tenure_start(worker);
     gf_gate_start(worker);
-    gf_apply_start(worker);
     gf_peers_start(worker, changed);
     gf_relays_start_seats(worker);
     gf_listeners_accept(worker);
@@ -94,7 +93,7 @@ void gf_node_stop(struct gf_worker *worker)
         return;
     gf_relays_stop(worker);
     gf_peers_stop(worker);
-    gf_apply_stop(worker);
+    gf_tenure_stop(worker);
     gf_gate_stop(worker);
     if (worker->office)
         gf_office_stop(worker);

@@ -29,15 +29,12 @@
 enum state {
     STARTING,  /* some core's log is not open yet */
     FOLLOWING, /* it applies the log; it may lead groups, but runs no requests */
-    JUDGING,   /* it leads all groups, and resolves the transactions in doubt */
+    RESOLVING, /* it leads all groups, and resolves the transactions in doubt */
     TAKING,    /* all is applied and decided: the cores begin to serve */
     LEADING,   /* it runs requests */
     SUSPENDED, /* no majority answers: requests wait, and it keeps its terms */
     YIELDING,  /* it is to hand over: new requests wait, and those under way end */
-    DEPOSED,   /* its changes may be lost: the cores stop appending, and close waiting clients */
-    UNWINDING, /* all cores have done so: the commands under way end without a commit */
-    CLOSING,   /* no command runs: the last entries are committed or abandoned */
-    RESIGNING, /* nothing is in flight: the cores go back to applying the log */
+    ENDING,    /* it has yielded, or is deposed: its tenure ends (tenure/tenure.h) */
     LEAVING,   /* the node stops, or spreads; there is no further round */
 };
 
@@ -48,18 +45,15 @@ static const struct {
     uint32_t from;
     uint32_t roles;
 } transitions[] = {
-    [FOLLOWING] = {ONE(STARTING) | ONE(FOLLOWING) | ONE(JUDGING) | ONE(RESIGNING),
+    [FOLLOWING] = {ONE(STARTING) | ONE(FOLLOWING) | ONE(RESOLVING) | ONE(ENDING),
                    ONE(GF_ROLE_FOLLOWER)},
-    [JUDGING] = {ONE(FOLLOWING) | ONE(JUDGING), ONE(GF_ROLE_FOLLOWER)},
+    [RESOLVING] = {ONE(FOLLOWING) | ONE(RESOLVING), ONE(GF_ROLE_FOLLOWER)},
     [TAKING] = {ONE(FOLLOWING), ONE(GF_ROLE_FOLLOWER)},
     [LEADING] = {ONE(TAKING) | ONE(SUSPENDED) | ONE(YIELDING), ONE(GF_ROLE_LEADER)},
     [SUSPENDED] = {ONE(LEADING) | ONE(YIELDING), ONE(GF_ROLE_SUSPENDED)},
     [YIELDING] = {ONE(LEADING), ONE(GF_ROLE_YIELDING)},
-    [DEPOSED] = {ONE(TAKING) | ONE(LEADING) | ONE(SUSPENDED) | ONE(YIELDING) | ONE(CLOSING),
-                 ONE(GF_ROLE_DEPOSED)},
-    [UNWINDING] = {ONE(DEPOSED), ONE(GF_ROLE_DEPOSED)},
-    [CLOSING] = {ONE(YIELDING) | ONE(UNWINDING), ONE(GF_ROLE_YIELDING) | ONE(GF_ROLE_DEPOSED)},
-    [RESIGNING] = {ONE(CLOSING), ONE(GF_ROLE_YIELDING) | ONE(GF_ROLE_DEPOSED)},
+    [ENDING] = {ONE(TAKING) | ONE(LEADING) | ONE(SUSPENDED) | ONE(YIELDING) | ONE(ENDING),
+                ONE(GF_ROLE_YIELDING) | ONE(GF_ROLE_DEPOSED)},
     [LEAVING] = {ONE(STARTING) | ONE(FOLLOWING), ONE(GF_ROLE_FOLLOWER)},
 };
 
@@ -123,7 +117,7 @@ static enum gf_order enter(struct gf_office *office, enum state state, enum gf_o
 {
     GF_ASSERT(transitions[state].from & ONE(office->state));
     GF_ASSERT(transitions[state].roles & ONE(office->round.view.role));
-    GF_ASSERT((state == JUDGING) == (office->round.verdicts != NULL));
+    GF_ASSERT((state == RESOLVING) == (office->round.verdicts != NULL));
     office->state = state;
     office->since_ns = now_ns(office);
     office->was_drained = false;
@@ -143,9 +137,8 @@ static enum gf_order after_starting(struct gf_office *office)
 {
     if (office->stopping_ns != 0)
         return enter(office, LEAVING, GF_ORDER_LEAVE);
-    if (!office->report.is_open)
+    if (!office->report.tenure.is_open)
         return GF_ORDER_REPORT;
-    gf_loading_logs_opened(office->worker);
     return enter(office, FOLLOWING, GF_ORDER_CONNECT);
 }
 
@@ -206,7 +199,7 @@ static enum gf_order take_step(struct gf_office *office)
     if (office->report.is_decided)
         return enter(office, TAKING, GF_ORDER_SERVE);
     office->round.verdicts = gf_verdicts_create(office->round.cores_count);
-    return enter(office, JUDGING, GF_ORDER_LIST);
+    return enter(office, RESOLVING, GF_ORDER_LIST);
 }
 
 static enum gf_order after_following(struct gf_office *office)
@@ -234,10 +227,10 @@ static enum gf_order after_following(struct gf_office *office)
     return is_ready && office->heir == GF_NO_SEAT ? take_step(office) : GF_ORDER_REPORT;
 }
 
-static enum gf_order after_judging(struct gf_office *office)
+static enum gf_order after_resolving(struct gf_office *office)
 {
     if (office->report.is_steady && office->round.order != GF_ORDER_PROPOSE)
-        return enter(office, JUDGING, office->round.order + 1);
+        return enter(office, RESOLVING, office->round.order + 1);
     gf_verdicts_destroy(office->round.verdicts);
     office->round.verdicts = NULL;
     return enter(office, FOLLOWING, GF_ORDER_REPORT);
@@ -247,11 +240,12 @@ static enum gf_order after_judging(struct gf_office *office)
 
 static enum gf_order depose(struct gf_office *office, const char *reason)
 {
+    GF_ASSERT(office->round.tenure == GF_TENURE_STEADY);
     gf_log_line(GF_LOG_WARNING, "cluster: this node leads no more: %s", reason);
     office->heir = GF_NO_SEAT;
     office->spreads = false;
-    office->round.view.role = GF_ROLE_DEPOSED;
-    return enter(office, DEPOSED, GF_ORDER_FREEZE);
+    office->report.tenure.loss = reason;
+    return enter_as(office, ENDING, GF_ROLE_DEPOSED);
 }
 
 static enum gf_order after_taking(struct gf_office *office)
@@ -335,7 +329,7 @@ static enum gf_order suspend(struct gf_office *office)
 static enum gf_order after_suspended(struct gf_office *office)
 {
     const struct gf_view *view = &office->round.view;
-    bool is_idle = office->report.is_drained && office->report.is_settled;
+    bool is_idle = office->report.is_drained && office->report.tenure.is_settled;
 
     if (!office->report.standing.lacks_quorum)
         return enter_as(office, LEADING, GF_ROLE_LEADER);
@@ -358,12 +352,12 @@ static bool lacks_a_disk(const struct gf_office *office)
 static enum gf_order after_yielding(struct gf_office *office)
 {
     if (is_drained(office))
-        return enter(office, CLOSING, GF_ORDER_CLOSE);
+        return enter(office, ENDING, GF_ORDER_END);
     if (!is_past(office, office->since_ns, YIELD_LIMIT))
         return GF_ORDER_REPORT;
     if (office->stopping_ns != 0)
         return depose(office, "it stops, and its commands do not end");
-    if (lacks_a_disk(office) && !office->report.is_settled && office->heir != GF_NO_SEAT)
+    if (lacks_a_disk(office) && !office->report.tenure.is_settled && office->heir != GF_NO_SEAT)
         return depose(office, "a disk that it needs takes no writes, and its commands do not end");
     gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
     office->gave_up_ns = now_ns(office);
@@ -372,30 +366,7 @@ static enum gf_order after_yielding(struct gf_office *office)
     return enter_as(office, LEADING, GF_ROLE_LEADER);
 }
 
-/* All cores have closed the clients that wait, and have stopped appending. Only now may waits end:
- * a command that goes on believes that its parts are committed. */
-static enum gf_order after_deposed(struct gf_office *office)
-{
-    return enter(office, UNWINDING, GF_ORDER_ABANDON);
-}
-
-static enum gf_order after_unwinding(struct gf_office *office)
-{
-    return is_drained(office) ? enter(office, CLOSING, GF_ORDER_CLOSE) : GF_ORDER_REPORT;
-}
-
-static enum gf_order after_closing(struct gf_office *office)
-{
-    if (office->report.is_settled)
-        return enter(office, RESIGNING, GF_ORDER_RESIGN);
-    if (gf_peers_any_is_busy(office->worker))
-        office->since_ns = now_ns(office);
-    if (is_past(office, office->since_ns, YIELD_LIMIT))
-        return depose(office, "its last entries find no majority");
-    return GF_ORDER_REPORT;
-}
-
-static enum gf_order after_resigning(struct gf_office *office)
+static enum gf_order follow_again(struct gf_office *office)
 {
     office->forgotten = 0;
     if (office->round.view.role == GF_ROLE_DEPOSED)
@@ -403,31 +374,58 @@ static enum gf_order after_resigning(struct gf_office *office)
     return enter_as(office, FOLLOWING, GF_ROLE_FOLLOWER);
 }
 
+static enum gf_order after_ending(struct gf_office *office)
+{
+    const struct gf_tenure_report *report = &office->report.tenure;
+    enum gf_tenure tenure = office->round.tenure;
+
+    if (tenure == GF_TENURE_ABANDONING && report->serves && is_drained(office))
+        return GF_ORDER_END;
+    if (tenure == GF_TENURE_RESIGNING && report->has_resigned)
+        return follow_again(office);
+    if (tenure != GF_TENURE_STEADY || report->is_settled)
+        return GF_ORDER_REPORT;
+    if (gf_peers_any_is_busy(office->worker))
+        office->since_ns = now_ns(office);
+    if (is_past(office, office->since_ns, YIELD_LIMIT))
+        return depose(office, "its last entries find no majority");
+    return GF_ORDER_REPORT;
+}
+
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
 /* Each looks at the reports, and returns the next order. */
 static enum gf_order (*const deciders[])(struct gf_office *office) = {
-    [STARTING] = after_starting,   [FOLLOWING] = after_following, [JUDGING] = after_judging,
+    [STARTING] = after_starting,   [FOLLOWING] = after_following, [RESOLVING] = after_resolving,
     [TAKING] = after_taking,       [LEADING] = after_leading,     [YIELDING] = after_yielding,
-    [DEPOSED] = after_deposed,     [UNWINDING] = after_unwinding, [CLOSING] = after_closing,
-    [RESIGNING] = after_resigning, [SUSPENDED] = after_suspended,
+    [SUSPENDED] = after_suspended, [ENDING] = after_ending,
 };
 
 static enum gf_order decide(struct gf_office *office)
 {
-    bool is_in_office = office->state >= TAKING && office->state <= CLOSING &&
-                        office->round.view.role != GF_ROLE_DEPOSED;
+    bool is_in_office = office->state >= TAKING && office->round.tenure == GF_TENURE_STEADY;
 
-    if (is_in_office && !office->report.is_steady)
+    if (is_in_office && (!office->report.is_steady || office->report.tenure.loss))
         return depose(office, "it has lost its majority");
     if (is_in_office && office->round.view.yields_to_rival)
         return depose(office, "a second database may take writes");
-    if (is_in_office && office->report.is_stuck && office->round.view.lacks_disks)
+    if (is_in_office && office->report.tenure.is_stuck && office->round.view.lacks_disks)
         return depose(office, "no majority of disks takes its writes");
     if (office->report.standing.lacks_quorum &&
         (office->state == LEADING || office->state == YIELDING))
         return suspend(office);
     return deciders[office->state](office);
+}
+
+static void tenure_advance(struct gf_office *office)
+{
+    struct gf_round *round = &office->round;
+    enum gf_tenure next = gf_tenure_next(office->worker, round->tenure, &office->report.tenure);
+
+    GF_ASSERT(next <= GF_TENURE_STEADY || office->state == ENDING);
+    GF_ASSERT(next != GF_TENURE_FREEZING || round->view.role == GF_ROLE_DEPOSED);
+    office->is_poked |= next != round->tenure;
+    round->tenure = next;
 }
 
 /* Other cores do not poke the office. So it looks often while something is going on. */
@@ -489,6 +487,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_supervisor_tell(worker, &office->supervisor);
     gf_rebuild_look(worker, &office->rebuild, &office->report.standing);
     office->round.order = decide(office);
+    tenure_advance(office);
     witness_say(office, before.first_leader);
     office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
                         office->round.view.leader != leader_before;
@@ -559,7 +558,7 @@ struct gf_op *gf_office_start(struct gf_worker *worker, void (*spread)(struct gf
         .round.view = worker->view,
         .round.cores = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(struct gf_round_core)),
         .round.cores_count = cores,
-        .report = {.standing.first_leader = GF_NO_SEAT, .flags = GF_NODE_LOADING},
+        .report = {.standing.first_leader = GF_NO_SEAT, .tenure.flags = GF_NODE_LOADING},
         .rest.fired = round_start,
         .poke.done = poke_done,
         .spread = spread,

@@ -3,15 +3,15 @@
  * The office lives on core 0. In each round it sends an order to all cores, and gets their reports
  * (round.h). The next state follows from those:
  *
- *                                                      SUSPENDED
- *                                                          ^ | a majority answers again
- *                                                          | v
- *   STARTING --> FOLLOWING --> (JUDGING) --> TAKING --> LEADING <--> YIELDING
- *                    ^                                     |            | nothing is under way
- *                    |                     a group is lost v            v
- *                    |                       DEPOSED --> UNWINDING --> CLOSING
- *                    '---------------- RESIGNING <----------------------'
+ *                                                        SUSPENDED
+ *                                                            ^ | a majority answers again
+ *                                                            | v
+ *   STARTING --> FOLLOWING --> (RESOLVING) --> TAKING --> LEADING <--> YIELDING
+ *                    ^                                       |            | nothing is under way
+ *                    |                       a group is lost v            |
+ *                    '----------------------------------- ENDING <--------'
  *
+ * ENDING lasts while the tenure ends, by the same steps as in a spread cluster (tenure/tenure.h).
  * A node that yields has all its changes committed, and follows with the data that it has. One that
  * is deposed may have run commands that the log will never have, so it rebuilds their partitions.
  *

@@ -19,7 +19,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
     const struct gf_standing *standing = &report->standing;
     int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     struct gf_node_status status = {
-        .flags = report->flags | gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL,
+        .flags = report->tenure.flags | gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL,
         .first_leader = standing->first_leader,
         .term = standing->first_term,
         .offset = standing->offset,

@@ -9,80 +9,28 @@
 #include "shards/cluster/peers/peers.h"
 #include "shards/execution/script_store/script_record.h"
 #include "shards/server.h"
-#include "shards/storage/log/ahead.h"
 #include "shards/storage/log/promise.h"
 #include "shards/storage/log/repair.h"
-#include "shards/storage/log/replay_pieces.h"
-#include "shards/storage/log/salvage.h"
 #include "shards/storage/log/verdicts.h"
 #include "shards/worker.h"
-
-#define STUCK_TIMEOUTS 40u
 
 static bool is_steady(const struct gf_worker *worker, const struct gf_round_core *core)
 {
     return worker->durable.open &&
-           gf_replicas_standing(worker->durable.replicas).tenure == core->tenure;
+           gf_replicas_standing(worker->durable.replicas).tenure == core->pinned;
 }
 
 /* ---- orders ---------------------------------------------------------------------------------- */
-
-static void serve(struct gf_worker *worker, struct gf_round_core *core)
-{
-    GF_ASSERT(!worker->settings.cluster_witness);
-    core->serves = true;
-    gf_core_raise_clock(worker->core, 0); /* this turn may have begun before core 0 raised it */
-    gf_apply_pause(worker);
-    gf_journal_serve(worker->durable.journal);
-    worker->durable.sync = worker->view.serves_sync;
-    worker->durable.promise = (struct gf_promise){0};
-    gf_ahead_begin(worker);
-    gf_record_start(worker);
-    gf_replay_discard_drafts(worker);
-    gf_salvage_conclude(worker);
-    gf_heat_tick(worker);
-    gf_compact_start(worker);
-}
-
-static void abandon(struct gf_worker *worker, struct gf_round_core *core)
-{
-    if (!core->is_abandoned)
-        core->promised_ms = worker->durable.promise.committed_ms;
-    core->is_abandoned = true;
-    gf_journal_abandon(worker->durable.journal);
-}
-
-static void writing_stop(struct gf_worker *worker)
-{
-    gf_heat_tick(worker);
-    gf_script_record_catch_up(worker);
-    gf_promise_end(worker);
-    gf_durable_end(worker);
-    worker->durable.sync = false;
-    gf_journal_flush(worker->durable.journal);
-}
-
-static void resign(struct gf_worker *worker, struct gf_round_core *core)
-{
-    gf_journal_resign(worker->durable.journal);
-    gf_apply_resume(worker);
-    if (core->is_abandoned)
-        gf_ahead_rewind_expired(worker, core->promised_ms);
-    core->serves = false;
-    core->is_abandoned = false;
-}
 
 static bool order_applies(const struct gf_worker *worker, const struct gf_round_core *core,
                           enum gf_order order)
 {
     if (order >= GF_ORDER_CONFIRM && order <= GF_ORDER_SERVE)
         return is_steady(worker, core);
-    if (order == GF_ORDER_CLOSE)
-        return worker->record.on;
-    return core->serves || order < GF_ORDER_FREEZE;
+    return order != GF_ORDER_END || worker->record.on;
 }
 
-static void order_run(struct gf_worker *worker, struct gf_round *round, struct gf_round_core *core)
+static void order_run(struct gf_worker *worker, struct gf_round *round)
 {
     switch (round->order) {
     case GF_ORDER_REPORT:
@@ -106,19 +54,12 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
         gf_conversion_propose(worker);
         break;
     case GF_ORDER_SERVE:
-        serve(worker, core);
+        gf_core_raise_clock(worker->core, 0); /* this turn may have begun before core 0 raised it */
+        gf_serving_begin_all(worker, worker->view.serves_sync);
         break;
-    case GF_ORDER_FREEZE:
-        gf_journal_freeze(worker->durable.journal);
-        break;
-    case GF_ORDER_ABANDON:
-        abandon(worker, core);
-        break;
-    case GF_ORDER_CLOSE:
-        writing_stop(worker);
-        break;
-    case GF_ORDER_RESIGN:
-        resign(worker, core);
+    case GF_ORDER_END:
+        gf_script_record_catch_up(worker);
+        gf_serving_end_all(worker);
         break;
     case GF_ORDER_LEAVE:
         gf_node_leave(worker);
@@ -128,31 +69,17 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
 
 /* ---- reports --------------------------------------------------------------------------------- */
 
-static bool is_stuck(const struct gf_worker *worker, struct gf_round_core *core)
-{
-    uint64_t limit_ns = STUCK_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
-
-    if (core->report.is_settled || worker->durable.settled != core->settled)
-        core->settled_ns = worker->core->now_ns;
-    core->settled = worker->durable.settled;
-    return worker->core->now_ns - core->settled_ns > limit_ns;
-}
-
 static void report_log(struct gf_worker *worker, struct gf_round_core *core)
 {
-    const struct gf_journal *journal = worker->durable.journal;
     struct gf_round_report *report = &core->report;
 
-    report->is_open = true;
+    report->tenure = gf_tenure_report(worker, &core->watch);
     report->standing = gf_replicas_standing(worker->durable.replicas);
-    report->is_steady = report->standing.tenure == core->tenure;
-    report->is_settled = gf_journal_settled(journal) == gf_journal_position(journal);
-    report->flags = gf_health_of_core(worker, &core->disk);
-    report->is_stuck = is_stuck(worker, core);
-    if (core->serves) {
-        report->flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
+    report->is_steady = report->standing.tenure == core->pinned;
+    if (worker->durable.serving->mode != GF_SERVING_FOLLOWING) {
+        report->tenure.flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
         if (gf_obstacle_recent(worker) != GF_OBSTACLE_NONE)
-            report->flags |= GF_NODE_REFUSES;
+            report->tenure.flags |= GF_NODE_REFUSES;
         return;
     }
     report->clock_ms = gf_promise_logged_ms(worker);
@@ -161,9 +88,9 @@ static void report_log(struct gf_worker *worker, struct gf_round_core *core)
                          !gf_repair_bars_any(worker) && !worker->settings.cluster_witness;
     report->is_decided = report->is_applied && !gf_verdicts_are_needed(worker);
     if (report->standing.is_loading || !gf_apply_is_whole(worker))
-        report->flags |= GF_NODE_LOADING;
+        report->tenure.flags |= GF_NODE_LOADING;
     if (report->standing.is_incomplete)
-        report->flags |= GF_NODE_INCOMPLETE;
+        report->tenure.flags |= GF_NODE_INCOMPLETE;
 }
 
 static void view_take(struct gf_worker *worker, const struct gf_view *view)
@@ -184,12 +111,13 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 
     view_take(worker, &round->view);
     gf_sentinel_events_publish(worker, before);
+    gf_tenure_follow(worker, round->tenure, &gf_gate_fence);
     if (order_applies(worker, core, round->order))
-        order_run(worker, round, core);
+        order_run(worker, round);
     gf_gate_look(worker);
     core->report = (struct gf_round_report){
         .standing.first_leader = GF_NO_SEAT,
-        .flags = GF_NODE_LOADING | GF_NODE_INCOMPLETE,
+        .tenure.flags = GF_NODE_LOADING | GF_NODE_INCOMPLETE,
         .is_drained =
             role != GF_ROLE_LEADER && role != GF_ROLE_FOLLOWER && gf_gate_is_drained(worker),
         .may_stop = atomic_load(&worker->server->stopping) != 0 && gf_gate_may_stop(worker),
@@ -231,15 +159,12 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
         if (i == first)
             continue;
         standing_add(&sum.standing, &core->standing);
-        sum.flags |= core->flags;
+        gf_tenure_add(&sum.tenure, &core->tenure);
         sum.clock_ms = core->clock_ms > sum.clock_ms ? core->clock_ms : sum.clock_ms;
-        sum.is_stuck |= core->is_stuck;
-        sum.is_open &= core->is_open;
         sum.is_applied &= core->is_applied;
         sum.is_decided &= core->is_decided;
         sum.is_steady &= core->is_steady;
         sum.is_drained &= core->is_drained;
-        sum.is_settled &= core->is_settled;
         sum.may_stop &= core->may_stop;
         sum.holds_requests &= core->holds_requests;
     }
@@ -249,5 +174,5 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
 void gf_round_pin(struct gf_round *round)
 {
     for (uint16_t i = 0; i < round->cores_count; i++)
-        round->cores[i].tenure = round->cores[i].report.standing.tenure;
+        round->cores[i].pinned = round->cores[i].report.standing.tenure;
 }

@@ -3,7 +3,7 @@
 
 #include "raft/replicas.h"
 #include "shards/base/partitions/view.h"
-#include "shards/cluster/one_leader/health.h"
+#include "shards/cluster/tenure/tenure.h"
 #include "shards/storage/log/fanout.h"
 
 enum gf_order {
@@ -17,26 +17,19 @@ enum gf_order {
     GF_ORDER_PROPOSE,
     GF_ORDER_SPREAD,
     GF_ORDER_SERVE,
-    /* These are skipped on a core that does not serve. */
-    GF_ORDER_FREEZE,
-    GF_ORDER_ABANDON,
-    GF_ORDER_CLOSE,
-    GF_ORDER_RESIGN,
+    GF_ORDER_END, /* skipped on a core that does not serve */
 };
 
 /* Of one core, or the sum of all. */
 struct gf_round_report {
     struct gf_standing standing;
-    uint32_t flags;    /* enum gf_node_flag, as far as one core is enough for them */
+    struct gf_tenure_report tenure;
     uint64_t clock_ms; /* no answer has depended on a later time */
-    bool is_stuck;     /* a batch has waited for seconds */
     /* On all cores: */
-    bool is_open;    /* the log */
     bool is_applied; /* all of it, and the data is whole; never on a witness */
     bool is_decided; /* no joint commit is open */
     bool is_steady;  /* no group has changed hands since gf_round_pin */
     bool is_drained;
-    bool is_settled;
     bool may_stop;
     bool holds_requests; /* GF_NODE_HOLDS_REQUESTS */
 };
@@ -44,18 +37,14 @@ struct gf_round_report {
 /* A core's own during a round, and core 0's between two. */
 struct gf_round_core {
     struct gf_round_report report;
-    uint64_t tenure; /* as pinned */
-    bool serves;
-    bool is_abandoned;
-    uint64_t promised_ms; /* ... and what it had committed of its promise by then */
-    struct gf_disk_watch disk;
-    uint64_t settled;    /* batches on a majority's disks */
-    uint64_t settled_ns; /* when that last grew, or nothing was waiting */
+    uint64_t pinned; /* gf_standing.tenure at gf_round_pin */
+    struct gf_tenure_watch watch;
 };
 
 struct gf_round {
     struct gf_fanout fanout;
     enum gf_order order;
+    enum gf_tenure tenure;
     struct gf_view view;
     struct gf_course course;
     struct gf_verdicts *verdicts; /* from LIST to PROPOSE; owned */

@@ -26,7 +26,7 @@ struct gf_gate {
     bool has_old_access;         /* the last known leader had other users or passwords */
     bool is_shut;                /* every request waits, until the node has spread */
     bool has_detours;            /* there may be tunnels of more than one hop */
-    struct gf_timer sweep;       /* runs while the node yields or is deposed */
+    struct gf_timer sweep;       /* runs while the node yields */
     struct gf_router moved;      /* the leader's map, once a MOVED has needed it */
 };
 

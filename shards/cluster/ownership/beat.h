@@ -33,7 +33,7 @@ struct gf_beat {
     uint32_t work;         /* metering.h */
     struct gf_bytes rates; /* holdings.h; borrowed */
     uint8_t speaks;        /* the newest version of its release */
-    uint32_t flags;        /* one_leader/health.h */
+    uint32_t flags;        /* tenure/health.h */
     struct gf_module_list modules;
     /* With copies: */
     bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */

@@ -11,23 +11,17 @@
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/peers/identity.h"
-#include "shards/execution/clients/conn_log.h"
-#include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
-#include "shards/storage/log/ahead.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
-/* In election timeouts: */
-#define ALONE_TIMEOUTS 2u  /* for which a served group may lack its majority */
-#define STUCK_TIMEOUTS 40u /* for which a batch may wait */
+#define ALONE_TIMEOUTS 2u /* election timeouts for which a served group may lack its majority */
 
 struct gf_copies {
     const char *loss;
-    uint64_t quorum_ns;  /* when all served groups last had a majority */
-    uint64_t settled;    /* the journal's position ... */
-    uint64_t settled_ns; /* ... when that last grew, or nothing was waiting */
+    uint64_t quorum_ns; /* when all served groups last had a majority */
+    struct gf_tenure_watch watch;
     uint64_t deposed_version;
     uint64_t wishes_count;
     uint64_t rest_end_ns; /* no pause begins before; what has bounced off the last gets its turn */
@@ -118,62 +112,35 @@ static bool is_involved(const struct gf_conn *conn)
 {
     if (conn->session.is_circuit)
         return !gf_registrar_has_caller(conn);
-    return conn->requests_count > 0 || conn->pins > 0 || conn->order.waves ||
-           !gf_chain_empty(&conn->out) || !gf_link_is_free(&conn->settle.link) || conn->blocked ||
-           !gf_list_empty(&conn->watches) || conn->tracking || conn->session.monitor;
+    return conn->requests_count > 0 || gf_fence_has_output(conn) || gf_fence_has_state(conn);
 }
 
-static void freeze(struct gf_worker *worker)
+static void tenure_follow(struct gf_worker *worker, enum gf_tenure tenure)
 {
-    gf_serving_freeze(worker);
-    worker->nodes->copies->deposed_version = worker->directory->map.version;
-    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
-         link = gf_list_next(&worker->conns, link)) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+    static const struct gf_fence fence = {is_involved, "this node has lost a partition"};
 
-        if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
-            continue;
-        if (is_involved(conn))
-            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "this node has lost a partition");
-        conn->position = 0;
-    }
-}
-
-static void tenure_follow(struct gf_worker *worker, enum gf_tenure tenure,
-                          struct gf_copies_report *report)
-{
-    if (tenure == GF_TENURE_SERVING && !worker->nodes->lanes)
+    if (tenure == GF_TENURE_STEADY && !worker->nodes->lanes)
         gf_lanes_start(worker);
     if (tenure == GF_TENURE_FREEZING)
-        freeze(worker);
-    if (tenure == GF_TENURE_ABANDONING) {
-        gf_serving_abandon(worker);
-        gf_scripts_abort(worker);
-    }
-    if (tenure == GF_TENURE_RESUMING) {
-        report->has_resumed = gf_serving_resume(worker);
+        worker->nodes->copies->deposed_version = worker->directory->map.version;
+    if (tenure == GF_TENURE_RESIGNING)
         worker->nodes->copies->loss = NULL;
-    }
+    gf_tenure_follow(worker, tenure, &fence);
 }
 
-static const char *loss_find(struct gf_worker *worker, bool lacks_quorum)
+static const char *loss_find(struct gf_worker *worker, const struct gf_tenure_report *report,
+                             bool lacks_quorum)
 {
     struct gf_copies *copies = worker->nodes->copies;
     uint64_t now_ns = worker->core->now_ns;
-    uint64_t settled = worker->durable.settled;
 
     if (!lacks_quorum)
         copies->quorum_ns = now_ns;
-    if (settled != copies->settled || settled == gf_durable_written(worker))
-        copies->settled_ns = now_ns;
-    copies->settled = settled;
-    if (!gf_groups_are_steady(worker->durable.replicas))
-        return "another node leads one of its partitions";
+    if (report->loss)
+        return report->loss;
     if (now_ns > copies->quorum_ns + gf_directory_timeouts_ns(worker, ALONE_TIMEOUTS))
         return "one of its partitions has lost its majority";
-    if (now_ns > copies->settled_ns + gf_directory_timeouts_ns(worker, STUCK_TIMEOUTS))
-        return "no majority of disks takes its writes";
-    return copies->loss;
+    return report->is_stuck ? "no majority of disks takes its writes" : copies->loss;
 }
 
 void gf_copies_depose(struct gf_worker *worker, const char *why)
@@ -273,12 +240,12 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     bool had_lanes = worker->nodes->lanes != NULL;
     bool lacks_quorum = false;
 
-    report->is_open = worker->durable.open;
+    report->tenure.is_open = worker->durable.open;
     report->is_behind = order->tenure == GF_TENURE_OPENING || worker->directory->self == GF_NO_NODE;
-    report->is_pending = order->tenure != GF_TENURE_SERVING;
+    report->is_pending = order->tenure != GF_TENURE_STEADY;
     if (order->tenure == GF_TENURE_OPENING)
         return;
-    tenure_follow(worker, order->tenure, report);
+    tenure_follow(worker, order->tenure);
     gf_replicas_steer(worker->durable.replicas,
                       &(struct gf_course){.tail_size = worker->durable.waiting_max});
     report->is_ending = gf_serving_look(worker);
@@ -291,7 +258,8 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     for (uint32_t i = 0; i < worker->owned_count; i++)
         lacks_quorum |= partition_look(worker, worker->owned[i], order, report);
     gf_inheritance_tidy(worker);
-    report->loss = loss_find(worker, lacks_quorum);
+    report->tenure = gf_tenure_report(worker, &copies->watch);
+    report->tenure.loss = loss_find(worker, &report->tenure, lacks_quorum);
     report->is_stale = gf_groups_are_stale(worker->durable.replicas);
     report->wish = copies->wish;
     report->wave = gf_wave_look(worker, &copies->wave, order->wave);
@@ -299,9 +267,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
 
 void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *core)
 {
-    sum->loss = sum->loss ? sum->loss : core->loss;
-    sum->is_open &= core->is_open;
-    sum->has_resumed &= core->has_resumed;
+    gf_tenure_add(&sum->tenure, &core->tenure);
     sum->is_stale |= core->is_stale;
     sum->is_ending |= core->is_ending;
     sum->is_behind |= core->is_behind;
@@ -319,7 +285,7 @@ struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker)
 {
     struct gf_copies_figures figures = {0};
 
-    if (!worker->durable.serving || !worker->durable.open)
+    if (!worker->layout.mixes_leaders || !worker->durable.open)
         return figures;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_directory *directory = worker->directory;
@@ -362,7 +328,7 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
 /* The node has followed one leader until now. Its indexes hear that the keys have gone. */
 static void log_inherit(struct gf_worker *worker, const struct gf_charter *charter)
 {
-    gf_serving_start(worker);
+    gf_serving_hide(worker);
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
@@ -385,9 +351,8 @@ void gf_copies_start(struct gf_worker *worker)
         log_inherit(worker, charter);
         return;
     }
-    gf_durable_init(worker);
-    gf_apply_start(worker);
-    gf_serving_start(worker);
+    gf_tenure_start(worker);
+    gf_serving_hide(worker);
     worker->durable.owner.opened = log_opened;
     gf_loading_open_member(worker, charter, NULL);
 }
@@ -407,7 +372,6 @@ void gf_copies_leave(struct gf_worker *worker)
 
 void gf_copies_stop(struct gf_worker *worker)
 {
-    gf_serving_stop(worker);
-    gf_apply_stop(worker);
+    gf_tenure_stop(worker);
     gf_free(GF_MEMORY_OTHER, worker->nodes->copies);
 }

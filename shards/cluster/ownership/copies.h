@@ -2,25 +2,16 @@
  *
  * The map says who is to lead a partition, and Raft sees to it that only one does. So the map's
  * leader need not wait for a lease before it names another owner. A node that loses a partition
- * which it serves is *deposed*: to clients and to other nodes that looks like a crash, but it keeps
- * all partitions that have nothing uncommitted. Afterwards it takes again what the map gives it.
+ * which it serves is deposed (tenure/tenure.h). Afterwards it takes again what the map gives it.
  */
 #pragma once
 
 #include "shards/cluster/ownership/holdings.h"
 #include "shards/cluster/ownership/move_out.h"
 #include "shards/cluster/ownership/wave.h"
+#include "shards/cluster/tenure/tenure.h"
 
 #define GF_AGREEMENTS_MAX 16u /* in one report */
-
-/* All cores are in one of these before any is in the next. */
-enum gf_tenure {
-    GF_TENURE_OPENING, /* some log is being read */
-    GF_TENURE_SERVING,
-    GF_TENURE_FREEZING,   /* deposed: nothing is appended, and clients that wait are closed */
-    GF_TENURE_ABANDONING, /* all waits end, and all partitions */
-    GF_TENURE_RESUMING,
-};
 
 /* A partition's log has committed the members of that change, by that entry. Change 0 says the
  * opposite: the log contradicts the agreement of that entry (raft/spread.h). */
@@ -43,9 +34,7 @@ struct gf_copies_order {
 
 /* Of one core, or the sum of all. */
 struct gf_copies_report {
-    const char *loss; /* why the node must be deposed; or NULL */
-    bool is_open;
-    bool has_resumed;
+    struct gf_tenure_report tenure;
     bool is_stale;         /* the directory is an old copy */
     bool is_ending;        /* a partition that it has given up has uncommitted entries */
     bool is_behind;        /* a copy that a partition needs has not caught up */

@@ -241,7 +241,7 @@ void gf_inheritance_tidy(struct gf_worker *worker)
         struct inherited *it = gf_container(link, struct inherited, link);
 
         next = gf_list_next(list, link);
-        if (worker->durable.serving->is_abandoned)
+        if (worker->durable.serving->mode == GF_SERVING_ABANDONED)
             keys_unlock(it, GF_NO_PARTITION);
         waiters_refuse(it);
         if (is_awaited(worker, it->number))

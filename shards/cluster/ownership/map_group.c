@@ -11,7 +11,7 @@
 #include "raft/spread.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/shared.h"
-#include "shards/cluster/one_leader/health.h"
+#include "shards/cluster/tenure/health.h"
 #include "shards/cluster/one_leader/policy.h"
 #include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/legacy.h"

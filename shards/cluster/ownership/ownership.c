@@ -43,7 +43,6 @@ struct core_report {
     uint64_t sent_size;
     uint64_t unweighed_size;
     uint32_t work;
-    uint32_t flags;
     bool is_drained;
     bool has_guests;
     bool has_dismissed;
@@ -116,9 +115,8 @@ static uint64_t wanted_of(const struct order *order, uint32_t id)
     uint64_t move = order->map.partitions[id].move;
     bool is_yielded = is_paused(order, id) && move != 0 && order->pause.yields == move;
 
-    return order->tenure != GF_TENURE_SERVING || order->gives_up || is_yielded
-               ? 0
-               : given_of(order, id);
+    return order->tenure != GF_TENURE_STEADY || order->gives_up || is_yielded ? 0
+                                                                              : given_of(order, id);
 }
 
 /* ---- on each core ---------------------------------------------------------------------------- */
@@ -231,8 +229,6 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         gf_move_in_look(worker);
         report->wish = gf_move_out_look(worker, &order->news);
     }
-    if (worker->nodes->copies && order->tenure != GF_TENURE_OPENING)
-        report->flags = gf_health_of_core(worker, &worker->nodes->disk);
     report->sent_size = gf_move_out_sent(worker);
     report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
     report->work = gf_metering_look(worker, ownership->holdings);
@@ -444,44 +440,21 @@ static const char *loss_of(const struct gf_ownership *ownership)
         if (order->held[id] != 0 && order->held[id] != given_of(order, id))
             return "the map has given one of its partitions to another node";
     }
-    return ownership->report.copies.loss;
+    return ownership->report.copies.tenure.loss;
 }
 
-/* All cores have acted on the present tenure. It changes like this:
- *
- *   OPENING    -> SERVING      all logs are open
- *   SERVING    -> FREEZING     a served partition is lost, by the map or in its group
- *   FREEZING   -> ABANDONING   after one round: no core appends any more, so waits may end
- *   ABANDONING -> RESUMING     every partition has gone back to the applier
- *   RESUMING   -> SERVING      all journals take entries again
- */
+/* All cores have acted on the present tenure. */
 static enum gf_tenure tenure_next(struct gf_ownership *ownership)
 {
-    const struct gf_ownership_report *report = &ownership->report;
+    struct gf_tenure_report sum = ownership->report.copies.tenure;
+    enum gf_tenure next;
 
-    GF_ASSERT(ownership->worker->nodes->copies);
-    switch (ownership->order.tenure) {
-    case GF_TENURE_OPENING:
-        GF_ASSERT(!report->holds_keys);
-        if (!report->copies.is_open)
-            return GF_TENURE_OPENING;
-        gf_loading_logs_opened(ownership->worker);
-        break;
-    case GF_TENURE_SERVING:
-        if (!loss_of(ownership))
-            break;
-        gf_log_line(GF_LOG_WARNING, "cluster: this node closes its waiting clients: %s",
-                    loss_of(ownership));
-        return GF_TENURE_FREEZING;
-    case GF_TENURE_FREEZING:
-        return GF_TENURE_ABANDONING;
-    case GF_TENURE_ABANDONING:
-        return report->holds_keys ? GF_TENURE_ABANDONING : GF_TENURE_RESUMING;
-    case GF_TENURE_RESUMING:
-        GF_ASSERT(!report->holds_keys);
-        return report->copies.has_resumed ? GF_TENURE_SERVING : GF_TENURE_RESUMING;
-    }
-    return GF_TENURE_SERVING;
+    sum.loss = loss_of(ownership);
+    sum.serves |= ownership->report.holds_keys;
+    next = gf_tenure_next(ownership->worker, ownership->order.tenure, &sum);
+    if (next == GF_TENURE_FREEZING)
+        gf_log_line(GF_LOG_WARNING, "cluster: this node closes its waiting clients: %s", sum.loss);
+    return next;
 }
 
 static void copies_advance(struct gf_ownership *ownership)
@@ -518,9 +491,7 @@ static void flags_sum(struct gf_ownership *ownership)
     const struct gf_worker *worker = ownership->worker;
     struct gf_ownership_report *report = &ownership->report;
 
-    report->flags = GF_NODE_CURRENT | gf_health_of_process(worker);
-    for (uint16_t core = 0; core < worker->core->count; core++)
-        report->flags |= ownership->cores[core].flags;
+    report->flags = GF_NODE_CURRENT | gf_health_of_process(worker) | report->copies.tenure.flags;
     if (report->flags & (GF_NODE_BROKEN | GF_NODE_LOADING))
         report->has_caught_up = false;
     if (report->flags & GF_NODE_BROKEN)
@@ -695,7 +666,7 @@ void gf_ownership_start(struct gf_worker *worker)
         .held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
         .phases = gf_alloc_zero(GF_MEMORY_OTHER, count),
         .order.held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
-        .order.tenure = worker->nodes->copies ? GF_TENURE_OPENING : GF_TENURE_SERVING,
+        .order.tenure = worker->nodes->copies ? GF_TENURE_OPENING : GF_TENURE_STEADY,
         .order.may_begin =
             worker->nodes->copies ? gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(bool)) : NULL,
         .order.generation = worker->requests_generation,

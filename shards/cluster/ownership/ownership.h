@@ -51,7 +51,7 @@ struct gf_ownership_report {
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
     uint64_t unweighed_size;   /* weighing.h */
-    uint32_t flags;            /* one_leader/health.h */
+    uint32_t flags;            /* tenure/health.h */
     uint32_t loaded_count;     /* of partitions whose keys it has in memory */
     bool has_guests;        /* it is to stop, and still runs a script for another node's client */
     bool is_full;           /* it has lately refused a move, and none has arrived since */

@@ -29,7 +29,7 @@ struct gf_node_limit gf_node_limit_measure(const struct gf_worker *worker)
 struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
 {
     int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
-    bool has_copies = worker->durable.serving != NULL;
+    bool has_copies = worker->layout.has_copies;
     int64_t headroom = has_copies && worker->durable.open ? gf_compact_headroom(worker) : 0;
     struct gf_node_room room = {
         .data_size = data_size > 0 ? (uint64_t)data_size : 0,

@@ -5,7 +5,6 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "shards/cluster/one_leader/health.h"
 #include "shards/cluster/ownership/strays.h"
 
 struct gf_worker;
@@ -22,9 +21,8 @@ struct gf_nodes {
     struct gf_lanes *lanes;         /* once all those logs are open; owned */
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */
-    struct gf_disk_watch disk;
-    uint32_t busy_count; /* fanouts and tasks that are under way from here */
-    bool has_refused;    /* a move to this core, since the last round */
+    uint32_t busy_count;            /* fanouts and tasks that are under way from here */
+    bool has_refused;               /* a move to this core, since the last round */
     bool has_left;
     struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a voter */
 

@@ -139,7 +139,7 @@ static void pass_consider(struct gf_weighing *weighing, uint64_t size)
     struct gf_worker *worker = weighing->worker;
 
     if (weighing->is_passing || size < SIZE_MIN ||
-        (worker->durable.serving && !worker->durable.open))
+        (worker->layout.has_copies && !worker->durable.open))
         return;
     if (!is_far_above(size, weighing->weighed_size) &&
         !is_far_above(weighing->weighed_size, size) &&
@@ -158,7 +158,7 @@ static void pass_consider(struct gf_weighing *weighing, uint64_t size)
  * The target of a cache's move evicts while the keys come, unless its policy forbids that. */
 static uint64_t need_of(const struct gf_worker *worker, struct weight weight)
 {
-    if (worker->durable.serving)
+    if (worker->layout.has_copies)
         return weight.size + weight.key_size;
     return worker->settings.maxmemory_policy == GF_NOEVICTION ? weight.size : weight.key_size;
 }

@@ -156,7 +156,7 @@ void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo)
     }
     if (!is_deposed(hold))
         gf_copies_depose(hold->worker, "it cannot undo a command over several nodes");
-    while (!hold->worker->durable.serving->is_abandoned)
+    while (hold->worker->durable.serving->mode != GF_SERVING_ABANDONED)
         gf_hold_yield(hold, LOOK_NS);
 }
 

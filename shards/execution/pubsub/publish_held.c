@@ -26,7 +26,7 @@ static size_t held_size(const struct gf_publication *publication)
 static void held_check(struct gf_worker *worker, struct held *held)
 {
     struct gf_publication *publication = held->publication;
-    bool is_in_doubt = worker->durable.serving && worker->view.role == GF_ROLE_DEPOSED;
+    bool is_in_doubt = worker->layout.mixes_leaders && worker->view.role == GF_ROLE_DEPOSED;
 
     if (publication->kind >= GF_PUBLICATION_INVALIDATE ||
         (!is_in_doubt && held->settle.position != GF_EMBARGO_VOID))

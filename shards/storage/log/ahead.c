@@ -2,9 +2,8 @@
 #include "shards/storage/log/ahead.h"
 
 #include "modules/keyspace/freed.h"
-#include "raft/replicas.h"
+#include "shards/base/partitions/partition.h"
 #include "shards/storage/log/entry.h"
-#include "shards/worker.h"
 
 /* Steps that only describe what is there. Any other kind counts as a change. */
 static bool step_is_inert(const struct gf_entry_reader *reader, enum gf_entry_result what)
@@ -39,20 +38,4 @@ uint64_t gf_ahead_take_freed_ms(const struct gf_partition *partition)
         latest_ms = freed_ms > latest_ms ? freed_ms : latest_ms;
     }
     return latest_ms;
-}
-
-void gf_ahead_begin(struct gf_worker *worker)
-{
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
-            (void)gf_ahead_take_freed_ms(worker->partitions[worker->owned[i]]);
-    }
-}
-
-void gf_ahead_rewind_expired(struct gf_worker *worker, uint64_t promised_ms)
-{
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (gf_ahead_take_freed_ms(worker->partitions[worker->owned[i]]) > promised_ms)
-            gf_replicas_rewind_group(worker->durable.replicas, worker->owned[i]);
-    }
 }

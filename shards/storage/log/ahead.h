@@ -16,17 +16,9 @@
 #include "core/bytes.h"
 
 struct gf_partition;
-struct gf_worker;
 
 /* gf_ahead_entry_changes - gf_replicas_options.changes_data. */
 bool gf_ahead_entry_changes(struct gf_bytes entry);
 
 /* gf_ahead_take_freed_ms - the latest expiry for which it has freed memory since the last call. */
 uint64_t gf_ahead_take_freed_ms(const struct gf_partition *partition);
-
-/* gf_ahead_begin - the core begins to lead: no partition is ahead. */
-void gf_ahead_begin(struct gf_worker *worker);
-
-/* gf_ahead_rewind_expired - the core follows again. Rebuilds the partitions in which expiry has
- * gone beyond promised_ms. */
-void gf_ahead_rewind_expired(struct gf_worker *worker, uint64_t promised_ms);

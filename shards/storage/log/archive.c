@@ -28,7 +28,7 @@ void gf_archive_note_ends(struct gf_worker *worker)
 {
     struct gf_serving *serving = worker->durable.serving;
 
-    for (uint32_t i = 0; serving && i < worker->owned_count; i++) {
+    for (uint32_t i = 0; worker->layout.mixes_leaders && i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
 
         serving->partitions[id].end = gf_serving_has(serving, id)
@@ -45,7 +45,7 @@ void gf_archive_cut(const struct gf_worker *worker, struct gf_chain *places)
         const struct gf_worker *owner = &server->workers[server->router.owners[id]];
         struct gf_log_place end = {0};
 
-        if (worker->durable.serving && owner->durable.serving)
+        if (worker->layout.mixes_leaders)
             end = owner->durable.serving->partitions[id].end;
         else if (owner == worker && worker->record.on)
             end = gf_tail_end_of(worker->durable.journal, (uint16_t)id);

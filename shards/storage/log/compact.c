@@ -479,9 +479,9 @@ static void groups_tick(struct gf_worker *worker)
 
 static void groups_hurry(struct gf_worker *worker)
 {
-    const struct gf_serving *serving = worker->durable.serving;
+    const struct gf_compact *compact = &worker->compact;
 
-    if (serving->asking_ns == 0 && serving->log_size != gf_journal_size(worker->durable.journal))
+    if (compact->asking_ns == 0 && compact->log_size != gf_journal_size(worker->durable.journal))
         gf_groups_ask_rewrites(worker->durable.replicas, gf_compact_old_size(worker));
 }
 
@@ -502,7 +502,7 @@ static const struct schedule *schedule_of(const struct gf_worker *worker)
                                               .request = groups_request,
                                               .refused = compact_refused};
 
-    return worker->durable.serving ? &by_groups : &in_rounds;
+    return worker->layout.mixes_leaders ? &by_groups : &in_rounds;
 }
 
 void gf_compact_tick(struct gf_worker *worker)

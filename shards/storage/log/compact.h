@@ -104,6 +104,11 @@ struct gf_compact {
     int64_t booked;    /* the core's account of its data when the latest round began */
     int64_t misbooked; /* by how much that account is too high */
 
+    /* Where each group asks its own leader for a rewrite. */
+    uint64_t data_peak; /* bytes; since all groups were last asked */
+    uint64_t log_size;  /* at the last tick */
+    uint64_t asking_ns; /* since when it asks, and no file has gone; or 0 */
+
     /* The disk at the last look, in bytes. */
     uint64_t disk_free;
     uint64_t capacity;       /* what the logs of all cores have, or can get */

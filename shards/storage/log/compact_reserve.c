@@ -201,7 +201,7 @@ static uint64_t lacking_size(const struct gf_worker *worker, bool is_full)
 
     if (round <= worker->settings.durability_segment_size / SMALL_PART)
         return 0;
-    if (!worker->durable.serving) {
+    if (!worker->layout.mixes_leaders) {
         if (any_rewrites(worker))
             return size;
         room += gf_journal_before(worker->durable.journal, compact->first_mark);

@@ -88,7 +88,7 @@ static uint64_t data_size(const struct gf_worker *worker)
 
 uint32_t gf_compact_round_length(const struct gf_worker *worker)
 {
-    return worker->durable.serving ? 1 : worker->owned_count;
+    return worker->layout.mixes_leaders ? 1 : worker->owned_count;
 }
 
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker)
@@ -164,7 +164,7 @@ static uint64_t peak_size(const struct gf_worker *worker, uint64_t size, uint64_
 /* In a spread cluster, the leaders of all other partitions write their rewrites here, too. */
 uint64_t gf_compact_need_size(const struct gf_worker *worker)
 {
-    if (worker->durable.serving)
+    if (worker->layout.mixes_leaders)
         return gf_compact_round_size(worker);
     return peak_size(worker, size_left(worker), worker->compact.returned);
 }
@@ -432,7 +432,7 @@ void gf_compact_measure_log(struct gf_worker *worker)
     compact->base = size;
     compact->used = less(kept_size(worker), less(all, useful));
     compact->is_running = false;
-    if (!compact->is_resumed && !worker->durable.serving)
+    if (!compact->is_resumed && !worker->layout.mixes_leaders)
         compact->extra = least > compact->keys ? least - compact->keys : 0;
 }
 
@@ -519,7 +519,7 @@ static bool is_called_for(const struct gf_worker *worker)
 
 static bool is_due(const struct gf_worker *worker)
 {
-    if (worker->durable.serving)
+    if (worker->layout.mixes_leaders)
         return worker->view.role != GF_ROLE_DEPOSED &&
                gf_compact_asked_partition(worker) != GF_NO_PARTITION;
     return gf_compact_room_for_round(worker) >= gf_compact_need_size(worker) &&
@@ -571,11 +571,10 @@ static uint64_t spare_size(const struct gf_worker *worker)
 
 bool gf_compact_awaits_leaders(const struct gf_worker *worker)
 {
-    const struct gf_serving *serving = worker->durable.serving;
+    const struct gf_compact *compact = &worker->compact;
     uint64_t limit_ns = ASKING_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
 
-    return serving && serving->asking_ns != 0 &&
-           worker->core->now_ns < serving->asking_ns + limit_ns;
+    return compact->asking_ns != 0 && worker->core->now_ns < compact->asking_ns + limit_ns;
 }
 
 bool gf_compact_needs_room(const struct gf_worker *worker)
@@ -587,7 +586,7 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     if (is_ending(worker))
         return !is_stuck(worker);
     return gf_compact_may_write(worker) || gf_compact_awaits_leaders(worker) ||
-           (!has_begun(worker) && !worker->durable.serving && is_called_for(worker) &&
+           (!has_begun(worker) && !worker->layout.mixes_leaders && is_called_for(worker) &&
             gf_compact_others_rewrite(worker));
 }
 
@@ -705,20 +704,20 @@ uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
  * disk a smaller gain counts, because no rewrite would fit later. */
 static uint64_t old_size_find(struct gf_worker *worker)
 {
-    struct gf_serving *serving = worker->durable.serving;
+    struct gf_compact *compact = &worker->compact;
     uint64_t size = gf_journal_size(worker->durable.journal);
     uint64_t segment_size = worker->settings.durability_segment_size;
     uint64_t written = gf_compact_written_size(worker);
     uint64_t data = data_size(worker);
     bool is_tight = gf_compact_is_tight(worker);
 
-    if (data > serving->data_peak || worker->maxmemory.overflow.state != GF_OVERFLOW_NONE)
-        serving->data_peak = data;
+    if (data > compact->data_peak || worker->maxmemory.overflow.state != GF_OVERFLOW_NONE)
+        compact->data_peak = data;
     if (size <= size_limit(worker) && !gf_compact_is_overdue(worker) && !is_tight)
         return 0;
-    if (data + serving->data_peak / (is_tight ? NEXT_PART : 2) < serving->data_peak &&
+    if (data + compact->data_peak / (is_tight ? NEXT_PART : 2) < compact->data_peak &&
         !gf_compact_awaits_leaders(worker)) {
-        serving->data_peak = data;
+        compact->data_peak = data;
         return UINT64_MAX;
     }
     if (is_tight &&
@@ -730,14 +729,14 @@ static uint64_t old_size_find(struct gf_worker *worker)
 
 uint64_t gf_compact_old_size(struct gf_worker *worker)
 {
-    struct gf_serving *serving = worker->durable.serving;
+    struct gf_compact *compact = &worker->compact;
     uint64_t old_size = old_size_find(worker);
     uint64_t size = gf_journal_size(worker->durable.journal);
 
     if (old_size == 0)
-        serving->asking_ns = 0;
-    else if (serving->asking_ns == 0 || size < serving->log_size)
-        serving->asking_ns = worker->core->now_ns;
-    serving->log_size = size;
+        compact->asking_ns = 0;
+    else if (compact->asking_ns == 0 || size < compact->log_size)
+        compact->asking_ns = worker->core->now_ns;
+    compact->log_size = size;
     return old_size;
 }

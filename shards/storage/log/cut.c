@@ -149,7 +149,7 @@ static enum gf_cut_result result_of(const struct gf_worker *worker, const struct
 {
     if (gf_link_is_free(&cut->link) || !worker->record.on)
         return GF_CUT_BROKEN;
-    if (worker->durable.serving && !hold_lasts(worker, cut))
+    if (worker->layout.mixes_leaders && !hold_lasts(worker, cut))
         return GF_CUT_LATE;
     return cut->is_spoiled ? GF_CUT_SPOILED : GF_CUT_GOOD;
 }
@@ -183,7 +183,7 @@ enum gf_cut_result gf_cut_take(struct gf_worker *worker, struct gf_cut *cut,
         gf_journal_flush(worker->durable.journal);
     }
     gf_cut_cancel(cut);
-    if (worker->durable.serving && worker->record.on)
+    if (worker->layout.mixes_leaders && worker->record.on)
         gf_durable_relax(worker);
     return result;
 }

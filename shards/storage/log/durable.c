@@ -184,7 +184,7 @@ static void say_full(struct gf_worker *worker, bool full)
         return;
     }
     gf_compact_measure(worker);
-    if (worker->durable.serving || worker->view.has_roomy_followers)
+    if (worker->layout.mixes_leaders || worker->view.has_roomy_followers)
         effect = "writes go on where most copies have room, and are refused (MISCONF) elsewhere";
     else if (blocked)
         effect = "writes are refused (MISCONF), reads go on";
@@ -527,7 +527,7 @@ uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, 
     bool one_key = gf_command_has_one_key(run->command);
 
     /* A transaction asks when it commits. A check now would delay its parts by a batch. */
-    if (!gf_command_has_keys(run->command) || (run->staged && worker->durable.serving))
+    if (!gf_command_has_keys(run->command) || (run->staged && worker->layout.mixes_leaders))
         return 0;
     if (changed && one_key && worker->durable.replicas && !run->staged)
         return gf_journal_position(worker->durable.journal);

@@ -83,7 +83,7 @@ struct gf_disk_use {
 struct gf_durable {
     struct gf_journal *journal;   /* owned */
     struct gf_replicas *replicas; /* the journal's, in a cluster; or NULL */
-    struct gf_serving *serving;   /* in a spread cluster; or NULL; owned */
+    struct gf_serving *serving;   /* with copies; or NULL; owned */
     struct gf_journal_owner owner;
     bool open;                 /* everything was read (loading.h) */
     bool sync;                 /* answers wait */

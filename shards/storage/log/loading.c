@@ -318,7 +318,7 @@ void gf_loading_open_member(struct gf_worker *worker, const struct gf_charter *c
         .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
         .entry_size_max = server->memory_size > 0 ? server->memory_size : UINT32_MAX,
         .alone = charter->alone,
-        .is_spread = worker->durable.serving != NULL,
+        .is_spread = worker->layout.mixes_leaders,
         .changes_data = gf_ahead_entry_changes,
         .playable = &worker->apply.playable,
         .changed = changed,

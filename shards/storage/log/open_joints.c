@@ -22,18 +22,14 @@ struct share {
     uint64_t serial;                      /* gf_open_joints_mark when it began */
 };
 
-/* What a reader of one partition's log remembers. */
-struct remembered {
-    struct gf_outcomes outcomes;
-    uint64_t floor; /* none of them is lower; 0: it may also have those of earlier leaders */
-};
-
 struct gf_open_joints {
     struct gf_list undecided; /* share.link, oldest first; owned */
     struct gf_list decided;   /* the same                        */
     struct gf_settle settle;  /* waits for the first of `decided` */
     uint64_t next_serial;
-    struct remembered partitions[];
+    /* By partition: no reader of its log remembers a lower outcome. 0: there may be those of
+     * earlier leaders. */
+    uint64_t floors[];
 };
 
 static struct share *share_of(struct gf_link *link)
@@ -56,10 +52,15 @@ static uint64_t lowest_in(const struct gf_list *shares)
     return lowest;
 }
 
-static uint64_t lowest_of_node(const struct gf_server *server)
+/* Lower outcomes matter no more. 0: joints come from all nodes, so only waves tell that.
+ * UINT64_MAX: no joint is open. */
+static uint64_t floor_find(const struct gf_worker *worker)
 {
-    uint64_t lowest = 0;
+    const struct gf_server *server = worker->server;
+    uint64_t lowest = UINT64_MAX;
 
+    if (worker->layout.mixes_leaders)
+        return 0;
     for (uint16_t core = 0; core < server->cores_count; core++)
         lowest = lower(lowest, atomic_load(&server->workers[core].record.lowest_open));
     return lowest;
@@ -109,27 +110,22 @@ void gf_open_joints_appended(struct gf_worker *worker)
         gf_durable_written(worker);
 }
 
-static void partition_decide_spread(struct gf_worker *worker, uint16_t partition,
-                                    const struct gf_joint *joint)
+static void partition_decide(struct gf_worker *worker, uint16_t partition,
+                             const struct gf_joint *joint, uint64_t floor)
 {
-    if (!joint->is_aborted)
-        gf_outcomes_add(gf_replay_outcomes(&worker->replay, partition), joint->number);
-    gf_record_outcome(worker, partition, joint->is_aborted ? GF_ENTRY_ABORT : GF_ENTRY_DONE,
-                      joint->number);
-}
+    struct gf_outcomes *outcomes = gf_replay_outcomes(&worker->replay, partition);
+    uint64_t *floors = worker->record.open_joints->floors;
 
-static void partition_decide(struct gf_worker *worker, uint16_t partition, uint64_t number,
-                             uint64_t floor)
-{
-    struct remembered *remembered = &worker->record.open_joints->partitions[partition];
-
-    if (floor > remembered->floor) {
-        gf_outcomes_forget(&remembered->outcomes, floor);
+    GF_ASSERT(floor <= joint->number);
+    if (floor > floors[partition]) {
+        gf_outcomes_forget(outcomes, floor);
         gf_record_outcome(worker, partition, GF_ENTRY_FORGET, floor);
     }
-    remembered->floor = floor;
-    gf_outcomes_add(&remembered->outcomes, number);
-    gf_record_outcome(worker, partition, GF_ENTRY_DONE, number);
+    floors[partition] = floor;
+    if (!joint->is_aborted)
+        gf_outcomes_add(outcomes, joint->number);
+    gf_record_outcome(worker, partition, joint->is_aborted ? GF_ENTRY_ABORT : GF_ENTRY_DONE,
+                      joint->number);
 }
 
 /* Joints are decided nearly in order, so the search is short. */
@@ -147,13 +143,10 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
 {
     struct gf_open_joints *open = worker->record.open_joints;
     struct share *share = share_find(&open->undecided, joint->number);
-    uint64_t floor = lowest_of_node(worker->server);
+    uint64_t floor = floor_find(worker);
 
     for (const struct gf_staged_entry *entry = share->staged; entry; entry = entry->next) {
-        if (worker->durable.serving)
-            partition_decide_spread(worker, entry->partition, joint);
-        else
-            partition_decide(worker, entry->partition, joint->number, floor);
+        partition_decide(worker, entry->partition, joint, floor);
         if (joint->is_aborted)
             gf_draft_discard_all(worker, entry);
     }
@@ -200,19 +193,13 @@ static void outcomes_thin(struct gf_outcomes *outcomes)
 void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_open_joints *open = worker->record.open_joints;
-    struct gf_outcomes *outcomes;
-    uint64_t floor = 1;
+    struct gf_outcomes *outcomes = gf_replay_outcomes(&worker->replay, partition);
+    uint64_t floor = floor_find(worker);
 
-    if (worker->durable.serving) {
-        outcomes = gf_replay_outcomes(&worker->replay, partition);
-        if (outcomes->count > 0)
-            outcomes_thin(outcomes);
-    } else {
-        outcomes = &open->partitions[partition].outcomes;
-        floor = lowest_of_node(worker->server);
-    }
+    if (outcomes->count > 0)
+        outcomes_thin(outcomes);
     for (uint32_t i = 0; i < outcomes->count; i++) {
-        if (floor != 0 && outcomes->numbers[i] >= floor)
+        if (outcomes->numbers[i] >= floor)
             gf_record_outcome(worker, partition, GF_ENTRY_DONE, outcomes->numbers[i]);
     }
     for (struct gf_link *link = gf_list_peek_front(&open->undecided); link;
@@ -268,7 +255,7 @@ bool gf_open_joints_are_closed(const struct gf_worker *worker, uint64_t mark)
 
 void gf_open_joints_start(struct gf_worker *worker)
 {
-    size_t size = worker->server->router.partitions_count * sizeof(struct remembered);
+    size_t size = worker->server->router.partitions_count * sizeof(uint64_t);
     struct gf_open_joints *open = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*open) + size);
     uint64_t unset = 0;
 
@@ -291,12 +278,6 @@ void gf_open_joints_stop(struct gf_worker *worker)
     gf_list_splice_back(&open->decided, &open->undecided);
     while ((link = gf_list_pop_front(&open->decided)))
         gf_free(GF_MEMORY_LOG, share_of(link));
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_outcomes *replayed = gf_replay_outcomes(&worker->replay, worker->owned[i]);
-
-        gf_outcomes_deinit(replayed);
-        *replayed = open->partitions[worker->owned[i]].outcomes;
-    }
     gf_free(GF_MEMORY_OTHER, open);
     worker->record.open_joints = NULL;
 }

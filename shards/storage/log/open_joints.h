@@ -22,10 +22,9 @@ struct gf_joint;
 struct gf_staged_entry;
 struct gf_worker;
 
-/* gf_open_joints_start - the node takes office. All earlier joints are closed. */
+/* While the core records. It adds its outcomes to those of the replay, which will not read this
+ * leader's DONEs: the node may have to decide the same joints in another partition. */
 void gf_open_joints_start(struct gf_worker *worker);
-/* gf_open_joints_stop - the replay takes over the outcomes. It will not read this leader's DONEs,
- * and the node may have to decide the same joints in another partition. */
 void gf_open_joints_stop(struct gf_worker *worker);
 
 /* gf_open_joints_number - for a new joint. */

@@ -18,7 +18,7 @@ static void promise_make(struct gf_worker *worker)
 
     promise->until_ms =
         gf_core_clock_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
-    for (uint32_t i = 0; i < (worker->durable.serving ? worker->owned_count : 1); i++) {
+    for (uint32_t i = 0; i < (worker->layout.mixes_leaders ? worker->owned_count : 1); i++) {
         if (gf_serving_has(worker->durable.serving, worker->owned[i]))
             clock_log(worker, worker->owned[i], promise->until_ms);
     }
@@ -42,7 +42,7 @@ void gf_promise_settled(struct gf_worker *worker)
 
 void gf_promise_restate(struct gf_worker *worker, uint16_t partition)
 {
-    if (worker->durable.serving)
+    if (worker->layout.mixes_leaders)
         gf_promise_extend(worker, partition);
     else if (partition == worker->owned[0])
         promise_make(worker);

@@ -1,4 +1,4 @@
-/* Moves the keys of a partition between the applier and the requests. See serving.h. */
+/* Passes partitions between the applier and the requests. See serving.h. */
 #include "shards/storage/log/serving.h"
 
 #include "core/alloc.h"
@@ -38,7 +38,111 @@ static void keys_exchange(struct gf_worker *worker, uint16_t id)
     }
 }
 
-/* ---- one partition --------------------------------------------------------------------------- */
+static void journal_open(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+
+    GF_ASSERT(serving->mode == GF_SERVING_FOLLOWING);
+    GF_ASSERT(worker->record.on);
+    serving->mode = GF_SERVING_OPEN;
+    serving->first_joint = atomic_load(&worker->server->next_joint);
+    worker->durable.promise = (struct gf_promise){0};
+    gf_journal_serve(worker->durable.journal);
+}
+
+/* An abandoned journal counts batches as settled that no majority has. */
+static struct gf_serving_commit commit_of(const struct gf_worker *worker)
+{
+    const struct gf_durable *durable = &worker->durable;
+
+    if (durable->serving->mode >= GF_SERVING_FROZEN)
+        return durable->serving->frozen;
+    return (struct gf_serving_commit){durable->settled, durable->promise.committed_ms};
+}
+
+/* The first entries of a new leader clear up after the last one. */
+static void partition_begin(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_serving_partition *it = serving_of(worker, partition);
+
+    GF_ASSERT(worker->durable.serving->mode == GF_SERVING_OPEN);
+    GF_ASSERT(it->state == GF_SERVING_FOLLOWED);
+    it->state = GF_SERVING_SERVED;
+    it->is_fresh = true;
+    it->position = gf_durable_written(worker);
+    gf_replay_discard_drafts_of(worker, partition);
+    gf_salvage_conclude_partition(worker, partition);
+}
+
+/* Its last entry has been appended. `freed_ms` is as of gf_ahead_take_freed_ms. */
+static void partition_end(struct gf_worker *worker, uint16_t partition, uint64_t freed_ms)
+{
+    struct gf_serving_partition *it = serving_of(worker, partition);
+    struct gf_serving_commit commit = commit_of(worker);
+    bool is_covered = it->position <= commit.position && freed_ms <= commit.promised_ms;
+
+    GF_ASSERT(it->state == GF_SERVING_SERVED);
+    *it = (struct gf_serving_partition){.state = GF_SERVING_ENDING,
+                                        .position = gf_durable_written(worker),
+                                        .freed_ms = is_covered ? 0 : freed_ms};
+    gf_journal_flush(worker->durable.journal);
+}
+
+bool gf_serving_has_any(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_serving_has(worker->durable.serving, worker->owned[i]))
+            return true;
+    }
+    return false;
+}
+
+/* ---- all partitions at once ------------------------------------------------------------------ */
+
+/* These steps take no locks. Of a partition that a reader has borrowed, they assume the worst. */
+static uint64_t freed_take_ms(const struct gf_worker *worker, uint16_t partition)
+{
+    if (gf_locks_is_away(&worker->locks, partition))
+        return UINT64_MAX;
+    return gf_ahead_take_freed_ms(worker->partitions[partition]);
+}
+
+void gf_serving_begin_all(struct gf_worker *worker, bool sync)
+{
+    GF_ASSERT(!worker->layout.mixes_leaders);
+    GF_ASSERT(!worker->replay.skips_keys);
+    gf_apply_pause(worker);
+    worker->durable.sync = sync;
+    gf_record_start(worker);
+    journal_open(worker);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+
+        (void)freed_take_ms(worker, id);
+        gf_outcomes_deinit(gf_replay_outcomes(&worker->replay, id)); /* no joint is open */
+        partition_begin(worker, id);
+    }
+    gf_heat_tick(worker);
+    gf_compact_start(worker);
+}
+
+void gf_serving_end_all(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+
+    GF_ASSERT(!worker->layout.mixes_leaders);
+    GF_ASSERT(serving->mode == GF_SERVING_OPEN || serving->mode == GF_SERVING_ABANDONED);
+    gf_heat_tick(worker);
+    gf_promise_end(worker);
+    gf_durable_end(worker);
+    worker->durable.sync = false;
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        partition_end(worker, worker->owned[i], freed_take_ms(worker, worker->owned[i]));
+    if (serving->mode == GF_SERVING_OPEN)
+        serving->mode = GF_SERVING_CLOSED;
+}
+
+/* ---- one at a time --------------------------------------------------------------------------- */
 
 bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition)
 {
@@ -75,12 +179,8 @@ void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
     keys_exchange(worker, partition);
     (void)gf_ahead_take_freed_ms(worker->partitions[partition]);
     worker->record.states[partition] = (struct gf_entry_state){0};
-    serving_of(worker, partition)->state = GF_SERVING_SERVED;
-    serving_of(worker, partition)->is_fresh = true;
     gf_promise_extend(worker, partition);
-    serving_of(worker, partition)->position = gf_durable_written(worker);
-    gf_replay_discard_drafts_of(worker, partition);
-    gf_salvage_conclude_partition(worker, partition);
+    partition_begin(worker, partition);
 }
 
 /* Returns the last time that the partition has seen. */
@@ -99,21 +199,12 @@ static uint64_t expiry_end(struct gf_worker *worker, uint16_t partition)
 
 void gf_serving_end(struct gf_worker *worker, uint16_t partition)
 {
-    const struct gf_serving *serving = worker->durable.serving;
-    struct gf_serving_partition *it = serving_of(worker, partition);
     uint64_t last_ms = expiry_end(worker, partition);
-    uint64_t freed_ms = gf_ahead_take_freed_ms(worker->partitions[partition]);
-    bool is_covered = worker->view.role == GF_ROLE_DEPOSED &&
-                      it->position <= serving->frozen_settled && freed_ms <= serving->promised_ms;
 
-    GF_ASSERT(it->state == GF_SERVING_SERVED);
     gf_compact_leave_partition(worker, partition);
     gf_promise_withdraw(worker, partition, last_ms);
+    partition_end(worker, partition, gf_ahead_take_freed_ms(worker->partitions[partition]));
     keys_exchange(worker, partition);
-    *it = (struct gf_serving_partition){.state = GF_SERVING_ENDING,
-                                        .position = gf_durable_written(worker),
-                                        .freed_ms = is_covered ? 0 : freed_ms};
-    gf_journal_flush(worker->durable.journal);
 }
 
 bool gf_serving_look(struct gf_worker *worker)
@@ -139,58 +230,68 @@ bool gf_serving_look(struct gf_worker *worker)
 
 struct gf_partition *gf_serving_followed(const struct gf_worker *worker, uint16_t partition)
 {
-    if (!worker->durable.serving || serving_of(worker, partition)->state != GF_SERVING_FOLLOWED ||
+    if (!worker->layout.mixes_leaders ||
+        serving_of(worker, partition)->state != GF_SERVING_FOLLOWED ||
         gf_apply_is_at(worker, partition))
         return NULL;
     return worker->replay.partitions[partition];
 }
 
-/* ---- a deposed node -------------------------------------------------------------------------- */
+/* ---- the end of a tenure --------------------------------------------------------------------- */
 
 void gf_serving_freeze(struct gf_worker *worker)
 {
     struct gf_serving *serving = worker->durable.serving;
 
-    if (worker->view.role == GF_ROLE_DEPOSED)
+    if (serving->mode != GF_SERVING_OPEN && serving->mode != GF_SERVING_CLOSED)
         return;
+    serving->frozen = commit_of(worker);
+    serving->mode = GF_SERVING_FROZEN;
     worker->view.role = GF_ROLE_DEPOSED;
-    serving->promised_ms = worker->durable.promise.committed_ms;
-    serving->frozen_settled = worker->durable.settled;
     gf_journal_freeze(worker->durable.journal);
 }
 
 void gf_serving_abandon(struct gf_worker *worker)
 {
     GF_ASSERT(worker->view.role == GF_ROLE_DEPOSED);
-    if (worker->durable.serving->is_abandoned)
+    if (worker->durable.serving->mode != GF_SERVING_FROZEN)
         return;
-    worker->durable.serving->is_abandoned = true;
+    worker->durable.serving->mode = GF_SERVING_ABANDONED;
     gf_journal_abandon(worker->durable.journal);
 }
 
-bool gf_serving_resume(struct gf_worker *worker)
+static void partition_resign(struct gf_worker *worker, uint16_t partition, bool is_abandoned)
+{
+    struct gf_serving_partition *it = serving_of(worker, partition);
+
+    GF_ASSERT(it->state != GF_SERVING_SERVED);
+    if (is_abandoned && it->state == GF_SERVING_ENDING && it->freed_ms > 0)
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+    it->state = GF_SERVING_FOLLOWED;
+}
+
+void gf_serving_resign(struct gf_worker *worker)
 {
     struct gf_serving *serving = worker->durable.serving;
     struct gf_journal *journal = worker->durable.journal;
+    bool is_abandoned = serving->mode == GF_SERVING_ABANDONED;
 
+    GF_ASSERT(serving->mode != GF_SERVING_FROZEN);
+    if (!is_abandoned && serving->mode != GF_SERVING_CLOSED)
+        return;
     gf_journal_flush(journal);
-    if (!serving->is_abandoned || gf_journal_settled(journal) != gf_journal_position(journal))
-        return !serving->is_abandoned;
+    if (is_abandoned && gf_journal_settled(journal) != gf_journal_position(journal))
+        return;
     gf_journal_resign(journal);
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_serving_partition *it = serving_of(worker, worker->owned[i]);
-
-        GF_ASSERT(it->state != GF_SERVING_SERVED);
-        if (it->state == GF_SERVING_ENDING && it->freed_ms > 0)
-            gf_replicas_rewind_group(worker->durable.replicas, worker->owned[i]);
-        it->state = GF_SERVING_FOLLOWED;
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        partition_resign(worker, worker->owned[i], is_abandoned);
+    serving->mode = GF_SERVING_FOLLOWING;
+    if (worker->record.on) {
+        worker->view.role = GF_ROLE_LEADER;
+        journal_open(worker);
+    } else {
+        gf_apply_resume(worker);
     }
-    serving->is_abandoned = false;
-    serving->first_joint = atomic_load(&worker->server->next_joint);
-    worker->durable.promise = (struct gf_promise){0};
-    worker->view.role = GF_ROLE_LEADER;
-    gf_journal_serve(journal);
-    return true;
 }
 
 /* ---- joints ---------------------------------------------------------------------------------- */
@@ -254,12 +355,18 @@ bool gf_serving_has_outcomes(struct gf_worker *worker)
 
 void gf_serving_start(struct gf_worker *worker)
 {
+    size_t size = worker->server->router.partitions_count * sizeof(struct gf_serving_partition);
+
+    worker->durable.serving = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_serving) + size);
+}
+
+void gf_serving_hide(struct gf_worker *worker)
+{
     uint32_t count = worker->server->router.partitions_count;
     struct gf_partition **followed =
         (struct gf_partition **)gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(void *));
 
-    worker->durable.serving = gf_alloc_zero(
-        GF_MEMORY_OTHER, sizeof(struct gf_serving) + count * sizeof(struct gf_serving_partition));
+    GF_ASSERT(worker->durable.serving->mode == GF_SERVING_FOLLOWING);
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *served = worker->partitions[worker->owned[i]];
         struct gf_keyspace_context context = served->context;
@@ -277,14 +384,14 @@ void gf_serving_start(struct gf_worker *worker)
 
 void gf_serving_open(struct gf_worker *worker)
 {
-    gf_journal_serve(worker->durable.journal);
+    GF_ASSERT(worker->layout.mixes_leaders);
     worker->durable.sync = worker->settings.durability == GF_DURABILITY_SYNC;
     gf_record_start(worker);
-    worker->durable.serving->first_joint = atomic_load(&worker->server->next_joint);
+    journal_open(worker);
     gf_compact_start(worker);
 }
 
-void gf_serving_stop(struct gf_worker *worker)
+static void hidden_free(struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
 
@@ -296,7 +403,13 @@ void gf_serving_stop(struct gf_worker *worker)
         gf_free(GF_MEMORY_OTHER, followed);
     }
     gf_free(GF_MEMORY_OTHER, (void *)worker->replay.partitions);
-    gf_free(GF_MEMORY_OTHER, worker->durable.serving);
     worker->replay.partitions = worker->partitions;
+}
+
+void gf_serving_stop(struct gf_worker *worker)
+{
+    if (worker->layout.mixes_leaders)
+        hidden_free(worker);
+    gf_free(GF_MEMORY_OTHER, worker->durable.serving);
     worker->durable.serving = NULL;
 }

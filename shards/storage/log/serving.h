@@ -1,13 +1,20 @@
-/* Which partitions a core of a spread cluster serves, when they have copies (raft/spread.h).
- *
- * Each partition has two objects. Requests see only gf_worker.partitions, which is empty unless the
- * core serves it. The applier sees only gf_replay.partitions. The keys go from one to the other:
+/* Which partitions a core serves, and which it follows, in every cluster with copies.
  *
  *     FOLLOWED --> SERVED --> ENDING --> FOLLOWED
- *                                 its last entries are committed
+ *                                 its last entries are committed, or abandoned
  *
- * If a served group is lost, the node is deposed like one that leads all (one_leader/README.md):
- * all cores freeze, then abandon their logs, end all their partitions, and resume without any.
+ * Requests see gf_worker.partitions, and the applier sees gf_replay.partitions. With one leader
+ * these are the same objects, so that clients can read on a follower. All partitions then begin
+ * together and end together, and the core records only in between.
+ *
+ * In a spread cluster the core always records, and partitions come and go one at a time. Each has
+ * two objects, and its keys go from one to the other. So no request sees followed keys.
+ *
+ * The journal goes through the modes below. tenure/tenure.h keeps all cores in step.
+ *
+ *     FOLLOWING --> OPEN --> CLOSED --> FOLLOWING
+ *                     |        |
+ *                     '--> FROZEN --> ABANDONED --> FOLLOWING; or OPEN, if the core still records
  */
 #pragma once
 
@@ -29,21 +36,29 @@ struct gf_serving_partition {
     struct gf_log_place end; /* for the transaction that has borrowed all keys (archive.h) */
 };
 
+enum gf_serving_mode {
+    GF_SERVING_FOLLOWING, /* the journal takes no entries */
+    GF_SERVING_OPEN,      /* it takes those of served partitions */
+    GF_SERVING_CLOSED,    /* all partitions have ended, and their last entries await the commit */
+    GF_SERVING_FROZEN,    /* nothing is sent or settled any more */
+    GF_SERVING_ABANDONED, /* every batch is settled at once, and is lost */
+};
+
+/* What a majority is known to have of a core's journal. */
+struct gf_serving_commit {
+    uint64_t position;
+    uint64_t promised_ms; /* promise.h */
+};
+
 struct gf_serving {
-    bool is_abandoned;
-    uint64_t promised_ms;    /* what was committed when it froze ... */
-    uint64_t frozen_settled; /* ... and up to which position */
-    uint64_t first_joint;    /* the number of this office's first joint within the node */
-    uint64_t data_peak;      /* bytes; since all groups were last asked for a rewrite */
-    uint64_t log_size;       /* at the last tick */
-    uint64_t asking_ns;      /* since when it asks for rewrites, and no file has gone; or 0 */
+    enum gf_serving_mode mode;
+    struct gf_serving_commit frozen; /* when it froze */
+    uint64_t first_joint;            /* the number of this office's first joint within the node */
     struct gf_serving_partition partitions[];
 };
 
-/* gf_serving_start - after gf_apply_start; the keys that the core has go to the applier.
- * gf_serving_open - the log has been read. */
+/* gf_serving_start - after gf_apply_start. All partitions are followed. */
 void gf_serving_start(struct gf_worker *worker);
-void gf_serving_open(struct gf_worker *worker);
 /* gf_serving_stop - before gf_apply_stop. */
 void gf_serving_stop(struct gf_worker *worker);
 
@@ -52,6 +67,23 @@ static inline bool gf_serving_has(const struct gf_serving *serving, uint16_t par
 {
     return !serving || serving->partitions[partition].state == GF_SERVING_SERVED;
 }
+
+/* gf_serving_has_any - some partition of this core is SERVED. */
+bool gf_serving_has_any(const struct gf_worker *worker);
+
+/* ---- all partitions at once ------------------------------------------------------------------ */
+
+/* gf_serving_begin_all - all groups lead, and are applied and decided. With `sync`, answers wait
+ * for a majority. gf_serving_end_all - no request uses any partition. */
+void gf_serving_begin_all(struct gf_worker *worker, bool sync);
+void gf_serving_end_all(struct gf_worker *worker);
+
+/* ---- one at a time --------------------------------------------------------------------------- */
+
+/* gf_serving_hide - gives each partition its second object; the keys go to the applier.
+ * gf_serving_open - after that, when the log has been read. */
+void gf_serving_hide(struct gf_worker *worker);
+void gf_serving_open(struct gf_worker *worker);
 
 /* gf_serving_is_applied - the core leads the partition, and has applied all of its log. */
 bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition);
@@ -66,15 +98,20 @@ void gf_serving_end(struct gf_worker *worker, uint16_t partition);
 /* gf_serving_look - now and then. Returns whether some partition is still ENDING. */
 bool gf_serving_look(struct gf_worker *worker);
 
-/* gf_serving_followed - the keys of a partition that is not served, for work in the background.
+/* gf_serving_followed - the hidden keys of a partition, for work in the background.
  * NULL: there are none, or an entry is half applied. */
 struct gf_partition *gf_serving_followed(const struct gf_worker *worker, uint16_t partition);
 
-/* All cores take one of these steps before any takes the next. gf_serving_resume - no partition is
- * SERVED. false: call it again. */
+/* ---- the end of a tenure --------------------------------------------------------------------- */
+
+/* Each may be repeated, and does nothing in a mode that it does not apply to. */
 void gf_serving_freeze(struct gf_worker *worker);
 void gf_serving_abandon(struct gf_worker *worker);
-bool gf_serving_resume(struct gf_worker *worker);
+/* gf_serving_resign - no partition is SERVED. Those that are ahead of their committed logs are
+ * built again (ahead.h). An abandoned journal stays so while it has a batch. */
+void gf_serving_resign(struct gf_worker *worker);
+
+/* ---- joints ---------------------------------------------------------------------------------- */
 
 /* What a partition's leader knows of a joint. These are numbers on the wire. */
 enum gf_evidence {

@@ -55,9 +55,9 @@ static uint64_t leader_time_ms(const struct gf_worker *worker)
 
 uint64_t gf_upkeep_expiry_limit_ms(const struct gf_worker *worker, uint16_t partition)
 {
-    return gf_worker_follows(worker) || !gf_serving_has(worker->durable.serving, partition)
-               ? worker->replay.logs[partition].expired_ms
-               : leader_time_ms(worker);
+    return gf_serving_has(worker->durable.serving, partition)
+               ? leader_time_ms(worker)
+               : worker->replay.logs[partition].expired_ms;
 }
 
 void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)

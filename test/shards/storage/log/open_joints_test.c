@@ -99,8 +99,15 @@ static void start(enum gf_durability durability)
         node_worker(&node, id)->core->driver->ops = &slow;
     }
     node_load_logs(&node);
-    for (uint16_t id = 0; id < CORES; id++)
-        gf_open_joints_start(node_enter(&node, id));
+    for (uint16_t id = 0; id < CORES; id++) {
+        struct gf_worker *worker;
+
+        while (node_worker(&node, id)->replay.logs) /* a single node drops its replay */
+            node_turn_all(&node, 1);
+        worker = node_enter(&node, id);
+        gf_replay_init(&worker->replay, worker); /* a member has one, which keeps the outcomes */
+        gf_open_joints_start(worker);
+    }
     node_key(&node, 0, 0, near);
     node_key(&node, 1, 0, far);
     do
@@ -128,13 +135,8 @@ static void teardown(void)
         node_turn_all(&node, 1);
     for (uint16_t id = 0; id < CORES; id++)
         settle(id);
-    for (uint16_t id = 0; id < CORES; id++) {
-        struct gf_worker *worker = node_enter(&node, id);
-
-        gf_replay_deinit(&worker->replay);
-        gf_replay_init(&worker->replay, worker); /* a member has one, which takes the outcomes */
-        gf_durable_end(worker);
-    }
+    for (uint16_t id = 0; id < CORES; id++)
+        gf_durable_end(node_enter(&node, id));
     node_end(&node);
     folder_remove(folder);
 }

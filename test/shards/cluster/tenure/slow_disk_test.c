@@ -1,5 +1,5 @@
 /* When a disk begins to count as slow, and when it ceases to. */
-#include "shards/cluster/one_leader/slow_disk.h"
+#include "shards/cluster/tenure/slow_disk.h"
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* The thresholds for a slow disk, and their hysteresis. See slow_disk.h. */
-#include "shards/cluster/one_leader/slow_disk.h"
+#include "shards/cluster/tenure/slow_disk.h"
 
 #include "core/assert.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "shards/cluster/one_leader/slow_disk.h"
+#include "shards/cluster/tenure/slow_disk.h"
 
 struct gf_worker;
 

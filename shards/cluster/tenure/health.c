@@ -1,5 +1,5 @@
 /* Computes a node's flags. See health.h. */
-#include "shards/cluster/one_leader/health.h"
+#include "shards/cluster/tenure/health.h"
 
 #include "core/log.h"
 #include "raft/vitals.h"
@@ -25,7 +25,7 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *di
     disk->written = gf_journal_written(journal);
     /* Only a sole leader can do without its reserve (gf_view.has_roomy_followers). */
     return gf_journal_room(journal) != SIZE_MAX ||
-           (worker->durable.serving && worker->durable.disk[GF_DISK_FULL]) ||
+           (worker->layout.mixes_leaders && worker->durable.disk[GF_DISK_FULL]) ||
            worker->core->now_ns - disk->written_ns > limit_ns;
 }
 
@@ -108,7 +108,7 @@ uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
         flags |= GF_NODE_TIGHT_DISK;
     if (worker->apply.is_broken)
         flags |= GF_NODE_BROKEN;
-    else if (worker->durable.serving && worker->durable.replicas && gf_repair_awaits_copy(worker))
+    else if (worker->layout.mixes_leaders && gf_repair_awaits_copy(worker))
         flags |= GF_NODE_LOADING; /* with one leader, the standing of the groups says so */
     if (gf_maxmemory_is_exceeded(worker) && !worker->settings.cluster_witness)
         flags |= GF_NODE_OVER_MEMORY;
