@@ -1,4 +1,5 @@
 gf_library(shards
+  engine.c
   inbox.c
   modules.c
   server.c

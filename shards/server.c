@@ -12,11 +12,11 @@
 #include "core/log.h"
 #include "core/thread.h"
 #include "core/tls.h"
+#include "shards/engine.h"
 #include "shards/execution/clients/cluster.h"
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/ports.h"
-#include "shards/cluster/one_leader/node.h"
 #include "shards/services/to_redis/roster.h"
 #include "shards/storage/log/salvage_folder.h"
 #include "shards/storage/memory/footprint.h"
@@ -27,8 +27,6 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/shutdown.h"
-#include "shards/spreading.h"
-#include "shards/cluster/routing/spread.h"
 #include "shards/base/users/edit.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
@@ -54,7 +52,7 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
     driver->ops->random(driver, bytes, sizeof(bytes));
     format_hex(bytes, sizeof(bytes), server->run_id);
     atomic_init(&server->next_client, gf_identity_first_client(server));
-    if (server->datadir.node == 0 && !server->identity)
+    if (server->datadir.node == 0 && !server->layout.has_peers)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
     server->started_ms = driver->ops->wall_us(driver) / 1000;
     server->started_ns = driver->ops->now_ns(driver);
@@ -87,7 +85,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     uint64_t end = first + server->cores_count;
     char why[256];
 
-    if ((server->cores_count == 1 && !gf_identity_is_spread(server)) ||
+    if ((server->cores_count == 1 && !server->layout.splits_keys) ||
         gf_settings_main_port(settings) == 0 || !settings->cluster_enabled)
         return 0;
     if (settings->core_port_base != 0)
@@ -131,7 +129,7 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
     if (settings->sentinel_port != 0 &&
         (!server->layout.has_peers || !settings->sentinel_master_name[0]))
         why = "sentinel-port: it needs peers, and a sentinel-master-name";
-    else if (settings->sentinel_port != 0 && gf_identity_is_spread(server))
+    else if (settings->sentinel_port != 0 && server->layout.splits_keys)
         why = "sentinel-port: a spread cluster has no master; give clients any node's port";
     else if (settings->core_port_base != 0 &&
              server_has_extra_port(settings, settings->core_port_base, server->cores_count))
@@ -235,12 +233,12 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     if (server->settings.cluster_witness && !server->layout.has_peers)
         return witness_refuse("a single node cannot be a witness; name its cluster with --peers",
                               ret_why, why_size);
-    if (server->settings.cluster_witness && gf_identity_is_spread(server))
+    if (server->settings.cluster_witness && server->layout.splits_keys)
         return witness_refuse("only a cluster with one leader has witnesses, not a spread one",
                               ret_why, why_size);
     if (gf_identity_is_spread(server)) {
         error = gf_identity_open_spread(server, driver, ret_why, why_size);
-        if (error == GF_OK && gf_identity_has_copies(server))
+        if (error == GF_OK && server->layout.has_copies)
             gf_move_plan(server, GF_MOVE_MEMBER);
         return error;
     }
@@ -264,36 +262,10 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     return GF_OK;
 }
 
-/* A run that only moves its logs to other cores takes no part in the cluster. */
-static bool runs_spread(const struct gf_server *server)
-{
-    return gf_identity_is_spread(server) && server->move == GF_MOVE_NONE;
-}
-
-/* The one place that turns a layout into its properties. */
-struct gf_node_layout gf_server_layout(const struct gf_server *server)
-{
-    if (runs_spread(server))
-        return (struct gf_node_layout){.has_peers = true,
-                                       .has_copies = gf_identity_has_copies(server),
-                                       .splits_keys = true,
-                                       .mixes_leaders = gf_identity_has_copies(server),
-                                       .needs_lease = true};
-    if (server->charter.seats_count > 0)
-        return (struct gf_node_layout){.has_peers = true,
-                                       .has_copies = true,
-                                       .reads_on_followers = true,
-                                       .logs_shared_state = true,
-                                       .replicates_settings = true};
-    /* A single node, or a member that only moves its logs in this run. */
-    return (struct gf_node_layout){.has_peers = server->identity != NULL,
-                                   .logs_shared_state = true};
-}
-
 /* A node of a spread cluster passes requests on while it reads its logs. */
 static bool loads_first(const struct gf_server *server)
 {
-    return server->datadir.node != 0 && !runs_spread(server);
+    return server->datadir.node != 0 && !server->layout.splits_keys;
 }
 
 static int server_make_driver(struct gf_server *server, struct gf_driver **ret_driver);
@@ -323,7 +295,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
-    server->layout = gf_server_layout(server);
+    server->layout = gf_engine_layout(server);
     if (error == GF_OK && server->layout.has_peers)
         error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
@@ -335,7 +307,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
         error = gf_salvage_folder_open(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
-    server->layout = gf_server_layout(server); /* the directory may need a move first */
+    server->layout = gf_engine_layout(server); /* the directory may need a move first */
     if (error == GF_OK)
         error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
                                      ret_why, why_size);
@@ -491,15 +463,9 @@ static int core_start(struct gf_core *core, void *context)
         gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
         error = gf_listeners_start(worker, why, sizeof(why));
-        if (error == GF_OK && gf_view_is_cluster(&worker->view)) {
-            gf_node_start(worker, gf_spreading_start);
-        } else if (error == GF_OK && runs_spread(server)) {
-            gf_spread_start(worker);
-            gf_listeners_accept(worker);
-        } else if (error == GF_OK) {
-            gf_durable_start(worker);
-            if (!worker->durable.journal)
-                gf_listeners_accept(worker); /* else: loading.h */
+        if (error == GF_OK) {
+            worker->engine = gf_engine_of(server);
+            worker->engine->start(worker);
         } else {
             gf_log_line(GF_LOG_WARNING, "%s", why);
             gf_shutdown_now(worker);

@@ -141,9 +141,6 @@ int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret
                    size_t why_size);
 void gf_server_deinit(struct gf_server *server);
 
-/* gf_server_layout - by its identity, which CLUSTER SPREAD changes. */
-struct gf_node_layout gf_server_layout(const struct gf_server *server);
-
 /* gf_server_thread - what the thread of one core does; gf_server_run starts these, the simulator
  * goes through the same steps without threads. */
 struct gf_thread gf_server_thread(struct gf_server *server, uint16_t core);

@@ -10,8 +10,7 @@
 #include "core/text.h"
 #include "core/thread.h"
 #include "shards/cluster/one_leader/gate.h"
-#include "shards/cluster/one_leader/node.h"
-#include "shards/cluster/routing/spread.h"
+#include "shards/engine.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/pubsub/monitor.h"
@@ -86,7 +85,7 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
 /* In this order: the log lends the entry that is being applied. */
 static bool log_is_quiet(const struct gf_worker *worker)
 {
-    return gf_spread_is_quiet(worker) && gf_node_is_quiet(worker) && gf_durable_is_quiet(worker);
+    return worker->engine->is_quiet(worker) && gf_durable_is_quiet(worker);
 }
 
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
@@ -149,8 +148,7 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
     if (GF_LIKELY(atomic_load_explicit(&server->stopping, memory_order_relaxed) == 0))
         return;
-    if ((gf_view_is_cluster(&worker->view) && !atomic_load(&server->has_left)) ||
-        gf_spread_holds_stop(worker))
+    if (!worker->engine->may_stop(worker))
         return;
     if (shutdown->since_ms == 0) {
         gf_upkeep_log_time(worker);
@@ -160,10 +158,8 @@ void gf_shutdown_poll(struct gf_worker *worker)
     }
     shutdown->is_overdue = now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS;
     close_clients(worker, !shutdown->is_overdue);
-    if (gf_list_empty(&worker->conns) || shutdown->is_overdue) {
-        gf_spread_leave(worker);
-        gf_node_hang_up(worker, shutdown->is_overdue);
-    }
+    if (gf_list_empty(&worker->conns) || shutdown->is_overdue)
+        worker->engine->leave(worker, shutdown->is_overdue);
     if (shutdown->is_overdue)
         give_up_waiting(worker);
     if (!shutdown->quiet && gf_listeners_stopped(worker) && gf_shutdown_is_quiet(worker)) {
@@ -183,9 +179,7 @@ void gf_shutdown_now(struct gf_worker *worker)
 {
     gf_source_leave(worker);
     gf_indexes_leave(worker);
-    gf_spread_leave(worker);
-    gf_node_leave(worker);
-    gf_node_hang_up(worker, true);
+    worker->engine->leave(worker, true);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||

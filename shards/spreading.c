@@ -8,6 +8,7 @@
 #include "shards/cluster/one_leader/node.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/spread.h"
+#include "shards/engine.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
@@ -72,7 +73,8 @@ static void core_replace(struct gf_worker *worker)
 {
     gf_gate_shut(worker); /* clients may have come in since the last round */
     gf_node_retire(worker);
-    worker->layout = gf_server_layout(worker->server);
+    worker->engine = gf_engine_of(worker->server);
+    worker->layout = gf_engine_layout(worker->server);
     gf_archive_leave(worker); /* a backup that went on would miss what the map keeps */
     gf_batching_deinit(worker);
     gf_config_log_forget(worker);

@@ -22,6 +22,7 @@
 #include "shards/cluster/routing/route.h"
 #include "shards/cluster/routing/spread.h"
 #include "shards/cluster/routing/watches.h"
+#include "shards/engine.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/pubsub/barrier.h"
 #include "shards/execution/pubsub/monitor.h"
@@ -302,6 +303,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
                                  .server = server,
                                  .plugins = server->plugins,
                                  .layout = server->layout,
+                                 .engine = &gf_engine_alone,
                                  .homes = server->router.owners,
                                  .requests_generation = 1};
     core->owner = worker;
@@ -389,8 +391,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_indexes_deinit(worker);
     gf_incidents_stop(worker);
     gf_spreading_stop(worker);
-    gf_spread_stop(worker);
-    gf_node_stop(worker);
+    worker->engine->stop(worker);
     gf_durable_stop(worker);
     gf_tick_stop(worker);
     gf_background_destroy(worker->background);

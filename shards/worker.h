@@ -182,6 +182,7 @@ struct gf_worker {
     struct gf_source_clock source_clock;
     struct gf_source *source; /* REPLICAOF, on core 0; owned */
 
+    const struct gf_engine *engine;
     const struct gf_request_hooks *request_hooks;
     const struct gf_txn_hooks *txn_hooks;
     const struct gf_library_hooks *library_hooks;

@@ -1,7 +1,7 @@
 /* What a node's layout means for the code that runs on it.
  *
  * Code asks for the property that it needs, and not for the layout. So it is right for every layout
- * that has the property, also for a later one. server.c has the table of layouts, and chooses one
+ * that has the property, also for a later one. engine.c has the table of layouts, and chooses one
  * row before the cores run. Each core has a copy, which only CLUSTER SPREAD changes.
  */
 #pragma once

@@ -54,7 +54,7 @@ void gf_node_start(struct gf_worker *worker, void (*spread)(struct gf_worker *wo
 
 void gf_node_leave(struct gf_worker *worker)
 {
-    if (!worker->gate || worker->shutdown.has_left)
+    if (worker->shutdown.has_left)
         return;
     worker->shutdown.has_left = true;
     if (worker->office)
@@ -63,16 +63,22 @@ void gf_node_leave(struct gf_worker *worker)
     gf_apply_leave(worker);
 }
 
+bool gf_node_has_left(const struct gf_worker *worker)
+{
+    return atomic_load(&worker->server->has_left);
+}
+
 void gf_node_hang_up(struct gf_worker *worker, bool is_urgent)
 {
-    if (worker->gate && (is_urgent || gf_relays_have_answered(worker)))
+    gf_node_leave(worker);
+    if (is_urgent || gf_relays_have_answered(worker))
         gf_relays_leave(worker);
 }
 
 bool gf_node_is_quiet(const struct gf_worker *worker)
 {
-    return !worker->gate || (worker->shutdown.has_left && gf_relays_are_quiet(worker) &&
-                             gf_peers_are_quiet(worker) && gf_apply_is_idle(worker));
+    return worker->shutdown.has_left && gf_relays_are_quiet(worker) && gf_peers_are_quiet(worker) &&
+           gf_apply_is_idle(worker);
 }
 
 void gf_node_retire(struct gf_worker *worker)
@@ -89,8 +95,6 @@ void gf_node_retire(struct gf_worker *worker)
 
 void gf_node_stop(struct gf_worker *worker)
 {
-    if (!worker->gate)
-        return;
     gf_relays_stop(worker);
     gf_peers_stop(worker);
     gf_tenure_stop(worker);

@@ -57,11 +57,6 @@ struct gf_map_recovery {
     uint64_t newest_version; /* of the map, on any node that was heard */
 };
 
-static bool is_cache(const struct gf_worker *worker)
-{
-    return gf_membership_is_cache(&worker->server->identity->membership);
-}
-
 static bool is_watching(const struct gf_map_recovery *recovery)
 {
     return recovery->phase == LOST || recovery->phase == REPLACED;
@@ -274,7 +269,7 @@ void gf_map_recovery_amend(struct gf_worker *worker, struct gf_cluster_map *map,
         gf_map_rebuild_found(worker, map);
         return;
     }
-    if (!is_cache(worker))
+    if (worker->layout.has_copies)
         return;
     if (recovery->recoveries != gf_recoveries_of(term))
         gf_survivors_clear(&recovery->survivors);
@@ -315,7 +310,7 @@ static void phase_advance(struct gf_map_recovery *recovery, const struct gf_stan
     }
     if (recovery->phase == WHOLE)
         loss_begin(recovery);
-    if (recovery->phase == SEIZED || !is_cache(recovery->worker))
+    if (recovery->phase == SEIZED || recovery->worker->layout.has_copies)
         return;
     if (!are_replaced(recovery))
         recovery->phase = LOST;

@@ -43,7 +43,7 @@ void gf_nodes_start(struct gf_worker *worker,
     gf_move_out_start(worker);
     gf_weighing_start(worker);
     gf_metering_start(worker);
-    if (gf_identity_has_copies(worker->server))
+    if (worker->layout.has_copies)
         gf_copies_start(worker);
     if (!is_first)
         return;

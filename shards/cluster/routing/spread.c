@@ -180,15 +180,8 @@ void gf_spread_start(struct gf_worker *worker)
     gf_timer_start(worker->core, &spread->tick, 0);
 }
 
-bool gf_spread_holds_stop(const struct gf_worker *worker)
-{
-    return worker->spread && !gf_nodes_have_left(worker);
-}
-
 void gf_spread_leave(struct gf_worker *worker)
 {
-    if (!worker->spread)
-        return;
     gf_timer_stop(worker->core, &worker->spread->tick);
     gf_read_locks_release(worker);
     gf_events_leave(worker);
@@ -197,14 +190,11 @@ void gf_spread_leave(struct gf_worker *worker)
 
 bool gf_spread_is_quiet(const struct gf_worker *worker)
 {
-    return !worker->spread ||
-           (gf_nodes_are_quiet(worker) && gf_list_empty(&worker->spread->remotes));
+    return gf_nodes_are_quiet(worker) && gf_list_empty(&worker->spread->remotes);
 }
 
 void gf_spread_stop(struct gf_worker *worker)
 {
-    if (!worker->spread)
-        return;
     gf_nodes_stop(worker);
     gf_reads_stop(worker);
     gf_writes_stop(worker);

@@ -404,7 +404,7 @@ static enum gf_admission_verdict check_wait(struct gf_admission *a)
     struct gf_session *session = &a->conn->session;
     uint64_t since_ms = a->worker->view.leader_since_ms;
 
-    if (session->failover == since_ms || a->worker->directory || /* see wait_nodes.h */
+    if (session->failover == since_ms || a->worker->layout.splits_keys || /* see wait_nodes.h */
         (a->worker->settings.durability == GF_DURABILITY_SYNC && !session->was_hasty) ||
         !runs_trait(a, GF_CONFIRMS_WRITES))
         return GF_ADMIT_GO;

@@ -234,7 +234,7 @@ static bool run_for_peer(const struct gf_admission *a)
 {
     const struct gf_request_hooks *hooks = a->worker->request_hooks;
 
-    if (!a->worker->directory)
+    if (!a->worker->layout.splits_keys)
         return hooks->tunnel(a->conn, a->words, a->words_count);
     return a->conn->session.is_circuit && hooks->step(a->conn, a->words, a->words_count);
 }

@@ -191,14 +191,14 @@ int64_t gf_footprint_copied_size(const struct gf_worker *worker)
     int64_t size_max = gf_footprint_copied_size_max(worker);
     int64_t size = 0;
 
-    for (uint16_t core = 0; core < server->cores_count && worker->directory; core++)
+    for (uint16_t core = 0; core < server->cores_count && worker->layout.splits_keys; core++)
         size += atomic_load_explicit(&server->workers[core].maxmemory.copied, memory_order_relaxed);
     return size < size_max ? size : size_max;
 }
 
 int64_t gf_footprint_pinned_size(const struct gf_worker *worker)
 {
-    if (!worker->directory || worker->heap->pinned == 0 ||
+    if (!worker->layout.splits_keys || worker->heap->pinned == 0 ||
         worker->maxmemory.evictor.policy == GF_NOEVICTION)
         return 0;
     return (int64_t)(worker->settings.maxmemory / PINNED_PART);

@@ -585,9 +585,9 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
     if (worker->settings.maxmemory == 0)
         return gf_maxmemory_admits(worker, size);
     if (worker->headroom.is_exhausted ||
-        ((is_cache || worker->directory) && held + (int64_t)size > memory_limit(worker)))
+        ((is_cache || worker->layout.splits_keys) && held + (int64_t)size > memory_limit(worker)))
         return false;
-    return gf_maxmemory_make_room(worker, size) || worker->directory ||
+    return gf_maxmemory_make_room(worker, size) || worker->layout.splits_keys ||
            (is_cache && worker->memory_hooks->follows(worker));
 }
 
@@ -597,8 +597,9 @@ static bool may_put_off(const struct gf_worker *worker, int64_t room)
 {
     const struct gf_maxmemory *memory = &worker->maxmemory;
 
-    return worker->directory && !memory->shortage && may_evict(worker) && memory->excess == 0 &&
-           memory->changes == worker->key_counts.changes && !must_wait(worker, room);
+    return worker->layout.splits_keys && !memory->shortage && may_evict(worker) &&
+           memory->excess == 0 && memory->changes == worker->key_counts.changes &&
+           !must_wait(worker, room);
 }
 
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
