@@ -67,6 +67,7 @@ gf_library(shards
   admin/commands/client_pause.c
   admin/commands/cluster_command.c
   admin/commands/cluster_health.c
+  admin/commands/cluster_kind.c
   admin/commands/cluster_scan.c
   admin/commands/cluster_slot.c
   admin/commands/compare_command.c

@@ -323,7 +323,7 @@ static void shared_on_core(struct gf_worker *worker, struct gf_fanout_command *f
 
     if (worker->core->id != 0)
         return;
-    slot->number = worker->directory ? gf_adoption_version(worker) : 1;
+    slot->number = worker->layout.logs_shared_state ? 1 : gf_adoption_version(worker);
     if (slot->number > archive_of(fanout)->number)
         gf_archive_shared(worker, &slot->bytes);
 }

@@ -47,7 +47,7 @@ static void map_save(struct gf_saver *saver, const struct gf_cluster_map *map)
 /* A single node that moves its data to new logs numbers their entries anew. */
 static uint64_t origin_id(const struct gf_server *server)
 {
-    if (server->identity)
+    if (server->layout.has_peers)
         return server->identity->membership.charter.cluster;
     return server->datadir.node + server->datadir.layout + (server->move != GF_MOVE_NONE);
 }
@@ -62,7 +62,7 @@ void gf_archive_describe(const struct gf_worker *worker, struct gf_chain *descri
         .hash_seed = server->hash_seed,
         .partitions_count = server->router.partitions_count,
         .cores_count = server->cores_count,
-        .is_spread = worker->directory != NULL,
+        .is_spread = worker->layout.splits_keys,
         .is_standalone = server->datadir.is_standalone,
     };
 
@@ -116,10 +116,10 @@ void gf_archive_shared(const struct gf_worker *worker, struct gf_chain *entry)
 {
     struct gf_buf steps = {0};
 
-    if (worker->directory)
-        adopted_add(&steps, worker);
-    else
+    if (worker->layout.logs_shared_state)
         indexes_add(&steps, worker);
+    else
+        adopted_add(&steps, worker);
     gf_chain_append(entry, gf_buf_bytes(&steps));
     gf_buf_deinit(&steps);
 }

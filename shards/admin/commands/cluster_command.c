@@ -9,12 +9,8 @@
 #include "core/buf.h"
 #include "modules/command/command.h"
 #include "modules/trait.h"
+#include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/commands/compare_command.h"
-#include "shards/admin/commands/cluster_health.h"
-#include "shards/admin/commands/figures_command.h"
-#include "shards/admin/commands/office_command.h"
-#include "shards/admin/commands/spread_partitions.h"
-#include "shards/admin/commands/spread_status.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/cluster.h"
@@ -341,23 +337,30 @@ static void cluster_links(struct gf_exec *x)
     gf_reply_array(x->reply, 0);
 }
 
-/* Changes of the cluster's shape. */
-static void cluster_refuse(struct gf_exec *x)
-{
-    if (gf_office_has_cluster(x))
-        gf_reply_error(x->reply, GF_MSG_CLUSTER_FIXED);
-}
+/* Defines cluster_NAME, which leaves the subcommand to the kind of cluster. */
+#define BY_KIND(name)                                                                              \
+    static void cluster_##name(struct gf_exec *x)                                                  \
+    {                                                                                              \
+        gf_cluster_kind_of(gf_session_of(x)->worker)->name(x);                                     \
+    }
 
-/* It only checks the words. routing/admin_request.c brings them to the map's leader. */
-static void cluster_drain(struct gf_exec *x)
+BY_KIND(health)
+BY_KIND(figures)
+BY_KIND(status)
+BY_KIND(partitions)
+BY_KIND(move)
+BY_KIND(drain)
+BY_KIND(failover)
+BY_KIND(forget)
+BY_KIND(recover)
+BY_KIND(reshape)
+
+/* Further words are for the log alone. */
+static void cluster_spread(struct gf_exec *x)
 {
-    if (!gf_session_of(x)->worker->directory)
-        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
-    else if (x->args->count > 4 ||
-             (x->args->count == 4 && !gf_bytes_is(x->args->words[3], "CANCEL")))
-        gf_reply_error(x->reply, GF_MSG_SYNTAX);
-    else
-        gf_reply_ok(x->reply);
+    x->args->index = 2;
+    if (gf_args_finish(x->args, x->reply))
+        gf_cluster_kind_of(gf_session_of(x)->worker)->spread(x);
 }
 
 static void read_only(struct gf_exec *x)
@@ -462,7 +465,7 @@ static const struct gf_command cluster_subcommands[] = {
         GF_ARGS(NODE_ID),
     },
     {
-        .name = "MEET", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -4,
+        .name = "MEET", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -4,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Joins this node with another.",
         .history = meet_history, .history_count = GF_COUNT(meet_history),
@@ -472,20 +475,20 @@ static const struct gf_command cluster_subcommands[] = {
                  .since = "4.0.0"}),
     },
     {
-        .name = "FORGET", .run = gf_cluster_forget_run, .flags = CLUSTER_CHANGE, .arity = 3,
+        .name = "FORGET", .run = cluster_forget, .flags = CLUSTER_CHANGE, .arity = 3,
         .traits = GF_ABOUT_REPLICAS,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Takes the vote from a node that is down. It also accepts host:port.",
         GF_ARGS(NODE_ID),
     },
     {
-        .name = "REPLICATE", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 3,
+        .name = "REPLICATE", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = 3,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Makes this node a replica of another.",
         GF_ARGS(NODE_ID),
     },
     {
-        .name = "FAILOVER", .run = gf_cluster_failover_run, .flags = CLUSTER_CHANGE, .arity = -2,
+        .name = "FAILOVER", .run = cluster_failover, .flags = CLUSTER_CHANGE, .arity = -2,
         .traits = GF_ABOUT_REPLICAS,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Makes this replica the master.",
@@ -494,7 +497,7 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "takeover", .type = GF_ARG_TOKEN, .token = "TAKEOVER"})}),
     },
     {
-        .name = "RECOVER", .run = gf_cluster_recover_run, .arity = -3,
+        .name = "RECOVER", .run = cluster_recover, .arity = -3,
         .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_LOADING_OK,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
@@ -514,7 +517,7 @@ static const struct gf_command cluster_subcommands[] = {
                    "Only go-fish has it.",
     },
     {
-        .name = "SPREAD", .run = gf_cluster_spread_run, .arity = -2, .traits = GF_ABOUT_REPLICAS,
+        .name = "SPREAD", .run = cluster_spread, .arity = -2, .traits = GF_ABOUT_REPLICAS,
         .flags = CLUSTER_CHANGE | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
         .summary = "Turns a cluster with one leader into a spread one, for good. "
@@ -530,7 +533,7 @@ static const struct gf_command cluster_subcommands[] = {
                  .flags = GF_ARG_OPTIONAL}),
     },
     {
-        .name = "MOVE", .run = gf_cluster_move_run, .arity = 4, .traits = GF_ABOUT_REPLICAS,
+        .name = "MOVE", .run = cluster_move, .arity = 4, .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Moves a partition of a spread cluster to a node, and keeps it there. "
@@ -541,7 +544,7 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "release", .type = GF_ARG_TOKEN, .token = "RELEASE"})}),
     },
     {
-        .name = "PARTITIONS", .run = gf_cluster_partitions_run, .arity = -2,
+        .name = "PARTITIONS", .run = cluster_partitions, .arity = -2,
         .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_STALE_OK | GF_NOSCRIPT | GF_NO_MULTI | GF_DANGEROUS,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of partitions",
@@ -553,34 +556,34 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "key", .type = GF_ARG_STRING, .token = "KEY"})}),
     },
     {
-        .name = "STATUS", .run = gf_cluster_status_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .name = "STATUS", .run = cluster_status, .arity = 2, .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
         .summary = "The nodes of a spread cluster, with their figures. Only go-fish has it.",
         .tips = "nondeterministic_output",
     },
     {
-        .name = "HEALTH", .run = gf_cluster_health_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .name = "HEALTH", .run = cluster_health, .arity = 2, .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
         .summary = "The nodes of a cluster that are in trouble, and why. Only go-fish has it.",
         .tips = "nondeterministic_output",
     },
     {
-        .name = "FIGURES", .run = gf_cluster_figures_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .name = "FIGURES", .run = cluster_figures, .arity = 2, .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI | GF_DANGEROUS,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
         .summary = "The load, memory and disk of each node of a cluster. Only go-fish has it.",
         .tips = "nondeterministic_output",
     },
     {
-        .name = "ADDSLOTS", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -3,
+        .name = "ADDSLOTS", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -3,
         .since = "3.0.0", .group = "cluster", .complexity = "O(N) in the number of slots",
         .summary = "Gives slots to this node.",
         GF_ARGS({.name = "slot", .type = GF_ARG_INTEGER, .flags = GF_ARG_MULTIPLE}),
     },
     {
-        .name = "ADDSLOTSRANGE", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -4,
+        .name = "ADDSLOTSRANGE", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -4,
         .since = "7.0.0", .group = "cluster", .complexity = "O(N) in the number of slots",
         .summary = "Gives ranges of slots to this node.",
         GF_ARGS({.name = "start-slot_end-slot", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
@@ -588,13 +591,13 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "end-slot", .type = GF_ARG_INTEGER})}),
     },
     {
-        .name = "DELSLOTS", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -3,
+        .name = "DELSLOTS", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -3,
         .since = "3.0.0", .group = "cluster", .complexity = "O(N) in the number of slots",
         .summary = "Takes slots from this node.",
         GF_ARGS({.name = "slot", .type = GF_ARG_INTEGER, .flags = GF_ARG_MULTIPLE}),
     },
     {
-        .name = "DELSLOTSRANGE", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -4,
+        .name = "DELSLOTSRANGE", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -4,
         .since = "7.0.0", .group = "cluster", .complexity = "O(N) in the number of slots",
         .summary = "Takes ranges of slots from this node.",
         GF_ARGS({.name = "start-slot_end-slot", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
@@ -602,12 +605,12 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "end-slot", .type = GF_ARG_INTEGER})}),
     },
     {
-        .name = "FLUSHSLOTS", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 2,
+        .name = "FLUSHSLOTS", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = 2,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Takes all slots from this node.",
     },
     {
-        .name = "SETSLOT", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -4,
+        .name = "SETSLOT", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -4,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Moves a slot, step by step.",
         GF_ARGS({.name = "slot", .type = GF_ARG_INTEGER},
@@ -618,23 +621,23 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "stable", .type = GF_ARG_TOKEN, .token = "STABLE"})}),
     },
     {
-        .name = "BUMPEPOCH", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 2,
+        .name = "BUMPEPOCH", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = 2,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Raises this node's epoch.", .tips = "nondeterministic_output",
     },
     {
-        .name = "SET-CONFIG-EPOCH", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 3,
+        .name = "SET-CONFIG-EPOCH", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = 3,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Sets a new node's epoch.",
         GF_ARGS({.name = "config-epoch", .type = GF_ARG_INTEGER}),
     },
     {
-        .name = "SAVECONFIG", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 2,
+        .name = "SAVECONFIG", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = 2,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Writes the cluster's map to disk.",
     },
     {
-        .name = "RESET", .run = cluster_refuse, .arity = -2,
+        .name = "RESET", .run = cluster_reshape, .arity = -2,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Takes this node out of the cluster.",

@@ -59,15 +59,16 @@ static void own_part_write(const struct gf_report *report, uint64_t options, str
     gf_buf_deinit(&words);
 }
 
-void gf_cluster_health_run(struct gf_exec *x)
+void gf_cluster_health_of_self(struct gf_exec *x)
+{
+    (void)gf_report_gather(x, 0, own_part_write);
+}
+
+void gf_cluster_health_of_seats(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
     struct gf_buf text = {0};
 
-    if (worker->directory) {
-        (void)gf_report_gather(x, 0, own_part_write);
-        return;
-    }
     for (uint32_t seat = 0; seat < worker->view.seats_count; seat++)
         seat_write(worker, seat, &text);
     gf_reply_bulk(x->reply, gf_buf_bytes(&text));

@@ -7,4 +7,5 @@
 
 struct gf_exec;
 
-void gf_cluster_health_run(struct gf_exec *x);
+void gf_cluster_health_of_seats(struct gf_exec *x);
+void gf_cluster_health_of_self(struct gf_exec *x); /* in a spread cluster */

@@ -91,12 +91,16 @@ static void figures_write(const struct gf_report *report, uint64_t options, stru
     gf_buf_deinit(&text);
 }
 
-void gf_cluster_figures_run(struct gf_exec *x)
+void gf_cluster_figures_of_self(struct gf_exec *x)
+{
+    (void)gf_report_gather(x, 0, figures_write);
+}
+
+void gf_cluster_figures_of_seats(struct gf_exec *x)
 {
     struct gf_worker *worker = gf_session_of(x)->worker;
     struct gf_fanout_command *fanout = gf_report_gather(x, 0, figures_write);
 
-    if (!worker->directory)
-        gf_report_await(fanout,
-                        gf_seat_query_create(worker, GF_FIGURES_REQUEST, GF_FIGURES_PATIENCE_NS));
+    gf_report_await(fanout,
+                    gf_seat_query_create(worker, GF_FIGURES_REQUEST, GF_FIGURES_PATIENCE_NS));
 }

@@ -9,4 +9,5 @@
 
 struct gf_exec;
 
-void gf_cluster_figures_run(struct gf_exec *x);
+void gf_cluster_figures_of_seats(struct gf_exec *x);
+void gf_cluster_figures_of_self(struct gf_exec *x); /* in a spread cluster */

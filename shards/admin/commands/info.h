@@ -63,3 +63,8 @@ void gf_info_gauges(const struct gf_report *report, const char *section, struct 
     void gf_info_##section(const struct gf_report *report, struct gf_buf *text);
 GF_INFO_SECTIONS(GF_INFO_DECLARE)
 #undef GF_INFO_DECLARE
+
+/* Lines that only some kinds of cluster have (cluster_kind.h). */
+void gf_info_seats(const struct gf_report *report, struct gf_buf *text);
+void gf_info_version(const struct gf_report *report, struct gf_buf *text);
+void gf_info_map(const struct gf_report *report, struct gf_buf *text);

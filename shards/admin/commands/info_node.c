@@ -5,6 +5,7 @@
 #include "core/daemon.h"
 #include "core/tls.h"
 #include "protocol/version.h"
+#include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/module_command.h"
 #include "shards/base/placement/directory.h"
@@ -239,7 +240,7 @@ void gf_info_cpu(const struct gf_report *report, struct gf_buf *text)
 }
 
 /* A partition is held while its keys are here, and served while requests are admitted for it. */
-static void info_spread(const struct gf_report *report, struct gf_buf *text)
+void gf_info_map(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_worker *worker = report->worker;
     const struct gf_directory *directory = worker->directory;
@@ -285,9 +286,11 @@ static void info_spread(const struct gf_report *report, struct gf_buf *text)
  * first whether they may. */
 void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
 {
+    const struct gf_cluster_kind *kind = gf_cluster_kind_of(report->worker);
+
     gf_info_number(text, "cluster_enabled", report->settings->cluster_enabled);
-    if (report->worker->directory)
-        info_spread(report, text);
+    if (kind->info_cluster)
+        kind->info_cluster(report, text);
 }
 
 void gf_info_modules(const struct gf_report *report, struct gf_buf *text)

@@ -124,27 +124,6 @@ static bool errand_end(struct errand *errand, const char *failure)
     return true;
 }
 
-bool gf_office_has_cluster(struct gf_exec *x)
-{
-    const struct gf_worker *worker = gf_session_of(x)->worker;
-
-    if (gf_view_is_cluster(&worker->view))
-        return true;
-    if (worker->layout.mixes_leaders)
-        gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
-                               "a spread cluster places its slots and their copies itself. Start a "
-                               "node with --join to add it; CLUSTER DRAIN empties one, or replaces "
-                               "one that is down");
-    else if (worker->directory)
-        gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
-                               "a spread cluster places its slots itself, and has no replicas. "
-                               "Start a node with --join to add it; CLUSTER DRAIN empties one, "
-                               "and SIGTERM removes it");
-    else
-        gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
-    return false;
-}
-
 static uint32_t seat_at(const struct gf_view *view, struct gf_bytes host, int64_t port)
 {
     for (uint32_t seat = 0; seat < view->seats_count && host.size > 0; seat++) {
@@ -270,7 +249,7 @@ void gf_cluster_failover_run(struct gf_exec *x)
     x->args->index = 2;
     if (!gf_args_skip_if(x->args, "FORCE"))
         gf_args_skip_if(x->args, "TAKEOVER");
-    if (!gf_office_has_cluster(x) || !gf_args_finish(x->args, x->reply))
+    if (!gf_args_finish(x->args, x->reply))
         return;
     if (gf_conn_is_tunnel(conn) && conn->session.tunnel.origin != conn->worker->view.self)
         hand_over(x, conn->session.tunnel.origin, 0);
@@ -324,11 +303,8 @@ static uint32_t seat_named(struct gf_conn *conn, struct gf_bytes name)
 void gf_cluster_forget_run(struct gf_exec *x)
 {
     struct gf_conn *conn = gf_session_of(x)->conn;
-    uint32_t seat;
+    uint32_t seat = seat_named(conn, x->args->words[2]);
 
-    if (!gf_office_has_cluster(x))
-        return;
-    seat = seat_named(conn, x->args->words[2]);
     if (seat == GF_NO_SEAT)
         gf_reply_error_format(x->reply, GF_MSG_CLUSTER_NODE, x->args->words[2], GF_BYTES(""));
     else
@@ -366,20 +342,12 @@ static bool spread_begin(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
-/* Further words are for the log alone. A cluster that is spread answers OK, so that a client may
- * ask again after it has lost its connection. */
 void gf_cluster_spread_run(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
 
-    x->args->index = 2;
-    if (!gf_args_finish(x->args, x->reply))
-        return;
-    if (worker->directory)
-        gf_reply_ok(x->reply);
-    else if (gf_office_has_cluster(x))
-        errand_start(x, (struct errand){.step = spread_begin,
-                                        .deadline_ms = deadline_in(worker, BEGIN_LIMIT)});
+    errand_start(
+        x, (struct errand){.step = spread_begin, .deadline_ms = deadline_in(worker, BEGIN_LIMIT)});
 }
 
 /* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */
@@ -501,19 +469,29 @@ static bool map_rebuild(struct gf_worker *worker, struct errand *errand)
     return false;
 }
 
+/* Reads the words with which each CLUSTER RECOVER begins. */
+static struct errand recover_plan(struct gf_exec *x)
+{
+    x->args->index = 2;
+    if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
+        gf_args_fail(x->args, GF_MSG_SYNTAX);
+    return (struct errand){.is_forced = gf_args_skip_if(x->args, "FORCE"),
+                           .deadline_ms = deadline_in(gf_session_of(x)->worker, END_LIMIT)};
+}
+
 /* For partitions, routing/admin_request.c goes on. A cache has only its map to recover. */
-static void recover_spread(struct gf_exec *x, struct errand plan)
+void gf_cluster_recover_spread_run(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
     uint32_t count = worker->server->router.partitions_count;
-    bool is_forced = gf_args_skip_if(x->args, "FORCE");
-    bool is_map = is_forced || gf_args_skip_if(x->args, "MAP") || !worker->layout.mixes_leaders;
+    struct errand plan = recover_plan(x);
+    bool is_map = plan.is_forced || gf_args_skip_if(x->args, "MAP") || !worker->layout.has_copies;
 
     if (!is_map && gf_args_skip_if(x->args, "PARTITION"))
         (void)gf_args_next_range(x->args, 0, count - 1, GF_MSG_OUT_OF_RANGE);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    plan.step = is_forced ? map_rebuild : map_recover;
+    plan.step = plan.is_forced ? map_rebuild : map_recover;
     if (is_map)
         errand_start(x, plan);
     else
@@ -522,18 +500,10 @@ static void recover_spread(struct gf_exec *x, struct errand plan)
 
 void gf_cluster_recover_run(struct gf_exec *x)
 {
-    struct errand plan = {.step = recover,
-                          .deadline_ms = deadline_in(gf_session_of(x)->worker, END_LIMIT)};
+    struct errand plan = recover_plan(x);
 
-    x->args->index = 2;
-    if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
-        gf_args_fail(x->args, GF_MSG_SYNTAX);
-    if (gf_session_of(x)->worker->directory) {
-        recover_spread(x, plan);
-        return;
-    }
-    plan.is_forced = gf_args_skip_if(x->args, "FORCE");
-    if (gf_office_has_cluster(x) && gf_args_finish(x->args, x->reply))
+    plan.step = recover;
+    if (gf_args_finish(x->args, x->reply))
         errand_start(x, plan);
 }
 

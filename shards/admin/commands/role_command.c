@@ -9,12 +9,13 @@
 #include <stdio.h>
 
 #include "modules/trait.h"
+#include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/replicaof_command.h"
 #include "shards/admin/commands/sentinel_command.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/release.h"
-#include "shards/base/placement/directory.h"
+#include "shards/base/placement/local_map.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/execution/requests/session.h"
@@ -84,9 +85,24 @@ static uint64_t own_offset(const struct gf_view *view)
     return view->seats[view->self].status.offset;
 }
 
-static uint64_t master_offset(const struct gf_view *view, const struct gf_replicas *fed)
+/* What Redis calls the replication id and offset. */
+struct history {
+    char id[GF_NODE_ID_SIZE + 1];
+    uint64_t offset;
+};
+
+static struct history history_of(const struct gf_worker *worker, const struct gf_replicas *fed)
 {
-    return gf_view_is_cluster(view) ? own_offset(view) : fed->offset;
+    struct history history;
+
+    if (gf_view_is_cluster(&worker->view)) {
+        gf_topology_id(worker->server, GF_NO_SEAT, 0, history.id);
+        history.offset = own_offset(&worker->view);
+    } else {
+        snprintf(history.id, sizeof(history.id), "%s", worker->server->run_id);
+        history.offset = fed->offset;
+    }
+    return history;
 }
 
 /* ---- ROLE ---------------------------------------------------------------------------------- */
@@ -96,7 +112,7 @@ static void role_of_master(const struct gf_worker *worker, struct gf_reply *repl
     const struct gf_view *view = &worker->view;
     uint32_t replicas = replicas_of(view);
     struct gf_replicas fed = gf_roster_read(worker->server->roster);
-    uint64_t offset = master_offset(view, &fed);
+    uint64_t offset = history_of(worker, &fed).offset;
 
     gf_reply_array(reply, 3);
     gf_reply_bulk_text(reply, "master");
@@ -196,7 +212,7 @@ static void info_fed(const struct gf_worker *worker, const struct gf_replicas *f
                      "slave%u:ip=%s,port=%u,state=%s,offset=%" PRIu64 ",lag=%" PRIu64
                      ",behind_ms=%" PRIu64,
                      first + i, it->ip, it->port, it->is_online ? "online" : "send_bulk",
-                     gf_replica_offset(it, master_offset(&worker->view, fed)),
+                     gf_replica_offset(it, history_of(worker, fed).offset),
                      ms_since(worker, it->heard_ns) / 1000, ms_since(worker, it->synced_ns));
     }
 }
@@ -254,7 +270,14 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
     return text;
 }
 
-static void info_seats(const struct gf_report *report, struct gf_buf *text)
+void gf_info_version(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_view *view = &report->worker->view;
+
+    gf_info_number(text, "cluster_version", view->seats[view->self].version);
+}
+
+void gf_info_seats(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_view *view = &report->worker->view;
     uint64_t front = 0;
@@ -263,7 +286,7 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "leader_node:%d", view->leader == GF_NO_SEAT ? -1 : (int)view->leader);
     gf_info_number(text, "leader_since_seconds", seconds_since(report, view->leader_since_ms));
     gf_info_number(text, "term", view->seats[view->self].status.term);
-    gf_info_number(text, "cluster_version", view->seats[view->self].version);
+    gf_info_version(report, text);
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
         front = view->seats[seat].status.offset > front ? view->seats[seat].status.offset : front;
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
@@ -283,13 +306,12 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
 
 void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
 {
-    const struct gf_server *server = report->worker->server;
+    const struct gf_cluster_kind *kind = gf_cluster_kind_of(report->worker);
     const struct gf_view *view = &report->worker->view;
     bool is_master = gf_role_says_master(report->conn);
-    char cluster_id[GF_NODE_ID_SIZE + 1];
-    struct gf_replicas fed = gf_roster_read(server->roster);
+    struct gf_replicas fed = gf_roster_read(report->worker->server->roster);
+    struct history history = history_of(report->worker, &fed);
 
-    gf_topology_id(server, GF_NO_SEAT, 0, cluster_id);
     gf_info_line(text, "role:%s",
                  is_master && !is_sources_replica(report->conn) ? "master" : "slave");
     if (is_master)
@@ -300,16 +322,14 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
     info_replicas(report->worker, is_master ? replicas_of(view) : 0, &fed, text);
     gf_info_line(text, "master_failover_state:%s",
                  view->role == GF_ROLE_YIELDING ? "failover-in-progress" : "no-failover");
-    gf_info_line(text, "master_replid:%s", gf_view_is_cluster(view) ? cluster_id : server->run_id);
+    gf_info_line(text, "master_replid:%s", history.id);
     gf_info_line(text, "master_replid2:%040d", 0);
-    gf_info_number(text, "master_repl_offset", master_offset(view, &fed));
+    gf_info_number(text, "master_repl_offset", history.offset);
     gf_info_line(text, "second_repl_offset:-1");
     GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
                   "repl_backlog_first_byte_offset", "repl_backlog_histlen");
-    if (gf_view_is_cluster(view))
-        info_seats(report, text);
-    else if (report->worker->directory)
-        gf_info_number(text, "cluster_version", view->seats[view->self].version);
+    if (kind->info_replication)
+        kind->info_replication(report, text);
     gf_info_number(text, "cluster_speaks", gf_release_of(report->settings)->newest);
 }
 
@@ -330,22 +350,39 @@ static bool lacks_vote(const struct gf_worker *worker)
     return identity && atomic_load(&identity->needs_vote) && !atomic_load(&identity->votes);
 }
 
-/* The map's leader must have heard that they have caught up, because it lets the next node stop. */
-static bool has_copies_behind(const struct gf_directory *directory)
+/* What HEALTH needs to know of this node's part in its cluster. */
+struct member {
+    bool leads;      /* any partition */
+    bool may_follow; /* another node, in any group */
+    bool is_stranger;
+    bool is_shunned_for_disk; /* the planner gives it nothing */
+    /* The map's leader must have heard that they have caught up: it lets the next node stop. */
+    bool has_copies_behind;
+};
+
+static struct member member_of(const struct gf_worker *worker, uint32_t flags)
 {
-    return directory && directory->self != GF_NO_NODE &&
-           directory->map.nodes[directory->self].is_loading;
+    const struct gf_directory *directory = worker->directory;
+
+    if (!directory)
+        return (struct member){.leads = worker->view.role == GF_ROLE_LEADER,
+                               .may_follow = worker->view.role != GF_ROLE_LEADER};
+    return (struct member){
+        .leads = directory->owned_count > 0,
+        .may_follow = true,
+        .is_stranger = worker->server->identity->membership.charter.cluster == 0,
+        .is_shunned_for_disk = (flags & GF_NODE_BAD_DISK) != 0,
+        .has_copies_behind =
+            directory->self != GF_NO_NODE && directory->map.nodes[directory->self].is_loading,
+    };
 }
 
-/* A node that still leads, or owns partitions, is the best that they have. */
-static const char *why_aside(const struct gf_worker *worker)
+/* A node that still leads partitions is the best that they have. */
+static const char *why_aside(const struct member *member, uint32_t flags)
 {
-    uint32_t flags = worker->view.seats[worker->view.self].status.flags;
-
-    if (worker->directory ? worker->directory->owned_count > 0
-                          : worker->view.role == GF_ROLE_LEADER)
+    if (member->leads)
         return NULL;
-    if ((flags & GF_NODE_BAD_DISK) && worker->directory)
+    if (member->is_shunned_for_disk)
         return "has a disk that is full or hangs";
     if (flags & GF_NODE_FULL_MEMORY)
         return "has reached its maxmemory, and is behind its peers: give it their limit";
@@ -358,28 +395,30 @@ static const char *why_not_ready(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
     uint32_t flags = view->seats[view->self].status.flags;
+    struct member member = member_of(worker, flags);
+    uint32_t witnesses = gf_view_witnesses(view);
     bool follows = view->role != GF_ROLE_LEADER;
 
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
-    if (worker->directory && worker->server->identity->membership.charter.cluster == 0)
+    if (member.is_stranger)
         return "belongs to no cluster yet: see its log";
-    if (worker->directory && gf_topology_is_down(worker))
+    if (worker->core->now_ns >= gf_local_lease_end_ns(worker))
         return "has no lease from a leader of the map: see its log";
     if (view->yields_to_rival)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)
         return "waits for a second node to copy its data";
-    if (gf_view_witnesses(view) == (1u << view->seats_count) - 1 && gf_view_is_cluster(view))
+    if (witnesses != 0 && witnesses == (1u << view->seats_count) - 1)
         return "is a witness like all others, so none can lead: restart most of them with "
                "--cluster-witness no";
     if (view->leader == GF_NO_SEAT)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)
         return "cannot apply the log";
-    if (why_aside(worker))
-        return why_aside(worker);
-    if (has_copies_behind(worker->directory))
+    if (why_aside(&member, flags))
+        return why_aside(&member, flags);
+    if (member.has_copies_behind)
         return "has copies that have not caught up yet";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))
         return "is loading its data";
@@ -389,7 +428,7 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "cannot be called by its peers: check its port, bind and the firewall";
     if (follows && (flags & GF_NODE_CANNOT_CALL << view->leader))
         return "cannot call the leader";
-    if ((follows || worker->directory) && lacks_vote(worker))
+    if (member.may_follow && lacks_vote(worker))
         return "has no vote yet";
     return follows && !(flags & GF_NODE_CURRENT) ? "is behind the leader" : NULL;
 }

@@ -126,10 +126,6 @@ void gf_cluster_partitions_run(struct gf_exec *x)
     struct listing *listing;
     uint32_t first = 0;
 
-    if (!worker->directory) {
-        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
-        return;
-    }
     if (x->args->count > 2 && x->args->count != 3u + gf_bytes_is(x->args->words[2], "KEY")) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
@@ -150,10 +146,16 @@ void gf_cluster_move_run(struct gf_exec *x)
     const struct gf_directory *directory = gf_session_of(x)->worker->directory;
     uint32_t id;
 
-    if (!directory)
-        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
-    else if (directory->map.cluster_version < GF_MAP_VERSIONED)
+    if (directory->map.cluster_version < GF_MAP_VERSIONED)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
     else if (partition_parse(x, "MOVE", &id))
+        gf_reply_ok(x->reply);
+}
+
+void gf_cluster_drain_run(struct gf_exec *x)
+{
+    if (x->args->count > 4 || (x->args->count == 4 && !gf_bytes_is(x->args->words[3], "CANCEL")))
+        gf_reply_error(x->reply, GF_MSG_SYNTAX);
+    else
         gf_reply_ok(x->reply);
 }

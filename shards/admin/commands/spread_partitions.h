@@ -1,4 +1,4 @@
-/* CLUSTER PARTITIONS and CLUSTER MOVE. cluster_command.c has the rows, and docs/info.md the lines.
+/* CLUSTER PARTITIONS, MOVE and DRAIN. cluster_command.c has the rows, and docs/info.md the lines.
  *
  * The node that the client has asked writes a line for each partition from its map. Each node adds
  * the figures of those that it owns, and routing/session_calls.c joins all that.
@@ -9,5 +9,6 @@ struct gf_exec;
 
 void gf_cluster_partitions_run(struct gf_exec *x);
 
-/* gf_cluster_move_run - it only checks the words. routing/admin_request.c takes them on. */
+/* These only check the words. routing/admin_request.c takes them on. */
 void gf_cluster_move_run(struct gf_exec *x);
+void gf_cluster_drain_run(struct gf_exec *x);

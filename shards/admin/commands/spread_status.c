@@ -121,8 +121,5 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
 
 void gf_cluster_status_run(struct gf_exec *x)
 {
-    if (gf_session_of(x)->worker->directory)
-        gf_report_gather_noted(x, gf_registrar_explain, status_write);
-    else
-        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
+    gf_report_gather_noted(x, gf_registrar_explain, status_write);
 }

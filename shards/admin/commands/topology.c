@@ -6,7 +6,8 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
-#include "shards/base/placement/directory.h"
+#include "shards/admin/commands/cluster_kind.h"
+#include "shards/base/placement/local_map.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/server.h"
@@ -39,8 +40,8 @@ bool gf_topology_is_down(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
 
-    if (worker->directory)
-        return worker->core->now_ns >= worker->directory->lease_end_ns;
+    if (worker->layout.needs_lease)
+        return worker->core->now_ns >= gf_local_lease_end_ns(worker);
     if (view->leader != GF_NO_SEAT || view->role == GF_ROLE_YIELDING)
         return false;
     return view->last_leader == GF_NO_SEAT || !view->seats[view->last_leader].connected ||
@@ -75,10 +76,6 @@ static void seat_add(struct gf_topology *topology, struct gf_conn *conn, uint32_
     const struct gf_view *view = &worker->view;
     bool is_master = topology->nodes_count == 0;
 
-    if (gf_view_is_cluster(view))
-        topology->hosts[seat] = gf_cluster_seat_host(worker, seat);
-    else
-        gf_cluster_host(conn, &topology->hosts[seat]);
     for (uint16_t core = 0; core < ports_count(worker, seat); core++) {
         struct gf_topology_node *node = &topology->nodes[topology->nodes_count++];
 
@@ -92,15 +89,13 @@ static void seat_add(struct gf_topology *topology, struct gf_conn *conn, uint32_
             .host = &topology->hosts[seat],
         };
         gf_topology_id(worker->server, seat, core, node->id);
-        if (gf_view_is_cluster(view))
-            seat_describe(node, &view->seats[seat]);
         if (seat == view->self && core == gf_cluster_myself(conn))
             topology->myself = node;
     }
 }
 
 /* The last leader keeps its slots until there is a new one: clients refuse a map with holes. */
-static void init_from_view(struct gf_topology *topology, struct gf_conn *conn)
+static void seats_list(struct gf_topology *topology, struct gf_conn *conn)
 {
     const struct gf_view *view = &conn->worker->view;
     const struct gf_router *own = &conn->worker->server->router;
@@ -126,6 +121,24 @@ static void init_from_view(struct gf_topology *topology, struct gf_conn *conn)
 
         if (seat != leader && !is_hidden && gf_topology_lists(view, seat))
             seat_add(topology, conn, seat);
+    }
+}
+
+void gf_topology_init_alone(struct gf_topology *topology, struct gf_conn *conn)
+{
+    seats_list(topology, conn);
+    gf_cluster_host(conn, &topology->hosts[0]);
+}
+
+void gf_topology_init_from_view(struct gf_topology *topology, struct gf_conn *conn)
+{
+    seats_list(topology, conn);
+    for (uint32_t i = 0; i < topology->nodes_count; i++) {
+        struct gf_topology_node *node = &topology->nodes[i];
+
+        if (node->core == 0)
+            topology->hosts[node->seat] = gf_cluster_seat_host(conn->worker, node->seat);
+        seat_describe(node, &conn->worker->view.seats[node->seat]);
     }
 }
 
@@ -192,7 +205,7 @@ static uint16_t map_ports_count(const struct gf_map_node *node, uint32_t earlier
     return node->has_core_ports && earlier_count + node->cores <= MASTERS_MAX ? node->cores : 1;
 }
 
-static void init_from_map(struct gf_topology *topology, struct gf_conn *conn)
+void gf_topology_init_from_map(struct gf_topology *topology, struct gf_conn *conn)
 {
     const struct gf_directory *directory = conn->worker->directory;
     const struct gf_cluster_map *map = &directory->map;
@@ -228,10 +241,7 @@ static void init_from_map(struct gf_topology *topology, struct gf_conn *conn)
 
 void gf_topology_init(struct gf_topology *topology, struct gf_conn *conn)
 {
-    if (conn->worker->directory)
-        init_from_map(topology, conn);
-    else
-        init_from_view(topology, conn);
+    gf_cluster_kind_of(conn->worker)->topology_init(topology, conn);
 }
 
 void gf_topology_deinit(struct gf_topology *topology)

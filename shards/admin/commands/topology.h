@@ -46,6 +46,11 @@ struct gf_topology {
 void gf_topology_init(struct gf_topology *topology, struct gf_conn *conn);
 void gf_topology_deinit(struct gf_topology *topology);
 
+/* gf_topology_init for each kind of cluster (cluster_kind.h). */
+void gf_topology_init_alone(struct gf_topology *topology, struct gf_conn *conn);
+void gf_topology_init_from_view(struct gf_topology *topology, struct gf_conn *conn);
+void gf_topology_init_from_map(struct gf_topology *topology, struct gf_conn *conn);
+
 /* gf_topology_find - NULL: no node has this id. */
 const struct gf_topology_node *gf_topology_find(const struct gf_topology *topology,
                                                 struct gf_bytes id);

@@ -2,37 +2,14 @@
 #include "shards/admin/http/cluster_state.h"
 
 #include "core/text.h"
+#include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/http/result.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/worker.h"
-
-struct member {
-    const char *name;
-    const char *lines; /* a pattern for the lines of an array; NULL: the one line of that name */
-};
-
-static const struct member of_one_leader[] = {
-    {.name = "own_node"}, {.name = "leader_node"},     {.name = "leader_since_seconds"},
-    {.name = "term"},     {.name = "cluster_version"}, {.name = "nodes", .lines = "node[0-9]"},
-};
-
-static const struct member of_spread[] = {
-    {.name = "map"},
-    {.name = "founders", .lines = "founder"},
-    {.name = "voters", .lines = "voter"},
-    {.name = "nodes", .lines = "node"},
-    {.name = "reports", .lines = "report"},
-    {.name = "moves", .lines = "move"},
-    {.name = "copies", .lines = "copy"},
-    {.name = "short", .lines = "short"},
-    {.name = "lost", .lines = "lost"},
-};
 
 void gf_http_cluster_state_ask(struct gf_http_call *call)
 {
     gf_http_batch_add_command(&call->batch, "HEALTH");
-    gf_http_batch_add_command(&call->batch,
-                              call->worker->directory ? "CLUSTER STATUS" : "INFO replication");
+    gf_http_batch_add_command(&call->batch, gf_cluster_kind_of(call->worker)->status_command);
 }
 
 /* A zone may be called 1. */
@@ -59,10 +36,10 @@ static void fields_write(struct gf_json_writer *json, struct gf_bytes fields)
     gf_json_write_end(json, '}');
 }
 
-static void lines_write(struct gf_json_writer *json, const struct member *member,
+static void lines_write(struct gf_json_writer *json, const struct gf_status_part *part,
                         struct gf_bytes text)
 {
-    struct gf_bytes pattern = gf_bytes_of(member->lines ? member->lines : member->name);
+    struct gf_bytes pattern = gf_bytes_of(part->lines ? part->lines : part->name);
 
     while (text.size > 0) {
         struct gf_bytes line = gf_text_cut(&text, '\n');
@@ -71,7 +48,7 @@ static void lines_write(struct gf_json_writer *json, const struct member *member
 
         if (!gf_bytes_match(pattern, name, false))
             continue;
-        if (!member->lines)
+        if (!part->lines)
             gf_json_write_name(json, name);
         if (gf_text_has_any(value, GF_BYTES("=")))
             fields_write(json, value);
@@ -80,22 +57,23 @@ static void lines_write(struct gf_json_writer *json, const struct member *member
     }
 }
 
-static void members_write(struct gf_json_writer *json, const struct member *members, size_t count,
-                          struct gf_bytes text)
+static void parts_write(struct gf_json_writer *json, const struct gf_status_part *parts,
+                        struct gf_bytes text)
 {
-    for (const struct member *member = members; member < members + count; member++) {
-        if (member->lines) {
-            gf_json_write_name(json, gf_bytes_of(member->name));
+    for (const struct gf_status_part *part = parts; part->name; part++) {
+        if (part->lines) {
+            gf_json_write_name(json, gf_bytes_of(part->name));
             gf_json_write_begin(json, '[');
         }
-        lines_write(json, member, text);
-        if (member->lines)
+        lines_write(json, part, text);
+        if (part->lines)
             gf_json_write_end(json, ']');
     }
 }
 
 void gf_http_cluster_state_answer(struct gf_http_call *call, struct gf_bytes replies)
 {
+    const struct gf_cluster_kind *kind = gf_cluster_kind_of(call->worker);
     struct gf_json_writer *json = &call->response.json;
     struct gf_bytes health = gf_resp_next(&replies);
 
@@ -105,14 +83,7 @@ void gf_http_cluster_state_answer(struct gf_http_call *call, struct gf_bytes rep
     gf_json_write_name(json, GF_BYTES("health"));
     gf_json_write_string(json, gf_http_result_text(health));
     gf_json_write_name(json, GF_BYTES("kind"));
-    if (call->worker->directory) {
-        gf_json_write_string(json, GF_BYTES("spread"));
-        members_write(json, of_spread, GF_COUNT(of_spread), gf_resp_body(replies));
-    } else if (gf_view_is_cluster(&call->worker->view)) {
-        gf_json_write_string(json, GF_BYTES("one-leader"));
-        members_write(json, of_one_leader, GF_COUNT(of_one_leader), gf_resp_body(replies));
-    } else {
-        gf_json_write_string(json, GF_BYTES("single"));
-    }
+    gf_json_write_string(json, gf_bytes_of(kind->name));
+    parts_write(json, kind->status_parts, gf_resp_body(replies));
     gf_json_write_end(json, '}');
 }

@@ -53,10 +53,11 @@ static uint64_t pair_hash(uint64_t first, uint64_t second, uint64_t seed)
 int64_t gf_tap_ownership(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
-    const struct gf_cluster_map *map = worker->directory ? &worker->directory->map : NULL;
-    uint64_t hash = map ? 0 : pair_hash(view->leader_since_ms, view->role, 0);
+    const struct gf_cluster_map *map = gf_local_map(worker);
+    uint64_t hash =
+        worker->layout.splits_keys ? 0 : pair_hash(view->leader_since_ms, view->role, 0);
 
-    for (uint32_t i = 0; map && i < map->partitions_count; i++)
+    for (uint32_t i = 0; i < map->partitions_count; i++)
         hash = pair_hash(map->partitions[i].owner, map->partitions[i].since, hash);
     return (int64_t)(hash >> 16);
 }
