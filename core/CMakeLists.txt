@@ -5,9 +5,9 @@ gf_library(core
 )
 target_sources(gf_core PRIVATE
   core.c daemon.c driver_ask.c
-  driver_epoll.c driver_posix.c driver_posix_disk.c driver_posix_thread.c
+  driver_epoll.c driver_posix.c driver_posix_disk.c driver_posix_input.c driver_posix_thread.c
   driver_posix_file.c driver_posix_names.c driver_sweep.c driver_uring.c driver_uring_buffers.c
-  driver_uring_file.c beacon.c crash.c here.c mesh.c ring.c thread.c timer.c visit.c
+  driver_uring_file.c driver_uring_input.c beacon.c crash.c here.c mesh.c ring.c thread.c timer.c visit.c
   text.c tls.c tls_context.c tls_session.c tls_stream.c
   multicast.c ration.c tls_psk.c tls_socket.c
 )

@@ -108,7 +108,6 @@ static void core_awake(void *context)
     gf_visits_close(core);
     gf_mesh_awake(core);
     gf_core_advance(core);
-    atomic_store_explicit(&core->turn_since_ns, core->now_ns, memory_order_relaxed);
 }
 
 /* How long this turn may sleep. Deferred work, and messages that are not yet out or not yet in,
@@ -180,6 +179,7 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     count = run(driver, timeout_ns);
     if (driver->awake)
         core_awake(core);
+    atomic_store_explicit(&core->read_until_ns, before_ns, memory_order_release);
     core_count_work(core, before_ns - last_ns);
     return count;
 }
@@ -300,7 +300,6 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))
         happened += core_deferred_run(core, GF_PHASE_LAST);
     core_count_turn(core);
-    atomic_store_explicit(&core->turn_since_ns, 0, memory_order_relaxed);
     return happened > 0;
 }
 

@@ -58,7 +58,7 @@ struct gf_core {
     uint64_t wall_us;               /* Unix time by the node's clock, read once per turn */
     uint64_t follow_ns;             /* when this core reads the system's clock again */
     _Atomic uint64_t turns;         /* turns made; the beacon reads it */
-    _Atomic uint64_t turn_since_ns; /* 0: it is between two turns; any core reads it */
+    _Atomic uint64_t read_until_ns; /* it has read its sockets since then; for any core */
     uint64_t busy_ns;               /* time not spent waiting; updated once per turn */
     /* The owner's: until then he waits for more requests anyway, so they may come in fewer turns;
      * 0 = he does not. */
@@ -107,16 +107,6 @@ static inline uint64_t gf_core_clock_ns(const struct gf_core *core)
 static inline uint64_t gf_core_clock_ms(const struct gf_core *core)
 {
     return gf_clock_read_us(gf_core_node_clock(core), gf_core_clock_ns(core)) / 1000;
-}
-
-/* gf_core_turn_age_ns - for how long `peer`, which may be this core, has not read its sockets
- * because it is in a turn. */
-static inline uint64_t gf_core_turn_age_ns(const struct gf_core *core, const struct gf_core *peer)
-{
-    uint64_t since_ns = atomic_load_explicit(&peer->turn_since_ns, memory_order_relaxed);
-    uint64_t now_ns = gf_core_clock_ns(core);
-
-    return since_ns != 0 && now_ns > since_ns ? now_ns - since_ns : 0;
 }
 
 /* gf_core_here - the core whose turn this thread is making; NULL outside of any. */

@@ -56,6 +56,13 @@ struct gf_driver_options {
     uint32_t accept_ceiling, connect_ceiling; /* GF_EMFILE unless a lower handle is free; or 0 */
 };
 
+/* The input of a connection, for gf_driver_ops.input_waits. */
+struct gf_input {
+    struct gf_driver *driver; /* that receives it; borrowed */
+    int handle;
+    uint64_t reader; /* that driver's name for the receive */
+};
+
 struct gf_driver_ops {
     const char *name; /* "io_uring", "epoll", "simulator" */
 
@@ -101,6 +108,11 @@ struct gf_driver_ops {
     /* The peer has closed the connection, or sends no more; known before its recv hears of it.
      * May be asked on every core, and of a handle that is being closed. */
     bool (*hung_up)(struct gf_driver *driver, int handle);
+    /* Names the input of a connection on which this driver receives. */
+    struct gf_input (*input)(struct gf_driver *driver, int handle);
+    /* Bytes have arrived for which the receive's done has not returned yet. A done that
+     * `driver` itself is running does not count. May be asked like hung_up. */
+    bool (*input_waits)(struct gf_driver *driver, const struct gf_input *input);
     /* Both ends of a connection or a listening socket (peer is then empty). */
     void (*addresses)(struct gf_driver *driver, int handle, struct gf_address *ret_local,
                       struct gf_address *ret_peer);

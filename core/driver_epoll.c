@@ -195,7 +195,7 @@ static uint32_t epoll_rested(struct epoll_driver *epoll)
     return count;
 }
 
-static uint32_t epoll_recv(struct epoll_driver *epoll, struct gf_op *op)
+static uint32_t epoll_recv_piece(struct epoll_driver *epoll, struct gf_op *op)
 {
     struct gf_recv_op *recv_op = gf_container(op, struct gf_recv_op, op);
     ssize_t size = recv(op->handle, epoll->buffer, epoll->posix.options.recv_buffer_size, 0);
@@ -213,6 +213,16 @@ static uint32_t epoll_recv(struct epoll_driver *epoll, struct gf_op *op)
     }
     op->done(op, (int)size);
     return 1;
+}
+
+static uint32_t epoll_recv(struct epoll_driver *epoll, struct gf_op *op)
+{
+    uint32_t count;
+
+    atomic_store_explicit(&epoll->posix.delivering, (uintptr_t)op, memory_order_release);
+    count = epoll_recv_piece(epoll, op);
+    atomic_store_explicit(&epoll->posix.delivering, 0, memory_order_release);
+    return count;
 }
 
 /* ---- Send and connect ---- */
@@ -519,6 +529,8 @@ static const struct gf_driver_ops epoll_ops = {
     .host_name = gf_posix_host_name,
     .close = epoll_close,
     .hung_up = gf_posix_hung_up,
+    .input = gf_posix_input,
+    .input_waits = gf_posix_input_waits,
     .addresses = gf_posix_addresses,
     .file_read = gf_posix_file_read,
     .file_replace = gf_posix_file_replace,

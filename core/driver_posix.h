@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -61,6 +62,11 @@ struct gf_posix_driver {
     int lock_fd;                     /* of the last dir_lock ... */
     int lock_pid;                    /* ... which this process made; 0: none */
     struct gf_op_thread tasks;
+
+    /* Any thread reads these, in gf_posix_input_waits. */
+    const struct io_uring_cq *completions; /* NULL in the epoll driver */
+    _Atomic uint32_t next_completion;      /* the first whose delivery has not begun */
+    _Atomic uint64_t delivering;           /* address of the operation that gets its result; or 0 */
 };
 
 /* gf_posix_init - Returns GF_OK, GF_EMFILE or GF_EIO. */
@@ -88,6 +94,9 @@ static inline void gf_posix_awake(struct gf_posix_driver *posix)
     if (posix->driver.awake)
         posix->driver.awake(posix->driver.awake_context);
 }
+
+/* gf_uring_has_completion - one for this operation awaits its delivery. On any core. */
+bool gf_uring_has_completion(const struct gf_posix_driver *owner, uint64_t reader);
 
 /* gf_posix_error - our code for an errno. */
 int gf_posix_error(int system_error);
@@ -169,6 +178,8 @@ void gf_posix_host_name(struct gf_driver *driver, char *ret_name, size_t capacit
 void gf_posix_listen_undo(struct gf_driver *driver, int handle);
 void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t keepalive_s);
 bool gf_posix_hung_up(struct gf_driver *driver, int handle);
+struct gf_input gf_posix_input(struct gf_driver *driver, int handle);
+bool gf_posix_input_waits(struct gf_driver *driver, const struct gf_input *input);
 void gf_posix_addresses(struct gf_driver *driver, int handle, struct gf_address *ret_local,
                         struct gf_address *ret_peer);
 int gf_posix_file_read(struct gf_driver *driver, const char *path, char **ret_data,

@@ -636,8 +636,11 @@ static uint32_t uring_run(struct gf_driver *driver, uint64_t timeout_ns)
     for (uint32_t i = 0; i < completions; i++) {
         const struct io_uring_cqe *cqe = &queue->cqes[(head + i) & *queue->kring_mask];
 
+        atomic_store_explicit(&uring->posix.delivering, cqe->user_data, memory_order_release);
+        atomic_store_explicit(&uring->posix.next_completion, head + i + 1, memory_order_release);
         count += uring_completion(uring, cqe->user_data, cqe->res, cqe->flags);
     }
+    atomic_store_explicit(&uring->posix.delivering, 0, memory_order_release);
     io_uring_cq_advance(&uring->ring, completions);
     gf_uring_buffers_publish(&uring->buffers);
     gf_sweep_if_due(&uring->sweep, &uring->posix, completions == 0, uring_recv_restart);
@@ -688,6 +691,7 @@ static int uring_setup(struct uring_driver *uring)
         return error == -ENOMEM ? GF_ENOMEM : GF_EUNSUPPORTED;
     (void)io_uring_register_ring_fd(&uring->ring); /* saves a reference count per call, no more */
     uring->posix.ring_fd = uring->ring.ring_fd;
+    uring->posix.completions = &uring->ring.cq;
     return GF_OK;
 }
 
@@ -726,6 +730,8 @@ static const struct gf_driver_ops uring_ops = {
     .host_name = gf_posix_host_name,
     .close = uring_close,
     .hung_up = gf_posix_hung_up,
+    .input = gf_posix_input,
+    .input_waits = gf_posix_input_waits,
     .addresses = gf_posix_addresses,
     .file_read = gf_posix_file_read,
     .file_replace = gf_posix_file_replace,

@@ -92,6 +92,20 @@ static void wake_by_visitor(struct gf_driver *driver, struct gf_driver *peer)
     gf_core_enter(visited);
 }
 
+/* The visitor may be in a receive's done, which does not count for the one who asks. */
+static bool input_waits_for_visitor(struct gf_driver *driver, const struct gf_input *input)
+{
+    struct gf_core *visited = gf_core_here();
+    struct gf_core *visitor = visited->visits->visitor;
+    bool waits;
+
+    (void)driver;
+    gf_core_enter(visitor);
+    waits = visitor->driver->ops->input_waits(visitor->driver, input);
+    gf_core_enter(visited);
+    return waits;
+}
+
 /* The other calls do their work at once, and use nothing that a waiting driver uses. */
 static void noting_init(struct gf_visits *visits, const struct gf_driver_ops *real)
 {
@@ -112,6 +126,7 @@ static void noting_init(struct gf_visits *visits, const struct gf_driver_ops *re
     ops->file_remove_start = file_remove_start_note;
     ops->task_start = real->task_start ? task_start_note : NULL;
     ops->wake = wake_by_visitor;
+    ops->input_waits = input_waits_for_visitor;
     ops->run = NULL;
 }
 

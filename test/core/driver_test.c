@@ -309,6 +309,46 @@ DRIVER_TEST(echoes)
     world_close_pair(client, server);
 }
 
+static struct gf_input inputs[2];
+
+static int inputs_count_waiting(struct gf_driver *asker)
+{
+    return asker->ops->input_waits(asker, &inputs[0]) + asker->ops->input_waits(asker, &inputs[1]);
+}
+
+static void received_with_look(struct gf_op *op, int result)
+{
+    int others_count = world.ends[0].received + world.ends[1].received == 0;
+
+    cr_assert_eq(inputs_count_waiting(world.a), others_count);
+    cr_assert_eq(inputs_count_waiting(world.b), others_count + 1);
+    op->done = end_received;
+    end_received(op, result);
+}
+
+/* io_uring has emptied both sockets when the first done runs. */
+DRIVER_TEST(input_waits_until_its_done_has_returned)
+{
+    struct end *server;
+
+    for (int i = 0; i < 2; i++) {
+        (void)world_pair(&server);
+        server->recv.op.done = received_with_look;
+        inputs[i] = world.a->ops->input(world.a, server->handle);
+    }
+    for (int i = 0; i < 2; i++) {
+        cr_assert_not(world.b->ops->input_waits(world.b, &inputs[i]));
+        cr_assert_eq(write(world.clients[i].handle, "x", 1), 1);
+        while (!world.b->ops->input_waits(world.b, &inputs[i]))
+            continue;
+    }
+    RUN_UNTIL(world.ends[0].received + world.ends[1].received == 2);
+    for (int i = 0; i < 2; i++) {
+        cr_assert_not(world.b->ops->input_waits(world.b, &inputs[i]));
+        world_close_pair(&world.clients[i], &world.ends[i]);
+    }
+}
+
 DRIVER_TEST(serves_many_connections_with_few_buffers)
 {
     static char texts[200][3000];

@@ -519,6 +519,18 @@ static bool sim_driver_hung_up(struct gf_driver *base, int handle)
     return !socket || socket->in.ended || socket->in.broken;
 }
 
+static struct gf_input sim_driver_input(struct gf_driver *base, int handle)
+{
+    return (struct gf_input){.driver = base, .handle = handle};
+}
+
+static bool sim_driver_input_waits(struct gf_driver *base, const struct gf_input *input)
+{
+    const struct sim_socket *socket = sim_driver_of(base)->machine->handles[input->handle];
+
+    return socket && socket->in.arrived > 0;
+}
+
 static void sim_driver_addresses(struct gf_driver *base, int handle, struct gf_address *ret_local,
                                  struct gf_address *ret_peer)
 {
@@ -729,6 +741,8 @@ static const struct gf_driver_ops sim_driver_ops = {
     .look_up = sim_host_look_up,
     .close = sim_driver_close,
     .hung_up = sim_driver_hung_up,
+    .input = sim_driver_input,
+    .input_waits = sim_driver_input_waits,
     .addresses = sim_driver_addresses,
     .file_read = sim_file_read,
     .file_replace = sim_file_replace,

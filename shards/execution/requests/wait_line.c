@@ -6,11 +6,11 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/lists/count.h"
 #include "modules/revisions/wake.h"
+#include "modules/zsets/zsets.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#define LONG_TURN_NS 100000000u /* a hang-up that is unread for less counts as still on its way */
 
 static struct gf_wait_line *line_of(struct gf_key_node *node)
 {
@@ -297,11 +297,42 @@ static bool place_is_due(const struct gf_wait_place *place, const struct gf_obje
            gf_wait_place_is_served_by(place, value);
 }
 
-/* A busy core may have a hang-up to read. A pop must not take an element for that client. */
-static bool may_have_hung_up(const struct gf_worker *worker, const struct gf_waiter *waiter)
+/* A value of a loaded module counts as one. */
+static uint64_t elements_count(const struct gf_object *value)
 {
-    return waiter->is_relayed && waiter->pops &&
-           gf_core_turn_age_ns(worker->core, waiter->home->core) > LONG_TURN_NS;
+    if (value->type == GF_TYPE_LIST)
+        return gf_list_count_of(value);
+    return value->type == GF_TYPE_ZSET ? gf_zset_count_of(value) : 1;
+}
+
+static bool may_have_hung_up(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    const struct gf_waiter *waiter = place->waiter;
+    const struct gf_wait_line *line = place->line;
+
+    if (!waiter->relay.driver ||
+        (line->owed_count > 0 &&
+         atomic_load(&waiter->home->core->read_until_ns) > line->owed_since_ns))
+        return false;
+    return worker->core->driver->ops->input_waits(worker->core->driver, &waiter->relay);
+}
+
+static void pop_begin_turn(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    struct gf_wait_line *line = place->line;
+    const struct gf_object *at_risk =
+        may_have_hung_up(worker, place) ? gf_wait_place_value(worker, place) : NULL;
+
+    if (at_risk && line->owed_count == 0) {
+        line->owed_count = elements_count(at_risk);
+        line->owed_since_ns = gf_core_clock_ns(worker->core);
+    }
+    line->owed_count -= line->owed_count > 0;
+    if (at_risk)
+        gf_wait_step(worker, place->waiter, GF_WAIT_CONFIRM,
+                     (uint32_t)(place - place->waiter->places));
+    else
+        gf_waiter_look(worker, place, GF_WAIT_TURN);
 }
 
 /* The line may be gone afterwards, or on loan. */
@@ -314,10 +345,8 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     if ((waiter->command->flags & GF_WRITE) && !waiter->is_lazy)
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
-    if (may_have_hung_up(worker, waiter))
-        gf_wait_step(worker, waiter, GF_WAIT_CONFIRM, (uint32_t)(place - waiter->places));
-    else if (waiter->pops)
-        gf_waiter_look(worker, place, GF_WAIT_TURN);
+    if (waiter->pops)
+        pop_begin_turn(worker, place);
     else if (waiter->is_scout)
         gf_wait_step(worker, waiter, GF_WAIT_WOKEN, 0);
     else
@@ -350,6 +379,8 @@ static void line_rest(const struct gf_worker *worker, struct gf_wait_line *line)
 
     gf_list_remove(&line->ready_link);
     line->swapped &= line->stalled != NULL;
+    if (!line->stalled)
+        line->owed_count = 0;
     if (filled || line_is_held(worker, line))
         atomic_store(&line->missing_at, UINT64_MAX);
     atomic_store(&line->filled, filled);

@@ -105,8 +105,9 @@ struct gf_waiter {
     bool on_one_key;   /* ... and it has no destination                              */
     bool needs_key;    /* XREADGROUP, or a strict one: it fails when its key goes    */
     bool is_lazy;      /* it takes nothing, so one run in a turn of the core will do */
-    bool is_relayed;   /* its hang-up is a frame on a relay, which only its home reads */
     bool is_scout;     /* see gf_waiter_start_scout                                  */
+    /* Where the hang-up of a stream arrives, as a frame. `driver` is NULL for other clients. */
+    struct gf_input relay;
 
     /* Of the core that has TAKEN the ticket. */
     struct gf_request *request; /* the client's; its reply and duration are written        */
@@ -122,8 +123,9 @@ struct gf_waiter {
     /* Of its home. */
     struct gf_timer timer;
     struct gf_timer retry_timer;
-    struct gf_timer confirm_timer;
+    struct gf_op confirm;
     uint64_t confirm_turn; /* gf_core.turns, at the last CONFIRM */
+    uint64_t confirm_ns;   /* ... and the clock */
     enum gf_wait_end end;
     bool blocked;
     bool finished;

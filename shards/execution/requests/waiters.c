@@ -39,7 +39,7 @@ void gf_waiter_answered(struct gf_waiter *waiter)
     waiter->home->stats.timed_waits -= waiter->blocked && waiter->timeout_ms > 0;
     gf_timer_stop(waiter->home->core, &waiter->timer);
     gf_timer_stop(waiter->home->core, &waiter->retry_timer);
-    gf_timer_stop(waiter->home->core, &waiter->confirm_timer);
+    gf_core_defer_cancel(waiter->home->core, &waiter->confirm);
     if (conn)
         conn_unblock(conn);
     if (conn && waiter->hung_up)
@@ -214,15 +214,18 @@ static void retry_start(struct gf_waiter *waiter)
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 
-/* A later turn of the core begins with what the sockets have brought. */
-static void confirm_fired(struct gf_timer *timer)
+/* A later turn of the core begins with what the sockets have brought, unless it is a visit. The pop
+ * then runs whatever else has arrived, so a busy relay cannot starve it. */
+static void confirm_done(struct gf_op *op, int result)
 {
-    struct gf_waiter *waiter = gf_container(timer, struct gf_waiter, confirm_timer);
+    struct gf_waiter *waiter = gf_container(op, struct gf_waiter, confirm);
     struct gf_worker *worker = waiter->home;
     struct gf_conn *conn = waiter->request->conn;
 
-    if (atomic_load(&worker->core->turns) == waiter->confirm_turn) {
-        gf_timer_start(worker->core, timer, NS_PER_MS);
+    (void)result; /* always GF_OK */
+    if (atomic_load(&worker->core->turns) == waiter->confirm_turn ||
+        atomic_load(&worker->core->read_until_ns) < waiter->confirm_ns) {
+        gf_core_defer(worker->core, GF_PHASE_WORK, op);
         return;
     }
     (void)gf_waiter_acquire(waiter);
@@ -241,13 +244,16 @@ static void confirm_fired(struct gf_timer *timer)
 void gf_waiter_confirm(struct gf_wait_place *place)
 {
     struct gf_waiter *waiter = place->waiter;
+    struct gf_core *core = waiter->home->core;
 
     if (waiter->finished)
         return;
     place->awaits_turn = true;
-    waiter->confirm_turn = atomic_load(&waiter->home->core->turns);
-    waiter->confirm_timer.fired = confirm_fired;
-    gf_timer_start(waiter->home->core, &waiter->confirm_timer, NS_PER_MS);
+    waiter->confirm_turn = atomic_load(&core->turns);
+    waiter->confirm_ns = gf_core_clock_ns(core);
+    waiter->confirm.done = confirm_done;
+    if (!gf_op_is_deferred(&waiter->confirm))
+        gf_core_defer(core, GF_PHASE_WORK, &waiter->confirm);
 }
 
 void gf_waiters_let_pass(struct gf_conn *conn)

@@ -144,6 +144,94 @@ Test(seat_stream, requests_without_credit_end_the_relay)
     close(fd);
 }
 
+static void pops_block(void)
+{
+    seat_accept();
+    for (uint32_t i = 0; i < STREAMS; i++) {
+        create(i, "BLPOP list 0\n");
+        RELAY_UNTIL(relays.worker->waiting.clients == i + 1);
+    }
+}
+
+/* The node makes no turn, so the frame stays in its socket. */
+static void signal_leave_unread(enum gf_relay_frame kind)
+{
+    cr_assert_eq(write(fd, &(uint64_t){kind}, GF_RELAY_HEADER_SIZE), GF_RELAY_HEADER_SIZE);
+}
+
+/* The sizes of the elements tell who has got which. */
+#define POPPED_SIZE(element) strlen("*2\r\n$4\r\nlist\r\n$1\r\n" element "\r\n")
+
+static void pusher_open(struct node_client *pusher)
+{
+    node_client_open(pusher, &relays.node, 0);
+    node_client_send(pusher, "PING\n");
+    node_client_expect(pusher, "+PONG\r\n");
+}
+
+Test(seat_stream, nothing_is_popped_for_one_whose_hang_up_is_unread)
+{
+    struct node_client pusher;
+
+    pops_block();
+    pusher_open(&pusher);
+    node_client_send(&pusher, "RPUSH list a bb ccc\n");
+    signal_leave_unread(GF_RELAY_CLOSE);
+    TAKE_UNTIL(seen[1].size > 0 && seen[2].size > 0);
+    cr_expect_eq(seen[1].size, POPPED_SIZE("a"));
+    cr_expect_eq(seen[2].size, POPPED_SIZE("bb"));
+    node_client_close(&pusher);
+    close(fd);
+}
+
+Test(seat_stream, pops_on_a_quiet_relay_come_before_the_next_command)
+{
+    struct node_client pusher;
+
+    pops_block();
+    pusher_open(&pusher);
+    node_client_send(&pusher, "RPUSH list a bb ccc\nLLEN list\n");
+    node_client_expect(&pusher, ":3\r\n:0\r\n");
+    node_client_close(&pusher);
+    close(fd);
+}
+
+static bool input_always_waits(struct gf_driver *driver, const struct gf_input *input)
+{
+    (void)driver;
+    (void)input;
+    return true;
+}
+
+static uint64_t ticking_ns;
+
+static uint64_t ticking_now_ns(struct gf_driver *driver)
+{
+    (void)driver;
+    return ++ticking_ns;
+}
+
+Test(seat_stream, pops_on_a_relay_that_is_never_quiet_wait_for_one_turn_together)
+{
+    struct gf_core *core = relays.worker->core;
+    static struct gf_driver_ops ops;
+    struct node_client pusher;
+
+    pops_block();
+    pusher_open(&pusher);
+    ticking_ns = gf_core_clock_ns(core);
+    ops = *core->driver->ops;
+    ops.input_waits = input_always_waits;
+    ops.now_ns = ticking_now_ns;
+    core->driver->ops = &ops;
+    node_client_play(&pusher, "RPUSH list a bb ccc\n");
+    cr_expect_eq(relays.worker->waiting.clients, STREAMS);
+    relay_turn();
+    cr_expect_eq(relays.worker->waiting.clients, 0);
+    node_client_close(&pusher);
+    close(fd);
+}
+
 Test(seat_stream, other_circuits_have_no_grants)
 {
     fd = relay_accepted();
