@@ -6,7 +6,7 @@
 #include "shards/cluster/ownership/joining.h"
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/worker.h"
@@ -17,29 +17,29 @@
 
 struct gf_invitations {
     struct gf_worker *worker;
-    struct gf_relay_call *calls[CALLS_MAX]; /* or NULL */
+    struct gf_peer_call *calls[CALLS_MAX]; /* or NULL */
     uint32_t ticks;
     uint16_t node; /* that was last invited because it is down */
     struct gf_timer tick;
 };
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
-    *(struct gf_relay_call **)owner = NULL;
+    *(struct gf_peer_call **)owner = NULL;
     gf_wire_close(result->wire);
 }
 
 /* It does not wait for earlier calls: a machine that has just started must get one in time. */
 static void invite(struct gf_invitations *invitations, const char *ip, uint16_t port)
 {
-    struct gf_relay_call_options options = {
-        .ip = ip, .port = port, .is_invitation = true, .done = call_done};
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_RELAY, .ip = ip, .port = port, .is_invitation = true};
 
     for (uint32_t i = 0; i < CALLS_MAX && ip[0]; i++) {
         if (invitations->calls[i])
             continue;
-        options.owner = &invitations->calls[i];
-        invitations->calls[i] = gf_relay_call_start(invitations->worker->peers, &options);
+        invitations->calls[i] = gf_peer_call_start(invitations->worker->peers, &callee, call_done,
+                                                   &invitations->calls[i]);
         return;
     }
 }
@@ -118,7 +118,7 @@ void gf_invitations_stop(struct gf_worker *worker)
 
     gf_timer_stop(worker->core, &invitations->tick);
     for (uint32_t i = 0; i < CALLS_MAX; i++)
-        gf_relay_call_cancel(invitations->calls[i]);
+        gf_peer_call_cancel(invitations->calls[i]);
     gf_free(GF_MEMORY_OTHER, invitations);
     worker->nodes->invitations = NULL;
 }

@@ -7,7 +7,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/peers/forming.h"
-#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
@@ -40,7 +40,7 @@ struct gf_joining {
     uint32_t node;   /* of the map, that it has last asked */
     uint32_t ticks;  /* without a lease */
     const char *why; /* it is still blank */
-    struct gf_relay_call *call;
+    struct gf_peer_call *call;
     struct gf_timer tick;
 };
 
@@ -142,7 +142,7 @@ void gf_joining_hear(struct gf_worker *worker, uint32_t seat,
         join(joining, membership);
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_joining *joining = owner;
     const struct gf_membership *membership = result->membership;
@@ -174,15 +174,15 @@ static bool is_to_call(const struct gf_joining *joining, uint32_t place)
 static void call_next(struct gf_joining *joining)
 {
     struct gf_worker *worker = joining->worker;
-    struct gf_relay_call_options options = {.done = call_done, .owner = joining};
+    struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY};
 
     for (uint32_t left = PLACES_COUNT; left > 0 && !joining->call; left--) {
         joining->place = (joining->place + 1) % PLACES_COUNT;
         if (!is_to_call(joining, joining->place))
             continue;
-        options.ip = address_of(joining, joining->place);
-        options.port = name_of(worker, joining->place)->port;
-        joining->call = gf_relay_call_start(worker->peers, &options);
+        callee.ip = address_of(joining, joining->place);
+        callee.port = name_of(worker, joining->place)->port;
+        joining->call = gf_peer_call_start(worker->peers, &callee, call_done, joining);
     }
 }
 
@@ -190,7 +190,7 @@ static void call_next(struct gf_joining *joining)
 static void search(struct gf_joining *joining)
 {
     const struct gf_cluster_map *map = &joining->worker->directory->map;
-    struct gf_relay_call_options options = {.done = call_done, .owner = joining};
+    struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY};
 
     if (joining->call)
         return;
@@ -199,11 +199,11 @@ static void search(struct gf_joining *joining)
     if (joining->call || map->nodes_count == 0)
         return;
     joining->node = (joining->node + 1) % map->nodes_count;
-    options.ip = map->nodes[joining->node].ip;
-    options.port = map->nodes[joining->node].port;
-    options.to_life = map->nodes[joining->node].life; /* another life still tells its seats */
-    if (options.to_life != 0)
-        joining->call = gf_relay_call_start(joining->worker->peers, &options);
+    callee.ip = map->nodes[joining->node].ip;
+    callee.port = map->nodes[joining->node].port;
+    callee.life = map->nodes[joining->node].life; /* another life still tells its seats */
+    if (callee.life != 0)
+        joining->call = gf_peer_call_start(joining->worker->peers, &callee, call_done, joining);
 }
 
 static void tick_fired(struct gf_timer *timer)
@@ -242,7 +242,7 @@ void gf_joining_leave(struct gf_worker *worker)
     struct gf_joining *joining = worker->nodes->joining;
 
     gf_timer_stop(worker->core, &joining->tick);
-    gf_relay_call_cancel(joining->call);
+    gf_peer_call_cancel(joining->call);
     joining->call = NULL;
 }
 

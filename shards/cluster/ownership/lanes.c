@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/state.h"
@@ -19,7 +20,7 @@ struct carrier {
     struct gf_worker *worker;
     struct gf_lane_end end;
     uint64_t life;
-    struct gf_relay_call *call;
+    struct gf_peer_call *call;
     struct gf_wire *wire;
     struct gf_lane *lane; /* whenever there is a wire */
 };
@@ -36,7 +37,7 @@ static void carrier_disconnect(struct carrier *carrier)
     if (carrier->lane)
         gf_lane_close(carrier->lane);
     gf_wire_close(carrier->wire);
-    gf_relay_call_cancel(carrier->call);
+    gf_peer_call_cancel(carrier->call);
     carrier->lane = NULL;
     carrier->wire = NULL;
     carrier->call = NULL;
@@ -129,7 +130,7 @@ static void carrier_connect(struct carrier *carrier, struct gf_wire *wire)
     gf_free(GF_MEMORY_OTHER, groups);
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct carrier *carrier = owner;
 
@@ -157,19 +158,16 @@ static void carrier_call(struct carrier *carrier)
     struct gf_worker *worker = carrier->worker;
     const struct gf_cluster_map *map = &worker->directory->map;
     uint16_t node = gf_cluster_map_find_any_life(map, carrier->life);
-    struct gf_relay_call_options options = {.to_life = carrier->life,
-                                            .is_lane = true,
-                                            .core = carrier->end.core,
-                                            .done = call_done,
-                                            .owner = carrier};
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_LANE, .core = carrier->end.core, .life = carrier->life};
 
     if (node == GF_NO_NODE || carrier->end.id < worker->peers->charter->id) {
         carrier_destroy(carrier);
         return;
     }
-    options.ip = map->nodes[node].ip;
-    options.port = map->nodes[node].port;
-    carrier->call = gf_relay_call_start(worker->peers, &options);
+    callee.ip = map->nodes[node].ip;
+    callee.port = map->nodes[node].port;
+    carrier->call = gf_peer_call_start(worker->peers, &callee, call_done, carrier);
 }
 
 static void carrier_watch(struct carrier *carrier)

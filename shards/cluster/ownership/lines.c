@@ -6,7 +6,7 @@
 #include "core/tls_stream.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
@@ -22,8 +22,8 @@ struct line {
     uint64_t life;
     uint16_t node;
     uint32_t rest_ticks;
-    struct gf_relay_call *call; /* or NULL */
-    struct gf_wire *wire;       /* until it has released its socket; or NULL */
+    struct gf_peer_call *call; /* or NULL */
+    struct gf_wire *wire;      /* until it has released its socket; or NULL */
 };
 
 struct gf_lines {
@@ -32,7 +32,7 @@ struct gf_lines {
 
 static void line_close(struct line *line)
 {
-    gf_relay_call_cancel(line->call);
+    gf_peer_call_cancel(line->call);
     gf_wire_close(line->wire);
     line->call = NULL;
     line->wire = NULL;
@@ -65,7 +65,7 @@ static void line_connect(struct line *line, struct gf_wire *wire)
     gf_wire_release(wire);
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct line *line = owner;
 
@@ -103,19 +103,15 @@ static void line_accept(struct gf_worker *worker, struct gf_wire *wire, uint64_t
 
 static void line_call(struct line *line, const struct gf_map_node *node)
 {
-    struct gf_relay_call_options options = {.ip = node->ip,
-                                            .port = node->port,
-                                            .to_life = node->life,
-                                            .is_line = true,
-                                            .done = call_done,
-                                            .owner = line};
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_LINE, .ip = node->ip, .port = node->port, .life = node->life};
 
     GF_ASSERT(line->life == node->life);
     if (line->call || line->wire ||
         gf_beacon_is_connected(line->worker->server->beacon, line->node))
         return;
     if (line->rest_ticks++ % REST_TICKS == 0)
-        line->call = gf_relay_call_start(line->worker->peers, &options);
+        line->call = gf_peer_call_start(line->worker->peers, &callee, call_done, line);
 }
 
 static bool is_long_ago(const struct gf_worker *worker, uint64_t then_ns)

@@ -5,7 +5,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/greeting.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/worker.h"
 
@@ -17,7 +17,7 @@ struct suspect {
     struct gf_worker *worker;
     uint64_t life;
     enum result result;
-    struct gf_relay_call *call; /* or NULL */
+    struct gf_peer_call *call; /* or NULL */
     uint64_t called_ns;
 };
 
@@ -40,12 +40,12 @@ static struct suspect *suspect_find(const struct gf_worker *worker, uint64_t lif
 
 static void suspect_destroy(struct suspect *suspect)
 {
-    gf_relay_call_cancel(suspect->call);
+    gf_peer_call_cancel(suspect->call);
     gf_list_remove(&suspect->link);
     gf_free(GF_MEMORY_OTHER, suspect);
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct suspect *suspect = owner;
 
@@ -61,8 +61,7 @@ static void suspect_look(struct gf_worker *worker, struct suspect *suspect)
 {
     const struct gf_cluster_map *map = &worker->directory->map;
     uint16_t node = gf_cluster_map_find_any_life(map, suspect->life);
-    struct gf_relay_call_options options = {
-        .to_life = suspect->life, .done = call_done, .owner = suspect};
+    struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY, .life = suspect->life};
 
     if (suspect->call ||
         (suspect->called_ns != 0 &&
@@ -72,10 +71,10 @@ static void suspect_look(struct gf_worker *worker, struct suspect *suspect)
         suspect_destroy(suspect);
         return;
     }
-    options.ip = map->nodes[node].ip;
-    options.port = map->nodes[node].port;
+    callee.ip = map->nodes[node].ip;
+    callee.port = map->nodes[node].port;
     suspect->called_ns = worker->core->now_ns;
-    suspect->call = gf_relay_call_start(worker->peers, &options);
+    suspect->call = gf_peer_call_start(worker->peers, &callee, call_done, suspect);
 }
 
 void gf_reach_suspect(struct gf_worker *worker, uint64_t life)

@@ -1,16 +1,17 @@
 /* Calls a peer. With coroutines this would be:
  *
- *     await a free place;                      // QUEUED
- *     await connect();                         // CONNECTING
- *     await the opening;                       // GREETING
- *     send(CALL);  await ANSWER;               // PROVING
- *     if (client or line) await release of the socket;
+ *     if (by seat) await a free place;               // QUEUED
+ *     await connect();                               // CONNECTING
+ *     await the opening;                             // OPENING
+ *     send(card or greeting);  await the answer;     // PROVING
+ *     if (client) await release of the socket;
  *
  * One timer limits all of it. A call that ends while it connects is freed when the connect is over.
  */
 #include "shards/cluster/peers/call.h"
 
 #include "shards/cluster/peers/card.h"
+#include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/opening.h"
 #include "shards/cluster/peers/peers.h"
@@ -18,14 +19,30 @@
 
 #define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
 
-enum call_state { CALL_QUEUED, CALL_CONNECTING, CALL_GREETING, CALL_PROVING, CALL_ENDED };
+enum call_state {
+    CALL_QUEUED,     /* it has no socket yet */
+    CALL_CONNECTING, /* the driver has `connect` */
+    CALL_OPENING,    /* the nodes exchange nonces, and begin TLS */
+    CALL_PROVING,    /* this node has sent its proof */
+    CALL_CANCELED,   /* it has no owner, but the driver still has `connect` */
+};
 
-struct gf_call {
+/* The frames that follow the opening. */
+struct handshake {
+    void (*put_call)(struct gf_peer_call *call);
+    enum gf_frame_kind answer;
+    const char *(*take_answer)(struct gf_peer_call *call, const struct gf_frame *frame);
+    const char *denial; /* what a DENIED means */
+};
+
+struct gf_peer_call {
     struct gf_peers *peers;
-    struct gf_link link; /* in gf_calls.queued or .active */
+    const struct handshake *handshake;
+    struct gf_peer_calls *queue; /* of its seat; NULL: it goes to an address */
+    struct gf_link link;         /* in queue->queued or ->active */
     enum call_state state;
-    struct gf_intent intent;
-    void (*done)(void *owner, const struct gf_call_result *result);
+    struct gf_callee callee;
+    void (*done)(void *owner, const struct gf_peer_call_result *result);
     void *owner;
     struct gf_timer timer;
     const char *why; /* it fails when the timer fires; NULL: it is under way */
@@ -34,19 +51,26 @@ struct gf_call {
     struct gf_opening opening;
 };
 
-static void call_free(struct gf_call *call)
+static void call_move(struct gf_peer_call *call, enum call_state from, enum call_state to)
+{
+    GF_ASSERT(call->state == from);
+    call->state = to;
+}
+
+static void call_free(struct gf_peer_call *call)
 {
     call->peers->busy_count--;
     gf_free(GF_MEMORY_OTHER, call);
 }
 
-static void call_fail_soon(struct gf_call *call, const char *why)
+static void call_fail_soon(struct gf_peer_call *call, const char *why)
 {
     call->why = why;
     gf_timer_start(call->peers->core, &call->timer, 0);
 }
 
-const char *gf_call_obstacle(const struct gf_peers *peers, const char *ip)
+/* Why this address cannot be called; or NULL. */
+static const char *obstacle_find(const struct gf_peers *peers, const char *ip)
 {
     if (peers->has_left)
         return "this node is stopping";
@@ -57,37 +81,63 @@ const char *gf_call_obstacle(const struct gf_peers *peers, const char *ip)
     return NULL;
 }
 
-bool gf_call_is_moving_up(const struct gf_call *call)
+bool gf_peer_call_is_moving_up(const struct gf_peer_call *call)
 {
-    return call->state == CALL_QUEUED &&
-           call->peers->core->now_ns < call->peers->calls[call->intent.seat].moves_until_ns;
+    return call->state == CALL_QUEUED && call->queue &&
+           call->peers->core->now_ns < call->queue->moves_until_ns;
 }
 
-static void calls_advance(struct gf_peers *peers, uint32_t seat)
+static void call_connect(struct gf_peer_call *call, const char *ip, uint16_t port)
 {
-    struct gf_driver *driver = peers->core->driver;
-    struct gf_calls *calls = &peers->calls[seat];
-    const char *ip = peers->contacts[seat].ip;
-    const char *why = gf_call_obstacle(peers, ip);
+    struct gf_core *core = call->peers->core;
+    const char *why = obstacle_find(call->peers, ip);
 
-    while (calls->active_count < ACTIVE_MAX && !gf_list_empty(&calls->queued)) {
-        struct gf_call *call =
-            gf_container(gf_list_pop_front(&calls->queued), struct gf_call, link);
-
-        if (why) {
-            call_fail_soon(call, why);
-            continue;
-        }
-        if (gf_call_is_moving_up(call))
-            gf_timer_start(peers->core, &call->timer, peers->patience_ns);
-        call->state = CALL_CONNECTING;
-        gf_list_push_back(&calls->active, &call->link);
-        calls->active_count++;
-        driver->ops->connect(driver, ip, gf_peers_name(peers, seat)->port, &call->connect);
+    if (why) {
+        call_fail_soon(call, why);
+        return;
     }
+    if (gf_peer_call_is_moving_up(call))
+        gf_timer_start(core, &call->timer, call->peers->patience_ns);
+    call_move(call, CALL_QUEUED, CALL_CONNECTING);
+    if (call->queue) {
+        gf_list_push_back(&call->queue->active, &call->link);
+        call->queue->active_count++;
+    }
+    core->driver->ops->connect(core->driver, ip, port, &call->connect);
 }
 
-void gf_call_cancel(struct gf_call *call)
+static void queue_advance(struct gf_peers *peers, uint32_t seat)
+{
+    struct gf_peer_calls *queue = &peers->calls[seat];
+
+    while (queue->active_count < ACTIVE_MAX && !gf_list_empty(&queue->queued))
+        call_connect(gf_container(gf_list_pop_front(&queue->queued), struct gf_peer_call, link),
+                     peers->contacts[seat].ip, gf_peers_name(peers, seat)->port);
+}
+
+static void queue_enter(struct gf_peer_call *call)
+{
+    GF_ASSERT(call->callee.seat < call->peers->charter->seats_count);
+    call->queue = &call->peers->calls[call->callee.seat];
+    if (call->callee.purpose == GF_PURPOSE_CLIENT)
+        gf_list_push_back(&call->queue->queued, &call->link);
+    else
+        gf_list_push_front(&call->queue->queued, &call->link);
+    queue_advance(call->peers, call->callee.seat);
+}
+
+static void queue_leave(struct gf_peer_call *call)
+{
+    if (!gf_link_is_free(&call->link))
+        gf_list_remove(&call->link);
+    if (call->state != CALL_QUEUED)
+        call->queue->active_count--;
+    queue_advance(call->peers, call->callee.seat);
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+void gf_peer_call_cancel(struct gf_peer_call *call)
 {
     struct gf_driver *driver;
 
@@ -96,79 +146,84 @@ void gf_call_cancel(struct gf_call *call)
     driver = call->peers->core->driver;
     gf_timer_stop(call->peers->core, &call->timer);
     gf_wire_close(call->wire);
-    if (!gf_link_is_free(&call->link))
-        gf_list_remove(&call->link);
-    if (call->state != CALL_QUEUED)
-        call->peers->calls[call->intent.seat].active_count--;
-    calls_advance(call->peers, call->intent.seat);
+    if (call->queue)
+        queue_leave(call);
     if (call->state != CALL_CONNECTING) {
         call_free(call);
         return;
     }
-    call->state = CALL_ENDED;
+    call_move(call, CALL_CONNECTING, CALL_CANCELED);
     if (driver->ops->connect_stop)
         driver->ops->connect_stop(driver, &call->connect);
 }
 
-static void call_end(struct gf_call *call, struct gf_call_result result)
+static void call_end(struct gf_peer_call *call, struct gf_peer_call_result result)
 {
-    void (*done)(void *owner, const struct gf_call_result *result) = call->done;
+    void (*done)(void *owner, const struct gf_peer_call_result *result) = call->done;
     void *owner = call->owner;
     bool is_for_clients =
-        call->intent.purpose == GF_PURPOSE_CLIENT || call->intent.purpose == GF_PURPOSE_RELAY;
+        call->callee.purpose == GF_PURPOSE_CLIENT || call->callee.purpose == GF_PURPOSE_RELAY;
 
     if (!result.why)
         call->wire = NULL;
-    else if (is_for_clients && !result.card)
-        gf_recall_soon(call->peers, call->intent.seat);
-    gf_call_cancel(call);
+    else if (call->queue && is_for_clients && !result.card)
+        gf_recall_soon(call->peers, call->callee.seat);
+    gf_peer_call_cancel(call);
     done(owner, &result);
 }
 
 static void call_broken(void *owner, const char *why)
 {
-    call_end(owner, (struct gf_call_result){.why = why});
+    call_end(owner, (struct gf_peer_call_result){.why = why});
 }
 
 static void call_released(void *owner, struct gf_socket socket)
 {
-    struct gf_call *call = owner;
+    struct gf_peer_call *call = owner;
     struct gf_peers *peers = call->peers;
 
-    peers->calls[call->intent.seat].moves_until_ns = peers->core->now_ns + peers->patience_ns;
-    call_end(call, (struct gf_call_result){.socket = socket});
+    call->queue->moves_until_ns = peers->core->now_ns + peers->patience_ns;
+    call_end(call, (struct gf_peer_call_result){.socket = socket});
+}
+
+static bool call_is_excused(const struct gf_peer_call *call)
+{
+    const struct gf_peers *peers = call->peers;
+
+    return call->queue &&
+           (gf_peer_call_is_moving_up(call) || gf_peers_is_busy(peers->worker, call->callee.seat) ||
+            gf_peers_is_busy(peers->worker, peers->charter->seat));
 }
 
 static void call_expired(struct gf_timer *timer)
 {
-    struct gf_call *call = gf_container(timer, struct gf_call, timer);
-    const struct gf_peers *peers = call->peers;
+    struct gf_peer_call *call = gf_container(timer, struct gf_peer_call, timer);
 
     if (call->why)
         call_broken(call, call->why);
-    else if (gf_call_is_moving_up(call) || gf_peers_is_busy(peers->worker, call->intent.seat) ||
-             gf_peers_is_busy(peers->worker, peers->charter->seat))
-        gf_timer_start(peers->core, timer, peers->patience_ns);
+    else if (call_is_excused(call))
+        gf_timer_start(call->peers->core, timer, call->peers->patience_ns);
     else
         call_broken(call, "it does not answer");
 }
 
-static const char *call_take_opening(struct gf_call *call, const struct gf_frame *frame)
+/* ---- the two handshakes ---------------------------------------------------------------------- */
+
+static void card_put(struct gf_peer_call *call)
 {
-    const char *fault = gf_opening_take(&call->opening, call->wire, frame);
+    const struct gf_callee *callee = &call->callee;
     struct gf_card card;
 
-    if (fault || call->opening.state != GF_OPENING_DONE)
-        return fault;
     gf_card_init(&card, call->peers, call->wire->socket.handle);
-    card.intent = call->intent;
+    card.intent = (struct gf_intent){.purpose = callee->purpose,
+                                     .seat = callee->seat,
+                                     .core = callee->core,
+                                     .token = callee->token};
     gf_card_put(gf_wire_out(call->wire), GF_FRAME_CALL, &card, &call->peers->identity->key,
                 &call->opening.nonces);
-    call->state = CALL_PROVING;
-    return NULL;
 }
 
-static const char *call_take_answer(struct gf_call *call, const struct gf_frame *frame)
+static const char *card_take_answer(struct gf_peer_call *call, const struct gf_frame *frame)
 {
     char text[GF_PEER_WHY_MAX];
     enum gf_refusal refusal;
@@ -178,32 +233,95 @@ static const char *call_take_answer(struct gf_call *call, const struct gf_frame 
     if (error != GF_OK)
         return error == GF_EACCES ? "it does not know the secret" : "its answer is malformed";
     refusal = card.refusal != GF_REFUSAL_NONE ? card.refusal : gf_card_judge(&card, call->peers);
-    if (refusal == GF_REFUSAL_NONE && card.membership.charter.seat != call->intent.seat)
+    if (refusal == GF_REFUSAL_NONE && card.membership.charter.seat != call->callee.seat)
         refusal = GF_REFUSAL_OTHER_SEAT;
     if (refusal != GF_REFUSAL_NONE)
-        call_end(call, (struct gf_call_result){.why = gf_card_explain(&card, refusal, text),
-                                               .lasts = gf_refusal_lasts(refusal),
-                                               .card = &card});
-    else if (call->intent.purpose == GF_PURPOSE_CLIENT || call->intent.purpose == GF_PURPOSE_LINE)
+        call_end(call, (struct gf_peer_call_result){.why = gf_card_explain(&card, refusal, text),
+                                                    .lasts = gf_refusal_lasts(refusal),
+                                                    .card = &card});
+    else if (call->callee.purpose == GF_PURPOSE_CLIENT)
         gf_wire_release(call->wire);
     else
-        call_end(call, (struct gf_call_result){.card = &card, .wire = call->wire});
+        call_end(call, (struct gf_peer_call_result){.card = &card, .wire = call->wire});
+    return NULL;
+}
+
+static void greeting_put(struct gf_peer_call *call)
+{
+    gf_greeting_put(call->wire, &call->callee, &call->opening.nonces);
+}
+
+static const char *greeting_explain(const struct gf_peer_call *call,
+                                    const struct gf_membership *other)
+{
+    if (other->charter.cluster == 0)
+        return "it belongs to no cluster yet";
+    if (other->charter.cluster != call->peers->charter->cluster)
+        return "it belongs to another cluster; to join that, a node needs an empty directory";
+    return "another node has that address now";
+}
+
+static const char *greeting_take_answer(struct gf_peer_call *call, const struct gf_frame *frame)
+{
+    struct gf_membership other;
+    struct gf_bytes body;
+
+    if (gf_frame_verify(frame, &call->peers->identity->key, &call->opening.nonces, &body) != GF_OK)
+        return "it does not know the secret";
+    if (body.size == 0 ||
+        !gf_membership_parse(&other, (struct gf_bytes){body.data + 1, body.size - 1}))
+        return "it belongs to no cluster yet";
+    if (body.data[0])
+        call_end(call, (struct gf_peer_call_result){.membership = &other, .wire = call->wire});
+    else
+        call_end(call, (struct gf_peer_call_result){.why = greeting_explain(call, &other),
+                                                    .is_refused = true,
+                                                    .membership = &other});
+    return NULL;
+}
+
+static const struct handshake by_seat = {
+    .put_call = card_put,
+    .answer = GF_FRAME_ANSWER,
+    .take_answer = card_take_answer,
+    .denial = "the secrets differ",
+};
+
+static const struct handshake by_address = {
+    .put_call = greeting_put,
+    .answer = GF_FRAME_RELAY_ANSWER,
+    .take_answer = greeting_take_answer,
+    .denial = "the secrets differ, or its release cannot spread",
+};
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static const char *call_take_opening(struct gf_peer_call *call, const struct gf_frame *frame)
+{
+    const char *fault = gf_opening_take(&call->opening, call->wire, frame);
+
+    if (fault || call->opening.state != GF_OPENING_DONE)
+        return fault;
+    call_move(call, CALL_OPENING, CALL_PROVING);
+    call->handshake->put_call(call);
     return NULL;
 }
 
 static const char *call_take_frame(void *owner, const struct gf_frame *frame)
 {
-    struct gf_call *call = owner;
+    struct gf_peer_call *call = owner;
     const char *why = gf_opening_refusal(call->peers->identity, frame);
 
     if (why || frame->kind == GF_FRAME_DENIED) {
-        call_end(call,
-                 (struct gf_call_result){.why = why ? why : "the secrets differ", .lasts = true});
+        call_end(call, (struct gf_peer_call_result){.why = why ? why : call->handshake->denial,
+                                                    .lasts = true});
         return NULL;
     }
-    if (call->state == CALL_GREETING)
+    if (call->state == CALL_OPENING)
         return call_take_opening(call, frame);
-    return frame->kind == GF_FRAME_ANSWER ? call_take_answer(call, frame) : "it speaks out of turn";
+    if (frame->kind != call->handshake->answer)
+        return "it speaks out of turn";
+    return call->handshake->take_answer(call, frame);
 }
 
 static const struct gf_wire_hooks call_hooks = {
@@ -214,34 +332,37 @@ static const struct gf_wire_hooks call_hooks = {
 
 static void call_connect_done(struct gf_op *op, int result)
 {
-    struct gf_call *call = gf_container(op, struct gf_call, connect);
+    struct gf_peer_call *call = gf_container(op, struct gf_peer_call, connect);
 
     call->wire =
         result >= 0 ? gf_wire_open(call->peers, (struct gf_socket){.handle = result}) : NULL;
-    if (call->state == CALL_ENDED) {
+    if (call->state == CALL_CANCELED) {
         gf_wire_close(call->wire);
         call_free(call);
         return;
     }
-    call->state = CALL_GREETING;
-    if (!call->wire) {
-        call_broken(call, result == GF_EMFILE ? gf_error_text(result) : "it takes no connection");
-        return;
+    call_move(call, CALL_CONNECTING, CALL_OPENING);
+    if (result == GF_EMFILE) {
+        call_broken(call, gf_error_text(result));
+    } else if (!call->wire) {
+        call_end(call,
+                 (struct gf_peer_call_result){.why = "it takes no connection", .is_refused = true});
+    } else {
+        gf_wire_own(call->wire, &call_hooks, call);
+        gf_opening_greet(&call->opening, call->wire);
     }
-    gf_wire_own(call->wire, &call_hooks, call);
-    gf_opening_greet(&call->opening, call->wire);
 }
 
-struct gf_call *gf_call_start(struct gf_peers *peers, const struct gf_intent *intent,
-                              void (*done)(void *owner, const struct gf_call_result *result),
-                              void *owner)
+struct gf_peer_call *
+gf_peer_call_start(struct gf_peers *peers, const struct gf_callee *callee,
+                   void (*done)(void *owner, const struct gf_peer_call_result *result), void *owner)
 {
-    struct gf_call *call = gf_alloc(GF_MEMORY_OTHER, sizeof(*call));
+    struct gf_peer_call *call = gf_alloc(GF_MEMORY_OTHER, sizeof(*call));
 
-    GF_ASSERT(intent->seat < peers->charter->seats_count);
-    *call = (struct gf_call){
+    *call = (struct gf_peer_call){
         .peers = peers,
-        .intent = *intent,
+        .handshake = callee->ip ? &by_address : &by_seat,
+        .callee = *callee,
         .done = done,
         .owner = owner,
         .timer.fired = call_expired,
@@ -249,25 +370,24 @@ struct gf_call *gf_call_start(struct gf_peers *peers, const struct gf_intent *in
     };
     peers->busy_count++;
     gf_timer_start(peers->core, &call->timer, peers->patience_ns);
-    if (intent->purpose == GF_PURPOSE_CLIENT)
-        gf_list_push_back(&peers->calls[intent->seat].queued, &call->link);
+    if (callee->ip)
+        call_connect(call, callee->ip, callee->port);
     else
-        gf_list_push_front(&peers->calls[intent->seat].queued, &call->link);
-    calls_advance(peers, intent->seat);
+        queue_enter(call);
     return call;
 }
 
-bool gf_call_awaits_answer(const struct gf_call *call)
+bool gf_peer_call_awaits_answer(const struct gf_peer_call *call)
 {
     return call->state == CALL_PROVING;
 }
 
-void gf_calls_leave(struct gf_peers *peers)
+void gf_peer_calls_leave(struct gf_peers *peers)
 {
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         const struct gf_list *active = &peers->calls[seat].active;
 
         for (struct gf_link *at = gf_list_peek_front(active); at; at = gf_list_next(active, at))
-            call_fail_soon(gf_container(at, struct gf_call, link), "this node is stopping");
+            call_fail_soon(gf_container(at, struct gf_peer_call, link), "this node is stopping");
     }
 }

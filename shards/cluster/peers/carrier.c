@@ -13,7 +13,7 @@ struct carrier {
     struct gf_link link; /* in gf_peers.carriers[seat] */
     uint32_t seat;
     uint16_t core; /* of the peer */
-    struct gf_call *call;
+    struct gf_peer_call *call;
     struct gf_wire *wire;
     struct gf_lane *lane; /* whenever there is a wire */
     uint32_t groups_count;
@@ -25,7 +25,7 @@ static void carrier_disconnect(struct carrier *carrier)
     if (carrier->lane)
         gf_lane_close(carrier->lane);
     gf_wire_close(carrier->wire);
-    gf_call_cancel(carrier->call);
+    gf_peer_call_cancel(carrier->call);
     carrier->lane = NULL;
     carrier->wire = NULL;
     carrier->call = NULL;
@@ -77,7 +77,7 @@ static void carrier_connect(struct carrier *carrier, struct gf_wire *wire)
         peers->contacts[carrier->seat].id, carrier->groups, carrier->groups_count);
 }
 
-static void carrier_call_done(void *owner, const struct gf_call_result *result)
+static void carrier_call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct carrier *carrier = owner;
 
@@ -89,7 +89,7 @@ static void carrier_call_done(void *owner, const struct gf_call_result *result)
 static void carrier_call(struct carrier *carrier)
 {
     const struct gf_contact *contact = &carrier->peers->contacts[carrier->seat];
-    struct gf_intent intent = {
+    struct gf_callee callee = {
         .purpose = GF_PURPOSE_LANE,
         .seat = carrier->seat,
         .core = carrier->core,
@@ -97,7 +97,7 @@ static void carrier_call(struct carrier *carrier)
     };
 
     if (carrier->peers->has_logs && contact->is_called && !carrier->wire && !carrier->call)
-        carrier->call = gf_call_start(carrier->peers, &intent, carrier_call_done, carrier);
+        carrier->call = gf_peer_call_start(carrier->peers, &callee, carrier_call_done, carrier);
 }
 
 static void carrier_tick(struct carrier *carrier)

@@ -1,4 +1,4 @@
-/* The handshake of a relay (transport/README.md), between any two nodes of a spread cluster.
+/* The handshake of a call by address (call.h), between any two nodes of a spread cluster.
  *
  * It begins like that of frame.h. Then the caller sends RELAY_CALL with a proof and its greeting.
  * The RELAY_ANSWER has a proof, whether the call is accepted, and the answerer's membership. From
@@ -8,8 +8,8 @@
 
 #include "shards/cluster/peers/frame.h"
 
+struct gf_callee;
 struct gf_peers;
-struct gf_relay_call;
 struct gf_visit;
 struct gf_wire;
 
@@ -32,32 +32,9 @@ struct gf_greeting {
     uint64_t voters_since; /* of the caller's membership */
 };
 
-/* Borrowed for the callback, except that the owner takes the wire. */
-struct gf_relay_call_result {
-    struct gf_wire *wire;                   /* NULL: it has failed ... */
-    const char *why;                        /* ... for this reason */
-    const struct gf_membership *membership; /* of the answerer, if it has proved the secret */
-    bool is_refused; /* nobody listens at that address, or another node does */
-};
-
-struct gf_relay_call_options {
-    const char *ip;
-    uint16_t port;
-    uint64_t to_life;
-    bool is_lane;
-    bool is_line;
-    bool is_invitation; /* it is never accepted */
-    uint16_t core;      /* of a lane's other end */
-    void (*done)(void *owner, const struct gf_relay_call_result *result);
-    void *owner;
-};
-
-/* gf_relay_call_start - `done` runs once, never inside this call. The call is gone then. */
-struct gf_relay_call *gf_relay_call_start(struct gf_peers *peers,
-                                          const struct gf_relay_call_options *options);
-
-/* gf_relay_call_cancel - `done` will not run. Accepts NULL. */
-void gf_relay_call_cancel(struct gf_relay_call *call);
+/* gf_greeting_put - sends this node's RELAY_CALL. */
+void gf_greeting_put(struct gf_wire *wire, const struct gf_callee *callee,
+                     const struct gf_nonces *nonces);
 
 /* gf_greeting_parse - a RELAY_CALL. Returns GF_OK; GF_EACCES if the proof is wrong; or
  * GF_EINVAL. */

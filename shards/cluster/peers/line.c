@@ -26,29 +26,37 @@ static void line_broken(void *owner, const char *why)
 
 static const struct gf_wire_hooks line_hooks = {.broken = line_broken, .released = line_released};
 
-static void line_call_done(void *owner, const struct gf_call_result *result)
+static void line_connect(struct gf_peer *peer, struct gf_wire *wire)
+{
+    gf_line_close(peer);
+    peer->line_wire = wire;
+    gf_wire_own(wire, &line_hooks, peer);
+    gf_wire_release(wire);
+}
+
+static void line_call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_peer *peer = owner;
 
     peer->line_call = NULL;
     if (!result->why)
-        line_released(peer, result->socket);
+        line_connect(peer, result->wire);
 }
 
 void gf_line_tick(struct gf_peer *peer)
 {
     struct gf_peers *peers = peer->links->peers;
-    struct gf_intent intent = {
+    struct gf_callee callee = {
         .purpose = GF_PURPOSE_LINE, .seat = peer->seat, .token = peer->token};
 
     if (peers->beacon && peer->wire && peer->is_member && peer->is_called && !peer->line_call &&
-        !gf_beacon_is_connected(peers->beacon, peer->seat))
-        peer->line_call = gf_call_start(peers, &intent, line_call_done, peer);
+        !peer->line_wire && !gf_beacon_is_connected(peers->beacon, peer->seat))
+        peer->line_call = gf_peer_call_start(peers, &callee, line_call_done, peer);
 }
 
 void gf_line_close(struct gf_peer *peer)
 {
-    gf_call_cancel(peer->line_call);
+    gf_peer_call_cancel(peer->line_call);
     gf_wire_close(peer->line_wire);
     peer->line_call = NULL;
     peer->line_wire = NULL;
@@ -66,10 +74,5 @@ enum gf_refusal gf_line_judge(const struct gf_links *links, const struct gf_card
 
 void gf_line_accept(struct gf_links *links, const struct gf_card *card, struct gf_wire *wire)
 {
-    struct gf_peer *peer = &links->seats[card->membership.charter.seat];
-
-    gf_line_close(peer);
-    peer->line_wire = wire;
-    gf_wire_own(wire, &line_hooks, peer);
-    gf_wire_release(wire);
+    line_connect(&links->seats[card->membership.charter.seat], wire);
 }

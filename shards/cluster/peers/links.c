@@ -114,7 +114,7 @@ static void peer_disconnect(void *owner, const char *why)
 {
     struct gf_peer *peer = owner;
 
-    gf_call_cancel(peer->call);
+    gf_peer_call_cancel(peer->call);
     gf_wire_close(peer->wire);
     gf_line_close(peer);
     gf_recall_stop(peer);
@@ -344,7 +344,7 @@ static void spread_follow(struct gf_links *links, const struct gf_card *card)
     }
 }
 
-static void peer_call_done(void *owner, const struct gf_call_result *result)
+static void peer_call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_peer *peer = owner;
     const struct gf_peers *peers = peer->links->peers;
@@ -374,7 +374,7 @@ static void peer_call(struct gf_peer *peer)
 {
     struct gf_peers *peers = peer->links->peers;
     struct gf_driver *driver = peers->core->driver;
-    struct gf_intent intent = {.purpose = GF_PURPOSE_LINK, .seat = peer->seat};
+    struct gf_callee callee = {.purpose = GF_PURPOSE_LINK, .seat = peer->seat};
 
     if (peers->membership.ips[peer->seat][0]) {
         peer->tries_stored_ip = !peer->tries_stored_ip || !peer->found_ip[0];
@@ -383,17 +383,17 @@ static void peer_call(struct gf_peer *peer)
                sizeof(peer->view.ip));
         publish(peer->links);
     }
-    while (intent.token == 0)
-        driver->ops->random(driver, &intent.token, sizeof(intent.token));
-    peer->token = intent.token;
-    peer->call = gf_call_start(peers, &intent, peer_call_done, peer);
+    while (callee.token == 0)
+        driver->ops->random(driver, &callee.token, sizeof(callee.token));
+    peer->token = callee.token;
+    peer->call = gf_peer_call_start(peers, &callee, peer_call_done, peer);
 }
 
 enum gf_refusal gf_links_judge(const struct gf_links *links, const struct gf_card *card)
 {
     const struct gf_charter *caller = &card->membership.charter;
     const struct gf_peer *peer = &links->seats[caller->seat];
-    bool crosses = peer->call && gf_call_awaits_answer(peer->call);
+    bool crosses = peer->call && gf_peer_call_awaits_answer(peer->call);
 
     if (peer->wire)
         return peer->view.id == caller->id ? GF_REFUSAL_CONNECTED : GF_REFUSAL_NAME_IN_USE;
@@ -407,7 +407,7 @@ void gf_links_accept(struct gf_links *links, const struct gf_card *card, struct 
 {
     struct gf_peer *peer = &links->seats[card->membership.charter.seat];
 
-    gf_call_cancel(peer->call);
+    gf_peer_call_cancel(peer->call);
     peer->call = NULL;
     peer->token = card->intent.token;
     peer->is_called = false;

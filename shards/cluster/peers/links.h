@@ -15,19 +15,19 @@ struct gf_peer {
     struct gf_links *links;
     uint32_t seat;
     struct gf_seat_view view; /* `connected` from the first pulse on */
-    struct gf_call *call;
+    struct gf_peer_call *call;
     struct gf_wire *wire;
     uint64_t token; /* of the one of these that there is */
 
     /* While there is a wire: */
-    bool is_called;            /* this node has opened it */
-    bool is_member;            /* the peer is not blank */
-    bool has_data;             /* it is a member, or brings a single node's data */
-    bool has_sure_ip;          /* view.ip is the other end of the wire */
-    struct gf_pulse pulse;     /* the last one; it stays */
-    uint64_t pulse_ns;         /* when it came */
-    uint64_t contested_ns;     /* for how long */
-    struct gf_call *line_call; /* the handshake of its line, on either side */
+    bool is_called;                 /* this node has opened it */
+    bool is_member;                 /* the peer is not blank */
+    bool has_data;                  /* it is a member, or brings a single node's data */
+    bool has_sure_ip;               /* view.ip is the other end of the wire */
+    struct gf_pulse pulse;          /* the last one; it stays */
+    uint64_t pulse_ns;              /* when it came */
+    uint64_t contested_ns;          /* for how long */
+    struct gf_peer_call *line_call; /* the handshake of its line, on either side */
     struct gf_wire *line_wire;
     struct gf_recall recall;
 

@@ -111,7 +111,7 @@ void gf_peers_leave(struct gf_worker *worker)
         gf_seats_leave(peers);
     if (peers->links)
         gf_links_close(peers->links);
-    gf_calls_leave(peers);
+    gf_peer_calls_leave(peers);
 }
 
 bool gf_peers_are_quiet(const struct gf_worker *worker)

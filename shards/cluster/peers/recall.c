@@ -41,18 +41,17 @@ static void recall_fail(struct gf_peer *peer, const char *why)
                 gf_peers_name(peers, peer->seat)->text, why);
 }
 
-static void recall_done(void *owner, const struct gf_call_result *result)
+static void recall_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_peer *peer = owner;
     bool is_stopping = (peer->view.status.flags & GF_NODE_STOPPING) != 0;
 
     peer->recall.call = NULL;
-    if (!result->why) /* the peer has taken a line that no link has */
-        gf_wire_close(gf_wire_open(peer->links->peers, result->socket));
+    gf_wire_close(result->wire);
     if (is_stopping || (result->card && result->card->membership.charter.id == peer->view.id))
         recall_succeed(peer);
     else
-        recall_fail(peer, result->card || !result->why ? "another node answers" : result->why);
+        recall_fail(peer, result->card ? "another node answers" : result->why);
 }
 
 void gf_recall_start(struct gf_peer *peer)
@@ -65,7 +64,7 @@ void gf_recall_tick(struct gf_peer *peer)
 {
     struct gf_peers *peers = peer->links->peers;
     struct gf_recall *recall = &peer->recall;
-    const struct gf_intent intent = {
+    const struct gf_callee callee = {
         .purpose = GF_PURPOSE_LINE, .seat = peer->seat, .token = ~peer->token};
     uint32_t bit = 1u << peer->seat;
     bool is_doubted = (atomic_fetch_and(&peers->doubted, ~bit) & bit) && recall->since_ns == 0;
@@ -74,12 +73,12 @@ void gf_recall_tick(struct gf_peer *peer)
         (!is_doubted && peers->core->now_ns < recall->next_ns))
         return;
     recall->called_ns = peers->core->now_ns;
-    recall->call = gf_call_start(peers, &intent, recall_done, peer);
+    recall->call = gf_peer_call_start(peers, &callee, recall_done, peer);
 }
 
 void gf_recall_stop(struct gf_peer *peer)
 {
-    gf_call_cancel(peer->recall.call);
+    gf_peer_call_cancel(peer->recall.call);
     peer->recall = (struct gf_recall){0};
 }
 

@@ -15,7 +15,7 @@ struct gf_peers;
 
 /* Of one link. */
 struct gf_recall {
-    struct gf_call *call;
+    struct gf_peer_call *call;
     uint64_t called_ns; /* when the last call began */
     uint64_t next_ns;   /* no call before this time */
     uint64_t since_ns;  /* of the first failure in a row; or 0 */

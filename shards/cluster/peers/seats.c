@@ -6,6 +6,7 @@
 #include "core/log.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/cluster/peers/forming.h"
+#include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/links.h"
 #include "shards/cluster/peers/version.h"
@@ -18,10 +19,10 @@
 struct gf_seats {
     struct gf_peers *peers;
     uint64_t stored_since;
-    uint64_t declined_cluster;  /* it has invited this node, whose options say one leader */
-    uint64_t store_ns;          /* nothing is stored before */
-    struct gf_relay_call *call; /* to a voter that has invited this node; or NULL */
-    struct gf_fanout fanout;    /* brings `told` to the other cores */
+    uint64_t declined_cluster; /* it has invited this node, whose options say one leader */
+    uint64_t store_ns;         /* nothing is stored before */
+    struct gf_peer_call *call; /* to a voter that has invited this node; or NULL */
+    struct gf_fanout fanout;   /* brings `told` to the other cores */
     struct gf_membership told;
     bool is_telling;
 };
@@ -184,7 +185,7 @@ static void decline(struct gf_peers *peers, uint64_t cluster)
                 cluster);
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_peers *peers = ((struct gf_seats *)owner)->peers;
     const struct gf_membership *other = result->membership;
@@ -205,14 +206,14 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
 bool gf_seats_hear_invitation(struct gf_peers *peers, const struct gf_visit *visit)
 {
     const struct gf_greeting *greeting = &visit->greeting;
-    struct gf_relay_call_options options = {
-        .ip = visit->ip, .port = greeting->port, .done = call_done, .owner = peers->seats};
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_RELAY, .ip = visit->ip, .port = greeting->port};
     bool joins = is_to_join(peers, greeting->cluster);
     bool is_behind = greeting->cluster == peers->charter->cluster &&
                      greeting->voters_since > peers->membership.voters_since;
 
     if ((joins || is_behind) && !peers->seats->call && !is_ending(peers))
-        peers->seats->call = gf_relay_call_start(peers, &options);
+        peers->seats->call = gf_peer_call_start(peers, &callee, call_done, peers->seats);
     return joins;
 }
 
@@ -232,6 +233,6 @@ void gf_seats_start(struct gf_peers *peers)
 
 void gf_seats_leave(struct gf_peers *peers)
 {
-    gf_relay_call_cancel(peers->seats->call);
+    gf_peer_call_cancel(peers->seats->call);
     peers->seats->call = NULL;
 }

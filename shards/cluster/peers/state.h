@@ -47,11 +47,11 @@ struct gf_peers {
     uint32_t busy_count; /* wires, calls, guests and fanouts that exist */
     struct gf_contact contacts[GF_SEATS_MAX];
 
-    struct gf_calls {
+    struct gf_peer_calls {
         struct gf_list queued;
         struct gf_list active;
         uint32_t active_count;
-        uint64_t moves_until_ns; /* see gf_call_is_moving_up */
+        uint64_t moves_until_ns; /* see gf_peer_call_is_moving_up */
     } calls[GF_SEATS_MAX];
     struct gf_list guests; /* of door.c, oldest first */
     uint32_t guests_count;

@@ -6,7 +6,6 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/peers/call.h"
-#include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/state.h"
@@ -24,11 +23,6 @@ static struct gf_relay *relay_of(struct gf_link *link)
     return gf_container(link, struct gf_relay, link);
 }
 
-static bool is_calling(const struct gf_relay *relay)
-{
-    return relay->call || relay->seat_call;
-}
-
 static bool peer_is_busy(const struct gf_relay *relay)
 {
     return gf_relay_has_streams(relay) ? gf_peers_is_busy(relay->worker, relay->seat)
@@ -40,11 +34,9 @@ static void relay_disconnect(struct gf_relay *relay)
 {
     struct gf_relay_table old = {0};
 
-    gf_relay_call_cancel(relay->call);
-    gf_call_cancel(relay->seat_call);
+    gf_peer_call_cancel(relay->call);
     gf_wire_close(relay->wire);
     relay->call = NULL;
-    relay->seat_call = NULL;
     relay->wire = NULL;
     relay->header_size = relay->data_left = relay->silent_ticks = 0;
     relay->probed_ns = 0;
@@ -125,7 +117,7 @@ static void wire_take(struct gf_relay *relay, struct gf_wire *wire)
     relay->probed_ns = 0;
 }
 
-static void call_done(void *owner, const struct gf_relay_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_relay *relay = owner;
     struct gf_driver *driver = relay->worker->core->driver;
@@ -139,46 +131,28 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
         gf_host_of(&local, own_ip);
     }
     if (relay->greeted)
-        relay->greeted(relay->owner,
-                       &(struct gf_relay_news){.why = relay->wire ? NULL : result->why,
-                                               .membership = result->membership,
-                                               .own_ip = own_ip});
+        relay->greeted(relay->owner, &(struct gf_relay_news){.why = result->why,
+                                                             .membership = result->membership,
+                                                             .own_ip = own_ip});
     if (relay->wire)
         gf_relay_pump(relay);
     else
         relay_fail(relay, result->why);
 }
 
-static void seat_call_done(void *owner, const struct gf_call_result *result)
-{
-    struct gf_relay *relay = owner;
-
-    relay->seat_call = NULL;
-    if (result->why) {
-        relay_fail(relay, result->why);
-        return;
-    }
-    wire_take(relay, result->wire);
-    gf_relay_pump(relay);
-}
-
 static void call_start(struct gf_relay *relay)
 {
-    struct gf_peers *peers = relay->worker->peers;
-    struct gf_intent intent = {
-        .purpose = GF_PURPOSE_RELAY, .seat = relay->seat, .core = peers->core->id};
-    struct gf_relay_call_options options = {
-        .ip = relay->ip,
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_RELAY,
+        .core = relay->worker->core->id,
+        .seat = relay->seat,
+        .ip = gf_relay_has_streams(relay) ? NULL : relay->ip,
         .port = relay->port,
-        .to_life = relay->life,
-        .done = call_done,
-        .owner = relay,
+        .life = relay->life,
     };
 
-    if (gf_relay_has_streams(relay))
-        relay->seat_call = gf_call_start(peers, &intent, seat_call_done, relay);
-    else
-        relay->call = gf_relay_call_start(peers, &options);
+    GF_ASSERT(!relay->call && !relay->wire);
+    relay->call = gf_peer_call_start(relay->worker->peers, &callee, call_done, relay);
 }
 
 static void pump_done(struct gf_op *op, int result)
@@ -192,7 +166,7 @@ static void pump_done(struct gf_op *op, int result)
         relay_fail(relay, "it has too many circuits");
     else if (relay->wire || relay->is_loop)
         gf_relay_pump(relay);
-    else if (!is_calling(relay) && !gf_list_empty(&relay->senders))
+    else if (!relay->call && !gf_list_empty(&relay->senders))
         call_start(relay);
 }
 
@@ -334,10 +308,10 @@ bool gf_relay_is_overdue(const struct gf_relay *relay)
     return gf_relay_was_overdue(relay, relay->worker->core->now_ns);
 }
 
-/* A handshake that is under way stands for the ping. */
+/* A handshake that is under way stands for the ping. Streams wait for that handshake's own end. */
 void gf_relay_probe(struct gf_relay *relay)
 {
-    if (relay->probed_ns != 0 || (!relay->wire && !relay->call))
+    if (relay->probed_ns != 0 || (!relay->wire && (!relay->call || gf_relay_has_streams(relay))))
         return;
     relay->probed_ns = relay->worker->core->now_ns;
     gf_relay_signal(relay, GF_RELAY_PING, 0);
@@ -401,7 +375,7 @@ static void relay_tick(struct gf_relay *relay)
         return;
     }
     if (!relay->wire) {
-        if (!is_calling(relay) && gf_directory_is_overdue(relay->worker, relay->rest_end_ns))
+        if (!relay->call && gf_directory_is_overdue(relay->worker, relay->rest_end_ns))
             relay->failing_ns = 0;
         return;
     }

@@ -77,11 +77,10 @@ struct gf_relay {
     void (*greeted)(void *owner, const struct gf_relay_news *news); /* or NULL */
     void *owner;
 
-    struct gf_relay_call *call; /* or NULL */
-    struct gf_call *seat_call;  /* in its place, to a seat; or NULL */
-    struct gf_wire *wire;       /* or NULL */
-    struct gf_chain looped;     /* in place of a wire */
-    struct gf_op deliver;       /* ... at the next turn */
+    struct gf_peer_call *call; /* or NULL */
+    struct gf_wire *wire;      /* or NULL */
+    struct gf_chain looped;    /* in place of a wire */
+    struct gf_op deliver;      /* ... at the next turn */
     struct gf_list senders;
     struct gf_op pump;
     uint64_t rest_end_ns; /* after a failure */

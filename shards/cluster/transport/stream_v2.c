@@ -7,8 +7,8 @@
 #include "shards/worker.h"
 
 struct dialled {
-    struct gf_stream stream; /* hooks NULL: it is closing */
-    struct gf_call *call;    /* until it is open; owned */
+    struct gf_stream stream;   /* hooks NULL: it is closing */
+    struct gf_peer_call *call; /* until it is open; owned */
     struct gf_socket socket;
     struct gf_op closed;
 
@@ -56,7 +56,7 @@ static void dialled_close(struct gf_stream *stream)
     struct gf_driver *driver = driver_of(it);
 
     stream->hooks = NULL;
-    gf_call_cancel(it->call);
+    gf_peer_call_cancel(it->call);
     gf_core_defer_cancel(stream->worker->core, &it->flush);
     if (stream->is_open)
         driver->ops->close(driver, it->socket.handle, false, &it->closed);
@@ -185,7 +185,7 @@ static bool dialled_has_hung_up(const struct gf_stream *stream)
 
 static bool dialled_is_moving_up(const struct gf_stream *stream)
 {
-    return dialled_of(stream)->call && gf_call_is_moving_up(dialled_of(stream)->call);
+    return dialled_of(stream)->call && gf_peer_call_is_moving_up(dialled_of(stream)->call);
 }
 
 static const struct gf_stream_ops dialled_ops = {
@@ -197,7 +197,7 @@ static const struct gf_stream_ops dialled_ops = {
     .has_hung_up = dialled_has_hung_up,
 };
 
-static void call_done(void *owner, const struct gf_call_result *result)
+static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct dialled *it = owner;
 
@@ -217,7 +217,7 @@ static void call_done(void *owner, const struct gf_call_result *result)
 struct gf_stream *gf_stream_open_v2(struct gf_worker *worker, uint32_t seat,
                                     const struct gf_stream_hooks *hooks, void *owner)
 {
-    struct gf_intent intent = {.purpose = GF_PURPOSE_CLIENT, .seat = seat};
+    struct gf_callee callee = {.purpose = GF_PURPOSE_CLIENT, .seat = seat};
     struct dialled *it = gf_alloc(GF_MEMORY_OTHER, sizeof(*it));
 
     *it = (struct dialled){
@@ -230,6 +230,6 @@ struct gf_stream *gf_stream_open_v2(struct gf_worker *worker, uint32_t seat,
         .progress.done = progress_done,
     };
     worker->peers->busy_count++;
-    it->call = gf_call_start(worker->peers, &intent, call_done, it);
+    it->call = gf_peer_call_start(worker->peers, &callee, call_done, it);
     return &it->stream;
 }
