@@ -198,7 +198,6 @@ gf_library(shards
   cluster/ownership/inquiry.c
   cluster/ownership/invitations.c
   cluster/ownership/joining.c
-  cluster/ownership/lanes.c
   cluster/ownership/legacy.c
   cluster/ownership/lines.c
   cluster/ownership/map_group.c

@@ -6,10 +6,10 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
 #include "shards/cluster/ownership/inheritance.h"
-#include "shards/cluster/ownership/lanes.h"
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/ownership/state.h"
+#include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/server.h"
 #include "shards/storage/log/replay_joint.h"
@@ -119,8 +119,8 @@ static void tenure_follow(struct gf_worker *worker, enum gf_tenure tenure)
 {
     static const struct gf_fence fence = {is_involved, "this node has lost a partition"};
 
-    if (tenure == GF_TENURE_STEADY && !worker->nodes->lanes)
-        gf_lanes_start(worker);
+    if (tenure == GF_TENURE_STEADY && !gf_carriers_have_map(worker->peers))
+        gf_carriers_open_map(worker->peers);
     if (tenure == GF_TENURE_FREEZING)
         worker->nodes->copies->deposed_version = worker->directory->map.version;
     if (tenure == GF_TENURE_RESIGNING)
@@ -237,7 +237,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
                     struct gf_copies_report *report)
 {
     struct gf_copies *copies = worker->nodes->copies;
-    bool had_lanes = worker->nodes->lanes != NULL;
+    bool had_lanes = gf_carriers_have_map(worker->peers);
     bool lacks_quorum = false;
 
     report->tenure.is_open = worker->durable.open;
@@ -250,7 +250,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
                       &(struct gf_course){.tail_size = worker->durable.waiting_max});
     report->is_ending = gf_serving_look(worker);
     if (order->has_new_map || !had_lanes) {
-        gf_lanes_follow(worker);
+        gf_carriers_follow_map(worker->peers);
         wishes_pass_on(worker);
     }
     gf_compact_look(worker);
@@ -360,7 +360,7 @@ void gf_copies_start(struct gf_worker *worker)
 /* In an orderly stop it serves nothing any more. */
 void gf_copies_leave(struct gf_worker *worker)
 {
-    gf_lanes_stop(worker);
+    gf_carriers_leave(worker->peers);
     gf_shortage_stop(worker);
     gf_apply_leave(worker);
     if (worker->record.on) {

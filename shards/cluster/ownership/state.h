@@ -18,7 +18,6 @@ struct gf_nodes {
     struct gf_metering *metering;   /* owned */
     struct gf_list arrivals;        /* of move_in.c; owned */
     struct gf_copies *copies;       /* NULL without logs; owned */
-    struct gf_lanes *lanes;         /* once all those logs are open; owned */
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */

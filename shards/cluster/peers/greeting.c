@@ -5,6 +5,7 @@
 
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/peers/call.h"
+#include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/welcome.h"
@@ -117,7 +118,7 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     bool is_lane = greeting->lane.id != 0;
     void (*take)(struct gf_worker *, struct gf_wire *, uint64_t) =
         greeting->is_line ? peers->accept_line : peers->accept_relay;
-    bool accepts = (is_lane ? peers->accept_lane != NULL : take != NULL) && greeting->port == 0 &&
+    bool accepts = (is_lane ? gf_carriers_have_map(peers) : take != NULL) && greeting->port == 0 &&
                    greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
@@ -134,7 +135,7 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
              !gf_membership_is_cache(&membership))
         stranger_hear(peers, visit);
     if (accepts && is_lane)
-        peers->accept_lane(peers->worker, wire, greeting);
+        gf_carriers_accept_node(peers, greeting, wire);
     else if (accepts)
         take(peers->worker, wire, greeting->from_life);
     else

@@ -13,7 +13,7 @@ struct gf_peers;
 struct gf_visit;
 struct gf_wire;
 
-/* One end of a lane (ownership/lanes.h), which has the same handshake. */
+/* One end of a lane (carrier.h). */
 struct gf_lane_end {
     uint64_t id;
     uint16_t core;

@@ -63,6 +63,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
     };
     worker->peers = peers;
     gf_ration_init(&peers->handshakes);
+    gf_list_init(&peers->map_carriers);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         const char *host = gf_peers_name(peers, seat)->host;
 

@@ -33,8 +33,6 @@ struct gf_peers {
     void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
     /* The same in a cluster with one leader, where a node is known by its seat. */
     void (*accept_seat)(struct gf_worker *worker, struct gf_wire *wire, uint32_t seat);
-    void (*accept_lane)(struct gf_worker *worker, struct gf_wire *wire,
-                        const struct gf_greeting *greeting);
     void (*accept_line)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
     struct gf_beacon *beacon; /* with a line for each seat; NULL if spread, or simulated */
     uint64_t election_ns;
@@ -57,6 +55,8 @@ struct gf_peers {
     uint32_t guests_count;
     struct gf_ration handshakes; /* steps of TLS; one at most for each call and each guest */
     struct gf_list carriers[GF_SEATS_MAX];
+    struct gf_list map_carriers;
+    uint64_t *called_lives;   /* by node: the life that has got carriers; or NULL; owned */
     struct gf_links *links;   /* on core 0 of a node that has or has had a seat; owned */
     struct gf_seats *seats;   /* on core 0; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
