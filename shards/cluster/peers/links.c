@@ -59,7 +59,7 @@ static void publish(struct gf_links *links)
         return;
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         links->contacts[seat] = contact_of(&links->seats[seat]);
-    if (links->peers->membership.is_spread) { /* only this core has lanes */
+    if (!links->peers->seat_rules->hold_partitions) {
         gf_carriers_follow(links->peers, links->contacts);
         return;
     }
@@ -104,9 +104,9 @@ static void peer_set_connected(struct gf_peer *peer, bool connected)
 }
 
 /* In a spread cluster, nodes come and go all the time. */
-static bool has_left_spread(const struct gf_peer *peer)
+static bool has_left_politely(const struct gf_peer *peer)
 {
-    return peer->links->peers->identity->membership.is_spread &&
+    return !peer->links->peers->seat_rules->cover_all_nodes &&
            (peer->view.status.flags & GF_NODE_STOPPING);
 }
 
@@ -124,7 +124,7 @@ static void peer_disconnect(void *owner, const char *why)
     peer->look_up_ns = 0;
     snprintf(peer->why, sizeof(peer->why), "%s", why);
     if (peer->view.connected && peer->is_member && !peer->links->are_closed &&
-        !has_left_spread(peer))
+        !has_left_politely(peer))
         gf_incident_log(peer->links->peers->worker, GF_INCIDENT_PEER, "cluster: %s is gone: %s",
                         name_of(peer), why);
     if (peer->view.connected) {
@@ -174,7 +174,8 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
 
     if (frame->kind != GF_FRAME_PULSE ||
         !gf_pulse_parse(&pulse, frame->body,
-                        own->is_spread ? GF_PULSE_ANY_SEATS : own->list.count) ||
+                        links->peers->seat_rules->can_move ? GF_PULSE_ANY_SEATS
+                                                           : own->list.count) ||
         pulse.ids[peer->seat] != peer->view.id || pulse.version > peer->view.speaks)
         return "it has sent a malformed message";
     if (!gf_version_fits(peer, pulse.version))
@@ -600,7 +601,8 @@ void gf_links_reseat(struct gf_links *links, const struct gf_membership *next)
     struct gf_membership *own = &links->peers->membership;
     uint32_t kept = 0; /* a bit for each seat */
 
-    GF_ASSERT(own->is_spread && next->voters_since > own->voters_since && !links->are_closed);
+    GF_ASSERT(links->peers->seat_rules->can_move && next->voters_since > own->voters_since &&
+              !links->are_closed);
     for (uint32_t seat = 0; seat < own->list.count; seat++) {
         if (own->charter.seat == next->charter.seat &&
             gf_peer_list_find(&next->list, &own->list.seats[seat]) == seat) {

@@ -16,7 +16,10 @@
 #include "shards/server.h"
 
 #define TICK_MAX_NS 50000000u
-#define LISTEN_MAX_NS 500000000u /* before a cluster with one leader forms */
+
+static const struct gf_seat_rules node_seats = {
+    .cover_all_nodes = true, .hold_partitions = true, .listen_max_ns = 500000000u};
+static const struct gf_seat_rules voter_seats = {.can_move = true, .listen_max_ns = UINT64_MAX};
 
 static void consider_lanes(struct gf_peers *peers)
 {
@@ -45,16 +48,18 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
 {
     struct gf_peers *peers = gf_alloc(GF_MEMORY_OTHER, sizeof(*peers));
     uint64_t election_ns = worker->settings.cluster_election_timeout * 1000000u;
-    bool is_spread = gf_identity_is_spread(worker->server);
-    uint64_t listen_ns = is_spread || election_ns < LISTEN_MAX_NS ? election_ns : LISTEN_MAX_NS;
+    const struct gf_seat_rules *rules =
+        gf_identity_is_spread(worker->server) ? &voter_seats : &node_seats;
+    uint64_t listen_ns = election_ns < rules->listen_max_ns ? election_ns : rules->listen_max_ns;
 
     *peers = (struct gf_peers){
         .worker = worker,
         .core = worker->core,
         .identity = worker->server->identity,
+        .seat_rules = rules,
         .membership = worker->server->identity->membership,
         .charter = &peers->membership.charter,
-        .beacon = is_spread ? NULL : worker->server->beacon,
+        .beacon = rules->cover_all_nodes ? worker->server->beacon : NULL,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
         .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
@@ -102,7 +107,7 @@ void gf_peers_leave(struct gf_worker *worker)
 {
     struct gf_peers *peers = worker->peers;
 
-    if (!peers || peers->has_left)
+    if (peers->has_left)
         return;
     peers->has_left = true;
     gf_timer_stop(peers->core, &peers->tick);
@@ -117,16 +122,14 @@ void gf_peers_leave(struct gf_worker *worker)
 
 bool gf_peers_are_quiet(const struct gf_worker *worker)
 {
-    return !worker->peers || (worker->peers->has_left && worker->peers->busy_count == 0);
+    return worker->peers->has_left && worker->peers->busy_count == 0;
 }
 
 void gf_peers_stop(struct gf_worker *worker)
 {
     GF_ASSERT(gf_peers_are_quiet(worker));
-    if (worker->peers) {
-        gf_free(GF_MEMORY_OTHER, worker->peers->links);
-        gf_free(GF_MEMORY_OTHER, worker->peers->seats);
-    }
+    gf_free(GF_MEMORY_OTHER, worker->peers->links);
+    gf_free(GF_MEMORY_OTHER, worker->peers->seats);
     gf_free(GF_MEMORY_OTHER, worker->peers);
     worker->peers = NULL;
 }

@@ -24,7 +24,7 @@ void gf_peers_open_lanes(struct gf_worker *worker);
 
 /* gf_peers_leave - on every core: closes its lanes at once, and begins to close all connections.
  * gf_peers_are_quiet - that is done. Messages may be on other cores until then, so no core may stop
- * before. gf_peers_stop - frees the rest. All three do nothing without gf_peers_start. */
+ * before. gf_peers_stop - frees the rest. */
 void gf_peers_leave(struct gf_worker *worker);
 bool gf_peers_are_quiet(const struct gf_worker *worker);
 void gf_peers_stop(struct gf_worker *worker);

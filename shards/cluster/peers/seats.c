@@ -149,7 +149,7 @@ void gf_seats_follow_node(struct gf_peers *peers, const struct gf_membership *ot
 {
     struct gf_membership next;
 
-    if (other->voters_since <= peers->membership.voters_since || !peers->membership.is_spread ||
+    if (other->voters_since <= peers->membership.voters_since || !peers->seat_rules->can_move ||
         other->charter.cluster != peers->charter->cluster)
         return;
     next = next_begin(peers, other->voters_since);

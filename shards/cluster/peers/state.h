@@ -22,10 +22,22 @@ struct gf_contact {
     bool is_called; /* this node opens the lanes, and that one is ready for them */
 };
 
+/* What the seats stand for. peers.c has a row for all nodes of a cluster, and one for the voters of
+ * a map. */
+struct gf_seat_rules {
+    /* No node is without a seat. So the seats can raise the version, the beacon numbers its lines
+     * by seat, and a node that stops is missed. */
+    bool cover_all_nodes;
+    bool hold_partitions;   /* so every core has lanes to them, and not only core 0 */
+    bool can_move;          /* to other nodes (seats.h) */
+    uint64_t listen_max_ns; /* limits seat 0's wait for the calls of an earlier cluster */
+};
+
 struct gf_peers {
     struct gf_worker *worker;
     struct gf_core *core;
     const struct gf_identity *identity;
+    const struct gf_seat_rules *seat_rules;
     struct gf_membership membership;  /* that of the identity, with the latest seats (seats.h) */
     const struct gf_charter *charter; /* in that */
     struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */

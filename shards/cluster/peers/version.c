@@ -54,7 +54,7 @@ void gf_version_raise(struct gf_peers *peers, uint8_t version)
 void gf_version_consider(struct gf_links *links)
 {
     struct gf_peers *peers = links->peers;
-    uint8_t version = peers->identity->membership.is_spread ? 0 : version_of_all(links);
+    uint8_t version = peers->seat_rules->cover_all_nodes ? version_of_all(links) : 0;
 
     for (uint32_t seat = 0; seat < peers->charter->seats_count; seat++) {
         if (links->seats[seat].view.version > version)
