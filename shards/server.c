@@ -51,7 +51,6 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
 
     driver->ops->random(driver, bytes, sizeof(bytes));
     format_hex(bytes, sizeof(bytes), server->run_id);
-    atomic_init(&server->next_client, gf_identity_first_client(server));
     if (server->datadir.node == 0 && !server->layout.has_peers)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
     server->started_ms = driver->ops->wall_us(driver) / 1000;

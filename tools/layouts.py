@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-CEILING = 83  # lower it with each line that goes; never raise it
+CEILING = 72  # lower it with each line that goes; never raise it
 
 PATH = r"(?:\w+(?:\(\w*\))?(?:\[[^\]]*\])?(?:->|\.))*"
 POINTERS = {

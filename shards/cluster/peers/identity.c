@@ -59,20 +59,38 @@ static bool wants_copies(const struct gf_settings *settings)
            (settings->durability != GF_DURABILITY_NONE && !settings->durability_is_implied);
 }
 
-/* A node that joins learns the copies from its cluster. */
-static int check_copies(const struct choice *choice)
+static bool wants_spread(const struct gf_settings *settings)
 {
-    struct gf_membership *membership = &choice->identity->membership;
-    const struct gf_settings *settings = choice->settings;
-    bool has_logs = settings->durability != GF_DURABILITY_NONE;
+    return settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0];
+}
 
-    if (!membership->is_spread && settings->cluster_copies != 0 &&
-        settings->cluster_copies != membership->list.count)
+static int check_for_one_leader(const struct choice *choice)
+{
+    const struct gf_membership *membership = &choice->identity->membership;
+    uint64_t copies = choice->settings->cluster_copies;
+
+    if (membership->charter.seat == GF_NO_SEAT)
+        return refuse(choice->why,
+                      "peers: cannot tell which of them this node is; name it with --node-name. A "
+                      "node that is not in the list cannot join: the size of a cluster cannot "
+                      "change. For a spread cluster, add --cluster-leaders spread");
+    if (copies != 0 && copies != membership->list.count)
         return refuse(choice->why,
                       "cluster-copies: with cluster-leaders one, each of the peers has "
                       "a copy; for fewer, use --cluster-leaders spread");
-    membership->copies = 0;
-    if (!membership->is_spread || membership->charter.seat == GF_NO_SEAT)
+    return GF_OK;
+}
+
+/* A node that joins learns the copies from its cluster. */
+static int choose_for_spread(const struct choice *choice)
+{
+    struct gf_membership *membership = &choice->identity->membership;
+    struct gf_settings *settings = choice->settings;
+    bool has_logs = settings->durability != GF_DURABILITY_NONE;
+
+    if (settings->partitions == 0)
+        settings->partitions = GF_PARTITIONS_TO_SPREAD;
+    if (membership->charter.seat == GF_NO_SEAT)
         return GF_OK;
     if (has_logs ? settings->cluster_copies % 2 == 0 && settings->cluster_copies != 0
                  : settings->cluster_copies != 1)
@@ -97,19 +115,13 @@ static int choose_as_blank(const struct choice *choice)
     if (wrong && (settings->peers[0] || !settings->join[0]))
         return refuse(choice->why, "peers: %s", wrong);
     membership->version = gf_release_of(settings)->oldest;
-    membership->is_spread = settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0];
+    membership->is_spread = wants_spread(settings);
     charter->seats_count = membership->list.count;
     charter->seat = gf_peer_list_find_self(&membership->list, settings, choice->driver);
-    if (charter->seat == GF_NO_SEAT && !membership->is_spread)
-        return refuse(choice->why,
-                      "peers: cannot tell which of them this node is; name it with --node-name. A "
-                      "node that is not in the list cannot join: the size of a cluster cannot "
-                      "change. For a spread cluster, add --cluster-leaders spread");
     if (charter->id == 0 || gf_seat_of(charter->id) != charter->seat)
         gf_membership_renew_id(membership, choice->driver);
-    if (membership->is_spread && settings->partitions == 0)
-        settings->partitions = GF_PARTITIONS_TO_SPREAD;
-    return check_copies(choice);
+    membership->copies = 0;
+    return membership->is_spread ? choose_for_spread(choice) : check_for_one_leader(choice);
 }
 
 static const char *list_conflict(const struct gf_peer_list *stored,
@@ -324,7 +336,7 @@ static int choose_durability(const struct choice *choice)
         settings->cluster_copies = 1;
         return GF_OK;
     }
-    if (settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0])
+    if (wants_spread(settings))
         return refuse(choice->why,
                       "dir: %s belongs to a cluster with one leader, which cannot spread by an "
                       "option; start this node as before, and run gofish-cluster spread",
@@ -442,8 +454,8 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
         return error;
     if (identity.membership.charter.cluster != 0)
         choose_as_member(&choice);
-    else if (settings->peers[0] || settings->cluster_size != 1 || settings->join[0] ||
-             settings->cluster_leaders == GF_LEADERS_SPREAD || settings->cluster_copies > 1)
+    else if (settings->peers[0] || settings->cluster_size != 1 || wants_spread(settings) ||
+             settings->cluster_copies > 1)
         error = choose_as_blank(&choice);
     else
         return GF_OK;
@@ -498,8 +510,7 @@ static void propose_terms(const struct gf_server *server, struct gf_membership *
 
 bool gf_identity_must_grow(const struct gf_server *server)
 {
-    return server->identity && server->identity->membership.charter.cluster == 0 &&
-           !server->datadir.is_new;
+    return server->identity->membership.charter.cluster == 0 && !server->datadir.is_new;
 }
 
 /* A start removes only the layouts next to the current one, so the old logs stay where they are. */
@@ -540,6 +551,7 @@ int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *
     if (error != GF_OK)
         return error;
     server->charter = membership->charter;
+    atomic_init(&server->next_client, server->charter.seat * IDS_PER_SEAT);
     atomic_init(&server->identity->version, membership->version);
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, one of %u nodes, with id %" PRIu64,
                 membership->list.seats[server->charter.seat].text, membership->list.count,
@@ -556,7 +568,7 @@ bool gf_identity_is_spread(const struct gf_server *server)
 
 bool gf_identity_has_copies(const struct gf_server *server)
 {
-    return server->identity && server->identity->membership.copies != 0 &&
+    return server->identity->membership.copies != 0 &&
            server->identity->membership.charter.cluster != 0;
 }
 
@@ -666,6 +678,7 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
         return error;
     while (identity->life == 0)
         driver->ops->random(driver, &identity->life, sizeof(identity->life));
+    atomic_init(&server->next_client, gf_life_first_client(identity->life));
     identity->is_drained = drained_read(server, driver);
     atomic_init(&identity->version, membership->version);
     server->hash_seed = membership->hash_seed;
@@ -674,12 +687,6 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
                 : membership->voters_since == 0 ? "a founder of"
                                                 : "a voter of");
     return GF_OK;
-}
-
-uint64_t gf_identity_first_client(const struct gf_server *server)
-{
-    return gf_identity_is_spread(server) ? gf_life_first_client(server->identity->life)
-                                         : server->charter.seat * IDS_PER_SEAT;
 }
 
 /* ---- CLUSTER SPREAD -------------------------------------------------------------------------- */

@@ -47,12 +47,13 @@ void gf_identity_destroy(struct gf_identity *identity);
 bool gf_identity_must_grow(const struct gf_server *server);
 
 /* gf_identity_store - the directory is open, and its logs are flat if it must grow. Makes its files
- * and server->datadir agree with the identity, and sets server->charter. */
+ * and server->datadir agree with the identity, and sets server->charter. It also sets
+ * server->next_client, so that CLIENT ID is unique in the cluster. */
 int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                       size_t why_size);
 
 /* gf_identity_is_spread - this is a node of a spread cluster; server->charter does not count.
- * gf_identity_has_copies - and a member of one whose partitions have logs. */
+ * gf_identity_has_copies - of such a node: it is a member, and the partitions have logs. */
 bool gf_identity_is_spread(const struct gf_server *server);
 bool gf_identity_has_copies(const struct gf_server *server);
 
@@ -63,9 +64,6 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
 /* gf_identity_keep_drained - on core 0. With that file a drain lasts through restarts, although the
  * map forgets a node that has stopped. After a failure the next call tries again. */
 void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained);
-
-/* gf_identity_first_client - CLIENT ID is unique in a cluster. This node's ids follow this one. */
-uint64_t gf_identity_first_client(const struct gf_server *server);
 
 /* gf_identity_as_spread - what the membership of a prepared node is to become.
  * gf_identity_spread - it becomes that. On core 0, while no core runs a request or has peers. */

@@ -113,8 +113,7 @@ static void voters_take(struct gf_membership *membership, struct lines *lines)
     membership->voters_since = take_optional(lines, "voters-since");
     if (membership->voters_since == 0)
         return;
-    lines->failed |= !membership->is_spread || membership->charter.cluster == 0 ||
-                     membership->voters_since > INT64_MAX;
+    lines->failed |= membership->charter.cluster == 0 || membership->voters_since > INT64_MAX;
     membership->founders = membership->list;
     membership->list = (struct gf_peer_list){0};
     for (uint32_t seat = 0; seat < membership->founders.count; seat++)
@@ -127,7 +126,7 @@ static void voters_take(struct gf_membership *membership, struct lines *lines)
     lines->failed |= value.size > 0 && !name_parse(&membership->name, value);
 }
 
-static bool charter_is_valid(const struct gf_charter *charter, bool is_spread)
+static bool charter_is_valid(const struct gf_charter *charter)
 {
     bool has_founder = false;
 
@@ -138,8 +137,15 @@ static bool charter_is_valid(const struct gf_charter *charter, bool is_spread)
             return false;
         has_founder = true;
     }
-    return (charter->seat < charter->seats_count || (is_spread && charter->seat == GF_NO_SEAT)) &&
+    return (charter->seat < charter->seats_count || charter->seat == GF_NO_SEAT) &&
            has_founder == (charter->cluster != 0);
+}
+
+/* With one leader, each node has a seat for good, and a copy of all partitions. */
+static bool fits_layout(const struct gf_membership *membership)
+{
+    return membership->is_spread || (membership->charter.seat != GF_NO_SEAT &&
+                                     membership->voters_since == 0 && membership->copies == 0);
 }
 
 bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
@@ -166,13 +172,13 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     membership->is_spread = take_optional(&lines, "spread");
     copies = take_optional(&lines, "copies");
     membership->copies = (uint8_t)copies;
-    lines.failed |= copies != 0 && (!membership->is_spread || (copies != 3 && copies != 5));
+    lines.failed |= copies != 0 && copies != 3 && copies != 5;
     membership->is_converted = take_optional(&lines, "converted");
     lines.failed |= membership->is_converted && copies == 0;
     charter->seat = gf_seat_of(charter->id);
     voters_take(membership, &lines);
     charter->seats_count = membership->list.count;
-    return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
+    return !lines.failed && charter_is_valid(charter) && fits_layout(membership) &&
            __builtin_popcountll(membership->partitions) == 1;
 }
 
