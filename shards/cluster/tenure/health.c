@@ -12,7 +12,7 @@
 #define HUNG_TIMEOUTS 4u /* election timeouts without a write: the disk counts as bad */
 #define VITALS_VERSION 3u
 
-static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *disk)
+static bool disk_is_hung(const struct gf_worker *worker, struct gf_disk_watch *disk)
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t limit_ns = HUNG_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
@@ -23,10 +23,14 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_disk_watch *di
         disk->written_ns = worker->core->now_ns;
     disk->waiting = waiting;
     disk->written = gf_journal_written(journal);
-    /* Only a sole leader can do without its reserve (gf_view.has_roomy_followers). */
-    return gf_journal_room(journal) != SIZE_MAX ||
-           (worker->layout.mixes_leaders && worker->durable.disk[GF_DISK_FULL]) ||
-           worker->core->now_ns - disk->written_ns > limit_ns;
+    return worker->core->now_ns - disk->written_ns > limit_ns;
+}
+
+/* Only a sole leader can do without its reserve (gf_view.has_roomy_followers). */
+static bool disk_is_full(const struct gf_worker *worker)
+{
+    return gf_journal_room(worker->durable.journal) != SIZE_MAX ||
+           (worker->layout.mixes_leaders && worker->durable.disk[GF_DISK_FULL]);
 }
 
 /* A peer that stands aside makes no further node do so, or a majority could. */
@@ -38,11 +42,11 @@ static bool outruns(const struct gf_vitals *peer, const struct gf_vitals *own)
 
 /* A node that is being filled writes far more than its peers, so its times prove nothing new. But
  * a slow disk may be the very reason why it has to be filled. */
-static bool disk_looks_slow(struct gf_worker *worker, struct gf_disk_watch *disk)
+static bool disk_looks_slow(struct gf_worker *worker, struct gf_disk_watch *disk, bool is_hung)
 {
     struct gf_replicas *replicas = worker->durable.replicas;
     struct gf_sync_times times = gf_vitals_sync_times(replicas);
-    struct gf_vitals own = {.sync_ms = times.usual_ms,
+    struct gf_vitals own = {.sync_ms = is_hung ? times.worst_ms : times.usual_ms,
                             .flags = disk->slow.is_slow ? GF_VITALS_SIDELINED : 0};
     uint64_t timeout_ms = worker->settings.cluster_election_timeout;
     bool is_loading = worker->view.seats[worker->view.self].status.flags & GF_NODE_LOADING;
@@ -60,14 +64,19 @@ static bool disk_looks_slow(struct gf_worker *worker, struct gf_disk_watch *disk
 }
 
 /* The troubles that only a comparison with the peers shows. */
-static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *watch)
+static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *watch, bool is_hung)
 {
     struct gf_slow_disk *disk = &watch->slow;
     struct gf_replicas *replicas = worker->durable.replicas;
     struct gf_vitals vitals = {.sync_ms = gf_vitals_sync_times(replicas).worst_ms};
+    uint64_t timeout_ms = worker->settings.cluster_election_timeout;
+    uint64_t now_ms = 1 + worker->core->now_ns / 1000000;
+    bool looks_slow = disk_looks_slow(worker, watch, is_hung);
 
-    gf_slow_disk_follow(disk, disk_looks_slow(worker, watch), 1 + worker->core->now_ns / 1000000,
-                        worker->settings.cluster_election_timeout);
+    if (looks_slow && is_hung)
+        gf_slow_disk_declare(disk, now_ms, timeout_ms);
+    else
+        gf_slow_disk_follow(disk, looks_slow, now_ms, timeout_ms);
     gf_overflow_look(worker, replicas);
     gf_overflow_describe(worker, &vitals);
     /* The cores share the disk, and one that is being filled does not notice by itself. */
@@ -98,11 +107,12 @@ void gf_health_say(uint32_t before, uint32_t now)
 uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
 {
     uint32_t flags = 0;
+    bool is_hung;
 
     GF_ASSERT(worker->durable.open);
-    if (worker->durable.replicas)
-        flags |= vitals_compare(worker, disk);
-    if (disk_is_bad(worker, disk))
+    is_hung = disk_is_hung(worker, disk) && !disk_is_full(worker);
+    flags |= vitals_compare(worker, disk, is_hung);
+    if (is_hung || disk_is_full(worker))
         flags |= GF_NODE_BAD_DISK;
     if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))
         flags |= GF_NODE_TIGHT_DISK;

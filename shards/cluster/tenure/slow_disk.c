@@ -21,6 +21,19 @@ bool gf_slow_disk_is_outrun(uint64_t usual_ms, uint64_t peer_worst_ms)
     return usual_ms / OUTRUN_FACTOR >= peer_worst_ms;
 }
 
+void gf_slow_disk_declare(struct gf_slow_disk *disk, uint64_t now_ms, uint64_t timeout_ms)
+{
+    GF_ASSERT(now_ms >= disk->agreed_ms);
+    disk->agreed_ms = now_ms;
+    if (disk->is_slow)
+        return;
+    disk->is_slow = true;
+    if (disk->healed_ms == 0 || now_ms - disk->healed_ms > FORGIVEN_TIMEOUTS * timeout_ms)
+        disk->relapses_count = 0;
+    else if (disk->relapses_count < RELAPSES_MAX)
+        disk->relapses_count++;
+}
+
 void gf_slow_disk_follow(struct gf_slow_disk *disk, bool looks_slow, uint64_t now_ms,
                          uint64_t timeout_ms)
 {
@@ -32,12 +45,10 @@ void gf_slow_disk_follow(struct gf_slow_disk *disk, bool looks_slow, uint64_t no
     if (now_ms - disk->agreed_ms < timeouts * timeout_ms)
         return;
     GF_ASSERT(looks_slow != disk->is_slow);
-    disk->is_slow = looks_slow;
-    disk->agreed_ms = now_ms;
-    if (!looks_slow)
-        disk->healed_ms = now_ms;
-    else if (disk->healed_ms == 0 || now_ms - disk->healed_ms > FORGIVEN_TIMEOUTS * timeout_ms)
-        disk->relapses_count = 0;
-    else if (disk->relapses_count < RELAPSES_MAX)
-        disk->relapses_count++;
+    if (looks_slow) {
+        gf_slow_disk_declare(disk, now_ms, timeout_ms);
+        return;
+    }
+    disk->is_slow = false;
+    disk->healed_ms = disk->agreed_ms = now_ms;
 }

@@ -28,3 +28,7 @@ bool gf_slow_disk_is_outrun(uint64_t usual_ms, uint64_t peer_worst_ms);
  */
 void gf_slow_disk_follow(struct gf_slow_disk *disk, bool looks_slow, uint64_t now_ms,
                          uint64_t timeout_ms);
+
+/* gf_slow_disk_declare - in place of that, if one write has already hung for longer than the two
+ * timeouts. When it ends, the usual time may be short again until several more have hung. */
+void gf_slow_disk_declare(struct gf_slow_disk *disk, uint64_t now_ms, uint64_t timeout_ms);
