@@ -179,7 +179,6 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     count = run(driver, timeout_ns);
     if (driver->awake)
         core_awake(core);
-    atomic_store_explicit(&core->read_until_ns, before_ns, memory_order_release);
     core_count_work(core, before_ns - last_ns);
     return count;
 }

@@ -24,6 +24,7 @@
 #include "core/clock.h"
 #include "core/driver.h"
 #include "core/histogram.h"
+#include "core/inputs.h"
 #include "core/list.h"
 #include "core/mesh.h"
 #include "core/timer.h"
@@ -50,16 +51,16 @@ struct gf_core {
     struct gf_visits *visits;         /* owned */
     struct gf_multicasts *multicasts; /* owned */
     const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
-    uint32_t visit_kinds;           /* a bit for each kind of message that may lead to a visit */
-    uint32_t visit_count_max;       /* more messages than these are worth the peer's own thread */
-    _Atomic uint64_t visits_count;  /* that this core has had, or was awake for */
-    uint64_t sleeps_until_ns;       /* while it is open to visits */
-    uint64_t now_ns;                /* monotonic, read once per turn */
-    uint64_t wall_us;               /* Unix time by the node's clock, read once per turn */
-    uint64_t follow_ns;             /* when this core reads the system's clock again */
-    _Atomic uint64_t turns;         /* turns made; the beacon reads it */
-    _Atomic uint64_t read_until_ns; /* it has read its sockets since then; for any core */
-    uint64_t busy_ns;               /* time not spent waiting; updated once per turn */
+    uint32_t visit_kinds;          /* a bit for each kind of message that may lead to a visit */
+    uint32_t visit_count_max;      /* more messages than these are worth the peer's own thread */
+    _Atomic uint64_t visits_count; /* that this core has had, or was awake for */
+    uint64_t sleeps_until_ns;      /* while it is open to visits */
+    uint64_t now_ns;               /* monotonic, read once per turn */
+    uint64_t wall_us;              /* Unix time by the node's clock, read once per turn */
+    uint64_t follow_ns;            /* when this core reads the system's clock again */
+    _Atomic uint64_t turns;        /* turns made; the beacon reads it */
+    struct gf_inputs inputs;       /* its owner frees them, on this core */
+    uint64_t busy_ns;              /* time not spent waiting; updated once per turn */
     /* The owner's: until then he waits for more requests anyway, so they may come in fewer turns;
      * 0 = he does not. */
     uint64_t hurry_until_ns; /* gf_core_hurry */

@@ -63,6 +63,11 @@ struct gf_input {
     uint64_t reader; /* that driver's name for the receive */
 };
 
+struct gf_input_sizes {
+    uint32_t delivered; /* bytes, to the receive's done; it wraps around */
+    uint32_t waiting;   /* bytes that have arrived behind those; rarely some count twice */
+};
+
 struct gf_driver_ops {
     const char *name; /* "io_uring", "epoll", "simulator" */
 
@@ -113,6 +118,8 @@ struct gf_driver_ops {
     /* Bytes have arrived for which the receive's done has not returned yet. A done that
      * `driver` itself is running does not count. May be asked like hung_up. */
     bool (*input_waits)(struct gf_driver *driver, const struct gf_input *input);
+    /* Of an input of this driver. All zero once its receive has ended. */
+    struct gf_input_sizes (*input_sizes)(struct gf_driver *driver, const struct gf_input *input);
     /* Both ends of a connection or a listening socket (peer is then empty). */
     void (*addresses)(struct gf_driver *driver, int handle, struct gf_address *ret_local,
                       struct gf_address *ret_peer);

@@ -211,6 +211,7 @@ static uint32_t epoll_recv_piece(struct epoll_driver *epoll, struct gf_op *op)
         op->done(op, error);
         return 1;
     }
+    gf_posix_handle_at(&epoll->posix, op->handle)->delivered += (uint32_t)size;
     op->done(op, (int)size);
     return 1;
 }
@@ -531,6 +532,7 @@ static const struct gf_driver_ops epoll_ops = {
     .hung_up = gf_posix_hung_up,
     .input = gf_posix_input,
     .input_waits = gf_posix_input_waits,
+    .input_sizes = gf_posix_input_sizes,
     .addresses = gf_posix_addresses,
     .file_read = gf_posix_file_read,
     .file_replace = gf_posix_file_replace,

@@ -43,8 +43,9 @@ struct gf_posix_handle {
         bool linger;  /* of `closing` */
         bool flushes; /* of a file: its disk needs a command of its own to keep what was written */
     };
-    uint8_t watch;   /* enum gf_sweep_watch, of `reader` */
-    uint16_t period; /* of gf_coalesce */
+    uint8_t watch;      /* enum gf_sweep_watch, of `reader` */
+    uint16_t period;    /* of gf_coalesce */
+    uint32_t delivered; /* as in struct gf_input_sizes */
 };
 
 /* The first member of both real drivers. */
@@ -95,8 +96,9 @@ static inline void gf_posix_awake(struct gf_posix_driver *posix)
         posix->driver.awake(posix->driver.awake_context);
 }
 
-/* gf_uring_has_completion - one for this operation awaits its delivery. On any core. */
-bool gf_uring_has_completion(const struct gf_posix_driver *owner, uint64_t reader);
+/* gf_uring_received_size - bytes of this receive in completions that await their delivery. An end
+ * or an error counts as one. On any core. */
+uint32_t gf_uring_received_size(const struct gf_posix_driver *owner, uint64_t reader);
 
 /* gf_posix_error - our code for an errno. */
 int gf_posix_error(int system_error);
@@ -180,6 +182,7 @@ void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t ke
 bool gf_posix_hung_up(struct gf_driver *driver, int handle);
 struct gf_input gf_posix_input(struct gf_driver *driver, int handle);
 bool gf_posix_input_waits(struct gf_driver *driver, const struct gf_input *input);
+struct gf_input_sizes gf_posix_input_sizes(struct gf_driver *driver, const struct gf_input *input);
 void gf_posix_addresses(struct gf_driver *driver, int handle, struct gf_address *ret_local,
                         struct gf_address *ret_peer);
 int gf_posix_file_read(struct gf_driver *driver, const char *path, char **ret_data,

@@ -313,6 +313,7 @@ static void uring_recv_piece(struct uring_driver *uring, struct gf_op *op, int r
 
     GF_ASSERT(flags & IORING_CQE_F_BUFFER);
     entry->watch = GF_SWEEP_FRESH;
+    entry->delivered += (uint32_t)result;
     gf_coalesce_received(&uring->coalesce, entry);
     if (!(flags & IORING_CQE_F_MORE)) {
         if (op->state & STATE_CANCELED) {
@@ -732,6 +733,7 @@ static const struct gf_driver_ops uring_ops = {
     .hung_up = gf_posix_hung_up,
     .input = gf_posix_input,
     .input_waits = gf_posix_input_waits,
+    .input_sizes = gf_posix_input_sizes,
     .addresses = gf_posix_addresses,
     .file_read = gf_posix_file_read,
     .file_replace = gf_posix_file_replace,

@@ -92,7 +92,8 @@ static void wake_by_visitor(struct gf_driver *driver, struct gf_driver *peer)
     gf_core_enter(visited);
 }
 
-/* The visitor may be in a receive's done, which does not count for the one who asks. */
+/* Asks as the visitor, so that the input which the visitor is handling does not count as
+ * waiting. */
 static bool input_waits_for_visitor(struct gf_driver *driver, const struct gf_input *input)
 {
     struct gf_core *visited = gf_core_here();

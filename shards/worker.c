@@ -401,6 +401,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_notify_deinit(worker);
     gf_pubsub_deinit(worker);
     gf_waiters_deinit(worker);
+    gf_inputs_deinit(&worker->core->inputs);
     gf_slicing_deinit(worker);
     gf_scripts_deinit(worker);
     gf_watch_deinit(worker);

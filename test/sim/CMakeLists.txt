@@ -10,7 +10,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
             workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
-            driver_sim_task.c tls.c rights.c)
+            driver_sim_input.c driver_sim_task.c tls.c rights.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
 

@@ -23,22 +23,6 @@
 #define SEND_DONE_DELAY_SIZE 32768
 #define ACCEPT_REST_NS (100 * SIM_MS)
 
-/* What is in flight on one handle. */
-struct port {
-    struct sim_driver *driver; /* that works on it now; NULL = none          */
-    struct sim_socket *socket;
-    struct gf_op *reader;
-    struct gf_op *writer;
-    struct gf_op *closing;
-    bool linger;
-    struct sim_event reader_event;
-    struct sim_event writer_event;
-    struct sim_event close_event;
-    uint64_t rests_until_ns; /* an accept after GF_EMFILE                  */
-    char *copy;              /* of what is being sent; owned               */
-    size_t copy_size;
-};
-
 struct gf_memory_account *sim_driver_enter(struct sim_driver *driver)
 {
     bool is_visited = driver->running && !driver->driver.ops->run; /* core/visit.h */
@@ -283,6 +267,7 @@ static void recv_piece(struct sim_driver *driver, struct port *port)
     block = gf_alloc(GF_MEMORY_OTHER, size);
     GF_ASSERT(sim_read(port->socket, block, size) == (int)size);
     op->data = block;
+    port->delivered += (uint32_t)size;
     sim_note(driver->world, "recv", op->op.handle, (int64_t)size);
     op_call(driver, &op->op, (int)size);
     memset(block, 0xdd, size);
@@ -512,25 +497,6 @@ static void close_deliver(struct sim_driver *driver, struct port *port)
     sim_op_done(driver, op, GF_OK);
 }
 
-static bool sim_driver_hung_up(struct gf_driver *base, int handle)
-{
-    const struct sim_socket *socket = sim_driver_of(base)->machine->handles[handle];
-
-    return !socket || socket->in.ended || socket->in.broken;
-}
-
-static struct gf_input sim_driver_input(struct gf_driver *base, int handle)
-{
-    return (struct gf_input){.driver = base, .handle = handle};
-}
-
-static bool sim_driver_input_waits(struct gf_driver *base, const struct gf_input *input)
-{
-    const struct sim_socket *socket = sim_driver_of(base)->machine->handles[input->handle];
-
-    return socket && socket->in.arrived > 0;
-}
-
 static void sim_driver_addresses(struct gf_driver *base, int handle, struct gf_address *ret_local,
                                  struct gf_address *ret_peer)
 {
@@ -743,6 +709,7 @@ static const struct gf_driver_ops sim_driver_ops = {
     .hung_up = sim_driver_hung_up,
     .input = sim_driver_input,
     .input_waits = sim_driver_input_waits,
+    .input_sizes = sim_driver_input_sizes,
     .addresses = sim_driver_addresses,
     .file_read = sim_file_read,
     .file_replace = sim_file_replace,

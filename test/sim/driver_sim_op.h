@@ -38,6 +38,23 @@ struct sim_driver {
     bool running;
 };
 
+/* What is in flight on one handle. */
+struct port {
+    struct sim_driver *driver; /* that works on it now; NULL = none          */
+    struct sim_socket *socket;
+    struct gf_op *reader;
+    struct gf_op *writer;
+    struct gf_op *closing;
+    bool linger;
+    struct sim_event reader_event;
+    struct sim_event writer_event;
+    struct sim_event close_event;
+    uint64_t rests_until_ns; /* an accept after GF_EMFILE                  */
+    char *copy;              /* of what is being sent; owned               */
+    size_t copy_size;
+    uint32_t delivered; /* as in struct gf_input_sizes */
+};
+
 static inline struct sim_driver *sim_driver_of(struct gf_driver *driver)
 {
     return (struct sim_driver *)driver;
@@ -70,6 +87,12 @@ int sim_dir_list(struct gf_driver *base, const char *path,
                  void (*each)(void *context, const char *name), void *context);
 int sim_dir_lock(struct gf_driver *base, const char *path);
 int sim_disk_free(struct gf_driver *base, const char *path, uint64_t *ret_size);
+
+/* What has arrived on a connection (driver_sim_input.c). */
+bool sim_driver_hung_up(struct gf_driver *base, int handle);
+struct gf_input sim_driver_input(struct gf_driver *base, int handle);
+bool sim_driver_input_waits(struct gf_driver *base, const struct gf_input *input);
+struct gf_input_sizes sim_driver_input_sizes(struct gf_driver *base, const struct gf_input *input);
 
 /* The thread for tasks (driver_sim_task.c). */
 void sim_driver_task_start(struct gf_driver *base, struct gf_task_op *op);

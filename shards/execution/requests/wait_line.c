@@ -312,7 +312,7 @@ static bool may_have_hung_up(const struct gf_worker *worker, const struct gf_wai
 
     if (!waiter->relay.driver ||
         (line->owed_count > 0 &&
-         atomic_load(&waiter->home->core->read_until_ns) > line->owed_since_ns))
+         atomic_load(&waiter->home->core->inputs.read_until_ns) > line->owed_since_ns))
         return false;
     return worker->core->driver->ops->input_waits(worker->core->driver, &waiter->relay);
 }

@@ -54,7 +54,6 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
                                    uint32_t count)
 {
     struct gf_conn *conn = request->conn;
-    struct gf_driver *driver = conn->worker->core->driver;
     struct gf_waiter *waiter =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*waiter) + count * sizeof(waiter->places[0]));
 
@@ -76,7 +75,7 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
     };
     waiter->handle = conn->handle;
     if (conn->session.is_stream)
-        waiter->relay = driver->ops->input(driver, conn->handle);
+        waiter->relay = gf_inputs_watch(conn->worker->core, conn->handle);
     waiter->since_ns = conn->worker->core->now_ns - conn->session.waited_ms * UINT64_C(1000000);
     waiter->returns = conn->session.waited_since_us != 0;
     waiter->since_us =

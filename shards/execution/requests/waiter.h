@@ -124,8 +124,7 @@ struct gf_waiter {
     struct gf_timer timer;
     struct gf_timer retry_timer;
     struct gf_op confirm;
-    uint64_t confirm_turn; /* gf_core.turns, at the last CONFIRM */
-    uint64_t confirm_ns;   /* ... and the clock */
+    uint64_t confirm_pass; /* core/inputs.h, of the last CONFIRM */
     enum gf_wait_end end;
     bool blocked;
     bool finished;

@@ -214,8 +214,7 @@ static void retry_start(struct gf_waiter *waiter)
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 
-/* A later turn of the core begins with what the sockets have brought, unless it is a visit. The pop
- * then runs whatever else has arrived, so a busy relay cannot starve it. */
+/* The pop waits only for input that had arrived before, so a busy relay cannot starve it. */
 static void confirm_done(struct gf_op *op, int result)
 {
     struct gf_waiter *waiter = gf_container(op, struct gf_waiter, confirm);
@@ -223,8 +222,7 @@ static void confirm_done(struct gf_op *op, int result)
     struct gf_conn *conn = waiter->request->conn;
 
     (void)result; /* always GF_OK */
-    if (atomic_load(&worker->core->turns) == waiter->confirm_turn ||
-        atomic_load(&worker->core->read_until_ns) < waiter->confirm_ns) {
+    if (!gf_inputs_reach(worker->core, waiter->confirm_pass)) {
         gf_core_defer(worker->core, GF_PHASE_WORK, op);
         return;
     }
@@ -249,8 +247,7 @@ void gf_waiter_confirm(struct gf_wait_place *place)
     if (waiter->finished)
         return;
     place->awaits_turn = true;
-    waiter->confirm_turn = atomic_load(&core->turns);
-    waiter->confirm_ns = gf_core_clock_ns(core);
+    waiter->confirm_pass = gf_inputs_next_pass(&core->inputs);
     waiter->confirm.done = confirm_done;
     if (!gf_op_is_deferred(&waiter->confirm))
         gf_core_defer(core, GF_PHASE_WORK, &waiter->confirm);

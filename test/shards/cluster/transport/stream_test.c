@@ -184,6 +184,25 @@ Test(seat_stream, nothing_is_popped_for_one_whose_hang_up_is_unread)
     close(fd);
 }
 
+Test(seat_stream, nothing_is_popped_for_one_whose_hang_up_takes_several_turns_to_read)
+{
+    static uint64_t pings[5000];
+    struct node_client pusher;
+
+    pops_block();
+    pusher_open(&pusher);
+    node_client_send(&pusher, "RPUSH list a bb ccc\n");
+    for (size_t i = 0; i < GF_COUNT(pings); i++)
+        pings[i] = GF_RELAY_PING;
+    cr_assert_eq(write(fd, pings, sizeof(pings)), sizeof(pings));
+    signal_leave_unread(GF_RELAY_CLOSE);
+    TAKE_UNTIL(seen[1].size > 0 && seen[2].size > 0);
+    cr_expect_eq(seen[1].size, POPPED_SIZE("a"));
+    cr_expect_eq(seen[2].size, POPPED_SIZE("bb"));
+    node_client_close(&pusher);
+    close(fd);
+}
+
 Test(seat_stream, pops_on_a_quiet_relay_come_before_the_next_command)
 {
     struct node_client pusher;
@@ -201,6 +220,14 @@ static bool input_always_waits(struct gf_driver *driver, const struct gf_input *
     (void)driver;
     (void)input;
     return true;
+}
+
+static struct gf_input_sizes one_byte_each_turn(struct gf_driver *driver,
+                                                const struct gf_input *input)
+{
+    (void)driver;
+    (void)input;
+    return (struct gf_input_sizes){(uint32_t)relays.worker->core->turns, 1};
 }
 
 static uint64_t ticking_ns;
@@ -222,6 +249,7 @@ Test(seat_stream, pops_on_a_relay_that_is_never_quiet_wait_for_one_turn_together
     ticking_ns = gf_core_clock_ns(core);
     ops = *core->driver->ops;
     ops.input_waits = input_always_waits;
+    ops.input_sizes = one_byte_each_turn;
     ops.now_ns = ticking_now_ns;
     core->driver->ops = &ops;
     node_client_play(&pusher, "RPUSH list a bb ccc\n");
