@@ -11,7 +11,8 @@
 struct gf_server;
 struct gf_worker;
 
-/* Each core calls the functions, in this order. */
+/* Each core calls the functions in this order. One whose ports do not open has the layout, but
+ * starts none of its parts. */
 struct gf_engine {
     struct gf_node_layout layout; /* gf_engine_layout completes it */
     /* Opens the log, and lets clients in, now or later. */

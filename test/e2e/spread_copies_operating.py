@@ -84,6 +84,14 @@ class Stopping(CopiesCase):
                 self.assertEqual((teller.errors, teller.faults), ({}, []))
         self.check_keys(cluster[1])
 
+    def test_a_member_that_cannot_listen_ends_with_an_error(self):
+        """With a limit, work in the background begins before the log is opened."""
+        node = self.filled()[1]
+        node.kill()
+        node.start("--maxmemory", "1gb", "--unixsocket", "/no/such/folder/socket")
+        self.assertEqual(node.wait_exit(), 1)
+        self.assertIn("/no/such/folder", node.log())
+
     def test_a_node_waits_until_its_partitions_can_spare_it(self):
         cluster = self.filled(*KEEPS_MAJORITY, size=4)
         cluster[0].end()

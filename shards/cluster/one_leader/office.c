@@ -487,7 +487,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_supervisor_tell(worker, &office->supervisor);
     gf_rebuild_look(worker, &office->rebuild, &office->report.standing);
     office->round.order = decide(office);
-    tenure_advance(office);
+    if (office->state != LEAVING)
+        tenure_advance(office);
     witness_say(office, before.first_leader);
     office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
                         office->round.view.leader != leader_before;

@@ -52,10 +52,10 @@ struct gf_tenure_report {
     bool serves;      /* some partition has not ended */
     bool is_stuck;    /* a batch has waited for many election timeouts */
     /* On all cores: */
-    bool is_open;    /* the log has been read */
-    bool is_settled; /* no batch waits */
-    bool is_closed;  /* gf_serving_end_all has run, and no loss has come between */
-    bool has_resigned;
+    bool is_open;      /* the log has been read */
+    bool is_settled;   /* no batch waits */
+    bool is_closed;    /* gf_serving_end_all has run, and the journal has not frozen */
+    bool has_resigned; /* no end of a tenure is under way */
 };
 
 /* ---- on each core ---------------------------------------------------------------------------- */

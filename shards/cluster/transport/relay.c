@@ -308,7 +308,8 @@ bool gf_relay_is_overdue(const struct gf_relay *relay)
     return gf_relay_was_overdue(relay, relay->worker->core->now_ns);
 }
 
-/* A handshake that is under way stands for the ping. Streams wait for that handshake's own end. */
+/* A handshake that is under way stands for the ping. With streams, only the call's own timer
+ * limits the handshake. */
 void gf_relay_probe(struct gf_relay *relay)
 {
     if (relay->probed_ns != 0 || (!relay->wire && (!relay->call || gf_relay_has_streams(relay))))

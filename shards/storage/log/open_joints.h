@@ -22,8 +22,8 @@ struct gf_joint;
 struct gf_staged_entry;
 struct gf_worker;
 
-/* While the core records. It adds its outcomes to those of the replay, which will not read this
- * leader's DONEs: the node may have to decide the same joints in another partition. */
+/* The core begins to record, or ends that. In between it adds its outcomes to the replay's, because
+ * the node may have to decide the same joints later, and will not read its own DONEs. */
 void gf_open_joints_start(struct gf_worker *worker);
 void gf_open_joints_stop(struct gf_worker *worker);
 

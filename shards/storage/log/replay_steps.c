@@ -106,7 +106,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         gf_replay_joint_abort(replay, partition, reader->joint.number);
         return true;
     case GF_ENTRY_FORGET:
-        if (reader->joint.number == 0) /* one leader names a floor */
+        if (reader->joint.number == 0) /* of a spread cluster; a sole leader names a floor */
             gf_outcomes_age(gf_replay_outcomes(replay, partition));
         else
             gf_outcomes_forget(gf_replay_outcomes(replay, partition), reader->joint.number);

@@ -230,7 +230,7 @@ bool gf_serving_look(struct gf_worker *worker)
 
 struct gf_partition *gf_serving_followed(const struct gf_worker *worker, uint16_t partition)
 {
-    if (!worker->layout.mixes_leaders ||
+    if (!worker->layout.mixes_leaders || !worker->durable.replicas ||
         serving_of(worker, partition)->state != GF_SERVING_FOLLOWED ||
         gf_apply_is_at(worker, partition))
         return NULL;
