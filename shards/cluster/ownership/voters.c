@@ -7,6 +7,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/registrar.h"
+#include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/worker.h"
 
@@ -275,7 +276,12 @@ static bool change_begin(struct gf_voters *voters, struct gf_cluster_map *map)
     if (seat == GF_NO_SEAT)
         return false;
     if (seat == voters->worker->peers->charter->seat) {
-        gf_map_group_yield(voters->worker, UINT32_MAX);
+        /* Several nodes have just missed the last leader. That one must not get the map back only
+         * so that a founder gets its seat. */
+        if (highest == 1 && gf_strays_are_several(voters->worker))
+            shun(voters, &map->nodes[successor_find(voters, map, seat)]);
+        else
+            gf_map_group_yield(voters->worker, UINT32_MAX);
         return false;
     }
     if (view_of(voters, seat)->status.flags & GF_NODE_LEAVING)
