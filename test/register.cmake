@@ -1,7 +1,7 @@
 # How a test is registered with ctest. tools/test reads the properties that are set here.
 set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules that the tests need
 set(GF_LAST_RELEASE 36ed9fff)
-set(GF_LAST_LINTED 92e58cc8) # any commit that has passed the linters; a later one saves CI time
+set(GF_LAST_LINTED 76d06919) # any commit that has passed the linters; a later one saves CI time
 find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
 find_library(CRITERION_LIBRARY criterion REQUIRED)
 
@@ -95,6 +95,9 @@ function(gf_unit_program program library)
   foreach(source IN LISTS ARGN)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
     gf_unit_builds(builds ${source})
+    if(GF_SYSTEM_ALLOC) # under a sanitizer, optimising a test takes longer than running it
+      set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -O0)
+    endif()
     if(CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=thread" AND NOT tsan IN_LIST builds)
       set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON) # one thread has no race
     else()
