@@ -128,6 +128,8 @@ gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..15 --episode parting)
 gf_add_test(sim_spread_strand BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..5 --episode strand)
+gf_add_test(sim_spread_strand_heir BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..8 --episode strand-heir)
 gf_add_test(sim_spread_two BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..5 --episode lose-two)
 gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim

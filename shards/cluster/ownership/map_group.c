@@ -24,6 +24,7 @@
 #include "shards/cluster/peers/state.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/cluster/ownership/strays.h"
 
 #define SEGMENT_SIZE (1u << 20)
 #define TAIL_SIZE (1u << 20)
@@ -148,6 +149,15 @@ static struct gf_standing standing_of(struct gf_map_group *group)
     return gf_replicas_standing_among(group->replicas, ids);
 }
 
+/* A stranded voter is the last choice. */
+static uint32_t heir_choose(const struct gf_map_group *group, uint32_t candidates)
+{
+    uint32_t reachable = candidates & ~gf_strays_stranded_seats(group->worker);
+    uint32_t seat = gf_policy_heir(&group->view, reachable);
+
+    return seat != GF_NO_SEAT ? seat : gf_policy_heir(&group->view, candidates);
+}
+
 static void view_renew(struct gf_map_group *group, const struct gf_standing *standing)
 {
     struct gf_worker *worker = group->worker;
@@ -175,7 +185,7 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
         !gf_membership_votes(membership))
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
-                      ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats & stayers)
+                      ? heir_choose(group, standing->heirs & group->yield_seats & stayers)
                       : GF_NO_SEAT;
 }
 

@@ -23,7 +23,7 @@ struct gf_nodes {
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */
     bool has_refused;               /* a move to this core, since the last round */
     bool has_left;
-    struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a voter */
+    struct gf_strays strays; /* on core 0 of a voter */
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */
     struct gf_joining *joining;

@@ -221,6 +221,9 @@ static uint32_t urgency_of(const struct gf_voters *voters, const struct gf_clust
     if ((!must_go && map->voters.since == 0) ||
         (successor = successor_find(voters, map, seat)) == GF_NO_NODE)
         return 0;
+    /* A founder's seat is not worth a hand-over that may strand the map again. */
+    if (!must_go && is_self && gf_strays_stranded_seats(voters->worker) != 0)
+        return 0;
     if (!must_go)
         return is_founders_seat(voters, map, seat, successor) ? 2 - is_self : 0;
     if (!view_of(voters, seat)->connected)
@@ -276,12 +279,7 @@ static bool change_begin(struct gf_voters *voters, struct gf_cluster_map *map)
     if (seat == GF_NO_SEAT)
         return false;
     if (seat == voters->worker->peers->charter->seat) {
-        /* Several nodes have just missed the last leader. That one must not get the map back only
-         * so that a founder gets its seat. */
-        if (highest == 1 && gf_strays_are_several(voters->worker))
-            shun(voters, &map->nodes[successor_find(voters, map, seat)]);
-        else
-            gf_map_group_yield(voters->worker, UINT32_MAX);
+        gf_map_group_yield(voters->worker, UINT32_MAX);
         return false;
     }
     if (view_of(voters, seat)->status.flags & GF_NODE_LEAVING)

@@ -391,6 +391,12 @@ static void strand(struct sim_cluster *cluster)
     sim_losses_strand(&sim_course.users);
 }
 
+static void strand_heir(struct sim_cluster *cluster)
+{
+    sim_course_get_busy(cluster);
+    sim_losses_strand_heir(&sim_course.users);
+}
+
 static void lose_two(struct sim_cluster *cluster)
 {
     sim_course_get_busy(cluster);
@@ -636,6 +642,7 @@ static const struct episode extras[] = {
     {.name = "empty-founders", .play = sim_trial_empty_founders},
     {.name = "move", .play = sim_trial_move, .is_planned = true, .shape = sim_trial_shape_placed},
     {.name = "load", .play = sim_trial_load, .is_planned = true, .shape = sim_trial_shape_placed},
+    {.name = "strand-heir", .play = strand_heir},
     {.name = "old-seats", .play = sim_trial_old_seats},
     {.name = "rebuild", .play = sim_trial_rebuild},
     {.name = "skew", .play = sim_trial_skew},

@@ -4,6 +4,7 @@
 #include "shards/cluster/ownership/state.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
+#include "shards/cluster/ownership/map_group.h"
 
 #define LASTING_NS (3600 * SIM_S)
 #define SLOW_ROUTE_NS (20 * SIM_MS) /* requests then last beyond the next tick of a core */
@@ -83,6 +84,23 @@ void sim_losses_strand(struct sim_cache_users *users)
             !sim_health_votes(&cluster->members[seat]);
     sim_cluster_run(cluster, CUT_LIMIT * cluster->timeout_ns);
     one_is_out_check(users);
+}
+
+void sim_losses_strand_heir(struct sim_cache_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    const struct sim_member *stranded = leader_find(cluster);
+
+    if (!stranded || cluster->size < cluster->founders + 2)
+        return;
+    sim_losses_strand(users);
+    for (uint32_t left = cluster->founders; left > 0 && leader_find(cluster); left--) {
+        gf_map_group_yield(sim_member_enter(leader_find(cluster), 0), UINT32_MAX);
+        gf_core_enter(NULL);
+        sim_cluster_run(cluster, DEATH_LIMIT * cluster->timeout_ns);
+        if (leader_find(cluster) == stranded)
+            sim_fail(cluster->world, "the map is handed to a stranded voter");
+    }
 }
 
 void sim_losses_cut_off(struct sim_cache_users *users)

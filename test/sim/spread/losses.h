@@ -16,6 +16,9 @@ void sim_losses_cut_off(struct sim_cache_users *users);
 /* sim_losses_strand - the map's leader reaches only the founders. It alone is given up. */
 void sim_losses_strand(struct sim_cache_users *users);
 
+/* sim_losses_strand_heir - after that, the other voters hand the map over, but never to it. */
+void sim_losses_strand_heir(struct sim_cache_users *users);
+
 /* sim_losses_lose_two - the map's leader dies together with a node that is no founder. The next
  * leader gives both up after one lease. */
 void sim_losses_lose_two(struct sim_cache_users *users);
