@@ -178,6 +178,8 @@ void gf_registry_copy_subcommands(struct gf_registry *registry, uint32_t contain
     uint32_t first = shared->count;
     bool is_loaded = container >= shared->built_in_tops;
 
+    if (row->subcommands_count == 0)
+        return;
     for (uint32_t i = is_loaded ? shared->built_in : 0; i < registry->modules_count; i++) {
         for (uint32_t j = 0; j < registry->modules[i]->commands_count; j++) {
             const struct gf_command *part = &registry->modules[i]->commands[j];
@@ -191,14 +193,16 @@ void gf_registry_copy_subcommands(struct gf_registry *registry, uint32_t contain
         }
     }
     row->subcommands_count = shared->count - first;
-    row->subcommands = row->subcommands_count > 0 ? &shared->rows[first] : NULL;
+    row->subcommands = &shared->rows[first];
 }
 
 /* A container is spread over several modules: the first one's row stands for it. */
 static bool has_row(const struct gf_registry *registry, const char *name)
 {
     for (uint32_t i = 0; i < registry->count; i++) {
-        if (strcmp(registry->rows[registry->tops[i]].name, name) == 0)
+        const char *other = registry->rows[registry->tops[i]].name;
+
+        if (other[0] == name[0] && strcmp(other, name) == 0)
             return true;
     }
     return false;

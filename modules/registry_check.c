@@ -188,7 +188,7 @@ static const char *name_complaint(const struct gf_module_list *list, uint32_t mo
         for (uint32_t j = 0; j < end && complaint == NULL; j++) {
             const struct gf_command *other = &list->modules[i]->commands[j];
 
-            if (strcmp(other->name, row->name) == 0 &&
+            if (other->name[0] == row->name[0] && strcmp(other->name, row->name) == 0 &&
                 !(may_replace && gf_row_is_replaceable(other)))
                 complaint = namesakes_complaint(row, other);
         }
