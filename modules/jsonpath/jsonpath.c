@@ -70,6 +70,7 @@ static bool is_legacy(struct gf_bytes text)
 bool gf_jsonpath_compile(struct gf_jsonpath *path, struct gf_bytes text)
 {
     path->tree = NULL;
+    path->tables = NULL;
     path->steps_count = 0;
     path->is_singular = true;
     path->needs_unicode = false;

@@ -185,6 +185,7 @@ static void value_build(struct build *build)
     case GF_RDB_KIND_STREAM:
         stream_build(build);
         break;
+    case GF_RDB_KIND_TRIE:
     case GF_RDB_KIND_MODULE:
     case GF_RDB_KIND_UNKNOWN:
         break;

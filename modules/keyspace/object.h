@@ -36,6 +36,7 @@ enum gf_type_id {
     GF_TYPE_JSON = GF_TYPES_MAX,
     GF_TYPE_BLOOM,
     GF_TYPE_REVISIONS,
+    GF_TYPE_SUGGESTIONS,
     GF_TYPE_PLUGIN_EXTENDED_FIRST = 20, /* more types from outside the tree */
     GF_TYPE_IDS = 23
 };
