@@ -44,6 +44,7 @@ struct gf_rdb_reader {
     bool has_meta;                        /* GF_RDB_KEY_META was read; its key comes next */
     char module[GF_RDB_MODULE_NAME_SIZE]; /* whose value or data was read last */
     uint32_t module_version;              /* of that value */
+    struct gf_bytes module_record;        /* the id and fields that were passed over last */
     /* Texts that are not in the file as they are; owned. */
     struct gf_buf key_room;
     struct gf_buf text_room;

@@ -17,4 +17,6 @@ struct gf_source_progress {
     uint64_t silence_s; /* of the quietest link */
     uint64_t full_count;
     uint64_t resumed_count;
+    uint64_t index_failures_count;       /* definitions and changes that this copy has left out */
+    char index_error[GF_SOURCE_WHY_MAX]; /* about the first of them */
 };
