@@ -30,6 +30,7 @@
 #include "shards/worker.h"
 
 #define GF_RUN_ID_SIZE 40 /* hex digits, as Redis's run_id and node ids */
+#define GF_INDEX_HOLDS 1024u
 
 struct gf_build;
 struct gf_daemon;
@@ -125,6 +126,14 @@ struct gf_server {
     _Atomic bool has_left;                 /* ... its cluster, on all cores                    */
     _Atomic uint32_t quiet_count;          /* cores that have nothing left to do               */
     _Atomic uint32_t written_count;        /* ... whose logs are on the disk, or cannot be     */
+
+    /* Of indexes/backlog.h. The arrays go by the remainder of an index's id. */
+    _Atomic uint32_t index_holds_count;                 /* the sum of ... */
+    _Atomic uint32_t index_holds[GF_INDEX_HOLDS];       /* ... instances that hold back writers */
+    _Atomic uint64_t index_released_ns[GF_INDEX_HOLDS]; /* when the last of them let go */
+
+    _Atomic uint32_t indexing_cores;     /* that cannot search yet what they have loaded */
+    _Atomic uint64_t searchable_version; /* of the last map whose partitions here are indexed */
 };
 
 /* gf_server_init - everything but the cores' threads.

@@ -24,6 +24,8 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, search_timeout),
     offsetof(struct gf_settings, search_max_steps),
     offsetof(struct gf_settings, search_max_memory),
+    offsetof(struct gf_settings, search_max_pending),
+    offsetof(struct gf_settings, search_max_unlinked),
     offsetof(struct gf_settings, search_max_queries),
     offsetof(struct gf_settings, search_max_cursors),
 };

@@ -147,6 +147,8 @@ struct gf_conn {
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */
     struct gf_link gate_link;     /* it is held for another node */
+
+    uint64_t indexed_write_ns; /* of its last write beside a backlog (indexes/backlog.h); or 0 */
 };
 
 /* gf_conn_open - a new client on this core. Takes the handle. */

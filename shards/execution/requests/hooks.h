@@ -41,6 +41,8 @@ struct gf_request_hooks {
     bool (*script_is_missing)(const struct gf_conn *conn);
     /* The error for an EXEC whose queries would wait for its own locks; or NULL. */
     const char *(*why_no_search)(const struct gf_conn *conn);
+    /* Whether a write must wait for an index. Called only with GF_ATTENTION_BACKLOG. */
+    bool (*awaits_index)(const struct gf_admission *a);
     /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);
     /* Runs a peer's request that is no command. false: it is unknown. */
@@ -51,6 +53,8 @@ struct gf_request_hooks {
     /* Decides which node runs an admitted request. */
     enum gf_admission_verdict (*route)(struct gf_conn *conn, const struct gf_ahead *ahead,
                                        const struct gf_bytes *words);
+    /* Whether this core has yet to index a partition that it has got. */
+    bool (*is_indexing)(struct gf_worker *worker);
     /* As `tunnel`, for a circuit. */
     bool (*step)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
     /* Ends the watches that a connection has on any node. */
