@@ -136,6 +136,7 @@ struct gf_conn {
     struct gf_link counted_link;  /* it holds buffers (client_memory.h) ... */
     size_t counted_size;          /* ... of so many bytes, when it was last counted */
     struct gf_link throttle_link; /* it is held for the log (throttle.h) */
+    uint64_t indexed_write_ns;    /* its last write beside a backlog (indexes/backlog.h); or 0 */
     struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
     uint8_t lobby_state;          /* enum gf_lobby_state */
     struct gf_barrier *barrier;   /* `out` waits for invalidations; or NULL; owned */
@@ -147,8 +148,6 @@ struct gf_conn {
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */
     struct gf_link gate_link;     /* it is held for another node */
-
-    uint64_t indexed_write_ns; /* of its last write beside a backlog (indexes/backlog.h); or 0 */
 };
 
 /* gf_conn_open - a new client on this core. Takes the handle. */
@@ -216,8 +215,7 @@ void gf_conn_close_if_drained(struct gf_conn *conn);
 /* gf_conn_forget - the handle is gone or given away: off the books, freed when nothing pins it. */
 void gf_conn_forget(struct gf_conn *conn);
 
-/* gf_conn_limit_output - close it if more output waits than it may have, or if a reply was cut.
- * Returns whether it did. */
+/* gf_conn_limit_output - closes it if too much output waits, or a reply was cut. true: it did. */
 bool gf_conn_limit_output(struct gf_conn *conn);
 
 /* gf_conn_may_buffer - gf_core.may_buffer: the hard output limit and the node's memory allow it. */
