@@ -2,6 +2,7 @@
 #include "shards/base/users/rights.h"
 
 #include "core/alloc.h"
+#include "core/hash.h"
 #include "core/text.h"
 #include "modules/command/category.h"
 #include "modules/registry.h"
@@ -323,6 +324,26 @@ bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_reques
             return true;
     }
     return false;
+}
+
+uint64_t gf_rights_finding_digest(struct gf_user *user, const struct gf_rights_request *r,
+                                  uint64_t seed)
+{
+    uint64_t digest = seed;
+
+    for (uint32_t i = 0; i < user->selectors_count; i++) {
+        const struct gf_rules *keys = &user->selectors[i].rules[GF_RULES_KEYS];
+
+        if (!selector_runs(&user->selectors[i], r))
+            continue;
+        if (keys->has_all)
+            return gf_hash64("*", 1, seed);
+        for (uint32_t k = 0; k < keys->count; k++) {
+            if (keys->items[k].grant & GF_GRANT_READ)
+                digest = gf_hash64(keys->items[k].text.data, keys->items[k].text.size, digest);
+        }
+    }
+    return digest;
 }
 
 bool gf_rights_allow_prefixes(struct gf_user *user, const struct gf_rights_request *r,

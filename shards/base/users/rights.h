@@ -60,6 +60,10 @@ bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct
 bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *request,
                              struct gf_bytes key);
 
+/* gf_rights_finding_digest - a hash of all that decides gf_rights_allow_finding, but the key. */
+uint64_t gf_rights_finding_digest(struct gf_user *user, const struct gf_rights_request *request,
+                                  uint64_t seed);
+
 /* gf_rights_allow_prefixes - one selector allows the request, and grants `need` on every key that
  * begins with one of the prefixes. */
 bool gf_rights_allow_prefixes(struct gf_user *user, const struct gf_rights_request *request,
