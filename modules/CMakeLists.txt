@@ -11,11 +11,14 @@ gf_library(modules
   aggregate/groups.c
   aggregate/index_filter.c
   aggregate/matches.c
+  aggregate/merger.c
   aggregate/pipeline.c
   aggregate/plan_bind.c
   aggregate/plan_parse.c
   aggregate/reducers.c
   aggregate/result.c
+  aggregate/scroll.c
+  aggregate/scroll_answer.c
 
   search/content.c
   search/explain.c

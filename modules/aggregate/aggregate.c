@@ -1,7 +1,9 @@
 /* The rounds of FT.AGGREGATE: the statistics of terms if ADDSCORES needs them, then the rows. */
 #include "modules/aggregate/aggregate.h"
 
+#include "core/text.h"
 #include "modules/aggregate/pipeline.h"
+#include "modules/aggregate/scroll_parts.h"
 
 static struct gf_aggregate_plan *plan_of(struct gf_search_plan *base)
 {
@@ -40,6 +42,8 @@ static bool aggregate_answer(struct gf_search_plan *base, struct gf_search_host 
 {
     struct gf_aggregate_plan *plan = plan_of(base);
 
+    if (gf_bytes_equal(gf_text_head(question, GF_SCROLL_MARK.size), GF_SCROLL_MARK))
+        return gf_scroll_answer(plan, host, gf_text_skip(question, GF_SCROLL_MARK.size), answer);
     if (question.size == 0 && gf_selection_needs_statistics(plan->selection))
         return gf_selection_count(plan->selection, host, answer);
     return gf_aggregate_answer(plan, host, question, answer);
@@ -50,6 +54,8 @@ static enum gf_search_next aggregate_merge(struct gf_search_plan *base,
 {
     struct gf_aggregate_plan *plan = plan_of(base);
 
+    if (plan->scroll)
+        return gf_scroll_merge(plan, answers) ? GF_SEARCH_REPLY : GF_SEARCH_FAILED;
     if (plan->has_statistics || !gf_selection_needs_statistics(plan->selection))
         return gf_aggregate_merge(plan, answers) ? GF_SEARCH_REPLY : GF_SEARCH_FAILED;
     plan->has_statistics = gf_selection_sum(plan->selection, answers, question);

@@ -3,7 +3,7 @@
 
 #include "modules/search/engine.h"
 
-/* Its `reply` answers all rows. With WITHCURSOR, the server takes the result instead. */
+/* Its `reply` answers all rows. With WITHCURSOR, the server takes or streams them instead. */
 extern const struct gf_search_engine gf_aggregate_engine;
 
 struct gf_aggregate_cursor {
@@ -17,9 +17,11 @@ struct gf_aggregate_result {
     struct gf_buf rows; /* owned: free it with gf_buf_deinit */
     size_t offset;      /* of the next row */
     uint64_t rows_left;
-    uint64_t total;       /* rows before the last LIMIT */
-    uint64_t resp2_total; /* the first element of a RESP2 reply */
-    bool lacks_rows;      /* an expression has needed a property that they do not have */
+    uint64_t total;          /* rows before the last LIMIT */
+    uint64_t resp2_total;    /* the first element of a RESP2 reply */
+    bool lacks_rows;         /* an expression has needed a property that they do not have */
+    uint32_t lacking_column; /* such a property */
+    bool has_had_rows;
 };
 
 struct gf_aggregate_cursor gf_aggregate_cursor(const struct gf_search_plan *plan);

@@ -3,8 +3,10 @@
 
 #include "modules/search/top.h"
 
-static bool precedes(struct gf_work *work, const struct gf_best_order *order,
-                     const struct gf_datum *a, const struct gf_datum *b)
+#define SLOT_SIZE (3 * sizeof(struct gf_best_slot)) /* on average, with the outgrown arrays */
+
+bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
+                      const struct gf_datum *a, const struct gf_datum *b)
 {
     bool descends = false;
     int sign = 0;
@@ -32,7 +34,7 @@ static bool slot_precedes(const void *context, const void *first, const void *se
     const struct gf_best_slot *a = first, *b = second;
     const struct ranking *ranking = context;
 
-    return precedes(ranking->work, ranking->order, a->row, b->row);
+    return gf_best_precedes(ranking->work, ranking->order, a->row, b->row);
 }
 
 static struct gf_top top_of(const struct gf_best *best, const struct ranking *ranking)
@@ -40,40 +42,63 @@ static struct gf_top top_of(const struct gf_best *best, const struct ranking *ra
     return (struct gf_top){best->slots, sizeof(*best->slots), slot_precedes, ranking};
 }
 
-static bool slot_fill(struct gf_best_slot *slot, struct gf_work *work, const struct gf_datum *row,
-                      uint32_t width)
+static bool slot_fill(struct gf_best *best, struct gf_best_slot *slot,
+                      const struct ranking *ranking, const struct gf_datum *row)
 {
-    size_t size = gf_datums_size(work, row, width);
-    struct gf_best_slot filled = *slot;
+    size_t size = gf_datums_size(ranking->work, row, ranking->order->width);
 
-    if (size > filled.capacity) {
-        filled.capacity += size;
-        filled.row = gf_work_alloc(work, filled.capacity, 1);
+    if (size > slot->capacity) {
+        slot->capacity += size;
+        slot->row = gf_work_alloc(ranking->work, slot->capacity, 1);
+        best->size += slot->capacity;
     }
-    if (!gf_work_ok(work))
+    if (!gf_work_ok(ranking->work))
         return false;
-    gf_datums_copy(work, filled.row, row, width);
-    *slot = filled;
+    gf_datums_copy(ranking->work, slot->row, row, ranking->order->width);
     return true;
+}
+
+static bool slot_add(struct gf_best *best, struct gf_work *work)
+{
+    struct gf_best_slot *slots = gf_work_grow(work, best->slots, best->slots_count, sizeof(*slots));
+
+    if (!slots)
+        return false;
+    best->slots = slots;
+    best->slots_count++;
+    best->size += SLOT_SIZE;
+    return true;
+}
+
+static bool is_full(const struct gf_best *best, const struct gf_best_order *order)
+{
+    return best->count >= order->limit || (order->size_max > 0 && best->size >= order->size_max &&
+                                           best->count == best->slots_count);
+}
+
+bool gf_best_wants(const struct gf_best *best, struct gf_work *work,
+                   const struct gf_best_order *order, const struct gf_datum *row)
+{
+    return !is_full(best, order) ||
+           (best->count > 0 && gf_best_precedes(work, order, row, best->slots[0].row));
 }
 
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
                    const struct gf_datum *row)
 {
     struct ranking ranking = {work, order};
-    struct gf_best_slot slot = {0};
+    struct gf_best_slot slot;
 
-    if (best->count < order->limit) {
-        struct gf_best_slot *slots = gf_work_grow(work, best->slots, best->count, sizeof(*slots));
-
-        if (!slots || !slot_fill(&slot, work, row, order->width))
-            return;
-        best->slots = slots;
-        gf_top_add(top_of(best, &ranking), best->count++, &slot);
-    } else if (best->count > 0 && precedes(work, order, row, best->slots[0].row)) {
+    if (!gf_best_wants(best, work, order, row))
+        return;
+    if (is_full(best, order)) {
         slot = best->slots[0];
-        if (slot_fill(&slot, work, row, order->width))
+        if (slot_fill(best, &slot, &ranking, row))
             gf_top_replace(top_of(best, &ranking), best->count, &slot);
+    } else if (best->count < best->slots_count || slot_add(best, work)) {
+        slot = best->slots[best->count];
+        if (slot_fill(best, &slot, &ranking, row))
+            gf_top_add(top_of(best, &ranking), best->count++, &slot);
     }
 }
 

@@ -12,9 +12,10 @@ struct gf_best_key {
  * result does not depend on the order of arrival. */
 struct gf_best_order {
     const struct gf_best_key *keys;
-    uint32_t keys_count; /* at least 1 */
-    uint32_t width;      /* of a row */
-    uint64_t limit;      /* rows to keep */
+    uint32_t keys_count;
+    uint32_t width;    /* of a row */
+    uint64_t limit;    /* rows to keep */
+    uint64_t size_max; /* bytes, beyond which no further row is added; 0: any number */
 };
 
 struct gf_best_slot {
@@ -26,11 +27,20 @@ struct gf_best_slot {
 struct gf_best {
     struct gf_best_slot *slots; /* a heap with the worst row at its root, until it is sorted */
     uint64_t count;
+    uint64_t slots_count; /* that have memory; at least `count` */
+    uint64_t size;        /* bytes of the work that they take */
 };
 
-/* gf_best_offer - keeps a copy of the row if it is among the first so far. */
+bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
+                      const struct gf_datum *a, const struct gf_datum *b);
+
+/* gf_best_wants - whether the row is among the first so far. */
+bool gf_best_wants(const struct gf_best *best, struct gf_work *work,
+                   const struct gf_best_order *order, const struct gf_datum *row);
+
+/* gf_best_offer - keeps a copy of the row if it is wanted. */
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
                    const struct gf_datum *row);
 
-/* gf_best_sort - puts the slots in order. No row may be offered afterwards. */
+/* gf_best_sort - puts the slots in order. Before the next offer, set `count` to 0. */
 void gf_best_sort(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order);

@@ -49,3 +49,35 @@ struct gf_distinct_entry *gf_distinct_add(struct gf_distinct *set, struct gf_wor
     set->count++;
     return entry;
 }
+
+/* Merge sort: takes `count` entries off the list at `rest`, and returns them as a sorted list. */
+static struct gf_distinct_entry *entries_sort(struct gf_distinct_entry **rest, uint64_t count,
+                                              struct gf_work *work, uint32_t width)
+{
+    struct gf_distinct_entry *first = *rest, **end = &first, *halves[2];
+
+    if (count == 1 || !gf_work_ok(work)) {
+        *rest = first->next;
+        first->next = NULL;
+        return first;
+    }
+    halves[0] = entries_sort(rest, count / 2, work, width);
+    halves[1] = entries_sort(rest, count - count / 2, work, width);
+    while (halves[0] && halves[1] && gf_work_ok(work)) {
+        bool side = gf_datums_compare(work, halves[0]->row, halves[1]->row, width) > 0;
+
+        *end = halves[side];
+        end = &halves[side]->next;
+        halves[side] = *end;
+    }
+    *end = halves[0] ? halves[0] : halves[1];
+    return first;
+}
+
+void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work, uint32_t width)
+{
+    struct gf_distinct_entry *rest = set->first;
+
+    if (rest)
+        set->first = entries_sort(&rest, set->count, work, width);
+}

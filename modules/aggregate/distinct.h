@@ -29,3 +29,6 @@ struct gf_distinct {
  */
 struct gf_distinct_entry *gf_distinct_add(struct gf_distinct *set, struct gf_work *work,
                                           const struct gf_datum *row, uint32_t width);
+
+/* gf_distinct_sort - links the entries in the order of their rows. None may be added afterwards. */
+void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work, uint32_t width);

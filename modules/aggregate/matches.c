@@ -8,6 +8,11 @@
 #include "modules/index/schema.h"
 
 #define MISSING ((struct gf_datum){.kind = GF_DATUM_MISSING})
+#define WINDOW_SHARES 8u /* of the work's memory */
+#define WINDOW_GROWTH 16u
+
+/* The columns of a window's rows. */
+enum { PLACE, COPY, WINDOW_WIDTH };
 
 /* ---- inside the gate ------------------------------------------------------------------------- */
 
@@ -17,12 +22,14 @@ static bool is_copied(const struct gf_property *column)
            column->origin == GF_PROPERTY_TERMS || column->origin == GF_PROPERTY_INDEXED;
 }
 
-static struct gf_datum hit_value(struct gf_work *work, const struct gf_selection_hit *hit,
-                                 const struct gf_property *column)
+struct gf_datum gf_aggregate_hit_value(struct gf_work *work, const struct gf_selection_hit *hit,
+                                       const struct gf_property *column)
 {
     struct gf_bytes text;
     double number = NAN;
 
+    if (column->origin == GF_PROPERTY_KEY)
+        return gf_datum_of_text(work, hit->key);
     if (column->origin == GF_PROPERTY_SCORE)
         number = hit->score;
     else if (column->origin == GF_PROPERTY_DISTANCE)
@@ -58,13 +65,77 @@ static bool hit_copy(void *context, const struct gf_selection_hit *hit)
         if (layout->columns[i].origin == GF_PROPERTY_TERMS) {
             terms_copy(&wire, hit);
         } else if (is_copied(&layout->columns[i])) {
-            struct gf_datum value = hit_value(wire.work, hit, &layout->columns[i]);
+            struct gf_datum value = gf_aggregate_hit_value(wire.work, hit, &layout->columns[i]);
 
             gf_datums_put(&wire, &value, 1);
         }
     }
+    matches->copies_count++;
     return gf_work_step(wire.work, layout->width / 16) &&
-           ++matches->copies_count < matches->wanted_count;
+           (matches->copies_size_max == 0 || matches->copies.size <= matches->copies_size_max);
+}
+
+static struct gf_datum place_of(struct gf_aggregate_matches *matches, struct gf_bytes key)
+{
+    struct gf_datum text = gf_datum_of_text(matches->scratch->work, key);
+    const struct gf_distinct_entry *rank =
+        matches->ranks ? gf_distinct_add(matches->ranks, matches->scratch->work, &text, 1) : NULL;
+
+    return rank ? gf_datum_of_number((double)rank->count) : text;
+}
+
+static bool hit_offer(void *context, const struct gf_selection_hit *hit)
+{
+    struct gf_aggregate_matches *matches = context;
+    struct gf_datum row[WINDOW_WIDTH] = {[PLACE] = place_of(matches, hit->key)};
+    struct gf_work *work = matches->scratch->work;
+
+    if (gf_datums_compare(work, &row[PLACE], &matches->place, 1) <= 0) {
+        matches->passed_count++;
+    } else if (gf_best_wants(&matches->window, work, &matches->order, row)) {
+        hit_copy(matches, hit);
+        row[COPY] = gf_datum_of_text(work, gf_buf_bytes(&matches->copies));
+        gf_best_offer(&matches->window, work, &matches->order, row);
+        gf_budget_give(&work->budget, matches->copies.size);
+        matches->copies.size = 0;
+    }
+    return gf_work_ok(work) && matches->order.limit > 0;
+}
+
+static bool window_fill(struct gf_aggregate_matches *matches)
+{
+    gf_scratch_reset(&matches->place_copy);
+    if (matches->place.kind == GF_DATUM_TEXT)
+        matches->place = gf_scratch_text(&matches->place_copy, gf_datum_text(matches->place));
+    matches->window.count = matches->passed_count = 0;
+    if (!gf_selection_visit(matches->plan->selection, matches->host, matches->statistics, hit_offer,
+                            matches, &matches->left_count))
+        return false;
+    gf_best_sort(&matches->window, matches->scratch->work, &matches->order);
+    matches->left_count -= matches->passed_count;
+    matches->copies_count = matches->window.count;
+    matches->order.limit = WINDOW_GROWTH * matches->window.count;
+    return gf_work_ok(matches->scratch->work);
+}
+
+static bool windows_begin(struct gf_aggregate_matches *matches)
+{
+    uint64_t share = matches->scratch->work->budget.bytes_left / WINDOW_SHARES;
+
+    matches->is_ordered = matches->needs_keys = true;
+    matches->place_copy.work = matches->scratch->work;
+    matches->order = (struct gf_best_order){
+        .width = WINDOW_WIDTH,
+        .limit = matches->wanted_count,
+        .size_max = share < GF_WINDOW_SIZE_MAX ? share : GF_WINDOW_SIZE_MAX,
+    };
+    return window_fill(matches);
+}
+
+void gf_aggregate_matches_deinit(struct gf_aggregate_matches *matches)
+{
+    gf_budget_give(&matches->scratch->work->budget, matches->copies.size);
+    gf_buf_deinit(&matches->copies);
 }
 
 bool gf_aggregate_matches_find(struct gf_aggregate_matches *matches, struct gf_bytes statistics)
@@ -74,12 +145,20 @@ bool gf_aggregate_matches_find(struct gf_aggregate_matches *matches, struct gf_b
     for (uint32_t i = GF_KEY_PROPERTY + 1; i < layout->width; i++) {
         enum gf_property_origin origin = layout->columns[i].origin;
 
-        matches->opens |= origin == GF_PROPERTY_LOADED || origin == GF_PROPERTY_ALL_FIELDS;
+        matches->opens |= origin == GF_PROPERTY_LOADED ||
+                          (origin == GF_PROPERTY_ALL_FIELDS && !matches->skips_all_fields);
         matches->needs_keys |= matches->opens || origin == GF_PROPERTY_KEY;
     }
+    matches->statistics = statistics;
+    if (matches->is_ordered)
+        return windows_begin(matches);
     if (!gf_selection_visit(matches->plan->selection, matches->host, statistics, hit_copy, matches,
                             &matches->left_count))
         return false;
+    if (matches->copies_count < matches->left_count) {
+        gf_aggregate_matches_deinit(matches);
+        return windows_begin(matches);
+    }
     matches->loader = gf_search_loader(gf_buf_bytes(&matches->copies));
     return true;
 }
@@ -164,7 +243,7 @@ static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
     for (uint32_t i = 0; i < layout->width && gf_work_ok(matches->scratch->work); i++) {
         if (layout->columns[i].origin == GF_PROPERTY_LOADED)
             row[i] = loaded_value(matches, &layout->columns[i]);
-        else if (layout->columns[i].origin == GF_PROPERTY_ALL_FIELDS)
+        else if (layout->columns[i].origin == GF_PROPERTY_ALL_FIELDS && !matches->skips_all_fields)
             row[i] = all_fields(matches);
         else if (content->may_be_newer)
             number_refresh(matches, &layout->columns[i], &row[i]);
@@ -192,6 +271,21 @@ static void row_begin(struct gf_aggregate_matches *matches, struct gf_datum *row
     matches->left_count--;
 }
 
+/* Puts the loader at the next copy. Returns false if there is none. */
+static bool copy_next(struct gf_aggregate_matches *matches)
+{
+    if (matches->copies_count == 0 && matches->left_count > 0 && !window_fill(matches))
+        return false;
+    if (matches->copies_count > 0 && matches->is_ordered) {
+        const struct gf_best *window = &matches->window;
+        const struct gf_datum *row = window->slots[window->count - matches->copies_count].row;
+
+        matches->place = row[PLACE];
+        matches->loader = gf_search_loader(gf_datum_text(row[COPY]));
+    }
+    return matches->copies_count > 0;
+}
+
 struct gf_datum *gf_aggregate_matches_next(struct gf_aggregate_matches *matches)
 {
     uint32_t width = matches->plan->documents.width;
@@ -199,8 +293,7 @@ struct gf_datum *gf_aggregate_matches_next(struct gf_aggregate_matches *matches)
 
     gf_scratch_reset(matches->scratch);
     row = gf_scratch_alloc(matches->scratch, width * sizeof(*row));
-    while (row && matches->copies_count > 0 &&
-           gf_work_step(matches->scratch->work, 1 + width / 4)) {
+    while (row && gf_work_step(matches->scratch->work, 1 + width / 4) && copy_next(matches)) {
         row_begin(matches, row);
         if (!matches->opens || row_load(matches, row))
             return row;

@@ -4,7 +4,10 @@
 
 #include "modules/aggregate/groups.h"
 #include "modules/aggregate/matches.h"
+#include "modules/aggregate/merger.h"
 #include "modules/aggregate/result.h"
+
+#define FILTERED_COUNT_MIN 1024u /* matches in the first window, if a FILTER may drop some */
 
 /* A stage at work. The origin's plan may have two for a stage: its own part runs, too. */
 struct step {
@@ -25,7 +28,6 @@ struct pipeline {
     bool filters;                /* before the split */
     struct gf_search_wire *wire; /* of a part; NULL on the origin */
     uint64_t sent_count;
-    struct gf_bytes lacking; /* the name of a property for want of which a row was left out */
 };
 
 static bool is_kind(const struct step *step, enum gf_stage_kind kind)
@@ -60,47 +62,74 @@ static bool pipeline_init(struct pipeline *line, struct gf_aggregate_plan *plan,
 /* ---- missing properties ---------------------------------------------------------------------- */
 
 /* Without GROUPBY and SORTBY, Redis answers rows as it makes them. */
-static bool streams(const struct pipeline *line)
+bool gf_aggregate_is_strict(const struct gf_aggregate_plan *plan)
 {
-    return line->plan->output == &line->plan->documents && !is_kind(line->page, GF_STAGE_SORT) &&
-           !line->plan->counts;
+    return plan->output != &plan->documents || plan->counts ||
+           (plan->page && plan->page->kind == GF_STAGE_SORT);
 }
 
-static void lack_report(struct pipeline *line, struct gf_bytes name)
+static void lack_report(const struct gf_aggregate_plan *plan, struct gf_bytes name)
 {
-    gf_work_fail(line->work, GF_AGGREGATE_LACK " for %.*s", GF_WORK_QUOTE(name));
+    gf_work_fail(plan->base.work, GF_AGGREGATE_LACK " for %.*s", GF_WORK_QUOTE(name));
 }
 
-/* In a stream, a row that lacks a property gets the number of that column in place of its key. It
- * still counts for LIMIT, so that pages do not overlap, and the origin leaves it out. */
-static bool is_incomplete(const struct pipeline *line, const struct gf_datum *row)
+/* Unless the plan is strict, a row that lacks a property gets the number of that column in place of
+ * its key. It still counts for LIMIT, so that pages do not overlap. The origin leaves it out. */
+static bool is_incomplete(const struct gf_aggregate_plan *plan, const struct gf_datum *row)
 {
-    return streams(line) && row[GF_KEY_PROPERTY].kind == GF_DATUM_NUMBER;
+    return !gf_aggregate_is_strict(plan) && row[GF_KEY_PROPERTY].kind == GF_DATUM_NUMBER;
 }
 
 /* APPLY or FILTER. Returns whether the row goes on. */
-static bool expression_take(struct pipeline *line, const struct gf_stage *stage,
-                            struct gf_datum *row)
+static bool expression_take(const struct gf_aggregate_plan *plan, const struct gf_stage *stage,
+                            struct gf_datum *row, struct gf_scratch *scratch)
 {
-    struct gf_datum value = gf_expression_evaluate(stage->expression, row, &line->scratch);
+    struct gf_datum value;
 
-    if (value.kind == GF_DATUM_MISSING && streams(line))
+    if (is_incomplete(plan, row))
+        return true;
+    value = gf_expression_evaluate(stage->expression, row, scratch);
+    if (!gf_work_ok(scratch->work))
+        return false;
+    if (value.kind == GF_DATUM_MISSING && gf_aggregate_is_strict(plan)) {
+        lack_report(plan, stage->layout->columns[value.column].name);
+    } else if (value.kind == GF_DATUM_MISSING) {
+        GF_ASSERT(stage->layout->width > GF_INCOMPLETE_KEY_PROPERTY);
+        row[GF_INCOMPLETE_KEY_PROPERTY] = row[GF_KEY_PROPERTY];
         row[GF_KEY_PROPERTY] = gf_datum_of_number(value.column);
-    else if (value.kind == GF_DATUM_MISSING)
-        lack_report(line, stage->layout->columns[value.column].name);
-    else if (stage->kind == GF_STAGE_APPLY)
+    } else if (stage->kind == GF_STAGE_APPLY) {
         row[stage->column] = value;
-    else
+    } else {
         return gf_datum_is_true(value);
+    }
     return true;
 }
 
-/* `column` may come from another node. */
-static void lack_note(struct pipeline *line, double column)
+bool gf_aggregate_evaluate(const struct gf_aggregate_plan *plan, const struct gf_stage *first,
+                           struct gf_datum *row, struct gf_scratch *scratch)
 {
-    line->plan->result.lacks_rows = true;
-    if (column >= 0 && column < line->plan->documents.width)
-        line->lacking = line->plan->documents.columns[(uint32_t)column].name;
+    for (const struct gf_stage *it = first;
+         it && it->kind < GF_STAGE_LIMIT && gf_work_step(scratch->work, 1); it = it->next) {
+        if (it->expression && !expression_take(plan, it, row, scratch))
+            return false;
+    }
+    return gf_work_ok(scratch->work);
+}
+
+/* `column` may come from another node. */
+static void lack_note(struct gf_aggregate_plan *plan, double column)
+{
+    plan->result.lacks_rows = true;
+    if (column >= 0 && column < plan->documents.width)
+        plan->result.lacking_column = (uint32_t)column;
+}
+
+void gf_aggregate_output(struct gf_aggregate_plan *plan, const struct gf_datum *row)
+{
+    if (is_incomplete(plan, row))
+        lack_note(plan, row[GF_KEY_PROPERTY].number);
+    else
+        gf_aggregate_result_add(plan, row);
 }
 
 /* ---- rows ------------------------------------------------------------------------------------ */
@@ -123,7 +152,7 @@ static bool step_take(struct pipeline *line, struct step *step, struct gf_datum 
         return true;
     case GF_STAGE_APPLY:
     case GF_STAGE_FILTER:
-        return is_incomplete(line, row) || expression_take(line, stage, row);
+        return expression_take(line->plan, stage, row, &line->scratch);
     case GF_STAGE_LIMIT:
         return index >= offset_of(line, step) && index < stage->order.limit;
     case GF_STAGE_SORT:
@@ -147,12 +176,19 @@ static void row_push(struct pipeline *line, struct step *step, struct gf_datum *
     if (goes_on && line->wire) {
         gf_datums_put(line->wire, row, line->plan->documents.width);
         line->sent_count++;
-    } else if (goes_on && is_incomplete(line, row)) {
-        lack_note(line, row[GF_KEY_PROPERTY].number);
     } else if (goes_on) {
-        gf_aggregate_result_add(line->plan, row);
+        gf_aggregate_output(line->plan, row);
     }
     gf_scratch_reset(&line->scratch);
+}
+
+/* Whether the order in which a step gives its rows makes no difference. */
+static bool is_sorted_later(const struct pipeline *line, const struct step *step)
+{
+    do
+        step = step->next;
+    while (step && step->stage->kind < GF_STAGE_LIMIT && gf_work_step(line->work, 1));
+    return is_kind(step, GF_STAGE_SORT);
 }
 
 /* Pushes on what a GROUPBY or SORTBY has collected. */
@@ -161,6 +197,8 @@ static void step_finish(struct pipeline *line, struct step *step)
     if (line->wire) {
         gf_groups_put(&step->groups, line->wire);
     } else {
+        if (step == line->split && !is_sorted_later(line, step))
+            gf_distinct_sort(&step->groups.set, line->work, step->stage->grouping.keys_count);
         for (const struct gf_distinct_entry *group = step->groups.set.first;
              group && gf_work_ok(line->work); group = group->next)
             row_push(line, step->next, gf_groups_row(&step->groups, group));
@@ -172,6 +210,11 @@ static void step_finish(struct pipeline *line, struct step *step)
 }
 
 /* ---- a part ---------------------------------------------------------------------------------- */
+
+static bool goes_by_key(const struct pipeline *line)
+{
+    return !line->split || is_kind(line->split, GF_STAGE_LIMIT);
+}
 
 /* Keys break the ties of SORTBY and of FIRST_VALUE. */
 static bool needs_keys(const struct step *split)
@@ -207,17 +250,21 @@ static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
     struct gf_aggregate_matches matches = {.plan = line->plan,
                                            .host = host,
                                            .scratch = &line->scratch,
-                                           .wanted_count = line->filters ? UINT64_MAX : enough,
+                                           .is_ordered = goes_by_key(line),
+                                           .wanted_count = enough,
                                            .needs_keys = needs_keys(line->split)};
     struct gf_datum *row;
 
+    if (line->filters && enough < FILTERED_COUNT_MIN)
+        matches.wanted_count = FILTERED_COUNT_MIN;
+    if (line->filters && line->split && line->split->stage->order.limit == 0)
+        matches.is_ordered = false; /* its rows are only counted */
     if (gf_aggregate_matches_find(&matches, statistics)) {
-        effort_check(line, matches.copies_count < enough ? matches.copies_count : enough);
+        effort_check(line, matches.left_count < enough ? matches.left_count : enough);
         while (line->sent_count < enough && (row = gf_aggregate_matches_next(&matches)))
             row_push(line, line->first, row);
     }
-    gf_budget_give(&line->work->budget, matches.copies.size);
-    gf_buf_deinit(&matches.copies);
+    gf_aggregate_matches_deinit(&matches);
     return line->filters ? 0 : matches.left_count;
 }
 
@@ -249,7 +296,6 @@ static uint64_t answer_push(struct pipeline *line, struct gf_bytes answer)
 {
     struct gf_loader loader = gf_search_loader(answer);
     uint32_t width = line->plan->documents.width;
-    double unsent_count;
 
     while (gf_loader_left(&loader) > sizeof(double) && gf_work_step(line->work, 1)) {
         if (is_kind(line->split, GF_STAGE_GROUP))
@@ -257,41 +303,60 @@ static uint64_t answer_push(struct pipeline *line, struct gf_bytes answer)
         else
             row_push(line, line->split, gf_datums_load(&line->scratch, &loader, width));
     }
-    unsent_count = gf_load_double(&loader);
-    if (!(unsent_count >= 0 && unsent_count <= UINT32_MAX))
-        gf_loader_fail(&loader);
-    return gf_search_loaded(line->work, &loader) ? (uint64_t)unsent_count : 0;
+    return gf_merger_load_unsent(line->work, &loader);
+}
+
+/* Returns how many rows the parts have not sent. */
+static uint64_t answers_push(struct pipeline *line, const struct gf_bytes *answers)
+{
+    struct gf_merger merger = {.plan = &line->plan->base, .width = line->plan->documents.width};
+    uint64_t unsent_count = 0;
+
+    if (goes_by_key(line)) {
+        gf_merger_init(&merger, answers);
+        for (struct gf_datum *row; (row = gf_merger_next(&merger));)
+            row_push(line, line->split, row);
+        return merger.unsent_count;
+    }
+    for (uint32_t i = 0; i < line->plan->base.request.parts_count; i++)
+        unsent_count += answer_push(line, answers[i]);
+    return unsent_count;
 }
 
 /* Redis writes the total of a RESP2 reply as soon as it has the first row. Without GROUPBY and
  * SORTBY, it has then seen only that row and those that LIMIT has skipped. */
+void gf_aggregate_conclude(struct gf_aggregate_plan *plan, bool has_ended)
+{
+    struct gf_aggregate_result *result = &plan->result;
+    uint64_t until_first = plan->page ? plan->page->offset + 1 : 1;
+
+    result->resp2_total = result->total;
+    if (!gf_aggregate_is_strict(plan) && until_first < result->total)
+        result->resp2_total = until_first;
+    if (has_ended && result->lacks_rows && !result->has_had_rows)
+        lack_report(plan, plan->documents.columns[result->lacking_column].name);
+}
+
 static void totals_set(const struct pipeline *line, uint64_t unsent_count)
 {
-    struct gf_aggregate_plan *plan = line->plan;
-    struct gf_aggregate_result *result = &plan->result;
-    uint64_t until_first = line->page ? line->page->stage->offset + 1 : 1;
+    struct gf_aggregate_result *result = &line->plan->result;
 
     result->total = result->rows_left;
     if (line->page)
         result->total = line->page->seen_count + (line->page == line->split ? unsent_count : 0);
-    result->resp2_total = result->total;
-    if (streams(line) && until_first < result->total)
-        result->resp2_total = until_first;
 }
 
 bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answers)
 {
-    uint64_t unsent_count = 0;
+    uint64_t unsent_count;
     struct pipeline line;
 
     if (!pipeline_init(&line, plan, answers[0].size))
         return false;
-    for (uint32_t i = 0; i < plan->base.request.parts_count; i++)
-        unsent_count += answer_push(&line, answers[i]);
+    unsent_count = answers_push(&line, answers);
     for (struct step *step = line.split; step && gf_work_step(line.work, 1); step = step->next)
         step_finish(&line, step);
     totals_set(&line, unsent_count);
-    if (plan->result.lacks_rows && plan->result.rows_left == 0)
-        lack_report(&line, line.lacking);
+    gf_aggregate_conclude(plan, true);
     return gf_work_ok(line.work);
 }

@@ -8,6 +8,8 @@
  *     origin                                          +--> split -> any stages -> result
  *
  * An answer is the groups or rows, and then a double: how many rows the part has not sent.
+ *
+ * No order depends on the parts: without SORTBY, documents and groups come by their keys.
  */
 #pragma once
 
@@ -18,3 +20,20 @@ bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *
 
 /* gf_aggregate_merge - fills plan->result from the answers of all parts. */
 bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answers);
+
+/* The pieces of which a scroll makes its own pipeline. */
+
+/* gf_aggregate_is_strict - the total is exact, and a missing property is an error. */
+bool gf_aggregate_is_strict(const struct gf_aggregate_plan *plan);
+
+/* gf_aggregate_evaluate - runs the stages from `first`, which may be NULL, up to the next GROUPBY,
+ * SORTBY or LIMIT. Returns whether the row goes on. */
+bool gf_aggregate_evaluate(const struct gf_aggregate_plan *plan, const struct gf_stage *first,
+                           struct gf_datum *row, struct gf_scratch *scratch);
+
+/* gf_aggregate_output - gives plan->result a row that has passed all stages. */
+void gf_aggregate_output(struct gf_aggregate_plan *plan, const struct gf_datum *row);
+
+/* gf_aggregate_conclude - readies plan->result, whose `total` is set, for a reply. It fails the
+ * work if the rows have ended and all of them have lacked a property. */
+void gf_aggregate_conclude(struct gf_aggregate_plan *plan, bool has_ended);

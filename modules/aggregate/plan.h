@@ -9,6 +9,7 @@
 
 #define GF_PROPERTIES_MAX 1024 /* columns of a row */
 #define GF_KEY_PROPERTY 0      /* the hidden first column of a document's row; it breaks ties */
+#define GF_INCOMPLETE_KEY_PROPERTY 1 /* has the key of a row that lacks a property (pipeline.c) */
 
 /* Where a column of a document's row gets its first value. */
 enum gf_property_origin {
@@ -98,6 +99,7 @@ struct gf_aggregate_plan {
     struct gf_layout *output;
     /* On the origin: */
     bool has_statistics;
+    struct gf_scroll *scroll; /* of which this plan is a step; borrowed; or NULL */
     struct gf_aggregate_result result;
 };
 

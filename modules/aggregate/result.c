@@ -59,6 +59,7 @@ void gf_aggregate_result_add(struct gf_aggregate_plan *plan, const struct gf_dat
     gf_search_put_u64(&wire, row_put(NULL, plan, row));
     row_put(&wire, plan, row);
     plan->result.rows_left++;
+    plan->result.has_had_rows = true;
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */

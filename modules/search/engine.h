@@ -42,8 +42,8 @@ struct gf_search_host {
     uint32_t part;   /* the index of this part's answer; the same in every round */
     uint64_t now_ms; /* hash fields that have expired by then are not loaded */
 
-    /* Waits until the index has all earlier writes, and keeps it unchanged until `leave`. Called at
-     * most once in a round. NULL: the host has failed the work, and `leave` is not called. */
+    /* Waits until the index has all earlier writes, and keeps it unchanged until `leave`. A round
+     * may enter again. NULL: the host has failed the work, and `leave` is not called. */
     struct gf_index *(*enter)(struct gf_search_host *host);
     void (*leave)(struct gf_search_host *host);
 
@@ -65,7 +65,8 @@ struct gf_search_host {
 struct gf_search_plan {
     struct gf_work *work; /* borrowed; the plan is in its memory */
     struct gf_search_request request;
-    int64_t timeout_ms; /* TIMEOUT, for the server to enforce; 0: none; -1: not given */
+    int64_t timeout_ms;    /* TIMEOUT, for the server to enforce; 0: none; -1: not given */
+    bool keeps_statistics; /* for later requests, so even a single part is asked for them */
 };
 
 enum gf_search_next {

@@ -45,7 +45,8 @@ static bool uses_statistics(const struct gf_selection *selection)
 
 bool gf_selection_needs_statistics(const struct gf_selection *selection)
 {
-    return uses_statistics(selection) && selection->plan->request.parts_count > 1;
+    return uses_statistics(selection) &&
+           (selection->plan->request.parts_count > 1 || selection->plan->keeps_statistics);
 }
 
 static uint64_t *statistics_create(const struct gf_query_tree *tree)

@@ -7,9 +7,10 @@
 #include "support/aggregate_fixture.h"
 
 #define DAMAGE_SIZE 128
+#define STEPS_MAX 5
 
 const struct gf_bytes fuzz_seeds[] = {
-    GF_BYTES("* LOAD * SORTBY 3 @g DESC @n MAX 4\n\0\0\0\0\0\0\0\0"),
+    GF_BYTES("* LOAD * SORTBY 3 @g DESC @n MAX 4 WITHCURSOR COUNT 1\n\0\0\0\0\0\0\0\0"),
     GF_BYTES("* LOAD 4 @__key w AS x FILTER exists(@odd)&&@odd>1||!@n LIMIT 1 3 WITHCOUNT"),
     GF_BYTES("word1 ADDSCORES APPLY @__score*$p AS x PARAMS 2 p 2 DIALECT 2 WITHCURSOR COUNT 2"),
     GF_BYTES("* APPLY (1.5e3-@n)%7^-2/sqrt(inf)<=log(abs(@n))!=NULL"),
@@ -35,6 +36,22 @@ static void damage_add(struct query_fixture *fixture, struct gf_buf *bytes)
         bytes->data[i] = (char)(bytes->data[i] + damage.data[i]);
 }
 
+/* At once, and as a scroll in which one step is damaged. */
+static void line_run(struct query_fixture *fixture, struct gf_bytes line)
+{
+    uint64_t bits = gf_hash64(damage.data, damage.size, line.size);
+    struct gf_scroll scroll = {0};
+
+    fixture->damage = damage_add;
+    aggregate_run(fixture, line);
+    for (uint32_t step = 0; step < STEPS_MAX && !scroll.has_ended; step++) {
+        fixture->damage = step == bits % STEPS_MAX ? damage_add : NULL;
+        if (*aggregate_step(fixture, &scroll, bits >> 51, line) != '[')
+            break;
+    }
+    gf_scroll_deinit(&scroll);
+}
+
 static void seed_damage(struct query_fixture *fixture, uint64_t bits)
 {
     const char *seed = fuzz_seeds[bits % (GF_COUNT(fuzz_seeds) - 1)].data;
@@ -43,7 +60,7 @@ static void seed_damage(struct query_fixture *fixture, uint64_t bits)
     bytes[(bits >> 8) % DAMAGE_SIZE] = (char)((bits >> 16) % 9 - 4); /* often another kind */
     bytes[(bits >> 24) % DAMAGE_SIZE] = (char)(bits >> 32);
     damage = (struct gf_bytes){bytes, sizeof(bytes)};
-    aggregate_run(fixture, (struct gf_bytes){seed, strcspn(seed, "\n")});
+    line_run(fixture, (struct gf_bytes){seed, strcspn(seed, "\n")});
     damage = GF_BYTES("");
 }
 
@@ -55,13 +72,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (!fixture.schema)
         aggregate_fixture_init(&fixture, 9);
-    fixture.damage = damage_add;
     fixture.budget = (struct gf_budget){.steps_left = 100000, .bytes_left = 1 << 20};
     seed_damage(&fixture, gf_hash64(line.data, size, 0));
     if (end) {
         line.size = (size_t)(end - line.data);
         damage = (struct gf_bytes){end + 1, size - line.size - 1};
     }
-    aggregate_run(&fixture, line);
+    line_run(&fixture, line);
     return 0;
 }

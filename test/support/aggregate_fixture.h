@@ -5,10 +5,17 @@
  */
 #pragma once
 
+#include "modules/aggregate/scroll.h"
 #include "support/query_fixture.h"
 
 void aggregate_fixture_init(struct query_fixture *fixture, uint32_t documents_count);
+void aggregate_fixture_init_parts(struct query_fixture *fixture, uint32_t documents_count,
+                                  uint32_t parts_count);
 
 /* aggregate_run - `line` is the query and the arguments, separated by spaces. Returns the error, or
  * the reply as text like `[1 [name value]]`, until the next call. */
 const char *aggregate_run(struct query_fixture *fixture, struct gf_bytes line);
+
+/* aggregate_step - the same for the next step of a scroll. The reply has the rows that it adds. */
+const char *aggregate_step(struct query_fixture *fixture, struct gf_scroll *scroll,
+                           uint64_t room_size, struct gf_bytes line);

@@ -208,6 +208,8 @@ static void reply_keep(const struct run *run)
 
 static void rounds_run(struct run *run)
 {
+    if (run->fixture->ask)
+        run->fixture->ask(run->fixture->context, run->plan, &run->question);
     while (round_run(run))
         continue;
     if (gf_work_ok(run->plan->work))

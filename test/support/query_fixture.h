@@ -14,6 +14,8 @@ struct query_fixture {
     bool is_stale;            /* every value may be newer than the index */
     char separator;           /* of the words of a query; 0: see below */
     void (*damage)(struct query_fixture *fixture, struct gf_buf *bytes); /* questions and answers */
+    void (*ask)(void *context, struct gf_search_plan *plan, struct gf_buf *first_question);
+    void *context;
 
     /* Of the last query: */
     uint32_t rounds, loads;

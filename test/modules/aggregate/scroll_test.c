@@ -1,0 +1,186 @@
+/* A cursor's result in steps, and the order of rows on any number of parts. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/text.h"
+#include "support/aggregate_fixture.h"
+
+static struct query_fixture fixture;
+static struct gf_scroll scroll;
+static struct gf_buf expected, rows;
+
+static void teardown(void)
+{
+    query_fixture_deinit(&fixture);
+    gf_scroll_deinit(&scroll);
+    gf_buf_deinit(&expected);
+    gf_buf_deinit(&rows);
+}
+
+TestSuite(scroll, .fini = teardown);
+
+/* Appends the rows of a reply, and returns its total. */
+static uint64_t rows_add(struct gf_buf *buf, const char *reply)
+{
+    char *first;
+    uint64_t total = strtoull(reply + 1, &first, 10);
+
+    if (*reply != '[')
+        cr_assert_fail("%s", reply);
+    gf_buf_add(buf, (struct gf_bytes){first, strlen(first) - 1});
+    return total;
+}
+
+static uint64_t whole_run(const char *line)
+{
+    gf_scroll_deinit(&scroll);
+    scroll = (struct gf_scroll){0};
+    expected.size = rows.size = 0;
+    return rows_add(&expected, aggregate_run(&fixture, gf_bytes_of(line)));
+}
+
+static uint64_t step_run(const char *line, uint64_t room_size)
+{
+    char text[256];
+
+    snprintf(text, sizeof(text), "%s WITHCURSOR COUNT 2", line);
+    return rows_add(&rows, aggregate_step(&fixture, &scroll, room_size, gf_bytes_of(text)));
+}
+
+static void expect_same_rows(const char *line)
+{
+    cr_expect(gf_bytes_equal(gf_buf_bytes(&rows), gf_buf_bytes(&expected)), "%s: %.*s", line,
+              GF_WORK_QUOTE(rows));
+}
+
+static void parts_change(uint32_t parts_count, uint32_t documents_count)
+{
+    query_fixture_deinit(&fixture);
+    aggregate_fixture_init_parts(&fixture, documents_count, parts_count);
+}
+
+static const char *const lines[] = {
+    "* LOAD *",
+    "@g:{G0|G2} LOAD 1 __key LIMIT 7 11",
+    "* FILTER @n%4==1 APPLY @n*2 AS x LIMIT 2 5 FILTER @x!=42",
+    "* FILTER @n>20 WITHCOUNT",
+    "* APPLY @odd+1 AS x LIMIT 3 20",
+    "* INKEYS 4 k3 k4 k20 none LOAD 1 n",
+    "* LOAD 1 n SORTBY 2 @s DESC LIMIT 4 30",
+    "* LOAD * SORTBY 4 @odd DESC @__key ASC MAX 99",
+    "* FILTER @n>3 APPLY @n%5 AS n LOAD 1 __key SORTBY 3 @g @n DESC MAX 99",
+    "word1|common ADDSCORES LOAD 1 n SORTBY 2 @__score DESC MAX 99 APPLY matched_terms() AS t",
+    "nothing LOAD *",
+};
+
+Test(scroll, steps_give_the_whole_result_while_documents_move)
+{
+    aggregate_fixture_init(&fixture, 40);
+    for (size_t i = 0; i < 2 * GF_COUNT(lines); i++) {
+        uint64_t total = whole_run(lines[i / 2]), last_total = 0;
+
+        for (uint32_t step = 0; !scroll.has_ended; step++) {
+            if (step % 8 == 2)
+                parts_change(1 + step % 3, 40);
+            last_total = step_run(lines[i / 2], i % 2 ? 5000 : 1 << 20);
+        }
+        expect_same_rows(lines[i / 2]);
+        cr_expect_eq(last_total, total, "%s", lines[i / 2]);
+    }
+}
+
+Test(scroll, pages_do_not_depend_on_the_parts)
+{
+    static const char *const heads[] = {"* LOAD 1 n", "* FILTER @n>4", "* APPLY @odd AS x",
+                                        "* GROUPBY 2 @g @odd"};
+    char line[128];
+
+    aggregate_fixture_init(&fixture, 40);
+    for (size_t i = 0; i < GF_COUNT(heads); i++) {
+        whole_run(heads[i]);
+        for (uint32_t page = 0; page < 4; page++) {
+            parts_change(1 + page % 3, 40);
+            snprintf(line, sizeof(line), "%s LIMIT %u 10", heads[i], 10 * page);
+            rows_add(&rows, aggregate_run(&fixture, gf_bytes_of(line)));
+        }
+        expect_same_rows(heads[i]);
+    }
+}
+
+/* Other documents change the statistics, and so they would change every score. */
+Test(scroll, writes_do_not_move_a_position_among_scores)
+{
+    const char *line = "word1 ADDSCORES LOAD 1 n SORTBY 2 @__score DESC MAX 99";
+    char other[64];
+
+    aggregate_fixture_init_parts(&fixture, 40, 1);
+    whole_run(line);
+    for (uint32_t step = 0; !scroll.has_ended; step++) {
+        step_run(line, 2000);
+        snprintf(other, sizeof(other), "other%u,w,else", step);
+        query_put(&fixture, other);
+    }
+    expect_same_rows(line);
+}
+
+Test(scroll, a_listed_document_that_no_longer_matches_has_no_row)
+{
+    aggregate_fixture_init(&fixture, 8);
+    step_run("word1 LOAD 1 n", 1 << 20);
+    query_put(&fixture, "k3,w,else");
+    exec_run(&fixture.exec, "DEL k5");
+    while (!scroll.has_ended)
+        step_run("word1 LOAD 1 n", 1 << 20);
+    gf_buf_add_text(&expected, " [n 1] [n 7]");
+    expect_same_rows("word1");
+}
+
+Test(scroll, a_result_may_exceed_the_memory_of_a_query)
+{
+    static const char *const large[] = {"* LOAD *", "* LOAD * SORTBY 2 @n DESC MAX 9999",
+                                        "* APPLY @n+@n AS x LOAD * SORTBY 2 @g @x MAX 9999"};
+    enum { COUNT = 2000, SIZE = 100000 };
+
+    aggregate_fixture_init_parts(&fixture, COUNT, 1);
+    for (size_t i = 0; i < GF_COUNT(large); i++) {
+        uint64_t loads = 0, size_max = 0;
+
+        fixture.budget.bytes_left = INT64_MAX;
+        whole_run(large[i]);
+        fixture.budget.bytes_left = SIZE;
+        cr_expect(strstr(aggregate_run(&fixture, gf_bytes_of(large[i])), "too much memory"));
+        while (!scroll.has_ended) {
+            step_run(large[i], SIZE);
+            loads += fixture.loads;
+            size_max = gf_scroll_size(&scroll) > size_max ? gf_scroll_size(&scroll) : size_max;
+        }
+        expect_same_rows(large[i]);
+        cr_expect_lt(size_max, SIZE / 4);
+        cr_expect(strstr(large[i], "@g") || loads < COUNT * 3 / 2);
+    }
+}
+
+static uint64_t pauses_count;
+
+static void pause_count(struct gf_pace *pace)
+{
+    pauses_count++;
+    pace->left = 100;
+}
+
+Test(scroll, small_portions_cost_about_as_much_as_the_whole)
+{
+    const char *line = "common LOAD * SORTBY 1 @s MAX 9999";
+    struct gf_pace pace = {.pause = pause_count};
+    uint64_t whole_count;
+
+    aggregate_fixture_init(&fixture, 2000);
+    fixture.budget.pace = &pace;
+    whole_run(line);
+    whole_count = pauses_count;
+    while (!scroll.has_ended)
+        step_run(line, 4 << 20);
+    expect_same_rows(line);
+    cr_expect_lt(pauses_count - whole_count, 2 * whole_count);
+}
