@@ -46,6 +46,7 @@
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/search/cursor_command.h"
 #include "shards/services/search/nodes.h"
 #include "shards/services/search/search.h"
 #include "shards/services/to_redis/sync_command.h"
@@ -57,7 +58,8 @@
 
 static bool circuit_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
-    return gf_spread_step(conn, words, count) || gf_search_step(conn, words, count);
+    return gf_spread_step(conn, words, count) || gf_search_step(conn, words, count) ||
+           gf_cursor_step(conn, words, count);
 }
 
 static const struct gf_request_hooks request_hooks = {

@@ -77,6 +77,9 @@ const struct gf_bytes fuzz_seeds[] = {
              "r @search *1 #1,1,1,0,9,9,9,0,0,0,why,c\nc FT.INFO i\nd FT.SEARCH i x\nw 1\n"),
     GF_BYTES(INDEXED "r @search *1 #0,c\nr DEL :1\nc FT.TAGVALS i g\nc FT.DROPINDEX i DD\nw 2\n"),
     GF_BYTES(INDEXED "c FT.AGGREGATE i * WITHCURSOR COUNT 1\nm 0-20\nd FT.SEARCH i *\nx 1\nw 2\n"),
+    GF_BYTES(INDEXED
+             "0 @cursor READ i 257 COUNT 1\n4 @cursor DEL i 256\nr @cursor *2 *0 :0\n"
+             "c FT.CURSOR READ i 256\nd FT.CURSOR DEL i 512\nc FT.CURSOR READ i 768\nw 1\n"),
     GF_BYTES("r @search *1 :1\nc FT.INFO i\nc MULTI\nc FT.EXPLAIN i x\nc EXEC\n"),
     /* Moves. */
     GF_BYTES("1 RPUSH a x $long y\nm 0I20\n0 @move 0 1 $v 1 0 #\n0 @move 1 1 $v 1 0 "

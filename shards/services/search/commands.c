@@ -7,7 +7,7 @@
 #include "modules/command/command.h"
 #include "modules/trait.h"
 #include "shards/execution/requests/session.h"
-#include "shards/services/search/cursor.h"
+#include "shards/services/search/cursor_command.h"
 #include "shards/services/search/rounds.h"
 
 const struct gf_search_engine *gf_search_engine_of(const struct gf_command *command)
@@ -68,13 +68,13 @@ void gf_search_run(struct gf_exec *x)
 
 static const struct gf_command cursor_subcommands[] = {
     {
-        .name = "READ", .run = gf_cursor_read, QUERIES, .arity = -4,
+        .name = "READ", .run = gf_cursor_command, QUERIES, .arity = -4,
         .complexity = "O(N), N rows",
         .summary = "The next rows of a cursor, and its id; 0 after the last rows.",
         GF_ARGS(CURSOR_ARGS, NUMBER("count", "COUNT")),
     },
     {
-        .name = "DEL", .run = gf_cursor_delete, QUERIES, .arity = 4,
+        .name = "DEL", .run = gf_cursor_command, QUERIES, .arity = 4,
         .complexity = "O(1)",
         .summary = "Frees a cursor.",
         GF_ARGS(CURSOR_ARGS),

@@ -2,46 +2,69 @@
 #include "shards/services/search/cursor.h"
 
 #include "core/alloc.h"
-#include "modules/aggregate/aggregate.h"
+#include "modules/aggregate/scroll.h"
+#include "shards/base/placement/directory.h"
 #include "shards/execution/clients/permit.h"
+#include "shards/execution/requests/words.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/search.h"
 #include "shards/worker.h"
 
 #define IDLE_MAX_MS 300000u
-#define RANDOM_BITS 40u /* of an id, which must fit into a JavaScript number */
+#define SCROLL_VERSION 3u    /* of a cluster whose nodes all answer the steps of a scroll */
+#define LARGE_USERS_COUNT 2u /* all cursors of a core may hold as much as so many queries ... */
+#define SMALL_SHARES 16u     /* ... and each user always this part of one query's memory */
+#define PORTION_SHARES 2u    /* a portion ends early at this part of one query's memory */
 
-/* The places of the words of FT.CURSOR. */
-enum { INDEX = 2, ID, COUNT_TOKEN, COUNT };
+/* An id is random bits, the node and the core. It fits into a JavaScript number. */
+#define ID_BITS 53u
+#define NODE_BITS 11u
+#define CORE_BITS 8u
 
-struct cursor {
-    struct gf_link link; /* gf_searches.cursors */
-    uint64_t id;
+_Static_assert(GF_NODES_MAX < 1u << NODE_BITS && GF_CORES_MAX <= 1u << CORE_BITS,
+               "an id has room for each node and core");
+
+struct gf_search_cursor {
+    /* Written by its own core: */
+    struct gf_link link;            /* gf_searches.cursors, once it has an id */
+    uint64_t id;                    /* 0 until its first portion */
     const struct gf_schema *schema; /* held; an index that is created again has another */
-    uint64_t user;
+    struct gf_search_order order;   /* of its FT.AGGREGATE */
+    struct gf_bytes *words;         /* of the order; owned; NULL until it has an id */
+    size_t words_size;
     uint64_t rules; /* a digest of the user's */
-    uint64_t portion_count;
+    uint64_t timeout_ms;
     uint64_t idle_max_ms;
     uint64_t expires_ns;
-    bool is_busy; /* a runner writes a reply from it */
-    struct gf_aggregate_result result;
+    uint64_t size;      /* bytes, at its last return */
+    uint64_t room_size; /* for the steps of its borrower */
+    bool is_scrolled;
+    bool is_borrowed;
+
+    /* Written by the borrower: */
+    struct gf_scroll scroll;
+    uint64_t portion_count;
+    bool goes_on; /* the reply has its id */
 };
 
 /* NULL gives the first one. */
-static struct cursor *cursor_next(const struct gf_worker *worker, const struct cursor *cursor)
+static struct gf_search_cursor *cursor_next(const struct gf_worker *worker,
+                                            const struct gf_search_cursor *cursor)
 {
     const struct gf_list *cursors = &worker->searches->cursors;
     struct gf_link *link =
         cursor ? gf_list_next(cursors, &cursor->link) : gf_list_peek_front(cursors);
 
-    return link ? gf_container(link, struct cursor, link) : NULL;
+    return link ? gf_container(link, struct gf_search_cursor, link) : NULL;
 }
 
-static void cursor_destroy(struct cursor *cursor)
+static void cursor_destroy(struct gf_search_cursor *cursor)
 {
-    gf_list_remove(&cursor->link);
+    if (cursor->id != 0)
+        gf_list_remove(&cursor->link);
     gf_schema_release(cursor->schema);
-    gf_buf_deinit(&cursor->result.rows);
+    gf_scroll_deinit(&cursor->scroll);
+    gf_free(GF_MEMORY_BUFFERS, cursor->words);
     gf_free(GF_MEMORY_OTHER, cursor);
 }
 
@@ -52,172 +75,222 @@ static uint64_t rules_of(const struct gf_worker *worker, uint64_t user)
     return limits ? limits->digest : 0;
 }
 
-/* A cursor whose portion may be lost ends, so that no client takes the rest for the whole. */
-static void portion_reply(struct cursor *cursor, struct gf_runner *runner, struct gf_reply *reply)
-{
-    /* As in Redis, a full portion is never the last. */
-    bool is_last = cursor->result.rows_left < cursor->portion_count;
+/* ---- ids ------------------------------------------------------------------------------------- */
 
-    cursor->is_busy = true;
-    gf_reply_array(reply, 2);
-    gf_aggregate_reply(&cursor->result, cursor->portion_count, reply, &runner->task.pace);
-    gf_reply_int(reply, is_last ? 0 : (int64_t)cursor->id);
-    cursor->is_busy = false;
-    cursor->expires_ns = runner->task.worker->core->now_ns + cursor->idle_max_ms * 1000000u;
-    if (is_last || !gf_work_ok(&runner->work) || gf_reply_is_cut(reply))
+static uint64_t id_create(const struct gf_worker *worker)
+{
+    uint16_t node = worker->layout.splits_keys ? worker->directory->self : GF_NO_NODE;
+    struct gf_core *core = worker->core;
+    uint64_t random;
+
+    core->driver->ops->random(core->driver, &random, sizeof(random));
+    random = random >> (64 - ID_BITS + NODE_BITS + CORE_BITS) | 1;
+    return (random << NODE_BITS | (uint16_t)(node + 1)) << CORE_BITS | core->id;
+}
+
+uint16_t gf_cursor_node(uint64_t id)
+{
+    return (uint16_t)((id >> CORE_BITS) % (1u << NODE_BITS) - 1);
+}
+
+uint16_t gf_cursor_core(uint64_t id)
+{
+    return id % (1u << CORE_BITS);
+}
+
+/* ---- limits ---------------------------------------------------------------------------------- */
+
+/* What the other cursors of the core leave to one cursor. */
+struct allowance {
+    bool has_place;
+    uint64_t size;
+};
+
+static uint64_t rest_of(uint64_t limit, uint64_t used)
+{
+    return limit > used ? limit - used : 0;
+}
+
+static struct allowance allowance_of(const struct gf_search_cursor *cursor,
+                                     const struct gf_runner *runner)
+{
+    const struct gf_worker *worker = runner->task.worker;
+    uint64_t own_count = 0, own_size = 0, others_size = 0, limit;
+
+    for (const struct gf_search_cursor *it = NULL; (it = cursor_next(worker, it));) {
+        if (it->order.user != cursor->order.user) {
+            others_size += it->size;
+        } else if (it != cursor) {
+            own_size += it->size;
+            own_count++;
+        }
+    }
+    limit = rest_of(LARGE_USERS_COUNT * runner->size_max, others_size);
+    if (limit > runner->size_max)
+        limit = runner->size_max;
+    if (limit < runner->size_max / SMALL_SHARES)
+        limit = runner->size_max / SMALL_SHARES;
+    return (struct allowance){own_count < worker->settings.search_max_cursors,
+                              rest_of(limit, own_size)};
+}
+
+static uint64_t size_of(const struct gf_search_cursor *cursor)
+{
+    return sizeof(*cursor) + cursor->words_size + gf_scroll_size(&cursor->scroll);
+}
+
+/* ---- borrowing ------------------------------------------------------------------------------- */
+
+/* The limits refuse only new cursors. An open one always has room to go on. */
+static void cursor_lend(struct gf_search_cursor *cursor, struct gf_origin *origin,
+                        const struct gf_runner *runner)
+{
+    uint64_t size = allowance_of(cursor, runner).size, size_min = runner->size_max / SMALL_SHARES;
+
+    GF_ASSERT(!origin->cursor && !cursor->is_borrowed);
+    cursor->room_size = size > size_min ? size : size_min;
+    cursor->is_borrowed = true;
+    cursor->goes_on = false;
+    origin->cursor = cursor;
+}
+
+bool gf_cursor_borrow(struct gf_origin *origin, const struct gf_runner *runner,
+                      struct gf_bytes index, uint64_t id)
+{
+    const struct gf_worker *worker = runner->task.worker;
+    const struct gf_instance *instance = gf_indexes_find(worker, index);
+    uint64_t user = origin->order.user;
+
+    for (struct gf_search_cursor *it = NULL; instance && (it = cursor_next(worker, it));) {
+        if (it->id == id && it->schema == instance->schema && it->order.user == user &&
+            it->rules == rules_of(worker, user) && !it->is_borrowed) {
+            cursor_lend(it, origin, runner);
+            return true;
+        }
+    }
+    return false;
+}
+
+void gf_cursor_return(struct gf_origin *origin, const struct gf_worker *worker)
+{
+    struct gf_search_cursor *cursor = origin->cursor;
+
+    GF_ASSERT(cursor->is_borrowed);
+    origin->cursor = NULL;
+    cursor->is_borrowed = false;
+    cursor->size = size_of(cursor);
+    cursor->expires_ns = worker->core->now_ns + cursor->idle_max_ms * 1000000u;
+    if (!cursor->goes_on)
         cursor_destroy(cursor);
 }
 
 /* ---- WITHCURSOR ------------------------------------------------------------------------------ */
 
-static uint64_t id_create(struct gf_core *core)
+static void cursor_create(struct gf_origin *origin)
 {
-    uint64_t random;
+    struct gf_aggregate_cursor wish = gf_aggregate_cursor(origin->plan);
+    struct gf_search_cursor *cursor = gf_alloc(GF_MEMORY_OTHER, sizeof(*cursor));
+    const struct gf_worker *worker = origin->conn->worker;
 
-    core->driver->ops->random(core->driver, &random, sizeof(random));
-    return (1 + (random >> (64 - RANDOM_BITS))) * core->count + core->id;
-}
-
-static struct cursor *cursor_create(struct gf_origin *origin, struct gf_aggregate_cursor wish)
-{
-    struct gf_worker *worker = origin->conn->worker;
-    struct cursor *cursor = gf_alloc(GF_MEMORY_OTHER, sizeof(*cursor));
-
-    *cursor = (struct cursor){
-        .id = id_create(worker->core),
+    *cursor = (struct gf_search_cursor){
         .schema = gf_schema_acquire(origin->plan->request.schema),
-        .user = origin->order.user,
+        .order = origin->order,
         .rules = rules_of(worker, origin->order.user),
-        .portion_count = wish.count,
+        .timeout_ms = origin->timeout_ms,
         .idle_max_ms =
             wish.idle_max_ms > 0 && wish.idle_max_ms < IDLE_MAX_MS ? wish.idle_max_ms : IDLE_MAX_MS,
-        .result = gf_aggregate_take(origin->plan),
+        .is_scrolled =
+            gf_scroll_suits(origin->plan) &&
+            (!worker->layout.splits_keys || gf_view_has_version(&worker->view, SCROLL_VERSION)),
+        .portion_count = wish.count,
     };
-    gf_list_push_back(&worker->searches->cursors, &cursor->link);
-    return cursor;
+    cursor_lend(cursor, origin, &origin->runner);
 }
 
-/* All cursors of a core may hold as much memory as one query. */
-static bool cursors_fit(struct gf_runner *runner)
+/* Gives a new cursor its id and its own words, if the limits allow it. */
+static bool cursor_admit(struct gf_search_cursor *cursor, struct gf_runner *runner)
 {
-    const struct gf_worker *worker = runner->task.worker;
-    uint64_t count = 0;
-    uint64_t size = 0;
+    struct allowance allowance = allowance_of(cursor, runner);
+    struct gf_search_order *order = &cursor->order;
 
-    for (const struct cursor *it = NULL; (it = cursor_next(worker, it)); count++)
-        size += it->result.rows.size;
-    if (count > worker->settings.search_max_cursors)
+    if (!allowance.has_place)
         return gf_runner_fail(runner, "ERR too many cursors are open (search-max-cursors)");
-    return size <= runner->size_max ||
-           gf_runner_fail(runner, "OOM the open cursors take too much memory");
-}
-
-bool gf_cursor_open(struct gf_origin *origin)
-{
-    struct cursor *cursor;
-
-    if (origin->order.engine != &gf_aggregate_engine ||
-        !gf_aggregate_cursor(origin->plan).is_wanted)
-        return false;
-    cursor = cursor_create(origin, gf_aggregate_cursor(origin->plan));
-    if (cursor->result.rows_left < cursor->portion_count || cursors_fit(&origin->runner))
-        portion_reply(cursor, &origin->runner, &origin->reply);
-    else
-        cursor_destroy(cursor);
+    cursor->words_size = gf_words_copy_size(order->words, order->words_count);
+    cursor->size = size_of(cursor);
+    if (cursor->size <= allowance.size)
+        cursor->words = gf_alloc_try(GF_MEMORY_BUFFERS, cursor->words_size);
+    if (!cursor->words)
+        return gf_runner_fail(runner, "OOM the open cursors take too much memory");
+    gf_words_copy_to(order->words, order->words_count, cursor->words);
+    cursor->words[1] = cursor->schema->name; /* an alias may move */
+    order->words = cursor->words;
+    cursor->id = id_create(runner->task.worker);
+    gf_list_push_back(&runner->task.worker->searches->cursors, &cursor->link);
     return true;
 }
 
-/* ---- FT.CURSOR, on the cursor's core. The origin leaves its reply alone meanwhile. ----------- */
+/* ---- portions -------------------------------------------------------------------------------- */
 
-/* 0 if there is none. */
-static uint64_t number_at(const struct gf_origin *origin, uint32_t word)
+void gf_cursor_resume(struct gf_origin *origin, uint64_t count)
 {
-    uint64_t number;
-
-    return word < origin->order.words_count && gf_bytes_parse_u64(origin->words[word], &number)
-               ? number
-               : 0;
+    origin->order = origin->cursor->order;
+    origin->timeout_ms = origin->cursor->timeout_ms;
+    if (count > 0)
+        origin->cursor->portion_count = count;
 }
 
-static struct cursor *cursor_find(const struct gf_origin *origin, const struct gf_worker *worker)
+void gf_cursor_ask(struct gf_origin *origin, struct gf_buf *question)
 {
-    const struct gf_instance *instance = gf_indexes_find(worker, origin->words[INDEX]);
-    uint64_t id = number_at(origin, ID);
-
-    for (struct cursor *it = NULL; instance && (it = cursor_next(worker, it));) {
-        if (it->id == id && it->schema == instance->schema && it->user == origin->order.user &&
-            it->rules == rules_of(worker, it->user) && !it->is_busy)
-            return it;
-    }
-    return NULL;
-}
-
-static void read_run(struct gf_search_cores *cores, struct gf_runner *runner, struct gf_buf *answer)
-{
-    struct gf_origin *origin = gf_container(cores, struct gf_origin, cores);
-    struct cursor *cursor = cursor_find(origin, runner->task.worker);
-
-    (void)answer;
-    if (!cursor) {
-        gf_runner_fail(runner, "Cursor not found");
+    if (origin->order.engine != &gf_aggregate_engine ||
+        !gf_aggregate_cursor(origin->plan).is_wanted)
         return;
+    if (origin->cursor && origin->cursor->order.index_id != origin->order.index_id) {
+        if (origin->cursor->id != 0) {
+            gf_runner_fail(&origin->runner, "Cursor not found");
+            return;
+        }
+        gf_cursor_return(origin, origin->conn->worker); /* a new one can begin again */
     }
-    if (number_at(origin, COUNT) > 0)
-        cursor->portion_count = number_at(origin, COUNT);
-    portion_reply(cursor, runner, &origin->reply);
+    if (!origin->cursor)
+        cursor_create(origin);
+    if (origin->cursor->is_scrolled)
+        gf_scroll_ask(&origin->cursor->scroll, origin->plan, origin->cursor->room_size, question);
 }
 
-static void delete_run(struct gf_search_cores *cores, struct gf_runner *runner,
-                       struct gf_buf *answer)
+void gf_cursor_take(struct gf_origin *origin)
 {
-    struct gf_origin *origin = gf_container(cores, struct gf_origin, cores);
-    struct cursor *cursor = cursor_find(origin, runner->task.worker);
+    if (!origin->cursor->is_scrolled)
+        origin->cursor->scroll =
+            (struct gf_scroll){.result = gf_aggregate_take(origin->plan), .has_ended = true};
+}
 
-    (void)answer;
-    if (!cursor) {
-        gf_runner_fail(runner, "Cursor does not exist");
+bool gf_cursor_lacks_rows(const struct gf_origin *origin)
+{
+    const struct gf_search_cursor *cursor = origin->cursor;
+    const struct gf_aggregate_result *result = &cursor->scroll.result;
+
+    return !cursor->scroll.has_ended && result->rows_left < cursor->portion_count &&
+           result->rows.size - result->offset < origin->runner.size_max / PORTION_SHARES;
+}
+
+void gf_cursor_reply(struct gf_origin *origin)
+{
+    struct gf_search_cursor *cursor = origin->cursor;
+    struct gf_scroll *scroll = &cursor->scroll;
+    struct gf_runner *runner = &origin->runner;
+    /* As in Redis, a full portion is never the last. */
+    bool is_last = scroll->has_ended && scroll->result.rows_left < cursor->portion_count;
+
+    if (!gf_work_ok(&runner->work))
         return;
-    }
-    cursor_destroy(cursor);
-    gf_reply_ok(&origin->reply);
-}
-
-/* ---- FT.CURSOR, on the client's core --------------------------------------------------------- */
-
-static void cursor_main(struct gf_origin *origin)
-{
-    uint64_t core = number_at(origin, ID) % origin->conn->worker->core->count;
-
-    origin->timeout_ms = 0;
-    (void)gf_search_cores_ask(&origin->cores, (uint16_t)core, 1); /* the work tells */
-}
-
-static bool words_check(struct gf_exec *x)
-{
-    const struct gf_bytes *words = x->args->words;
-    uint64_t number;
-
-    if (!gf_bytes_parse_u64(words[ID], &number))
-        gf_reply_error_text(x->reply, "Bad cursor ID");
-    else if (x->args->count > COUNT_TOKEN &&
-             (x->args->count != COUNT + 1 || !gf_bytes_is(words[COUNT_TOKEN], "COUNT") ||
-              !gf_bytes_parse_u64(words[COUNT], &number)))
-        gf_reply_error_text(x->reply, "Bad value for COUNT");
-    else
-        return true;
-    return false;
-}
-
-void gf_cursor_read(struct gf_exec *x)
-{
-    if (words_check(x))
-        gf_origin_start(x, cursor_main)->cores.run = read_run;
-}
-
-void gf_cursor_delete(struct gf_exec *x)
-{
-    if (words_check(x))
-        gf_origin_start(x, cursor_main)->cores.run = delete_run;
+    gf_reply_array(&origin->reply, 2);
+    gf_aggregate_reply(&scroll->result, cursor->portion_count, &origin->reply, &runner->task.pace);
+    if (cursor->is_scrolled)
+        gf_scroll_trim(scroll, &runner->work);
+    cursor->goes_on =
+        !is_last && gf_work_ok(&runner->work) && (cursor->id != 0 || cursor_admit(cursor, runner));
+    gf_reply_int(&origin->reply, cursor->goes_on ? (int64_t)cursor->id : 0);
+    cursor->goes_on &= !gf_reply_is_cut(&origin->reply);
 }
 
 /* ---- all cursors of a core ------------------------------------------------------------------- */
@@ -226,30 +299,31 @@ uint64_t gf_cursors_count(const struct gf_instance *instance)
 {
     uint64_t count = 0;
 
-    for (const struct cursor *it = NULL; (it = cursor_next(instance->worker, it));)
+    for (const struct gf_search_cursor *it = NULL; (it = cursor_next(instance->worker, it));)
         count += it->schema == instance->schema;
     return count;
 }
 
-static bool is_over(const struct gf_worker *worker, const struct cursor *cursor)
+static bool is_over(const struct gf_worker *worker, const struct gf_search_cursor *cursor)
 {
     const struct gf_instance *instance = gf_indexes_find(worker, cursor->schema->name);
 
     return cursor->expires_ns <= worker->core->now_ns || !instance ||
-           instance->schema != cursor->schema;
+           instance->schema != cursor->schema ||
+           cursor->rules != rules_of(worker, cursor->order.user);
 }
 
 void gf_cursors_tick(struct gf_worker *worker)
 {
-    for (struct cursor *it = cursor_next(worker, NULL), *next; it; it = next) {
+    for (struct gf_search_cursor *it = cursor_next(worker, NULL), *next; it; it = next) {
         next = cursor_next(worker, it);
-        if (!it->is_busy && is_over(worker, it))
+        if (!it->is_borrowed && is_over(worker, it))
             cursor_destroy(it);
     }
 }
 
 void gf_cursors_deinit(struct gf_worker *worker)
 {
-    for (struct cursor *it; (it = cursor_next(worker, NULL));)
+    for (struct gf_search_cursor *it; (it = cursor_next(worker, NULL));)
         cursor_destroy(it);
 }

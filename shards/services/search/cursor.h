@@ -1,22 +1,50 @@
-/* The cursors of FT.AGGREGATE. A cursor is the rest of a finished result.
+/* The cursors of FT.AGGREGATE. A cursor is a query, and the scroll of its result
+ * (modules/aggregate/scroll.h). A result that cannot be streamed is computed at once.
  *
- * It stays on the core that made it, and its id tells which that is. Only its user finds it, and
- * only while that user's rules and the index are unchanged.
+ * It belongs to the core that made it, and its id names that node and core. Only its user finds it,
+ * and only while that user's rules and the index are unchanged. A request *borrows* it: until the
+ * return, only that request's core touches the scroll.
+ *
+ * Failure: any error of a borrower ends the cursor, so no client takes the rest for the whole.
  */
 #pragma once
 
 #include "shards/services/search/origin.h"
 
-/* gf_cursor_open - replies for a merged plan that has WITHCURSOR. false: it is no such plan. */
-bool gf_cursor_open(struct gf_origin *origin);
+/* gf_cursor_node - its number in the map of a spread cluster; or GF_NO_NODE. */
+uint16_t gf_cursor_node(uint64_t id);
+uint16_t gf_cursor_core(uint64_t id);
 
-/* The `run` of FT.CURSOR READ and FT.CURSOR DEL. */
-void gf_cursor_read(struct gf_exec *x);
-void gf_cursor_delete(struct gf_exec *x);
+/* On the cursor's core, while the origin waits:
+ * gf_cursor_borrow - sets origin->cursor. Returns false if the origin's user has no such cursor.
+ * gf_cursor_return - clears it. The cursor is freed unless gf_cursor_reply has given its id. */
+bool gf_cursor_borrow(struct gf_origin *origin, const struct gf_runner *runner,
+                      struct gf_bytes index, uint64_t id);
+void gf_cursor_return(struct gf_origin *origin, const struct gf_worker *worker);
+
+/* The next five run on the origin's fiber. */
+
+/* gf_cursor_resume - the borrowed cursor's query becomes the origin's order.
+ *
+ * count      rows of a portion from now on; 0: as before
+ */
+void gf_cursor_resume(struct gf_origin *origin, uint64_t count);
+
+/* gf_cursor_ask - before the rounds of origin->plan: appends their first question, if any. For a
+ * new query with WITHCURSOR it creates origin->cursor, which counts as borrowed.
+ * gf_cursor_take - after the rounds. */
+void gf_cursor_ask(struct gf_origin *origin, struct gf_buf *question);
+void gf_cursor_take(struct gf_origin *origin);
+
+/* gf_cursor_lacks_rows - whether the next portion needs another step. */
+bool gf_cursor_lacks_rows(const struct gf_origin *origin);
+
+/* gf_cursor_reply - the next portion, unless the work has failed. */
+void gf_cursor_reply(struct gf_origin *origin);
 
 /* gf_cursors_count - of this index, on its core. */
 uint64_t gf_cursors_count(const struct gf_instance *instance);
 
-/* gf_cursors_tick - frees those that have been idle for too long, or whose index is gone. */
+/* gf_cursors_tick - frees those that have been idle for too long, or cannot be found any more. */
 void gf_cursors_tick(struct gf_worker *worker);
 void gf_cursors_deinit(struct gf_worker *worker);

@@ -18,7 +18,8 @@ struct held {
 /* All cores of a node build at about the same pace, so this core speaks for them. */
 static const char *why_late(const struct gf_origin *origin)
 {
-    const struct gf_instance *instance = gf_indexes_find(origin->conn->worker, origin->words[1]);
+    const struct gf_instance *instance =
+        gf_indexes_find(origin->conn->worker, origin->order.words[1]);
 
     return instance && gf_instance_progress(instance) < 1
                ? "LOADING the index is being built; FT.INFO has percent_indexed"

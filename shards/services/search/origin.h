@@ -19,9 +19,10 @@ struct gf_exec;
 
 struct gf_origin {
     struct gf_runner runner;
-    struct gf_search_order order; /* its words are in `words` */
-    struct gf_search_cores cores; /* they answer the order, unless `main` sets another `run` */
-    struct gf_search_plan *plan;  /* borrowed from `main`; or NULL */
+    struct gf_search_order order;    /* its words are in `words`, or in the cursor */
+    struct gf_search_cores cores;    /* they answer the order */
+    struct gf_search_plan *plan;     /* borrowed from `main`; or NULL */
+    struct gf_search_cursor *cursor; /* borrowed (cursor.h); or NULL */
     void (*main)(struct gf_origin *origin);
 
     struct gf_conn *conn;

@@ -21,6 +21,7 @@ static bool rounds_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
     enum gf_search_next next = GF_SEARCH_ASK_AGAIN;
     struct gf_buf question = {0};
 
+    gf_cursor_ask(origin, &question);
     while (next == GF_SEARCH_ASK_AGAIN) {
         origin->order.question = question.size > 0 ? gf_buf_bytes(&question) : GF_BYTES("");
         if (!gf_search_nodes_ask(nodes))
@@ -36,8 +37,12 @@ static void plan_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
 {
     if (origin->plan->timeout_ms >= 0)
         origin->timeout_ms = (uint64_t)origin->plan->timeout_ms;
-    if (rounds_run(origin, nodes) && !gf_cursor_open(origin))
-        origin->order.engine->reply(origin->plan, &origin->reply);
+    if (rounds_run(origin, nodes)) {
+        if (origin->cursor)
+            gf_cursor_take(origin);
+        else
+            origin->order.engine->reply(origin->plan, &origin->reply);
+    }
     origin->order.engine->destroy(origin->plan);
     origin->plan = NULL;
 }
@@ -51,7 +56,8 @@ static void fail_unknown(struct gf_origin *origin)
     if (!gf_local_has_lease(worker))
         gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
     else if (engine == &gf_search_engine || engine == &gf_aggregate_engine)
-        gf_work_fail(&origin->runner.work, "%.*s: no such index", GF_WORK_QUOTE(origin->words[1]));
+        gf_work_fail(&origin->runner.work, "%.*s: no such index",
+                     GF_WORK_QUOTE(origin->order.words[1]));
     else
         gf_runner_fail(&origin->runner, GF_INDEX_UNKNOWN);
 }
@@ -66,7 +72,8 @@ static bool would_drop_another(const struct gf_search_order *order,
 
 static void attempt_run(struct gf_origin *origin)
 {
-    const struct gf_instance *instance = gf_indexes_find(origin->conn->worker, origin->words[1]);
+    const struct gf_instance *instance =
+        gf_indexes_find(origin->conn->worker, origin->order.words[1]);
     struct gf_search_nodes nodes = {.origin = origin};
     const struct gf_schema *schema;
 
@@ -95,7 +102,7 @@ static bool is_unsettled(const struct gf_origin *origin)
     return error && strcmp(error, GF_SEARCH_UNSETTLED) == 0;
 }
 
-void gf_search_rounds(struct gf_origin *origin)
+static void attempts_run(struct gf_origin *origin)
 {
     struct gf_runner *runner = &origin->runner;
     const struct gf_worker *worker = runner->task.worker;
@@ -111,4 +118,26 @@ void gf_search_rounds(struct gf_origin *origin)
         rest_ns = rest_ns < REST_MAX_NS ? 2 * rest_ns : rest_ns;
         attempt_run(origin);
     }
+}
+
+/* Each step frees its memory, but all of them share the work of one query. */
+void gf_search_portion(struct gf_origin *origin)
+{
+    struct gf_work *work = &origin->runner.work;
+
+    while (gf_work_ok(work) && gf_cursor_lacks_rows(origin)) {
+        gf_work_deinit(work);
+        work->budget.bytes_left = origin->runner.size_max;
+        attempts_run(origin);
+    }
+    gf_cursor_reply(origin);
+}
+
+void gf_search_rounds(struct gf_origin *origin)
+{
+    attempts_run(origin);
+    if (!origin->cursor)
+        return;
+    gf_search_portion(origin);
+    gf_cursor_return(origin, origin->conn->worker);
 }

@@ -8,3 +8,6 @@
 
 /* gf_search_rounds - the `main` of an origin whose order has an engine. */
 void gf_search_rounds(struct gf_origin *origin);
+
+/* gf_search_portion - runs steps of origin->cursor until it has a portion, and answers that. */
+void gf_search_portion(struct gf_origin *origin);
