@@ -79,8 +79,11 @@ static void end_read(struct gf_rdb_reader *reader)
 
 void gf_rdb_module_skip(struct gf_rdb_reader *reader)
 {
+    const char *start = reader->cursor.at;
+
     gf_rdb_module_name(gf_rdb_read_length(&reader->cursor), reader->module);
     gf_rdb_fields_skip(&reader->cursor);
+    reader->module_record = (struct gf_bytes){start, (size_t)(reader->cursor.at - start)};
 }
 
 void gf_rdb_module_peek(struct gf_rdb_reader *reader)
