@@ -21,6 +21,7 @@
 #include "core/text.h"
 #include "protocol/rdb/convert.h"
 #include "protocol/rdb/functions.h"
+#include "protocol/rdb/indexes.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/value_requests.h"
@@ -49,6 +50,7 @@ static const char usage[] =
     "                     of the file replace those of the same name\n"
     "  --skip-modules     leave out what unknown modules have stored\n"
     "  --skip-functions   leave out the libraries of functions\n"
+    "  --skip-indexes     leave out the definitions of search indexes\n"
     "  --check            only look whether the file is good; no server is needed\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
@@ -83,6 +85,7 @@ struct import {
     bool replace;
     bool skip_modules;
     bool skip_functions;
+    bool skip_indexes;
     bool check;
     bool quiet;
     struct progress progress;
@@ -92,15 +95,16 @@ struct import {
     uint64_t keys; /* in the file */
     uint64_t keys_done;
     uint64_t modules;   /* values and data of modules */
-    bool has_indexes;   /* the file may define some */
     uint64_t functions; /* libraries of them */
     uint64_t functions_done;
+    uint64_t indexes_done;
     uint64_t expired;
     bool is_partial; /* the server has refused something, and the rest was loaded */
     bool is_gofish;
 
     struct gf_rdb_reader reader;
     struct gf_rdb_requests requests;
+    struct gf_rdb_index_visitor indexes;
     struct client client;
     struct sent on_the_way[ON_THE_WAY_MAX]; /* a ring */
     uint64_t sent;
@@ -167,14 +171,10 @@ static void module_found(struct import *import, const char *what)
                     import->path, reader->key_offset, what, reader->module);
 }
 
-/* Redis 8 may write the records of its search module even if it has no index. */
+/* The search module may write its record of dictionaries even if it has none. */
 static void module_data_found(struct import *import)
 {
-    const char *name = import->reader.module;
-
-    if (strcmp(name, "ft_index0") == 0 || strcmp(name, "scdtype00") == 0)
-        import->has_indexes = true;
-    else
+    if (!gf_rdb_has_indexes(&import->reader) && strcmp(import->reader.module, "scdtype00") != 0)
         module_found(import, "data");
 }
 
@@ -350,9 +350,8 @@ static void key_skip(struct import *import)
     gf_rdb_value_read(&import->reader, &nothing);
 }
 
-static void database_select(struct import *import)
+static void database_select(struct import *import, uint64_t target)
 {
-    uint64_t target = database_find(import, import->reader.database)->target;
     char text[GF_I64_TEXT_MAX];
 
     if (target == import->selected)
@@ -435,7 +434,7 @@ static void key_load(struct import *import)
     struct gf_rdb_reader *reader = &import->reader;
     struct gf_rdb_requests *requests = &import->requests;
 
-    database_select(import);
+    database_select(import, database_find(import, reader->database)->target);
     if (import->replace && reader->type != GF_RDB_STRING) { /* SET replaces by itself */
         gf_rdb_request_begin(requests, "UNLINK", reader->key);
         gf_rdb_request_end(requests);
@@ -488,6 +487,44 @@ static void library_load(struct import *import)
     import->is_partial = true;
 }
 
+static void index_lost(struct gf_rdb_index_visitor *indexes, struct gf_bytes what, const char *why)
+{
+    char name[CLIENT_QUOTED_MAX + 4];
+
+    fprintf(stderr, "of the search indexes, '%s' is left out: %s\n", client_quote(what, name), why);
+    gf_container(indexes, struct import, indexes)->is_partial = true;
+}
+
+/* The keys are loaded even if the server refuses an index. */
+static void index_load(struct gf_rdb_index_visitor *indexes, const struct gf_bytes *words,
+                       uint32_t count)
+{
+    struct import *import = gf_container(indexes, struct import, indexes);
+    const struct move *move = move_find(import, 0);
+    char name[CLIENT_QUOTED_MAX + 4], why[CLIENT_QUOTED_MAX + 4], command[CLIENT_QUOTED_MAX + 4];
+    struct client_element answer;
+
+    if (move && move->to != 0) {
+        index_lost(indexes, words[1], "only database 0 can have indexes");
+        return;
+    }
+    database_select(import, 0);
+    gf_rdb_request_begin_alone(&import->requests, client_quote(words[0], command));
+    for (uint32_t i = 1; i < count; i++)
+        gf_rdb_request_add(&import->requests, words[i]);
+    answer = request_try(import);
+    client_quote(words[1], name);
+    if (answer.type != '-') {
+        import->indexes_done += gf_bytes_is(words[0], "FT.CREATE");
+    } else if (gf_bytes_is(answer.text, "Index already exists")) {
+        fprintf(stderr, "the server has an index '%s' already, and keeps its definition\n", name);
+    } else {
+        fprintf(stderr, "the server refused %s '%s': %s\n", command, name,
+                client_quote(answer.text, why));
+        import->is_partial = true;
+    }
+}
+
 /* The whole file again, for the server. */
 static void file_load(struct import *import)
 {
@@ -501,12 +538,15 @@ static void file_load(struct import *import)
     import->selected = UINT64_MAX;
     import->client.failure = STATUS_PART;
     import->requests.done = request_done;
+    import->indexes = (struct gf_rdb_index_visitor){.request = index_load, .loss = index_lost};
     gf_rdb_reader_init(&import->reader, import->file);
     while ((found = gf_rdb_reader_next(&import->reader)) < GF_RDB_FOUND_END) {
         bool has_expired = reader->expire_ms > 0 && reader->expire_ms <= now_ms;
 
         if (found == GF_RDB_FOUND_FUNCTION && !import->skip_functions)
             library_load(import);
+        if (found == GF_RDB_FOUND_MODULE && gf_rdb_has_indexes(reader) && !import->skip_indexes)
+            gf_rdb_indexes_read(reader, &import->indexes);
         if (found != GF_RDB_FOUND_KEY)
             continue;
         import->expired += has_expired;
@@ -534,8 +574,8 @@ static void summary_show(const struct import *import, uint64_t took_ms)
         printf("%" PRIu64 " keys had expired\n", import->expired);
     if (import->modules > 0)
         printf("left out: %" PRIu64 " values of modules\n", import->modules);
-    if (import->has_indexes)
-        printf("left out: the definitions of search indexes, if any; send FT.CREATE again\n");
+    if (import->indexes_done > 0)
+        printf("%" PRIu64 " search indexes defined\n", import->indexes_done);
     if (import->functions_done > 0)
         printf("%" PRIu64 " libraries of functions loaded\n", import->functions_done);
     if (import->functions > import->functions_done)
@@ -548,6 +588,7 @@ static bool flag_read(struct import *import, const char *name)
     bool *flag = strcmp(name, "--replace") == 0          ? &import->replace
                  : strcmp(name, "--skip-modules") == 0   ? &import->skip_modules
                  : strcmp(name, "--skip-functions") == 0 ? &import->skip_functions
+                 : strcmp(name, "--skip-indexes") == 0   ? &import->skip_indexes
                  : strcmp(name, "--check") == 0          ? &import->check
                  : strcmp(name, "--quiet") == 0          ? &import->quiet
                                                          : NULL;

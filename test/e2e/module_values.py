@@ -102,7 +102,7 @@ class Values(ServerCase):
     def test_files(self):
         path = self.file(b"\xf7" + module_value("ft_index0", 25, 1, 0),
                          *(old.record(MODULE, key, value) for key, value in values().items()))
-        self.assertIn("send FT.CREATE again", self.tool("rdb-import", path))
+        self.assertNotIn("index", self.tool("rdb-import", path))
         self.check_all()
         self.assertIn("left out: 5 values", self.tool("rdb-export", path, "--skip-modules"))
         self.tool("rdb-export", path)
