@@ -120,7 +120,9 @@ gf_library(shards
   services/from_redis/applier.c
   services/from_redis/attempt.c
   services/from_redis/bloom_defaults.c
+  services/from_redis/catalog.c
   services/from_redis/copy.c
+  services/from_redis/coverage.c
   services/from_redis/dialog.c
   services/from_redis/failover.c
   services/from_redis/group.c

@@ -56,6 +56,10 @@ class Attempt(NamedTuple):
         """But DEBUG DIGEST, which is there to look at a node's own copy."""
         return b"write" in self.flags or (b"readonly" in self.flags and b"admin" not in self.flags)
 
+    def only_defines_indexes(self):
+        return (self.name.startswith(("ft.create", "ft.alter", "ft.alias", "ft.synupdate", "ft._dropall"))
+                or self.name == ("ft.drop" if len(self.words) > 2 else "ft.dropindex"))
+
 
 def attempts_for(node):
     chance = random.Random(int(os.environ.get("GF_SEED", "1")))
@@ -150,7 +154,7 @@ class States:
         before = self.contents()
         told = self.receive(self.send())
         self.assert_answered(told)
-        self.assert_refused(told, b"READONLY", lambda it: b"write" in it.flags)
+        self.assert_refused(told, b"READONLY", lambda it: b"write" in it.flags and not it.only_defines_indexes())
         self.assertEqual(self.contents(), before)
 
     def test_stopping(self):

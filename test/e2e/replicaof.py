@@ -107,6 +107,7 @@ class Mock:
         self.listener.settimeout(WAIT_S * PATIENCE)
         self.link = None
         self.offset = 1
+        self.is_cluster = False
         self.about = b""   # further lines of its INFO
         self.replies = {}  # by command; others get OK
 
@@ -120,8 +121,8 @@ class Mock:
         link = resp.Client.__new__(resp.Client)
         link.sock, link.buffer, link.offset = self.listener.accept()[0], bytearray(), 0
         link.sock.settimeout(WAIT_S * PATIENCE)
-        text = b"cluster_enabled:0\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n%s" % (
-            b"a" * 40, self.offset, self.about)
+        text = b"cluster_enabled:%d\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n%s" % (
+            self.is_cluster, b"a" * 40, self.offset, self.about)
         with contextlib.suppress(resp.Closed):
             while (words := resp.plain(link.read()))[0] != b"PSYNC":
                 link.send_raw(b"$%d\r\n%s\r\n" % (len(text), text) if words[0] == b"INFO" else
@@ -550,7 +551,7 @@ class Mocked(Case):
         mock.apply("SET later 1")
         self.assertEqual(call(self.server, "GET", "later").value, b"1")
 
-    def test_documents_and_bloom_filters_come_without_indexes(self):
+    def test_documents_and_bloom_filters_outlast_their_index(self):
         bloom = rdb_modules.Bloom(capacity=2000000)
         bloom.add(b"a")
         mock = self.mock()

@@ -13,6 +13,7 @@
 #include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "protocol/parser.h"
+#include "protocol/rdb/indexes.h"
 #include "shards/services/from_redis/group.h"
 #include "shards/services/from_redis/primaries.h"
 #include "shards/services/from_redis/snapshot.h"
@@ -24,6 +25,15 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\001\001l\003\006apples\005pears\005plums\004\001h\001\001f\001v"),
     GF_BYTES("\021\001z\014\014\0\0\0\002\0\201m\002\005\001\377\367\005\002\001\0"),
     GF_BYTES("\017\001x\0\0\005\0\001\001g\005\0\0\0"),
+    GF_BYTES("\367\201\176\337\342\235\327\261\320\31\2\1\2\1\5\2i\0\2A\133\2\2\5\2t\0\2\1\5\2p"
+             "\0\2\1\2\0\2\0\2\0\4\0\0\0\0\0\0\0\100\5\2g\0\2\0\2\10\2\0\2\0\2\1\5\1x\5\5HASH\0"
+             "\2\1\5\1\0\2\1\5\2f\0\2\0\2\0\2\0\4\0\0\0\0\0\0\360\77\2\0\2\0\2\1\5\1s\2\2\5\2a\0"
+             "\2\2\5\2g\0\5\2h\0\5\2b\0\2\1\5\2g\0\2\0\2\1\5\2x\0\0"),
+    GF_BYTES("\367\201\176\337\342\235\327\261\320\34\2\1\2\1\5\2v\0\2\100S\2\2\5\2h\0\2\0\2\20"
+             "\2\0\2\0\2\20\2\2\2\1\2\0\2\0\2\4\2\2\2\0\2\10\2\62\2\24\4\0\0\0\0\0\0\340\77\2\0"
+             "\2\0\2\1\5\2f\0\2\0\2\20\2\0\2\0\2\30\2\0\2\1\2\3\2\1\2\0\5\5HASH\0\2\1\5\1\0\2\0"
+             "\2\0\2\0\2\0\4\0\0\0\0\0\0\360\77\2\0\2\0\2\0\2\0\0"),
+    GF_BYTES("_FT._CREATEIFNX i SCHEMA a TAG\nFT._DROPIFX i KEEPDOCS\nFT.DROPINDEX i DD\n"),
     GF_BYTES("SET k v IFEQ ex EX 5\nSETEX k 9223372036854775807 v\nEXPIRE k 5 NX\n"),
     GF_BYTES("MSETEX 1 k v PX 5\nHSETEX h FIELDS 1 f v EX 5\nRESTORE k 5 x REPLACE\n"),
     GF_BYTES("HPEXPIRE h 5 FIELDS 1 f\nGETEX k PX 1\nPING\nREPLCONF GETACK *\nFLUSHALL\n"),
@@ -73,6 +83,24 @@ static void sink_end(struct gf_sink *sink, struct gf_bytes name, struct gf_bytes
     gf_buf_deinit(&command);
 }
 
+/* No change of an index deletes documents. */
+static void index_change(struct gf_rdb_index_visitor *visitor, const struct gf_bytes *words,
+                         uint32_t count)
+{
+    (void)visitor;
+    GF_ASSERT(count > 1 || gf_bytes_is(words[0], "FT._DROPALL"));
+    GF_ASSERT(!gf_bytes_is(words[0], count > 2 ? "FT.DROPINDEX" : "FT.DROP"));
+    gf_sink_command(&(struct gf_sink){.add = sink_add, .end = sink_end}, words, count);
+}
+
+static void index_loss(struct gf_rdb_index_visitor *visitor, struct gf_bytes what, const char *why)
+{
+    (void)visitor;
+    GF_ASSERT(what.data && why[0]);
+}
+
+static struct gf_rdb_index_visitor indexes = {.request = index_change, .loss = index_loss};
+
 static bool file_read(struct gf_source_snapshot *snapshot, uint64_t position, size_t size,
                       struct gf_buf *to)
 {
@@ -87,6 +115,7 @@ static int64_t snapshot_read(size_t piece_size, struct gf_sink *sink)
     struct gf_source_snapshot snapshot = {.size = file.size,
                                           .read = file_read,
                                           .piece_size = piece_size,
+                                          .indexes = &indexes,
                                           .databases = 16,
                                           .bulk_size_max = 1u << 20};
 
@@ -149,6 +178,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gf_bytes input = {.data = size > 0 ? (const char *)data : "", .size = size};
     struct gf_sink sink = {.add = sink_add, .end = sink_end};
     struct gf_translator translator = {.sink = &sink,
+                                       .indexes = &indexes,
                                        .now_ms = 1000,
                                        .is_one_of_several = size % 2,
                                        .keeps_empty_documents = true};

@@ -166,4 +166,6 @@ void gf_replicaof_info_source(const struct gf_source_progress *progress, struct 
     gf_info_number(text, "source_lag_bytes", progress->received_offset - progress->applied_offset);
     gf_info_number(text, "source_full_syncs", progress->full_count);
     gf_info_number(text, "source_partial_syncs", progress->resumed_count);
+    gf_info_number(text, "source_index_failures", progress->index_failures_count);
+    gf_info_line(text, "source_index_error:%s", progress->index_error);
 }

@@ -240,6 +240,8 @@ const struct gf_metric gf_metric_table[] = {
      .help = "Those of them that are loaded."},
     {GAUGE("gofish_source_lag_bytes"), .line = "source_lag_bytes",
      .help = "Of the source's stream: received, and not applied yet."},
+    {GAUGE("gofish_source_index_failures"), .line = "source_index_failures",
+     .help = "Definitions and changes of the source's indexes that this copy has left out."},
     {COUNTER("gofish_source_full_syncs_total"), .line = "source_full_syncs",
      .help = "Snapshots of the source that have replaced the data."},
 

@@ -1,6 +1,7 @@
 /* See source_mode.h. */
 #include "shards/execution/requests/source_mode.h"
 
+#include "core/text.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/worker.h"
 #include "shards/base/placement/local_map.h"
@@ -15,13 +16,36 @@ bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user)
     return GF_USER_IS_SOURCE(user) && user != gf_source_mode_user(worker);
 }
 
+static bool changes_data(const struct gf_command *command, const struct gf_bytes *words,
+                         uint32_t count)
+{
+    struct gf_bytes name = gf_bytes_of(command->name);
+    bool has_option = count > 2 && words[2].size > 0; /* DD, or KEEPDOCS */
+
+    if (!(command->flags & GF_HOME) || !gf_text_take(&name, "FT."))
+        return command->flags & GF_WRITE;
+    return gf_bytes_is(name, has_option ? "DROPINDEX" : "DROP");
+}
+
+static bool queue_changes_data(const struct gf_transaction *transaction)
+{
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
+        if (changes_data(queued->command, queued->words, queued->words_count))
+            return true;
+    }
+    return false;
+}
+
 static bool writes(const struct gf_admission *a)
 {
     const struct gf_transaction *transaction = a->conn ? a->conn->transaction : NULL;
 
     if (transaction && gf_transaction_is_exec(a->command))
-        return !transaction->broken && (transaction->flags & GF_WRITE);
-    return a->command->flags & GF_WRITE;
+        return !transaction->broken && (transaction->flags & GF_WRITE) &&
+               queue_changes_data(transaction);
+    return (a->command->flags & GF_WRITE) && changes_data(a->command, a->words, a->words_count);
 }
 
 static enum gf_message_id why_refused(const struct gf_admission *a)

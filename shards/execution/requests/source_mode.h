@@ -1,4 +1,5 @@
-/* Who may write while REPLICAOF is on: only the node that talks to the source, and only for it. */
+/* Who may write while REPLICAOF is on: only the node that talks to the source, and only for it.
+ * Clients may still define indexes, which changes no key. */
 #pragma once
 
 #include "shards/execution/requests/admission.h"

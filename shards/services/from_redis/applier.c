@@ -42,8 +42,8 @@ bool gf_source_applier_check(struct gf_source_applier *applier)
         .pace = &attempt->routines->pace,
     };
     if (snapshot_read(applier, NULL) && applier->snapshot.has_module_state)
-        gf_log_line(GF_LOG_WARNING, "replicaof: what the source's modules keep outside of keys, "
-                                    "such as search indexes, is left out");
+        gf_log_line(GF_LOG_WARNING, "replicaof: what the source's modules keep besides keys and "
+                                    "indexes, such as dictionaries, is left out");
     return gf_attempt_is_open(attempt);
 }
 
@@ -184,6 +184,8 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
         .sentinels = &applier->sentinels,
         .writer = writer,
         .translator = {.sink = &writer->sink,
+                       .indexes = applier->snapshot.indexes,
+                       .database = applier->snapshot.stream_database,
                        .pace = &link->attempt->routines->pace,
                        .is_one_of_several = applier->primaries->count > 1,
                        .bloom_defaults = applier->primaries->bloom_defaults,
@@ -217,19 +219,26 @@ static void stream_run(struct gf_source_applier *applier, struct gf_source_write
 static void applier_run(struct gf_routine *routine)
 {
     struct gf_source_applier *applier = gf_container(routine, struct gf_source_applier, routine);
+    bool is_first =
+        gf_source_address_equal(&applier->link.address, &applier->primaries->addresses[0]);
     struct gf_source_writer writer;
+    struct gf_catalog_feed feed = gf_catalog_feed_of(applier->catalog, &writer, is_first);
 
+    applier->snapshot.indexes = &feed.visitor;
     gf_source_writer_open(&writer, applier->link.attempt);
     if (snapshot_read(applier, &writer.sink)) {
         gf_spool_deinit(&applier->link.snapshot);
         stream_run(applier, &writer);
     }
     gf_source_writer_close(&writer);
+    applier->snapshot.indexes = NULL;
 }
 
 void gf_source_applier_start(struct gf_source_applier *applier,
-                             const struct gf_primaries *primaries)
+                             const struct gf_primaries *primaries,
+                             struct gf_source_catalog *catalog)
 {
+    applier->catalog = catalog;
     applier->primaries = primaries;
     gf_routines_start(applier->link.attempt->routines, &applier->routine, applier_run);
 }

@@ -1,6 +1,7 @@
 /* Runs what one link has spooled: the snapshot, and then the stream until the attempt ends. */
 #pragma once
 
+#include "shards/services/from_redis/catalog.h"
 #include "shards/services/from_redis/link.h"
 #include "shards/services/from_redis/primaries.h"
 #include "shards/services/from_redis/sentinels.h"
@@ -12,6 +13,7 @@ struct gf_source_applier {
     struct gf_routine routine;
     struct gf_source_sentinels sentinels;
     const struct gf_primaries *primaries; /* borrowed */
+    struct gf_source_catalog *catalog;    /* borrowed */
     bool is_loaded;
     uint64_t loaded_ns;
     uint64_t handled_offset; /* all whole commands and transactions before it have run */
@@ -22,4 +24,5 @@ struct gf_source_applier {
 bool gf_source_applier_check(struct gf_source_applier *applier);
 
 void gf_source_applier_start(struct gf_source_applier *applier,
-                             const struct gf_primaries *primaries);
+                             const struct gf_primaries *primaries,
+                             struct gf_source_catalog *catalog);

@@ -6,6 +6,14 @@
 
 #include "shards/worker.h"
 
+void gf_attempt_make_printable(char *why)
+{
+    for (char *at = why; *at; at++) {
+        if (*at < ' ' || *at > '~' || *at == '=') /* INFO's readers split a line at that */
+            *at = '?';
+    }
+}
+
 bool gf_attempt_end(struct gf_attempt *attempt, enum gf_attempt_outcome outcome, const char *format,
                     ...)
 {
@@ -17,10 +25,7 @@ bool gf_attempt_end(struct gf_attempt *attempt, enum gf_attempt_outcome outcome,
     va_start(arguments, format);
     vsnprintf(attempt->why, sizeof(attempt->why), format, arguments);
     va_end(arguments);
-    for (char *at = attempt->why; *at; at++) {
-        if (*at < ' ' || *at > '~' || *at == '=') /* INFO's readers split a line at that */
-            *at = '?';
-    }
+    gf_attempt_make_printable(attempt->why);
     gf_routines_wake(attempt->routines);
     return false;
 }

@@ -23,6 +23,9 @@ static inline bool gf_attempt_is_open(const struct gf_attempt *attempt)
     return attempt->outcome == GF_ATTEMPT_OPEN;
 }
 
+/* gf_attempt_make_printable - for the log and for INFO. */
+void gf_attempt_make_printable(char *why);
+
 /* gf_attempt_end - returns false. */
 bool gf_attempt_end(struct gf_attempt *attempt, enum gf_attempt_outcome outcome, const char *format,
                     ...) __attribute__((format(printf, 3, 4)));

@@ -75,12 +75,13 @@ static void data_replace(struct gf_source_copy *copy)
         if (!gf_attempt_wait(&copy->attempt))
             return;
     }
+    memset(&copy->catalog, 0, sizeof(copy->catalog));
     gf_source_writer_open(&writer, &copy->attempt);
     GF_SINK_COMMAND(&writer.sink, GF_BYTES("FLUSHALL"));
     GF_SINK_COMMAND(&writer.sink, GF_BYTES("FUNCTION"), GF_BYTES("FLUSH"));
     if (gf_source_writer_flush(&writer)) {
         for (uint32_t i = 0; i < copy->appliers_count; i++)
-            gf_source_applier_start(&copy->appliers[i], &copy->primaries);
+            gf_source_applier_start(&copy->appliers[i], &copy->primaries, &copy->catalog);
     }
     gf_source_writer_close(&writer);
 }
@@ -199,6 +200,8 @@ enum gf_source_state gf_source_copy_state(const struct gf_source_copy *copy)
 
 void gf_source_copy_measure(const struct gf_source_copy *copy, struct gf_source_progress *progress)
 {
+    progress->index_failures_count = copy->catalog.failures_count;
+    memcpy(progress->index_error, copy->catalog.error, sizeof(progress->index_error));
     progress->links_count = copy->appliers_count;
     for (uint32_t i = 0; i < copy->appliers_count; i++) {
         const struct gf_source_applier *applier = &copy->appliers[i];

@@ -17,6 +17,7 @@ struct gf_source_copy {
     struct gf_census census;            /* from before the link to a source that is no cluster */
     struct gf_source_applier *appliers; /* owned */
     uint32_t appliers_count;
+    struct gf_source_catalog catalog; /* of the last copy that has replaced the data */
     bool is_checked;
     const char *refusal; /* why it has last cleared `cuts_over`; static text */
 

@@ -7,6 +7,7 @@
 #include "core/list.h"
 #include "core/text.h"
 #include "protocol/rdb/crc64.h"
+#include "protocol/rdb/indexes.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/value_requests.h"
 #include "protocol/rdb/values.h"
@@ -192,15 +193,29 @@ static void key_load(struct reading *r)
     r->snapshot->keys_loaded++;
 }
 
+static void module_load(struct reading *r)
+{
+    struct gf_rdb_index_visitor *indexes = r->snapshot->indexes;
+
+    if (gf_rdb_has_indexes(&r->reader))
+        gf_rdb_indexes_read(&r->reader, indexes);
+    else if (strcmp(r->reader.module, "Vk-Search") == 0)
+        indexes->loss(indexes, GF_BYTES("Vk-Search"),
+                      "the definitions of valkey-search cannot be read");
+}
+
 static void record_take(struct reading *r, enum gf_rdb_found found)
 {
-    r->snapshot->has_module_state |= found == GF_RDB_FOUND_MODULE;
+    r->snapshot->has_module_state |=
+        found == GF_RDB_FOUND_MODULE && !gf_rdb_has_indexes(&r->reader);
     if (!r->sink)
         r->snapshot->keys_checked += found == GF_RDB_FOUND_KEY;
     else if (r->sink->is_closed)
         gf_rdb_fail(&r->reader.cursor, GF_RDB_STOPPED);
     else if (found == GF_RDB_FOUND_KEY)
         key_load(r);
+    else if (found == GF_RDB_FOUND_MODULE)
+        module_load(r);
     else if (found == GF_RDB_FOUND_FUNCTION)
         GF_SINK_COMMAND(r->sink, GF_BYTES("FUNCTION"), GF_BYTES("LOAD"), GF_BYTES("REPLACE"),
                         r->reader.library);

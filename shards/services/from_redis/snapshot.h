@@ -8,6 +8,8 @@
 #include "shards/base/settings/replicaof.h"
 #include "shards/services/from_redis/sink.h"
 
+struct gf_rdb_index_visitor;
+
 struct gf_source_snapshot {
     uint64_t size;
     /* Appends those bytes of the file. false ends the reading. */
@@ -16,13 +18,14 @@ struct gf_source_snapshot {
     size_t piece_size; /* of the first window, at least 16; a larger value goes in pieces */
     uint64_t databases;
     uint64_t bulk_size_max;
-    struct gf_pace *pace; /* or NULL */
+    struct gf_pace *pace;                 /* or NULL */
+    struct gf_rdb_index_visitor *indexes; /* needed with a sink */
 
     /* Results. */
     uint64_t keys_checked;
     uint64_t keys_loaded;
     uint64_t stream_database;
-    bool has_module_state; /* outside of keys; it is left out */
+    bool has_module_state; /* besides keys and indexes; it is left out */
     char why[GF_SOURCE_WHY_MAX];
 };
 

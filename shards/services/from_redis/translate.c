@@ -7,6 +7,7 @@
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/trait.h"
+#include "protocol/rdb/indexes.h"
 #include "shards/services/from_redis/triples.h"
 
 #define OPTIONS_MAX 16u /* of an XADD that are looked at */
@@ -243,6 +244,73 @@ static void request_send(struct request *r)
     sink->end(sink, name, r->count > 1 ? r->words[1] : GF_BYTES(""));
 }
 
+/* ---- indexes --------------------------------------------------------------------------------- */
+
+/* RediSearch sends most changes under a second name, which may be repeated. */
+static const struct {
+    const char *names[2]; /* behind FT. or _FT. */
+    const char *own_name;
+} index_changes[] = {
+    {{"CREATE", "_CREATEIFNX"}, "FT.CREATE"},
+    {{"ALTER", "_ALTERIFNX"}, "FT.ALTER"},
+    {{"DROPINDEX", "_DROPINDEXIFX"}, "FT.DROPINDEX"},
+    {{"DROP", "_DROPIFX"}, "FT.DROPINDEX"},
+    {{"ALIASADD", "_ALIASADDIFNX"}, "FT.ALIASUPDATE"},
+    {{"ALIASUPDATE", "ALIASUPDATE"}, "FT.ALIASUPDATE"},
+    {{"ALIASDEL", "_ALIASDELIFX"}, "FT.ALIASDEL"},
+    {{"SYNUPDATE", "SYNUPDATE"}, "FT.SYNUPDATE"},
+};
+
+/* A drop may ask the replica to delete documents, and suggestions are keys. */
+static bool is_only_about_indexes(const struct request *r)
+{
+    struct gf_bytes name = r->words[0];
+    struct gf_bytes last = r->words[r->count - 1];
+
+    if (!gf_text_take(&name, "FT.") && !gf_text_take(&name, "_FT."))
+        return false;
+    (void)gf_text_take(&name, "_");
+    if (!gf_text_take(&name, "DROP"))
+        return !gf_text_take(&name, "SUG");
+    return r->count > 2 && last.size > 0 ? gf_bytes_match(GF_BYTES("*KEEPDOCS"), last, true)
+                                         : gf_text_take(&name, "INDEX");
+}
+
+static const char *index_change_name(struct gf_bytes name)
+{
+    (void)gf_text_cut(&name, '.');
+    for (size_t i = 0; i < GF_COUNT(index_changes); i++) {
+        if (gf_bytes_is(name, index_changes[i].names[0]) ||
+            gf_bytes_is(name, index_changes[i].names[1]))
+            return index_changes[i].own_name;
+    }
+    return NULL;
+}
+
+/* Under the plain names, valkey-search creates and drops the indexes of each database apart. */
+static void index_change_send(struct request *r)
+{
+    struct gf_rdb_index_visitor *indexes = r->translator->indexes;
+    const char *name = index_change_name(r->words[0]);
+
+    if (!name || r->count < 2) {
+        indexes->loss(indexes, r->words[0], "go-fish does not know that change");
+    } else if (r->translator->database != 0 && (gf_bytes_is(r->words[0], "FT.CREATE") ||
+                                                gf_bytes_is(r->words[0], "FT.DROPINDEX"))) {
+        indexes->loss(indexes, r->words[1], "only database 0 can have indexes");
+    } else {
+        r->words[0] = gf_bytes_of(name);
+        indexes->request(indexes, r->words,
+                         gf_bytes_is(r->words[0], "FT.DROPINDEX") ? 2 : r->count);
+    }
+}
+
+static bool drops_indexes(const struct request *r)
+{
+    return (r->command->traits & GF_FLUSHES) &&
+           (r->translator->database == 0 || (r->command->traits & GF_ALL_DATABASES));
+}
+
 /* ---- what may pass --------------------------------------------------------------------------- */
 
 static const char *why_refused(const struct request *r)
@@ -271,22 +339,6 @@ static const char *why_refused(const struct request *r)
         gf_bytes_is(name, "SELECT"))
         return NULL;
     return "has no place in a replication stream";
-}
-
-/* Indexes are left out, as in the snapshot. But a drop may ask the replica to delete documents,
- * and suggestions are keys. */
-static bool is_only_about_indexes(const struct request *r)
-{
-    struct gf_bytes name = r->words[0];
-    struct gf_bytes last = r->words[r->count - 1];
-
-    if (!gf_text_take(&name, "FT.") && !gf_text_take(&name, "_FT."))
-        return false;
-    (void)gf_text_take(&name, "_");
-    if (!gf_text_take(&name, "DROP"))
-        return !gf_text_take(&name, "SUG");
-    return r->count > 2 ? gf_bytes_match(GF_BYTES("*KEEPDOCS"), last, true)
-                        : gf_text_take(&name, "INDEX");
 }
 
 /* The source has the same rename-command. */
@@ -323,8 +375,10 @@ const char *gf_translate(struct gf_translator *translator, struct gf_bytes *word
     if (gf_bytes_is(words[0], "PING") || gf_bytes_is(words[0], "SCRIPT"))
         return NULL; /* Redis 6 passes its cache of scripts on, which is no data */
     r.command = gf_registry_find_words(translator->registry, words, count, &container);
-    if ((!r.command || (r.command->flags & GF_HOME)) && is_only_about_indexes(&r))
+    if ((!r.command || (r.command->flags & GF_HOME)) && is_only_about_indexes(&r)) {
+        index_change_send(&r);
         return NULL;
+    }
     why = why_refused(&r);
     if (why)
         return why;
@@ -333,6 +387,10 @@ const char *gf_translate(struct gf_translator *translator, struct gf_bytes *word
         if (translator->is_in_group)
             return NULL;
     }
+    if (r.command->traits & GF_SELECTS)
+        (void)gf_bytes_parse_u64(words[1], &translator->database); /* or the command fails */
+    if (drops_indexes(&r))
+        translator->indexes->request(translator->indexes, &GF_BYTES("FT._DROPALL"), 1);
     request_send(&r);
     return NULL;
 }

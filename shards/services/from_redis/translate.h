@@ -10,13 +10,16 @@
 
 struct gf_command;
 struct gf_pace;
+struct gf_rdb_index_visitor;
 struct gf_registry;
 
 struct gf_translator {
     const struct gf_registry *registry;
     struct gf_sink *sink;
-    struct gf_pace *pace; /* or NULL */
+    struct gf_rdb_index_visitor *indexes; /* gets their changes, as catalog.h wants them */
+    struct gf_pace *pace;                 /* or NULL */
     uint64_t now_ms;
+    uint64_t database;          /* that the stream has selected */
     bool is_one_of_several;     /* primaries */
     bool keeps_empty_documents; /* as in gf_primaries */
     bool is_in_group;           /* the caller has sent a MULTI, and will send the EXEC (group.h) */

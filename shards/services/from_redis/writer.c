@@ -1,6 +1,8 @@
 /* See writer.h. */
 #include "shards/services/from_redis/writer.h"
 
+#include <stdio.h>
+
 #include "core/text.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/source_mode.h"
@@ -65,6 +67,10 @@ static void element_check(struct gf_source_writer *writer, struct gf_bytes label
         gf_text_take(&reply, "-ERR non scaling filter is full"))
         return;
     text = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
+    if (writer->refusal && !is_transient(text)) {
+        snprintf(writer->refusal, GF_SOURCE_WHY_MAX, "%.*s", (int)text.size, text.data);
+        return;
+    }
     (void)gf_attempt_end(writer->attempt, is_transient(text) ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
                          "'%.*s' has failed here: %.*s", (int)label.size, label.data,
                          (int)text.size, text.data);
@@ -187,4 +193,20 @@ void gf_source_writer_close(struct gf_source_writer *writer)
     gf_core_defer_cancel(writer->bridge.core, &writer->pump);
     gf_buf_deinit(&writer->batch);
     gf_buf_deinit(&writer->labels);
+}
+
+bool gf_source_writer_is_refused(struct gf_attempt *attempt, const struct gf_bytes *words,
+                                 uint32_t count, char ret_error[GF_SOURCE_WHY_MAX])
+{
+    struct gf_source_writer writer;
+
+    if (!gf_attempt_is_open(attempt))
+        return false;
+    ret_error[0] = '\0';
+    gf_source_writer_open(&writer, attempt);
+    writer.refusal = ret_error;
+    gf_sink_command(&writer.sink, words, count);
+    (void)gf_source_writer_flush(&writer); /* the caller sees the attempt */
+    gf_source_writer_close(&writer);
+    return ret_error[0] != '\0';
 }
