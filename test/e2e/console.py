@@ -18,6 +18,7 @@ from pathlib import Path
 
 from cluster_nodes import Cluster
 from monitoring import add_http_ports
+from replicaof import Mock
 from spread_nodes import Spread
 from support import resp
 from support.fixture import eventually, run, start_server
@@ -211,6 +212,48 @@ class OneNode(BrowserCase):
             self.click("#key", "Next")
             self.sees("#key", "item100")
             self.assertNotRegex(self.text("#key"), r"item99|Next|\\x")
+
+    def test_indexes_with_their_failures(self):
+        self.open(self.port, "indexes")
+        self.sees("#index-list", "No index")
+        self.call(*"FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC".split())
+        self.call("FT.CREATE", MARKUP.encode() + b"\xff", *"PREFIX 1 film: SCHEMA title TEXT".split())
+        for key, year in ("book:1", 1952), ("book:2", 1851), (f"book:{MARKUP}", "soon"):
+            self.call("HSET", key, "title", "the sea", "year", year)
+        self.click("#indexes-form", "Refresh")
+        self.sees("#index-list", "books up to date 2", f" 1 book:{MARKUP} Invalid numeric", f"{MARKUP}\\xff up to date 0")
+        self.check_looks("indexes")
+        self.call("ACL", "SETUSER", "default", "resetkeys", "~book:1")
+        self.click("#indexes-form", "Refresh")
+        self.sees("#index-list", "books up to date 1 0 B")
+        self.assertNotIn("Invalid", self.text("#index-list"))
+        self.call("ACL", "SETUSER", "default", "-ft.info")
+        self.click("#indexes-form", "Refresh")
+        self.sees("#index-list", "books no rights – –", "NOPERM")
+        self.call("ACL", "SETUSER", "default", "-ft._list")
+        self.click("#indexes-form", "Refresh")
+        self.sees("#failure", "NOPERM")
+
+    def test_two_thousand_indexes(self):
+        self.server.end()
+        self.server.restart("--http-port", self.port, "--durability", "none", "--search-indexes", "".join(
+            f"index i{n:04} PREFIX 1 {n}: SCHEMA n NUMERIC;" for n in range(2000)))
+        call(self.server, "HSET", "1234:bad", "n", "x")
+        self.open(self.port, "indexes")
+        self.click("#index-list", "Next")
+        self.sees("#index-list", "i0099", "51 to 100 of 2,000 indexes")
+        self.assertIn(b"ft.info:calls=100,", call(self.server, "INFO", "commandstats").value)
+        Select(self.browser.find_element("id", "indexes-order")).select_by_visible_text("failures")
+        self.sees("#index-list tbody tr", "i1234", "1234:bad")
+        self.enter("#indexes-filter", "i199\n")
+        self.sees("#index-list", "i1999", "1 to 10 of 10 indexes")
+
+    def test_the_overview_tells_of_an_index_that_is_left_out(self):
+        mock = self.enterContext(contextlib.closing(Mock()))
+        mock.begin(self.server)
+        mock.apply("FT._CREATEIFNX maps SCHEMA area GEOSHAPE")
+        self.open(self.port)
+        self.sees("#health", "1 failure in following", "'FT.CREATE maps' is left out: GEOSHAPE")
 
     def test_hot_and_big_keys(self):
         self.call("MSET", "small", "x", f"big {MARKUP}", "x" * 100_000)

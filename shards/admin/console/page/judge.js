@@ -1,5 +1,5 @@
 // What INFO and HEALTH say about the node itself: `faults`, which make requests fail, and `warnings`.
-import { count, percent, seconds, size } from './format.js';
+import { count, percent, plural, seconds, size } from './format.js';
 
 export const NEARLY_FULL = 0.9;
 const CERTIFICATE_WARNING_S = 7 * 86400;
@@ -37,6 +37,8 @@ export function ownWarnings(info) {
     used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
     info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
     info.source_state && sourceNote(info),
+    info.source_index_failures > 0 &&
+      `${plural(info.source_index_failures, 'failure')} in following the source's indexes. First, ${info.source_index_error}.`,
     info.connected_clients > NEARLY_FULL * info.maxclients && 'Connections are close to maxclients.',
     left > 0 && left < CERTIFICATE_WARNING_S && `The certificate expires in ${seconds(left)}.`,
   ].filter(Boolean);

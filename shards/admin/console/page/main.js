@@ -2,12 +2,13 @@
 import { showClients, showSlowLog } from './activity.js';
 import { signIn, SignInError } from './api.js';
 import { $, attempt, onSubmit } from './dom.js';
+import { showIndexes } from './indexes.js';
 import { showKeys } from './keys.js';
 import { watch } from './overview.js';
 import { showShell } from './shell.js';
 import './top.js';
 
-const ON_OPEN = { '#keys': showKeys, '#clients': showClients, '#slow': showSlowLog, '#shell': showShell };
+const ON_OPEN = { '#keys': showKeys, '#indexes': showIndexes, '#clients': showClients, '#slow': showSlowLog, '#shell': showShell };
 
 function showView() {
   const tabs = [...$('tabs').children];
