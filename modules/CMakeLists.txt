@@ -70,6 +70,7 @@ gf_library(modules
   index/tree.c
 
   vectors/array.c
+  vectors/bits.c
   vectors/graph.c
   vectors/nodes.c
   vectors/scratch.c

@@ -17,7 +17,7 @@ static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
         x->events->emit(x->events, x, GF_EVENT_NEW, "new", db, key);
 }
 
-/* For the observers of modules, and for the policies that evict by the time of the last change. */
+/* For observers, and for the policies that evict by the time of the last change. */
 static void change_stamp(struct gf_exec *x, uint32_t db, struct gf_bytes key)
 {
     struct gf_place place = gf_place_of(x, db, key);
@@ -26,8 +26,7 @@ static void change_stamp(struct gf_exec *x, uint32_t db, struct gf_bytes key)
 
     if (!object)
         return;
-    if (context->heap && context->heap->observers_count > 0)
-        gf_keyspace_changed(place.keyspace, object);
+    gf_keyspace_changed(place.keyspace, object);
     if (context->lrm)
         gf_object_set_idle_ms(object, 0, x->now_ms);
 }

@@ -140,12 +140,16 @@ gf_library(shards
 
   services/indexes/allowance.c
   services/indexes/backlog.c
+  services/indexes/coverage.c
   services/indexes/definition.c
   services/indexes/edit.c
   services/indexes/indexes.c
   services/indexes/instance.c
+  services/indexes/linker.c
+  services/indexes/lookout.c
   services/indexes/marks.c
   services/indexes/pass.c
+  services/indexes/readiness.c
   services/indexes/task.c
 
   services/outbound/bridge.c

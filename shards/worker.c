@@ -46,6 +46,7 @@
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/readiness.h"
 #include "shards/services/search/cursor_command.h"
 #include "shards/services/search/nodes.h"
 #include "shards/services/search/search.h"
@@ -72,9 +73,11 @@ static const struct gf_request_hooks request_hooks = {
     .take_hot = gf_scripts_take_hot,
     .script_is_missing = gf_scripts_is_missing,
     .why_no_search = gf_search_why_no_exec,
+    .awaits_index = gf_backlog_delays,
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,
     .route = gf_spread_route,
+    .is_indexing = gf_readiness_is_indexing,
     .step = circuit_step,
     .unwatch = gf_watches_forget,
     .send_away = gf_blocked_send_away,

@@ -106,6 +106,30 @@ const struct gf_schema *gf_index_schema(const struct gf_index *index)
     return index->schema;
 }
 
+/* ---- graphs -------------------------------------------------------------------------------- */
+
+struct gf_vectors_backlog gf_index_backlog(const struct gf_index *index)
+{
+    struct gf_vectors_backlog sum = {0};
+
+    for (uint32_t i = 0; i < index->schema->fields_count; i++) {
+        const struct gf_vectors *vectors = index->columns[i].vectors;
+
+        sum.unlinked_count += vectors ? gf_vectors_backlog(vectors).unlinked_count : 0;
+        sum.dead_count += vectors ? gf_vectors_backlog(vectors).dead_count : 0;
+    }
+    return sum;
+}
+
+bool gf_index_tend(struct gf_index *index, struct gf_pace *pace)
+{
+    bool has_tended = false;
+
+    for (uint32_t i = 0; i < index->schema->fields_count; i++)
+        has_tended |= index->columns[i].vectors && gf_vectors_tend(index->columns[i].vectors, pace);
+    return has_tended;
+}
+
 /* ---- keys ---------------------------------------------------------------------------------- */
 
 struct gf_bytes gf_index_key(const struct gf_index *index, uint32_t doc)

@@ -2,7 +2,8 @@
  *
  * A document has a number, which it keeps until it is removed. New ones get the lowest free number.
  * One change runs at a time. While a change is paused, only gf_index_schema,
- * gf_index_add_statistics and gf_index_first_expire_ms may be called. Any pace may be NULL.
+ * gf_index_add_statistics, gf_index_first_expire_ms, gf_index_backlog and gf_index_tend may be
+ * called. Any pace may be NULL.
  */
 #pragma once
 
@@ -35,6 +36,11 @@ void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace
  * left. */
 bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
                              struct gf_pace *pace);
+
+/* As gf_vectors_backlog and gf_vectors_tend, for all fields. Changes and queries may run while
+ * gf_index_tend pauses. */
+struct gf_vectors_backlog gf_index_backlog(const struct gf_index *index);
+bool gf_index_tend(struct gf_index *index, struct gf_pace *pace);
 
 /* gf_index_first_expire_ms - the earliest `expire_ms` of all extracts; or UINT64_MAX. */
 uint64_t gf_index_first_expire_ms(const struct gf_index *index);

@@ -120,7 +120,6 @@ static const struct {
     {"INDEXALL", index_all_read},
     {"FILTER", filter_read},
     {"PAYLOAD_FIELD", NULL},
-    {"SKIPINITIALSCAN", NULL}, /* an index is rebuilt from all keys at each start */
     {"TEMPORARY", NULL},
 };
 
@@ -135,6 +134,10 @@ static bool option_read(struct gf_schema_reader *reader)
 
     if (bit < GF_SCHEMA_FLAGS_COUNT) {
         reader->schema->flags |= 1u << bit;
+        return true;
+    }
+    if (gf_args_skip_if(&reader->args, "SKIPINITIALSCAN")) {
+        reader->schema->skips_initial_scan = true;
         return true;
     }
     if (gf_args_skip_if(&reader->args, "ASYNC")) /* keys are always indexed in the background */
@@ -254,8 +257,7 @@ struct gf_schema *gf_schema_create(const struct gf_bytes *words, uint32_t count,
 
 static bool action_read(struct gf_schema_reader *reader)
 {
-    if (gf_args_skip_if(&reader->args, "SKIPINITIALSCAN"))
-        return option_refuse(reader, "SKIPINITIALSCAN");
+    (void)gf_args_skip_if(&reader->args, "SKIPINITIALSCAN"); /* the index is built anew anyway */
     if (!gf_args_skip_if(&reader->args, "SCHEMA"))
         return gf_schema_fail(reader, "ALTER must be followed by SCHEMA");
     if (!gf_args_skip_if(&reader->args, "ADD"))

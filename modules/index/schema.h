@@ -65,6 +65,7 @@ struct gf_schema {
     struct gf_bytes name;
     bool is_json;
     bool has_own_stop_words;
+    bool skips_initial_scan;
     uint8_t language;
     uint32_t flags; /* enum gf_schema_flag; the index stores the same with any of them */
     double score;

@@ -25,6 +25,7 @@ void gf_index_add_statistics(const struct gf_index *index, struct gf_index_stati
 
     gf_index_statistics_add(sum, &index->failures);
     figures[GF_INDEX_DOCS] += index->all.count;
+    figures[GF_INDEX_UNLINKED] += gf_index_backlog(index).unlinked_count;
     figures[GF_INDEX_DOCS_SIZE] += index->docs_size;
     figures[GF_INDEX_INVERTED_SIZE] += index->columns_size;
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {
@@ -250,6 +251,8 @@ void gf_index_reply_info(struct gf_reply *reply, const struct gf_schema *schema,
     put_ratio(&map, "total_index_memory_sz_mb", size, MEGABYTE);
     gf_reply_double(entry(&map, "total_indexing_time"), 0);
     put_count(&map, "number_of_uses", 0);
+    put_count(&map, "pending_documents", figures[GF_INDEX_PENDING]);
+    put_count(&map, "unlinked_vectors", figures[GF_INDEX_UNLINKED]);
     failures_reply(entry(&map, "Index Errors"), statistics);
     map_close(&map);
 }

@@ -14,6 +14,8 @@ enum gf_index_figure {
     GF_INDEX_VECTORS_SIZE,
     GF_INDEX_UNSCANNED, /* the server's: keys that the first scan has yet to see */
     GF_INDEX_CURSORS,   /* the server's */
+    GF_INDEX_PENDING,   /* the server's: keys that are known to wait for the index */
+    GF_INDEX_UNLINKED,  /* distinct vectors that wait for their graphs */
     GF_INDEX_FIGURES,
 };
 

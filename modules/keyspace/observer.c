@@ -9,6 +9,7 @@
 struct attachment {
     const struct gf_observer *observer;
     void *state;
+    gf_observer_sieve *sieve; /* or NULL */
 };
 
 static size_t attachments_count(const struct gf_keyspace *keyspace)
@@ -66,8 +67,10 @@ static __attribute__((noinline)) void observers_tell(struct gf_keyspace *keyspac
     for (size_t i = 0; i < attachments_count(keyspace); i++) {
         const struct attachment *it = attachment_at(keyspace, i);
 
-        if (gf_observer_adopt(it->observer, object))
+        if (!it->sieve && gf_observer_adopt(it->observer, object))
             it->observer->changed(it->state, gf_object_key(object));
+        if (it->sieve && it->sieve(it->state, object) && object->type == GF_TYPE_HASH)
+            object->encoding |= GF_HASH_OBSERVED;
     }
 }
 
@@ -144,7 +147,13 @@ static void heeds_renew(struct gf_keyspace *keyspace)
 void gf_observer_attach(const struct gf_observer *observer, struct gf_keyspace *keyspace,
                         void *state)
 {
-    const struct attachment it = {.observer = observer, .state = state};
+    gf_observer_attach_sieve(observer, keyspace, state, NULL);
+}
+
+void gf_observer_attach_sieve(const struct gf_observer *observer, struct gf_keyspace *keyspace,
+                              void *state, gf_observer_sieve *sieve)
+{
+    const struct attachment it = {.observer = observer, .state = state, .sieve = sieve};
 
     gf_buf_add(&keyspace->observers, (struct gf_bytes){(const char *)&it, sizeof(it)});
     heeds_renew(keyspace);

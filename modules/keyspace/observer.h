@@ -43,3 +43,9 @@ void gf_observer_attach(const struct gf_observer *observer, struct gf_keyspace *
                         void *state);
 bool gf_observer_adopt(const struct gf_observer *observer, struct gf_object *object);
 void gf_observer_detach(const struct gf_observer *observer, struct gf_keyspace *keyspace);
+
+/* gf_observer_attach_sieve - `sieve` is called instead of `changed`, for at least the keys that the
+ * observer covers. It returns whether it wants to hear of that key again. */
+typedef bool gf_observer_sieve(void *state, const struct gf_object *object);
+void gf_observer_attach_sieve(const struct gf_observer *observer, struct gf_keyspace *keyspace,
+                              void *state, gf_observer_sieve *sieve);

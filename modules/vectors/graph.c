@@ -187,6 +187,7 @@ static bool add_to_layers(const struct gf_vectors *vectors, uint32_t node, uint3
         .vectors = vectors,
         .budget = &budget,
         .target = gf_vectors_node(vectors, node)->vector,
+        .finds_dead = true,
         .layer = level,
         .ef = vectors->options.ef_construction,
         .visits_max = GF_VECTORS_SEEN_MAX,
@@ -266,7 +267,7 @@ static void replenish(const struct layer *layer, uint32_t node,
  * lead through the tree. */
 static void remove_from_layer(const struct layer *layer, uint32_t node)
 {
-    const struct gf_vectors_links *orphans = links_of(layer, node);
+    struct gf_vectors_links *orphans = links_of(layer, node);
 
     for (uint32_t i = 0; i < orphans->count; i++)
         links_remove(links_of(layer, orphans->items[i].node), node);
@@ -275,6 +276,13 @@ static void remove_from_layer(const struct layer *layer, uint32_t node)
     for (uint32_t i = 0; i < orphans->count; i++)
         if (links_of(layer, orphans->items[i].node)->count < layer->vectors->options.m * 3 / 4)
             replenish(layer, orphans->items[i].node, orphans);
+    orphans->count = 0;
+}
+
+static bool is_in_graph(const struct gf_vectors *vectors, uint32_t node)
+{
+    return !gf_vectors_node_is_free(vectors, node) &&
+           !gf_vectors_bits_have(&vectors->unlinked, node);
 }
 
 /* Who takes over as the start: a neighbour on the highest layer, or else any node. */
@@ -285,7 +293,7 @@ static uint32_t next_start(const struct gf_vectors *vectors, struct gf_pace *pac
     for (uint32_t layer = gf_vectors_node(vectors, vectors->start)->level + 1; layer-- > 0;)
         if (gf_vectors_links(vectors, vectors->start, layer)->count > 0)
             return gf_vectors_links(vectors, vectors->start, layer)->items[0].node;
-    for (; node && (node == vectors->start || !gf_vectors_node(vectors, node)->layers); node--)
+    for (; node && (node == vectors->start || !is_in_graph(vectors, node)); node--)
         gf_pace_step(pace, 1);
     return node;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "core/assert.h"
 #include "core/hash.h"
 #include "core/random.h"
 #include "modules/vectors/graph.h"
@@ -50,6 +51,9 @@ static bool nodes_grow(struct gf_vectors *vectors)
 
     if (!gf_vectors_array_reserve(&vectors->nodes, added) ||
         !gf_vectors_array_reserve(&vectors->buckets, added))
+        return false;
+    if (vectors->options.hnsw && (!gf_vectors_bits_reserve(&vectors->unlinked, added) ||
+                                  !gf_vectors_bits_reserve(&vectors->dead, added)))
         return false;
     older = bucket_of(vectors, added);
     moved = *older;
@@ -106,56 +110,136 @@ static bool node_init(struct gf_vectors *vectors, struct gf_vectors_node *node, 
     return node->layers != NULL;
 }
 
-static uint32_t node_add(struct gf_vectors *vectors, const char *data, uint32_t hash,
-                         struct gf_pace *pace)
-{
-    uint32_t number = vectors->node_numbers.first_free;
-    struct gf_vectors_node *node = gf_vectors_node(vectors, number);
-
-    vectors->node_numbers.first_free = node->next;
-    vectors->node_numbers.count++;
-    node->hash = hash;
-    bucket_add(vectors, number);
-    if (node_init(vectors, node, data) &&
-        (!vectors->options.hnsw || gf_vectors_graph_add(vectors, number, pace)))
-        return number;
-    gf_vectors_node_remove(vectors, number, pace);
-    return 0;
-}
-
-uint32_t gf_vectors_node_intern(struct gf_vectors *vectors, const char *data, struct gf_pace *pace)
-{
-    uint32_t hash = (uint32_t)gf_hash64(data, vectors->vector_size, vectors->hash_seed);
-    uint32_t number = node_find(vectors, data, hash);
-
-    if (number)
-        return number;
-    if (!vectors->node_numbers.first_free && !nodes_grow(vectors))
-        return 0;
-    return node_add(vectors, data, hash, pace);
-}
-
-void gf_vectors_node_remove(struct gf_vectors *vectors, uint32_t number, struct gf_pace *pace)
+/* The node is in no bucket, and nothing links to it. */
+static void node_free(struct gf_vectors *vectors, uint32_t number)
 {
     struct gf_vectors_node *node = gf_vectors_node(vectors, number);
 
-    if (node->layers)
-        gf_vectors_graph_remove(vectors, number, pace);
-    bucket_remove(vectors, number);
+    GF_ASSERT(!node->first_entry);
+    gf_vectors_bits_put(&vectors->unlinked, number, false);
+    gf_vectors_bits_put(&vectors->dead, number, false);
     node_deinit(vectors, node);
     node->next = vectors->node_numbers.first_free;
     vectors->node_numbers.first_free = number;
     vectors->node_numbers.count--;
 }
 
+static uint32_t node_add(struct gf_vectors *vectors, const char *data, uint32_t hash)
+{
+    uint32_t number = vectors->node_numbers.first_free;
+    struct gf_vectors_node *node = gf_vectors_node(vectors, number);
+
+    vectors->node_numbers.first_free = node->next;
+    vectors->node_numbers.count++;
+    if (!node_init(vectors, node, data)) {
+        node_free(vectors, number);
+        return 0;
+    }
+    node->hash = hash;
+    bucket_add(vectors, number);
+    gf_vectors_bits_put(&vectors->unlinked, number, vectors->options.hnsw);
+    return number;
+}
+
+uint32_t gf_vectors_node_intern(struct gf_vectors *vectors, const char *data)
+{
+    uint32_t hash = (uint32_t)gf_hash64(data, vectors->vector_size, vectors->hash_seed);
+    uint32_t number = node_find(vectors, data, hash);
+
+    if (number) {
+        gf_vectors_bits_put(&vectors->dead, number, false);
+        return number;
+    }
+    if (!vectors->node_numbers.first_free && !nodes_grow(vectors))
+        return 0;
+    return node_add(vectors, data, hash);
+}
+
+void gf_vectors_node_release(struct gf_vectors *vectors, uint32_t number)
+{
+    if (vectors->is_tending && vectors->tended == number)
+        return; /* node_link calls again */
+    if (vectors->options.hnsw && !gf_vectors_bits_have(&vectors->unlinked, number)) {
+        gf_vectors_bits_put(&vectors->dead, number, true);
+        return;
+    }
+    bucket_remove(vectors, number);
+    node_free(vectors, number);
+}
+
 void gf_vectors_nodes_clear(struct gf_vectors *vectors, struct gf_pace *pace)
 {
-    for (uint32_t number = vectors->node_numbers.highest; number > 0; number--) {
-        node_deinit(vectors, gf_vectors_node(vectors, number));
-        gf_pace_step(pace, vectors->vector_steps);
-    }
-    gf_vectors_array_deinit(&vectors->nodes, pace);
-    gf_vectors_array_deinit(&vectors->buckets, pace);
+    struct gf_vectors old = *vectors;
+
+    GF_ASSERT(!vectors->is_tending);
+    vectors->nodes = (struct gf_vectors_array){.item_size = old.nodes.item_size};
+    vectors->buckets = (struct gf_vectors_array){.item_size = old.buckets.item_size};
+    vectors->unlinked = (struct gf_vectors_bits){.words.item_size = sizeof(uint64_t)};
+    vectors->dead = vectors->unlinked;
     vectors->node_numbers = (struct gf_vectors_numbers){0};
+    vectors->nodes_memory = 0;
     vectors->start = 0;
+
+    for (uint32_t number = old.node_numbers.highest; number > 0; number--) {
+        node_deinit(&old, gf_vectors_node(&old, number));
+        gf_pace_step(pace, old.vector_steps);
+    }
+    gf_vectors_array_deinit(&old.nodes, pace);
+    gf_vectors_array_deinit(&old.buckets, pace);
+    gf_vectors_array_deinit(&old.unlinked.words, pace);
+    gf_vectors_array_deinit(&old.dead.words, pace);
+}
+
+/* ---- catching up with the changes ------------------------------------------------------------ */
+
+static bool node_link(struct gf_vectors *vectors, uint32_t number, struct gf_pace *pace)
+{
+    bool is_linked;
+
+    vectors->is_tending = true;
+    is_linked = gf_vectors_graph_add(vectors, number, pace);
+    if (!is_linked)
+        gf_vectors_graph_remove(vectors, number, pace);
+    vectors->is_tending = false;
+    gf_vectors_bits_put(&vectors->unlinked, number, !is_linked);
+    if (!gf_vectors_node(vectors, number)->first_entry)
+        gf_vectors_node_release(vectors, number);
+    return is_linked;
+}
+
+/* It leaves its bucket first, so that no change revives it halfway. */
+static void node_unlink(struct gf_vectors *vectors, uint32_t number, struct gf_pace *pace)
+{
+    bucket_remove(vectors, number);
+    vectors->is_tending = true;
+    gf_vectors_graph_remove(vectors, number, pace);
+    vectors->is_tending = false;
+    node_free(vectors, number);
+}
+
+bool gf_vectors_tend(struct gf_vectors *vectors, struct gf_pace *pace)
+{
+    const struct gf_vectors_bits *due;
+    bool has_memory = true;
+
+    GF_ASSERT(!vectors->is_tending);
+    do {
+        due = vectors->dead.count > 0 ? &vectors->dead : &vectors->unlinked;
+        if (due->count == 0)
+            return false;
+        vectors->tended = gf_vectors_bits_after(due, vectors->tended, pace);
+    } while (!vectors->tended);
+
+    if (due == &vectors->dead)
+        node_unlink(vectors, vectors->tended, pace);
+    else
+        has_memory = node_link(vectors, vectors->tended, pace);
+    if (vectors->entry_numbers.count == 0)
+        gf_vectors_nodes_clear(vectors, pace);
+    return has_memory;
+}
+
+struct gf_vectors_backlog gf_vectors_backlog(const struct gf_vectors *vectors)
+{
+    return (struct gf_vectors_backlog){vectors->unlinked.count, vectors->dead.count};
 }

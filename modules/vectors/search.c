@@ -2,6 +2,7 @@
  *
  * The graph is walked with ever more candidates until they hold enough documents, or reach beyond
  * the radius. As soon as a scan looks cheaper than the next walk, the scan answers.
+ * Each walk comes with a scan of the nodes that are not linked yet.
  */
 #include "modules/vectors/vectors.h"
 
@@ -124,13 +125,25 @@ static bool collect(struct search *search, const struct gf_vectors_hits *nodes)
            reach > search->radius + fabs(search->radius) * epsilon;
 }
 
-/* A walk measures about ef * M nodes, divided by the share that passes the filter. */
+/* The nodes that a walk can find. While a search runs, they only become more. */
+static uint32_t linked_count(const struct gf_vectors *vectors)
+{
+    return vectors->node_numbers.count - vectors->unlinked.count - vectors->dead.count;
+}
+
+/* A walk measures about ef * M nodes, divided by the share that is alive and passes the filter. It
+ * saves the scan of the linked nodes. */
 static bool is_walk_cheaper(const struct search *search, uint32_t ef)
 {
-    uint64_t length = scan_length(search);
-    uint64_t visits = (uint64_t)ef * search->vectors->options.m;
+    const struct gf_vectors *vectors = search->vectors;
+    double length = scan_length(search), linked = linked_count(vectors);
+    double share, saved;
 
-    return ef <= GF_VECTORS_EF_MAX && visits * gf_vectors_count(search->vectors) < length * length;
+    if (linked == 0 || ef > GF_VECTORS_EF_MAX)
+        return false;
+    share = length / gf_vectors_count(vectors) * linked / (linked + vectors->dead.count);
+    saved = length * linked / (linked + vectors->unlinked.count);
+    return ef * vectors->options.m < share * saved;
 }
 
 static uint32_t first_ef(const struct search *search)
@@ -139,6 +152,28 @@ static uint32_t first_ef(const struct search *search)
     uint32_t ef = query->ef_runtime ?: search->vectors->options.ef_runtime;
 
     return !query->is_range && query->k > ef ? query->k : ef;
+}
+
+/* Finds the nearest nodes, in order. Returns whether the walk has found its share. The scan comes
+ * first: a node that is linked meanwhile may then be found twice, but is not missed. */
+static bool nodes_find(struct gf_vectors_walk *walk, struct gf_vectors_hits *ret_nodes)
+{
+    struct gf_vectors_hits linked;
+    bool is_usable;
+
+    *ret_nodes = gf_vectors_walk_unlinked(walk);
+    gf_vectors_descend(walk);
+    is_usable = gf_vectors_walk(walk, &linked) &&
+                (linked.count == walk->ef || linked.count == linked_count(walk->vectors));
+    if (ret_nodes->count == 0) {
+        *ret_nodes = linked;
+        return is_usable;
+    }
+    for (uint32_t i = 0; i < linked.count && gf_budget_step(walk->budget, 1); i++)
+        gf_vectors_hits_push(ret_nodes, linked.items[i], walk->ef, walk->budget);
+    gf_vectors_hits_deinit(&linked, walk->budget);
+    gf_vectors_hits_sort(ret_nodes, walk->budget);
+    return is_usable;
 }
 
 /* Returns whether the graph gave the answer. */
@@ -156,13 +191,9 @@ static bool search_graph(struct search *search)
 
     for (; is_walk_cheaper(search, walk.ef); walk.ef *= EF_GROWTH) {
         struct gf_vectors_hits nodes;
-        bool is_usable;
-        bool is_answered;
+        bool is_usable = nodes_find(&walk, &nodes);
+        bool is_answered = is_usable && collect(search, &nodes);
 
-        gf_vectors_descend(&walk);
-        is_usable = gf_vectors_walk(&walk, &nodes) &&
-                    (nodes.count == walk.ef || nodes.count == search->vectors->node_numbers.count);
-        is_answered = is_usable && collect(search, &nodes);
         gf_vectors_hits_deinit(&nodes, search->budget);
         if (is_answered || !is_usable)
             return is_answered;

@@ -42,13 +42,16 @@ struct gf_vectors *gf_vectors_create(const struct gf_vectors_options *options, u
         .entries.item_size = sizeof(struct gf_vectors_entry),
         .nodes.item_size = sizeof(struct gf_vectors_node),
         .buckets.item_size = sizeof(uint32_t),
+        .unlinked.words.item_size = sizeof(uint64_t),
+        .dead.words.item_size = sizeof(uint64_t),
     };
     return vectors;
 }
 
 static void vectors_clear(struct gf_vectors *vectors, struct gf_pace *pace)
 {
-    gf_vectors_nodes_clear(vectors, pace);
+    if (!vectors->is_tending)
+        gf_vectors_nodes_clear(vectors, pace);
     gf_vectors_array_deinit(&vectors->entries, pace);
     gf_vectors_array_deinit(&vectors->documents, pace);
     vectors->entry_numbers = (struct gf_vectors_numbers){0};
@@ -56,6 +59,7 @@ static void vectors_clear(struct gf_vectors *vectors, struct gf_pace *pace)
 
 void gf_vectors_destroy(struct gf_vectors *vectors, struct gf_pace *pace)
 {
+    GF_ASSERT(!vectors || !vectors->is_tending);
     if (vectors)
         vectors_clear(vectors, pace);
     gf_free(GF_MEMORY_DATA, vectors);
@@ -90,7 +94,7 @@ static uint32_t entry_add(struct gf_vectors *vectors, struct gf_vectors_entry en
     return number;
 }
 
-static void entry_remove(struct gf_vectors *vectors, uint32_t number, struct gf_pace *pace)
+static void entry_remove(struct gf_vectors *vectors, uint32_t number)
 {
     struct gf_vectors_entry *entry = gf_vectors_entry(vectors, number);
     struct gf_vectors_node *node = gf_vectors_node(vectors, entry->node);
@@ -102,7 +106,7 @@ static void entry_remove(struct gf_vectors *vectors, uint32_t number, struct gf_
     else
         node->first_entry = entry->next_of_node;
     if (!node->first_entry)
-        gf_vectors_node_remove(vectors, entry->node, pace);
+        gf_vectors_node_release(vectors, entry->node);
     *entry = (struct gf_vectors_entry){.next = vectors->entry_numbers.first_free};
     vectors->entry_numbers.first_free = number;
     vectors->entry_numbers.count--;
@@ -114,7 +118,7 @@ static void entries_remove(struct gf_vectors *vectors, uint32_t first, struct gf
     while (first) {
         uint32_t next = gf_vectors_entry(vectors, first)->next;
 
-        entry_remove(vectors, first, pace);
+        entry_remove(vectors, first);
         gf_pace_step(pace, vectors->vector_steps);
         first = next;
     }
@@ -130,8 +134,7 @@ static uint32_t entries_add(struct gf_vectors *vectors, uint32_t document, struc
 
     for (size_t at = 0; at < data.size; at += vectors->vector_size) {
         gf_pace_step(pace, CHECK_COST * vectors->vector_steps);
-        entry.node =
-            entry_reserve(vectors) ? gf_vectors_node_intern(vectors, data.data + at, pace) : 0;
+        entry.node = entry_reserve(vectors) ? gf_vectors_node_intern(vectors, data.data + at) : 0;
         if (!entry.node) {
             entries_remove(vectors, entry.next, pace);
             return 0;
@@ -198,5 +201,6 @@ uint32_t gf_vectors_count(const struct gf_vectors *vectors)
 size_t gf_vectors_memory(const struct gf_vectors *vectors)
 {
     return gf_alloc_size(vectors) + vectors->documents.memory + vectors->entries.memory +
-           vectors->nodes.memory + vectors->buckets.memory + vectors->nodes_memory;
+           vectors->nodes.memory + vectors->buckets.memory + vectors->nodes_memory +
+           vectors->unlinked.words.memory + vectors->dead.words.memory;
 }

@@ -2,6 +2,8 @@
  *
  * Searches change nothing, so any number of them may be paused at once. A change may pause too, but
  * must not overlap a search or another change. The counts may be read at any time.
+ *
+ * A change leaves the graph alone. gf_vectors_tend catches up with it, and may overlap both.
  */
 #pragma once
 
@@ -50,6 +52,18 @@ enum gf_vectors_result gf_vectors_set(struct gf_vectors *vectors, uint32_t docum
 
 /* gf_vectors_remove - removes the vectors of a document, if it has any. Needs no memory. */
 void gf_vectors_remove(struct gf_vectors *vectors, uint32_t document, struct gf_pace *pace);
+
+/* What gf_vectors_tend has yet to do, in distinct vectors. */
+struct gf_vectors_backlog {
+    uint64_t unlinked_count; /* not in the graph yet: searches scan them */
+    uint64_t dead_count;     /* still in the graph, and in memory, but of no document */
+};
+
+struct gf_vectors_backlog gf_vectors_backlog(const struct gf_vectors *vectors);
+
+/* gf_vectors_tend - takes one dead vector out of the graph, or else links one. One call runs at a
+ * time. Returns false if there is nothing to do, or no memory for it. */
+bool gf_vectors_tend(struct gf_vectors *vectors, struct gf_pace *pace);
 
 /* gf_vectors_count - the vectors of all documents. */
 uint32_t gf_vectors_count(const struct gf_vectors *vectors);

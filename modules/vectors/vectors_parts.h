@@ -2,10 +2,18 @@
  *
  * A node is a distinct vector. An entry says that a document has the vector of a node. Nodes and
  * entries are numbered from 1, and 0 ends a list.
+ *
+ * The nodes of an HNSW field go through these states. Only gf_vectors_tend takes the double arrows.
+ *
+ *     free <--> unlinked ==> linked <--> dead ==> free
+ *
+ * So a paused search may find that a node has been freed, but never that its number is used again.
  */
 #pragma once
 
-#include "modules/vectors/array.h"
+#include <math.h>
+
+#include "modules/vectors/bits.h"
 #include "modules/vectors/vectors.h"
 
 #define GF_VECTORS_M_MIN 8u /* with fewer links, removals tear the graph apart */
@@ -62,12 +70,22 @@ struct gf_vectors {
     struct gf_vectors_numbers node_numbers;
     size_t nodes_memory; /* of their vectors and links */
     uint32_t start;      /* the node where walks begin: HNSW's entry point */
+
+    struct gf_vectors_bits unlinked; /* nodes that are not in the graph, or only partly */
+    struct gf_vectors_bits dead;     /* nodes of the graph without an entry */
+    uint32_t tended;                 /* the node that gf_vectors_tend has taken last ... */
+    bool is_tending;                 /* ... and is paused at */
 };
 
 static inline struct gf_vectors_node *gf_vectors_node(const struct gf_vectors *vectors,
                                                       uint32_t number)
 {
     return gf_vectors_array_at(&vectors->nodes, number);
+}
+
+static inline bool gf_vectors_node_is_free(const struct gf_vectors *vectors, uint32_t number)
+{
+    return !gf_vectors_node(vectors, number)->vector.data;
 }
 
 static inline struct gf_vectors_entry *gf_vectors_entry(const struct gf_vectors *vectors,
@@ -102,11 +120,14 @@ static inline struct gf_vectors_links *gf_vectors_links(const struct gf_vectors 
                     layer * gf_vectors_layer_size(vectors));
 }
 
-/* gf_vectors_measure - the distance to a node. May pause, and end the budget. */
+/* gf_vectors_measure - the distance to a node; infinite if it is free. May pause, and end the
+ * budget. */
 static inline double gf_vectors_measure(const struct gf_vectors *vectors, struct gf_vector from,
                                         uint32_t node, struct gf_budget *budget)
 {
     gf_budget_step(budget, vectors->vector_steps);
+    if (gf_vectors_node_is_free(vectors, node))
+        return INFINITY;
     return gf_vector_distance(&vectors->options.space, from,
                               gf_vectors_node(vectors, node)->vector);
 }

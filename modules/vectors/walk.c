@@ -18,7 +18,7 @@ static bool is_wanted(const struct gf_vectors_walk *walk, uint32_t node)
     uint32_t number = gf_vectors_node(walk->vectors, node)->first_entry;
 
     if (!walk->filter)
-        return true;
+        return number != 0 || walk->finds_dead;
     while (number && gf_budget_step(walk->budget, 1)) {
         const struct gf_vectors_entry *entry = gf_vectors_entry(walk->vectors, number);
 
@@ -34,6 +34,8 @@ static void visit(const struct gf_vectors_walk *walk, struct progress *progress,
     double distance = gf_vectors_measure(walk->vectors, walk->target, node, walk->budget);
     struct gf_vectors_hit hit = {.distance = distance, .number = node};
 
+    if (gf_vectors_node_is_free(walk->vectors, node))
+        return;
     if (progress->found.count == walk->ef && distance >= progress->found.items[0].distance)
         return;
     __builtin_prefetch(gf_vectors_links(walk->vectors, node, walk->layer));
@@ -49,7 +51,8 @@ static inline __attribute__((always_inline)) void prefetch_vector(const struct g
 {
     const char *data = gf_vectors_node(vectors, node)->vector.data;
 
-    for (size_t at = 0; at < vectors->vector_size && at < PREFETCH_SIZE; at += GF_CACHE_LINE)
+    for (size_t at = 0; data && at < vectors->vector_size && at < PREFETCH_SIZE;
+         at += GF_CACHE_LINE)
         __builtin_prefetch(data + at);
 }
 
@@ -86,7 +89,8 @@ static bool explore(const struct gf_vectors_walk *walk, struct progress *progres
             break;
         if (progress->seen.count > walk->visits_max || !gf_budget_step(walk->budget, 4))
             return false;
-        visit_neighbours(walk, progress, next.number);
+        if (!gf_vectors_node_is_free(walk->vectors, next.number))
+            visit_neighbours(walk, progress, next.number);
     }
     return true;
 }
@@ -108,6 +112,7 @@ void gf_vectors_descend(struct gf_vectors_walk *walk)
     struct gf_vectors_walk upper = *walk;
 
     upper.filter = NULL;
+    upper.finds_dead = true;
     upper.ef = UPPER_EF;
     upper.start = walk->vectors->start;
     upper.layer = gf_vectors_node(walk->vectors, upper.start)->level;
@@ -120,4 +125,21 @@ void gf_vectors_descend(struct gf_vectors_walk *walk)
         gf_vectors_hits_deinit(&nodes, walk->budget);
     }
     walk->start = upper.start;
+}
+
+struct gf_vectors_hits gf_vectors_walk_unlinked(const struct gf_vectors_walk *walk)
+{
+    const struct gf_vectors *vectors = walk->vectors;
+    struct gf_vectors_hits found = {0};
+    struct gf_vectors_hit hit = {0};
+
+    while (
+        gf_budget_is_open(walk->budget) &&
+        (hit.number = gf_vectors_bits_after(&vectors->unlinked, hit.number, walk->budget->pace))) {
+        if (!is_wanted(walk, hit.number))
+            continue;
+        hit.distance = gf_vectors_measure(vectors, walk->target, hit.number, walk->budget);
+        gf_vectors_hits_push(&found, hit, walk->ef, walk->budget);
+    }
+    return found;
 }

@@ -8,6 +8,7 @@ struct gf_vectors_walk {
     struct gf_budget *budget;
     struct gf_vector target;
     const struct gf_vectors_filter *filter; /* other nodes are crossed but not found; or NULL */
+    bool finds_dead; /* nodes without an entry; otherwise they are only crossed */
     uint32_t layer;
     uint32_t start;      /* a node of that layer */
     uint32_t ef;         /* how many nodes to find */
@@ -23,3 +24,6 @@ void gf_vectors_descend(struct gf_vectors_walk *walk);
  * Owner      gives `ret_nodes` in any case
  */
 bool gf_vectors_walk(const struct gf_vectors_walk *walk, struct gf_vectors_hits *ret_nodes);
+
+/* gf_vectors_walk_unlinked - the nearest `ef` nodes outside the graph, as a heap; by a scan. */
+struct gf_vectors_hits gf_vectors_walk_unlinked(const struct gf_vectors_walk *walk);

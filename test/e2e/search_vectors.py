@@ -14,7 +14,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support.fixture import ServerCase, run         # noqa: E402
+from support.fixture import ServerCase, eventually, run  # noqa: E402
 from support.resp import OK, plain                  # noqa: E402
 
 DIM = 4
@@ -89,7 +89,8 @@ class Vectors(ServerCase):
     def test_a_graph_follows_updates_and_deletions(self):
         self.create(f"SCHEMA n NUMERIC v {field(tuning='M 8 EF_CONSTRUCTION 32 EF_RUNTIME 16')}")
         model = self.fill(range(1500))
-        self.search("*=>[KNN 1 @v $q AS d]", blob(ORIGIN))  # waits until the graph is built
+        self.search("*=>[KNN 1 @v $q AS d]", blob(ORIGIN))
+        self.assertTrue(eventually(lambda: int(self.info()["search_unlinked_vectors"]) == 0, 60))
         model |= self.fill(range(0, 1500, 2))
         self.client.call("DEL", *range(1000, 1500))
         for condition, end in (("*", 1000), ("@n:[0 (800]", 800), ("@n:[0 (12]", 12)):

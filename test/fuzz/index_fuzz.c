@@ -58,6 +58,7 @@ static bool put_with(struct gf_index *index, struct gf_bytes key, const struct g
 
     allocations_left = allocations;
     is_put = gf_index_put(index, key, 0, extract, &budget);
+    (void)gf_index_tend(index, NULL); /* one step, so that some vectors stay unlinked or dead */
     allocations_left = INT64_MAX;
     GF_ASSERT((gf_index_find(index, key) != GF_NO_DOC) == (is_put && !extract->failure));
     gf_index_check(index);

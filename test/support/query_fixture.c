@@ -88,6 +88,8 @@ void query_put(struct query_fixture *fixture, const char *text)
     is_indexed = gf_extract_read(&extract, fixture->schema, value_find(fixture, key), 0, &budget) &&
                  !extract.failure && gf_index_put(part, key, 0, &extract, &budget);
     GF_ASSERT(is_indexed);
+    while (gf_index_tend(part, NULL))
+        continue;
     gf_extract_deinit(&extract);
     line_deinit(&line);
 }

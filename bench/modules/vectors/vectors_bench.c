@@ -92,6 +92,8 @@ static void own_add(struct bench *bench, uint32_t number, const float *vector)
 {
     GF_ASSERT(gf_vectors_set(bench->vectors, number, bytes_of(bench, vector), NULL) ==
               GF_VECTORS_OK);
+    while (gf_vectors_tend(bench->vectors, NULL))
+        continue;
 }
 
 /* ef 0: an exact scan. */

@@ -70,9 +70,6 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
         gf_eviction_set_access(settings, &worker->partitions[worker->owned[i]]->context);
-    gf_events_stamp(&worker->events,
-                    worker->heap->observers_count > 0 ||
-                        gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy));
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);

@@ -25,6 +25,7 @@
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
+#include "shards/services/indexes/indexes.h"
 #include "shards/storage/log/scrub.h"
 #include "shards/worker.h"
 

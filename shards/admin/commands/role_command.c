@@ -242,6 +242,7 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_CURRENT ? NULL : "stale",
         flags & GF_NODE_LOADING ? "loading" : NULL,
         flags & GF_NODE_INCOMPLETE ? "incomplete" : NULL,
+        (flags & (GF_NODE_INDEXING | GF_NODE_LOADING)) == GF_NODE_INDEXING ? "indexing" : NULL,
         flags & GF_NODE_LAGGING ? "lagging" : NULL,
         flags & GF_NODE_BAD_DISK ? "bad-disk" : NULL,
         flags & GF_NODE_SLOW_DISK ? "slow-disk" : NULL,
@@ -422,6 +423,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "has copies that have not caught up yet";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))
         return "is loading its data";
+    if (atomic_load(&worker->server->indexing_cores) > 0)
+        return "is building its indexes";
     if (flags & GF_NODE_OTHER_PASSWORD)
         return "has another password than the other nodes";
     if (is_called_by_nobody(view))

@@ -143,6 +143,12 @@ const struct gf_metric gf_metric_table[] = {
      .help = "Refused logins."},
     {COUNTER("gofish_commands_relayed_total"), .line = "commands_relayed",
      .help = "Requests passed on to the node with their keys."},
+    {GAUGE("gofish_search_indexes_building"), .line = "search_indexes_building",
+     .help = "Indexes whose queries wait for a build."},
+    {GAUGE("gofish_search_pending_documents"), .line = "search_pending_documents",
+     .help = "Keys that wait for an index."},
+    {GAUGE("gofish_search_unlinked_vectors"), .line = "search_unlinked_vectors",
+     .help = "Vectors that queries scan, because they are in no graph yet."},
 
     /* Cores. */
     {COUNTER("gofish_core_busy_seconds_total"), CORE("busy_usec"), .divisor = 1e6,

@@ -82,6 +82,15 @@ static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool skips_scan(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count; i++) {
+        if (gf_bytes_is(words[i], "SKIPINITIALSCAN"))
+            return true;
+    }
+    return false;
+}
+
 static bool bumps_to(const struct gf_bytes *words, uint32_t count)
 {
     return count > 2 && gf_bytes_is(words[2], "TO");
@@ -158,6 +167,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "xnack", .version = 2},
     {.name = "xcfgset", .version = 2},
     {.name = "xidmprecord", .version = 2},
+    {.name = "ft.create", .version = 3, .applies = skips_scan},
     {.name = "ft.create", .version = 2},
     {.name = "ft.alter", .version = 2},
     {.name = "ft.dropindex", .version = 2},

@@ -54,11 +54,13 @@ bool gf_policy_has_too_many_witnesses(const struct gf_view *view)
 /* The highest seat, because a StatefulSet is updated from there: that node is through already. */
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
 {
-    uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
+    uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT | GF_NODE_INDEXING);
     uint32_t writers = others_find(view, GF_NODE_VOTES, NO_HEIR | ASIDE | GF_NODE_BAD_DISK);
     uint32_t own = view->seats[view->self].status.flags;
     bool is_halted = (own & (GF_NODE_FULL_MEMORY | GF_NODE_LEADS)) == GF_NODE_FULL_MEMORY;
 
+    if (seats == 0 && (own & (UNFIT | GF_NODE_INDEXING)))
+        seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
     if (gf_view_is_witness(view, view->self) && writers != 0)
         candidates &= writers;
     if (seats == 0 && ((own & NO_HEIR) || is_halted))
@@ -215,7 +217,7 @@ bool gf_policy_needs_self(const struct gf_view *view)
     uint32_t running = others_find(view, 0, GF_NODE_STOPPING);
     uint32_t leaving = others_find(view, GF_NODE_LEAVING, 0);
     uint32_t able = others_find(view, GF_NODE_VOTES | GF_NODE_CURRENT,
-                                UNABLE | GF_NODE_LOADING | GF_NODE_FULL_MEMORY) |
+                                UNABLE | GF_NODE_LOADING | GF_NODE_FULL_MEMORY | GF_NODE_INDEXING) |
                     others_find(view, GF_NODE_LEADS, UNABLE);
 
     if (!(view->voters & self) || (running & ~leaving) == 0 || !is_majority(view, running | self))

@@ -190,6 +190,14 @@ static enum gf_admission_verdict check_memory(struct gf_admission *a)
     return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
 }
 
+static enum gf_admission_verdict check_backlog(struct gf_admission *a)
+{
+    if (!leads(a) || !a->worker->request_hooks->awaits_index(a))
+        return GF_ADMIT_GO;
+    gf_throttle_hold(a->conn);
+    return GF_ADMIT_LATER;
+}
+
 /* Another node has answered QUEUED for it, so only the reply to EXEC can tell why it is refused. */
 static bool was_queued_elsewhere(const struct gf_admission *a)
 {
@@ -520,6 +528,7 @@ const struct gf_check gf_checks[] = {
     {check_disk,                     CLIENT | QUEUE | EXEC,                     GF_ATTENTION_DISK,         0},
     {check_paused,                   CLIENT | QUEUE | EXEC,                     GF_ATTENTION_PAUSE,        0},
     {check_memory,                   CLIENT | QUEUE,                            GF_ATTENTION_MEMORY,       0},
+    {check_backlog,                  CLIENT         | EXEC,                     GF_ATTENTION_BACKLOG,      0},
     {check_monitoring,               CLIENT | QUEUE,                            GF_ATTENTION_MONITORING,   0},
     {check_libraries,                CLIENT         | EXEC,                     GF_ATTENTION_LIBRARIES,    0},
     {check_searches,                                  EXEC,                     GF_ATTENTION_MULTI,        0},

@@ -7,8 +7,15 @@
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
 #include "shards/server.h"
+#include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/definition.h"
+#include "shards/services/indexes/lookout.h"
+#include "shards/services/indexes/marks.h"
+#include "shards/services/indexes/readiness.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
+
+#define TICK_INSTANCES 32u /* idle ones that one tick looks at */
 
 struct gf_index_name {
     struct gf_key_node node; /* first */
@@ -49,6 +56,19 @@ struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_by
     return names_find(&worker->indexes->names, name);
 }
 
+struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,
+                                    const struct gf_instance *instance)
+{
+    const struct gf_link *end = &indexes->instances.head;
+
+    for (struct gf_link *link = instance ? instance->link.prev : end->prev; link != end;
+         link = link->prev) {
+        if (!gf_container(link, struct gf_instance, link)->is_dropped)
+            return gf_container(link, struct gf_instance, link);
+    }
+    return NULL;
+}
+
 /* Drops the instances that the new names do not have. */
 static void names_replace(struct gf_indexes *indexes, struct gf_index_names names)
 {
@@ -62,6 +82,40 @@ static void names_replace(struct gf_indexes *indexes, struct gf_index_names name
         gf_free(GF_MEMORY_OTHER, old);
     }
     indexes->names = names;
+    gf_coverage_release(indexes->coverage);
+    indexes->coverage = gf_coverage_create(indexes);
+}
+
+/* ---- SKIPINITIALSCAN ------------------------------------------------------------------------- */
+
+/* A log may bring a definition after writes that were made later. Those must not be skipped. */
+static bool may_skip_scan(const struct gf_worker *worker)
+{
+    return worker->view.role == GF_ROLE_LEADER && !gf_readiness_is_loading(worker);
+}
+
+/* A partition that is away cannot be observed from this moment on, so it is scanned. */
+static void scan_skip(struct gf_instance *instance)
+{
+    const struct gf_worker *worker = instance->worker;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (gf_locks_is_away(&worker->locks, worker->owned[i]))
+            continue;
+        (void)gf_lookout_renew(instance->marks[i].lookout);
+        instance->marks[i].walk = 0;
+    }
+}
+
+/* A hash that no walk has adopted tells of its changes only by a stamp. */
+static void stamps_look(struct gf_worker *worker)
+{
+    bool wants = worker->heap->observers_count > 0 ||
+                 gf_eviction_is_lrm((enum gf_eviction_policy)worker->settings.maxmemory_policy);
+
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));)
+        wants |= it->schema->skips_initial_scan && !it->schema->is_json;
+    gf_events_stamp(&worker->events, wants);
 }
 
 /* ---- the setting ----------------------------------------------------------------------------- */
@@ -77,24 +131,23 @@ static struct gf_instance *instance_for(struct gf_worker *worker, const struct g
         return old;
     if (gf_bytes_is(it->kind, GF_DEFINITION_INDEX))
         schema = gf_schema_create(it->words, it->words_count, error);
-    if (schema && gf_index_filter_check(schema, error))
-        return gf_instance_create(worker, schema, hash_of(it->line));
+    if (schema && gf_index_filter_check(schema, error)) {
+        struct gf_instance *instance = gf_instance_create(worker, schema, hash_of(it->line));
+
+        instance->skips_scan = schema->skips_initial_scan && !old && may_skip_scan(worker);
+        return instance;
+    }
     gf_schema_release(schema);
     gf_log_line(GF_LOG_WARNING, "search-indexes: `%.*s` is ignored: %s",
                 (int)gf_text_head(it->line, 60).size, it->line.data, error);
     return NULL;
 }
 
-void gf_indexes_apply_settings(struct gf_worker *worker)
+static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
 {
-    struct gf_bytes rest = gf_bytes_of(worker->settings.search_indexes);
-    struct gf_indexes *indexes = worker->indexes;
     struct gf_index_names names = {0};
     struct gf_definition it = {0};
 
-    if (indexes->has_left || indexes->setting_hash == hash_of(rest))
-        return;
-    indexes->setting_hash = hash_of(rest);
     while (gf_definition_next(&rest, &it)) {
         struct gf_instance *instance;
 
@@ -105,18 +158,64 @@ void gf_indexes_apply_settings(struct gf_worker *worker)
         if (instance)
             names_add(&names, it.words[0], instance);
     }
-    names_replace(indexes, names);
+    names_replace(worker->indexes, names);
+}
+
+void gf_indexes_apply_settings(struct gf_worker *worker)
+{
+    struct gf_bytes setting = gf_bytes_of(worker->settings.search_indexes);
+    struct gf_indexes *indexes = worker->indexes;
+    uint64_t serial = indexes->serial;
+
+    if (!indexes->has_left && indexes->setting_hash != hash_of(setting)) {
+        indexes->setting_hash = hash_of(setting);
+        gf_readiness_look(worker); /* a start that is over does not wait for a new index */
+        definitions_apply(worker, setting);
+        gf_readiness_look(worker);
+    }
+    for (struct gf_instance *it = NULL;
+         (it = gf_indexes_next(indexes, it)) && it->serial > serial;) {
+        if (it->skips_scan)
+            scan_skip(it);
+    }
+    stamps_look(worker);
+}
+
+struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker)
+{
+    struct gf_indexes_figures sum = {0};
+
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+        sum.building_count += it->is_building;
+        sum.pending_count += gf_backlog_pending_count(&it->backlog);
+        sum.unlinked_count += it->backlog.unlinked_count;
+    }
+    return sum;
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */
 
+/* Many instances take turns. That delays no query, because a reader looks for itself. */
 void gf_indexes_tick(struct gf_worker *worker)
 {
-    const struct gf_list *instances = &worker->indexes->instances;
+    struct gf_indexes *indexes = worker->indexes;
+    uint32_t period = 1 + indexes->names.table.count / TICK_INSTANCES;
+    uint64_t turn = indexes->ticks_count++;
 
-    for (struct gf_link *link = gf_list_peek_front(instances); link;
-         link = gf_list_next(instances, link))
-        gf_instance_look(gf_container(link, struct gf_instance, link));
+    for (struct gf_link *link = gf_list_peek_front(&indexes->instances); link;
+         link = gf_list_next(&indexes->instances, link)) {
+        struct gf_instance *it = gf_container(link, struct gf_instance, link);
+
+        if (turn++ % period != 0 && !it->is_building && gf_list_empty(&it->waiting) &&
+            !atomic_load(&it->has_news))
+            continue;
+        atomic_store(&it->has_news, false);
+        gf_instance_look(it);
+        if (!it->is_building)
+            gf_linker_add(it);
+    }
+    gf_backlog_tick(worker);
+    gf_readiness_look(worker);
 }
 
 void gf_indexes_leave(struct gf_worker *worker)
@@ -135,6 +234,12 @@ void gf_indexes_init(struct gf_worker *worker)
     worker->indexes = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*worker->indexes));
     gf_tasks_init(&worker->indexes->tasks, worker);
     gf_list_init(&worker->indexes->instances);
+    gf_list_init(&worker->indexes->linker.due);
+    worker->indexes->lookouts =
+        gf_alloc(GF_MEMORY_OTHER, worker->owned_count * sizeof(struct gf_lookout));
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        worker->indexes->lookouts[i] =
+            (struct gf_lookout){.worker = worker, .place = (uint16_t)i, .walk = 1};
 }
 
 void gf_indexes_deinit(struct gf_worker *worker)
@@ -142,9 +247,12 @@ void gf_indexes_deinit(struct gf_worker *worker)
     struct gf_link *link;
 
     gf_indexes_leave(worker);
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        gf_lookout_deinit(&worker->indexes->lookouts[i]);
     while ((link = gf_list_peek_front(&worker->indexes->instances)))
         gf_instance_destroy(gf_container(link, struct gf_instance, link));
     gf_tasks_deinit(&worker->indexes->tasks);
+    gf_free(GF_MEMORY_OTHER, worker->indexes->lookouts);
     gf_free(GF_MEMORY_OTHER, worker->indexes->stamps);
     gf_free(GF_MEMORY_OTHER, worker->indexes);
 }

@@ -3,6 +3,7 @@
 
 #include "shards/base/partitions/key_table.h"
 #include "shards/services/indexes/instance.h"
+#include "shards/services/indexes/linker.h"
 
 #define GF_INDEX_UNKNOWN "Unknown index name"
 
@@ -18,11 +19,20 @@ struct gf_indexes {
     struct gf_tasks tasks;
     struct gf_list instances; /* gf_instance.link; dropped ones, too, until they are freed */
     struct gf_index_names names;
+    struct gf_coverage *coverage; /* held; NULL without an index */
+    struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
+    struct gf_linker linker;
+    uint64_t serial; /* of the newest instance */
+    uint64_t ticks_count;
+    uint64_t hold_seen_ns; /* backlog.h */
     uint64_t setting_hash; /* of the setting that they were made from */
     uint64_t backlog_size; /* of all instances */
     uint64_t backlog_size_max;
-    uint64_t stamp;   /* counts the changes that writers have made */
-    uint64_t *stamps; /* of the last one, by the hash of its key (marks.c); or NULL; owned */
+    uint64_t stamp;         /* counts the changes that writers have made */
+    uint64_t *stamps;       /* of the last one, by the hash of its key (marks.c); or NULL; owned */
+    bool is_starting;       /* it has not had all indexes since the node last loaded its data */
+    bool is_unready;        /* it counts in gf_server.indexing_cores */
+    bool awaits_partitions; /* that a spread cluster has given to the node */
     bool has_left;
     /* Runs an FT.DROPINDEX or FT.DROP that deletes the documents, too. A room above sets it. */
     void (*drop_documents)(struct gf_exec *x);
@@ -39,3 +49,16 @@ bool gf_indexes_are_quiet(const struct gf_worker *worker);
 
 /* gf_indexes_find - by name or alias; or NULL. Acquire it to keep it over a pause. */
 struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name);
+
+/* gf_indexes_next - the instances that are not dropped, the newest first; from NULL to NULL. */
+struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,
+                                    const struct gf_instance *instance);
+
+/* For INFO, of all instances. */
+struct gf_indexes_figures {
+    uint64_t building_count;
+    uint64_t pending_count;
+    uint64_t unlinked_count;
+};
+
+struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker);

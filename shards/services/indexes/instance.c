@@ -1,14 +1,15 @@
 /* Decides when an instance's writer runs, and when its readers do. See instance.h. */
 #include "shards/services/indexes/instance.h"
 
-#include "modules/keyspace/cursor.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/lookout.h"
 #include "shards/services/indexes/marks.h"
 #include "shards/services/indexes/pass.h"
 #include "shards/worker.h"
 
 #define DELAY_NS 1000000u /* all writes to a key within this time are indexed as one */
+#define PROGRESS_MAX 0.99 /* of a build whose walks are over */
 
 struct reader {
     struct gf_link link; /* gf_instance.waiting */
@@ -23,7 +24,7 @@ static bool is_behind(const struct gf_instance *instance, bool counts_away)
 {
     const struct gf_worker *worker = instance->worker;
 
-    if (!instance->index ||
+    if (!instance->index || instance->is_building ||
         gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core))
         return true;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
@@ -43,7 +44,7 @@ static bool is_behind(const struct gf_instance *instance, bool counts_away)
 static bool has_only_documents(const struct gf_instance *instance)
 {
     for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
-        if (instance->marks[i].is_void)
+        if (instance->marks[i].is_void || instance->marks[i].is_fresh)
             return false;
     }
     return instance->index && gf_budget_is_open(&instance->writer.budget);
@@ -72,6 +73,12 @@ static void readers_answer(struct gf_instance *instance, uint64_t pass,
 enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
                                          bool takes_starved)
 {
+    return gf_instance_enter_until(instance, task, takes_starved, UINT64_MAX);
+}
+
+enum gf_instance_entry gf_instance_enter_until(struct gf_instance *instance, struct gf_task *task,
+                                               bool takes_starved, uint64_t end_ns)
+{
     struct reader reader = {.task = task,
                             .passes_count = instance->passes_count,
                             .result = GF_INSTANCE_CANCELLED,
@@ -87,7 +94,8 @@ enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf
     }
     gf_list_push_back(&instance->waiting, &reader.link);
     gf_instance_look(instance);
-    while (!gf_link_is_free(&reader.link) && gf_task_await(task))
+    while (!gf_link_is_free(&reader.link) && task->worker->core->now_ns < end_ns &&
+           gf_task_await(task))
         continue;
     if (!gf_link_is_free(&reader.link))
         gf_list_remove(&reader.link);
@@ -98,21 +106,18 @@ void gf_instance_leave(struct gf_instance *instance)
 {
     GF_ASSERT(instance->readers_count > 0);
     instance->readers_count--;
-    if (!gf_list_empty(&instance->waiting) || instance->is_dropped)
+    if (!gf_list_empty(&instance->waiting) || instance->is_dropped || instance->backlog.holds)
         gf_instance_look(instance);
 }
 
 double gf_instance_progress(const struct gf_instance *instance)
 {
-    const double cursor_end = (double)gf_cursor_of(UINT64_MAX) + 1;
     uint32_t count = instance->worker->owned_count;
     double sum = 0;
 
-    for (const struct gf_marks *marks = instance->marks; marks < instance->marks + count; marks++) {
-        if (!marks->is_void)
-            sum += marks->is_scanning ? (double)marks->cursor / cursor_end : 1;
-    }
-    return count > 0 ? sum / count : 1;
+    for (uint32_t i = 0; i < count; i++)
+        sum += gf_marks_progress(&instance->marks[i]);
+    return (count > 0 ? sum / count : 1) * (instance->is_building ? PROGRESS_MAX : 1);
 }
 
 /* ---- the writer ------------------------------------------------------------------------------ */
@@ -146,11 +151,18 @@ static void pass_done(struct gf_task *writer)
         instance->result == GF_PASS_STARVED || writer->budget.end == GF_BUDGET_NO_MEMORY;
     if (writer->budget.end == GF_BUDGET_NO_MEMORY) /* the pass has not run */
         instance->passes_count++;
+    if (instance->is_starved ||
+        (instance->result == GF_PASS_WHOLE && instance->passes_count > instance->build_pass)) {
+        instance->is_building = false;
+        instance->was_built = true;
+        gf_linker_add(instance);
+    }
     if (instance->is_starved || instance->result == GF_PASS_WHOLE)
         readers_answer(instance, instance->passes_count,
                        instance->is_starved ? GF_INSTANCE_STARVED : GF_INSTANCE_ENTERED);
     if (!gf_list_empty(&instance->waiting) || instance->is_dropped ||
-        (!instance->is_starved && (instance->result == GF_PASS_UNFINISHED || writer->is_urgent)))
+        (!instance->is_starved && (instance->result == GF_PASS_UNFINISHED || writer->is_urgent ||
+                                   instance->is_building || instance->backlog.holds)))
         gf_instance_look(instance);
 }
 
@@ -204,6 +216,14 @@ void gf_instance_look_soon(struct gf_instance *instance)
         gf_timer_start(instance->worker->core, &instance->delay, DELAY_NS);
 }
 
+void gf_instance_begin_build(struct gf_instance *instance)
+{
+    GF_ASSERT(!instance->is_dropped);
+    instance->is_building = true;
+    instance->build_pass = instance->passes_count;
+    gf_instance_look_soon(instance);
+}
+
 static void delay_fired(struct gf_timer *timer)
 {
     struct gf_instance *instance = gf_container(timer, struct gf_instance, delay);
@@ -225,27 +245,24 @@ struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf
         .schema = schema,
         .id = id,
         .worker = worker,
-        .observer = {.types = 1u << (schema->is_json ? GF_TYPE_JSON : GF_TYPE_HASH),
-                     .prefixes = schema->prefixes,
-                     .prefixes_count = schema->prefixes_count,
-                     .changed = gf_marks_changed,
-                     .ended = gf_marks_ended},
+        .serial = ++worker->indexes->serial,
         .marks = gf_alloc(GF_MEMORY_OTHER, worker->owned_count * sizeof(struct gf_marks)),
         .writer.resumed = writer_resumed,
         .delay.fired = delay_fired,
         .holders_count = 1,
     };
     for (uint32_t i = 0; i < worker->owned_count; i++)
-        gf_marks_init(&instance->marks[i], instance, worker->owned[i]);
+        gf_marks_init(&instance->marks[i], instance, &worker->indexes->lookouts[i]);
     gf_list_init(&instance->waiting);
     gf_list_push_back(&worker->indexes->instances, &instance->link);
-    gf_instance_look_soon(instance);
+    gf_instance_begin_build(instance);
     return instance;
 }
 
 void gf_instance_drop(struct gf_instance *instance)
 {
     instance->is_dropped = true;
+    gf_linker_remove(instance);
     readers_answer(instance, UINT64_MAX, GF_INSTANCE_DROPPED);
     gf_instance_look(instance);
 }
@@ -255,10 +272,8 @@ void gf_instance_destroy(struct gf_instance *instance)
     struct gf_server *server = instance->worker->server;
 
     GF_ASSERT(!is_busy(instance));
-    for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
-        gf_marks_observe(&instance->marks[i], NULL);
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++)
         gf_marks_deinit(&instance->marks[i], NULL);
-    }
     if (!server->leaves_data || atomic_load(&server->restarts))
         gf_index_destroy(instance->index, NULL);
     gf_timer_stop(instance->worker->core, &instance->delay);

@@ -7,13 +7,13 @@
 #pragma once
 
 #include "modules/index/index.h"
-#include "modules/keyspace/observer.h"
 #include "shards/services/indexes/allowance.h"
+#include "shards/services/indexes/backlog.h"
 #include "shards/services/indexes/task.h"
 
 enum gf_instance_entry {
     GF_INSTANCE_ENTERED,
-    GF_INSTANCE_CANCELLED, /* the reader's budget has ended */
+    GF_INSTANCE_CANCELLED, /* the reader's budget or patience has ended */
     GF_INSTANCE_DROPPED, /* or replaced by FT.ALTER, or the server stops: look the name up again */
     GF_INSTANCE_STARVED, /* there is no memory to bring it up to date */
 };
@@ -32,22 +32,27 @@ struct gf_instance {
     struct gf_index *index;         /* owned; outside the gate it may be NULL */
 
     struct gf_worker *worker;
-    struct gf_link link; /* gf_indexes.instances */
-    struct gf_observer observer;
-    struct gf_marks *marks; /* in the order of gf_worker.owned; owned */
+    struct gf_link link;        /* gf_indexes.instances */
+    struct gf_link linker_link; /* gf_linker.due */
+    uint64_t serial;            /* counts the instances of its core, from 1 */
+    struct gf_marks *marks;     /* in the order of gf_worker.owned; owned */
     struct gf_task writer;
     struct gf_allowance allowance;
     struct gf_timer delay;      /* from the first mark to the pass */
     struct gf_list waiting;     /* readers, oldest first */
     uint64_t passes_count;      /* that have begun */
     enum gf_pass_result result; /* of the last pass */
-    uint64_t backlog_size;      /* bytes that the marked keys may need (backlog.h) ... */
-    uint64_t backlog_ns;        /* ... as of this turn */
-    uint64_t document_size;     /* bytes in the index on average, at that time */
+    uint64_t build_pass;        /* `passes_count` when marks last began anew */
+    struct gf_backlog backlog;
     uint32_t readers_count;
     uint32_t holders_count; /* with itself, until it is dismantled */
     bool is_writing;        /* the writer's task is live */
     bool is_starved;        /* the last pass has left keys out */
+    bool is_building;       /* since marks began anew, no pass has been whole or starved */
+    bool was_built;         /* its first build is over */
+    bool skips_scan;        /* SKIPINITIALSCAN has applied to it */
+    bool has_garbage;       /* its dead vectors count in gf_server.garbage_count */
+    _Atomic bool has_news;  /* a core that has borrowed a partition has marked a key */
     bool is_dropped;
     bool is_dismantled; /* only the schema is left */
 };
@@ -63,6 +68,9 @@ void gf_instance_destroy(struct gf_instance *instance);
 void gf_instance_look(struct gf_instance *instance);
 void gf_instance_look_soon(struct gf_instance *instance);
 
+/* gf_instance_begin_build - some of its marks have begun anew. */
+void gf_instance_begin_build(struct gf_instance *instance);
+
 /* On the instance's core only. gf_instance_release ignores NULL. */
 struct gf_instance *gf_instance_acquire(struct gf_instance *instance);
 void gf_instance_release(struct gf_instance *instance);
@@ -75,6 +83,10 @@ void gf_instance_release(struct gf_instance *instance);
 enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
                                          bool takes_starved);
 void gf_instance_leave(struct gf_instance *instance);
+
+/* gf_instance_enter_until - the same, but it waits only until the core's `now_ns` is `end_ns`. */
+enum gf_instance_entry gf_instance_enter_until(struct gf_instance *instance, struct gf_task *task,
+                                               bool takes_starved, uint64_t end_ns);
 
 /* gf_instance_progress - the part of the keys that the scans have seen; 1 if none is under way. */
 double gf_instance_progress(const struct gf_instance *instance);

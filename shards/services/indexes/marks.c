@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 
+#include "modules/keyspace/cursor.h"
 #include "shards/server.h"
 #include "shards/services/indexes/backlog.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/lookout.h"
 #include "shards/worker.h"
 
 #define SPARE_MARKS 4096u
@@ -25,21 +27,23 @@ struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partit
     return marks;
 }
 
-void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, uint16_t partition)
+void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct gf_lookout *lookout)
 {
     uint64_t seed = instance->worker->server->hash_seed;
     struct gf_indexes *indexes = instance->worker->indexes;
 
     if (!indexes->stamps)
         indexes->stamps = gf_alloc_zero(GF_MEMORY_OTHER, STAMPS_COUNT * sizeof(uint64_t));
-    *marks = (struct gf_marks){.instance = instance, .partition = partition, .is_void = true};
+    *marks = (struct gf_marks){.instance = instance,
+                               .lookout = lookout,
+                               .partition = instance->worker->owned[lookout->place],
+                               .is_void = true};
     gf_dict_init(&marks->changed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
 }
 
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
 {
-    GF_ASSERT(!marks->keyspace);
     gf_dict_free_paced(&marks->changed, pace);
     gf_dict_free_paced(&marks->pending, pace);
 }
@@ -57,53 +61,66 @@ void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key)
 
 /* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less
  * work. The marks that a borrowing core makes are found by the owner's tick. */
-void gf_marks_changed(void *state, struct gf_bytes key)
+void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
 {
-    struct gf_marks *marks = state;
     uint64_t count = gf_dict_count(&marks->changed);
 
     if (marks->has_overflowed)
         return;
-    marks->has_overflowed = count > 2 * gf_keyspace_count(marks->keyspace) + SPARE_MARKS ||
+    marks->has_overflowed = count > 2 * gf_keyspace_count(marks->lookout->keyspace) + SPARE_MARKS ||
                             !key_add(&marks->changed, key);
-    if (gf_dict_count(&marks->changed) == count || gf_core_here() != marks->instance->worker->core)
+    if (gf_dict_count(&marks->changed) == count)
         return;
+    if (gf_core_here() != marks->instance->worker->core) {
+        if (count == 0)
+            atomic_store(&marks->instance->has_news, true);
+        return;
+    }
     gf_backlog_add(marks->instance);
     if (count == 0)
         gf_instance_look_soon(marks->instance);
 }
 
-void gf_marks_ended(void *state)
+/* Keys that were marked before may stay: to read one again does no harm. */
+void gf_marks_begin(struct gf_marks *marks)
 {
-    struct gf_marks *marks = state;
+    const struct gf_lookout *lookout = marks->lookout;
+    bool has_keys = gf_keyspace_count(lookout->keyspace) > 0;
 
-    gf_core_assert_here(marks->instance->worker->core->id);
-    marks->keyspace = NULL;
-    marks->is_void = true;
-}
-
-void gf_marks_observe(struct gf_marks *marks, struct gf_keyspace *keyspace)
-{
-    if (marks->keyspace)
-        gf_observer_detach(&marks->instance->observer, marks->keyspace);
-    if (keyspace)
-        gf_observer_attach(&marks->instance->observer, keyspace, marks);
-    marks->keyspace = keyspace;
     marks->stamp = ++marks->instance->worker->indexes->stamp;
+    marks->walk = has_keys ? lookout->walk + (lookout->cursor != 0) : 0;
     marks->cursor = 0;
-    marks->is_scanning = keyspace && gf_keyspace_count(keyspace) > 0;
     marks->has_overflowed = false;
     marks->is_void = false;
+    marks->is_fresh = true;
+    gf_instance_begin_build(marks->instance);
+}
+
+bool gf_marks_are_scanning(const struct gf_marks *marks)
+{
+    return marks->walk >= marks->lookout->walk;
+}
+
+double gf_marks_progress(const struct gf_marks *marks)
+{
+    const struct gf_lookout *lookout = marks->lookout;
+    bool is_carried = marks->walk == lookout->walk && marks->cursor < lookout->cursor;
+
+    if (marks->is_void || !gf_marks_are_scanning(marks))
+        return !marks->is_void;
+    return (double)(is_carried ? lookout->cursor : marks->cursor) /
+           (double)(gf_cursor_of(UINT64_MAX) + 1);
 }
 
 bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition)
 {
-    return marks->keyspace == partition->databases[0] && !marks->has_overflowed && !marks->is_void;
+    return partition->databases[0] && marks->lookout->keyspace == partition->databases[0] &&
+           !marks->has_overflowed && !marks->is_void && !marks->is_fresh;
 }
 
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition)
 {
-    return gf_marks_are_valid(marks, partition) && !marks->is_scanning &&
+    return gf_marks_are_valid(marks, partition) && !gf_marks_are_scanning(marks) &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
 }
 
@@ -121,19 +138,4 @@ bool gf_marks_may_have_seen(const struct gf_marks *marks, struct gf_bytes key, u
            marks->instance->worker->indexes->stamps[hash % STAMPS_COUNT] > stamp ||
            gf_dict_find(&marks->changed, key, NULL) || gf_dict_find(&marks->pending, key, NULL) ||
            (marks->taken && gf_dict_find(marks->taken, key, NULL));
-}
-
-static void scan_visit(void *context, struct gf_object *object)
-{
-    struct gf_marks *marks = context;
-
-    if (gf_observer_adopt(&marks->instance->observer, object))
-        gf_marks_add_pending(marks, gf_object_key(object));
-}
-
-/* With the expired keys: a script or a log whose clock is behind may still prolong them. */
-void gf_marks_scan(struct gf_marks *marks, uint32_t count)
-{
-    marks->cursor = gf_keyspace_scan(marks->keyspace, marks->cursor, count, 0, scan_visit, marks);
-    marks->is_scanning = marks->cursor != 0;
 }

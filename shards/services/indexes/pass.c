@@ -5,6 +5,8 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/server.h"
 #include "shards/services/indexes/backlog.h"
+#include "shards/services/indexes/linker.h"
+#include "shards/services/indexes/lookout.h"
 #include "shards/services/indexes/marks.h"
 #include "shards/worker.h"
 
@@ -28,14 +30,20 @@ struct pass {
 
     /* Of the partition in turn. */
     struct gf_marks *marks;
-    struct gf_dict keys;   /* taken from the marks */
-    uint64_t changes_left; /* those of them that writes have marked, less the indexed ones */
+    struct gf_dict keys;  /* taken from the marks */
+    uint32_t steps_count; /* of the last visit, which could not pause */
     bool begins_anew;
 };
 
 static bool pass_step(struct pass *pass, uint32_t count)
 {
     return gf_budget_step(&pass->task->budget, count) && !pass->instance->is_dropped;
+}
+
+/* The marks have not begun anew since the pass came to them, and need not. */
+static bool marks_hold(const struct gf_marks *marks)
+{
+    return !marks->is_void && !marks->is_fresh;
 }
 
 /* ---- memory ---------------------------------------------------------------------------------- */
@@ -117,7 +125,7 @@ static bool key_read(struct pass *pass, struct gf_bytes name)
         return false;
     }
     gf_marks_stamp(pass->marks, key.hash);
-    pass->marks->is_void |= key.keyspace != pass->marks->keyspace;
+    pass->marks->is_void |= key.keyspace != pass->marks->lookout->keyspace;
     is_document = key.object && gf_schema_takes(schema, key.object);
     if (is_document && !pass->is_starved)
         document_read(pass, &key);
@@ -130,8 +138,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
     struct gf_index *index = pass->instance->index;
     struct gf_pace *pace = &pass->task->pace;
 
-    pass->changes_left -= pass->changes_left > 0;
-    gf_backlog_note(pass->instance, pass->changes_left);
+    gf_backlog_note(pass->instance);
     (void)gf_dict_remove(&pass->marks->pending, key);
     if (key_read(pass, key)) {
         if (!pass->is_starved && room_await(pass) && document_put(pass, key))
@@ -151,19 +158,26 @@ static void keys_take(struct pass *pass, struct gf_dict *keys)
     gf_dict_init(keys, GF_DICT_KEYS, keys->hash_seed);
 }
 
-static void keys_index(struct pass *pass)
+static void keys_index(struct pass *pass, bool are_changes)
 {
+    struct gf_instance *instance = pass->instance;
     char text[GF_PACKED_TEXT_MAX];
     struct gf_dict_entry entry;
     struct gf_dict_walk walk;
 
+    instance->backlog.taken_count = gf_dict_count(&pass->keys);
+    instance->backlog.takes_changes = are_changes;
     gf_dict_walk_init(&walk, &pass->keys);
-    while (!pass->marks->is_void && gf_dict_walk_next(&walk, &entry)) {
-        if (pass_step(pass, KEY_STEPS + gf_packed_steps(&entry.key)))
-            key_index(pass, gf_packed_text(&entry.key, text));
-        else
+    while (gf_dict_walk_next(&walk, &entry)) {
+        if (!pass_step(pass, KEY_STEPS + gf_packed_steps(&entry.key)))
             pass->marks->is_void = true;
+        if (!marks_hold(pass->marks))
+            break;
+        instance->backlog.taken_count--;
+        key_index(pass, gf_packed_text(&entry.key, text));
+        gf_backlog_count_vectors(instance);
     }
+    instance->backlog.taken_count = 0;
     pass->marks->taken = NULL;
     gf_dict_free_paced(&pass->keys, &pass->task->pace);
 }
@@ -171,11 +185,17 @@ static void keys_index(struct pass *pass)
 static void changes_take(void *context, struct gf_partition *partition)
 {
     struct pass *pass = context;
+    struct gf_marks *marks = pass->marks;
 
-    keys_take(pass, &pass->marks->changed);
-    pass->begins_anew = !gf_marks_are_valid(pass->marks, partition);
-    if (pass->begins_anew)
-        gf_marks_observe(pass->marks, partition->databases[0]);
+    pass->steps_count = gf_lookout_renew(marks->lookout);
+    if (pass->instance->is_dropped)
+        return;
+    if (marks->is_void || marks->has_overflowed)
+        gf_marks_begin(marks);
+    pass->begins_anew = marks->is_fresh;
+    marks->is_fresh = false;
+    GF_ASSERT(gf_marks_are_valid(marks, partition));
+    keys_take(pass, &marks->changed);
 }
 
 static void partition_forget(struct pass *pass)
@@ -185,60 +205,73 @@ static void partition_forget(struct pass *pass)
     bool is_empty;
 
     garbage_count(pass->instance, 1);
-    gf_dict_free_paced(&pass->keys, pace);
-    gf_dict_free_paced(&marks->pending, pace);
     do {
         is_empty =
             gf_index_drop_partition(pass->instance->index, marks->partition, DROP_DOCUMENTS, pace);
     } while (!is_empty && pass_step(pass, DROP_DOCUMENTS));
     marks->is_void |= !is_empty;
+    gf_backlog_count_vectors(pass->instance);
     garbage_count(pass->instance, -1);
 }
 
 static void scan_go_on(void *context, struct gf_partition *partition)
 {
-    struct gf_marks *marks = context;
+    struct pass *pass = context;
+    struct gf_marks *marks = pass->marks;
 
-    if (gf_marks_are_valid(marks, partition))
-        gf_marks_scan(marks, SCAN_KEYS);
-    else
-        marks->is_void = true;
+    if (!gf_marks_are_valid(marks, partition))
+        marks->is_void |= !marks->is_fresh;
+    else if (gf_marks_are_scanning(marks))
+        pass->steps_count = SCAN_KEYS + gf_lookout_walk(marks->lookout, marks, SCAN_KEYS);
+}
+
+/* Returns false if the pass is to end. */
+static bool partition_visit(struct pass *pass, gf_task_visitor *visit)
+{
+    uint32_t steps_count = 1 + pass->steps_count;
+
+    pass->steps_count = 0;
+    return pass_step(pass, steps_count) &&
+           gf_task_visit(pass->task, pass->marks->partition, visit, pass);
 }
 
 static void partition_scan(struct pass *pass, uint64_t count)
 {
-    struct gf_marks *marks = pass->marks;
+    const struct gf_marks *marks = pass->marks;
+    uint64_t seen = 0;
 
-    for (uint64_t seen = 0; seen < count && marks->is_scanning && !marks->is_void;
-         seen += SCAN_KEYS) {
-        if (!pass_step(pass, 2 * SCAN_KEYS) ||
-            !gf_task_visit(pass->task, marks->partition, scan_go_on, marks))
-            return;
-    }
+    while (seen < count && marks_hold(marks) && gf_marks_are_scanning(marks) &&
+           partition_visit(pass, scan_go_on))
+        seen += SCAN_KEYS;
 }
 
 /* A scan gets as many keys as the writes, so it ends in a storm of them, too. Returns whether the
  * index has all that the partition had before. */
 static bool partition_index(struct pass *pass, struct gf_marks *marks)
 {
+    const struct gf_worker *worker = pass->task->worker;
     uint64_t changes_count;
 
+    if (!gf_locks_is_away(&worker->locks, marks->partition) &&
+        gf_marks_are_done(marks, worker->partitions[marks->partition]))
+        return true;
     pass->marks = marks;
-    if (!pass_step(pass, 1) || !gf_task_visit(pass->task, marks->partition, changes_take, pass))
+    if (!partition_visit(pass, changes_take) || !marks->taken)
         return false;
     changes_count = gf_dict_count(&pass->keys);
     pass->has_backlog |= changes_count > BACKLOG_KEYS;
     pass->task->is_urgent |= pass->has_backlog;
     if (pass->begins_anew)
         partition_forget(pass);
-    pass->changes_left = gf_dict_count(&pass->keys);
-    keys_index(pass);
-    if (!pass->is_starved) {
+    keys_index(pass, true);
+    if (!pass->is_starved)
         partition_scan(pass, SCAN_KEYS_MIN + changes_count);
+    if (!pass->is_starved && marks_hold(marks)) {
         keys_take(pass, &marks->pending);
-        keys_index(pass);
+        keys_index(pass, false);
     }
-    return !marks->is_void && !marks->is_scanning && gf_dict_count(&marks->pending) == 0;
+    return marks_hold(marks) && !gf_marks_are_scanning(marks) &&
+           gf_dict_count(&marks->pending) == 0;
 }
 
 /* ---- all partitions -------------------------------------------------------------------------- */
@@ -284,10 +317,10 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     return pass.is_starved ? GF_PASS_STARVED : GF_PASS_UNFINISHED;
 }
 
-static void marks_detach(void *marks, struct gf_partition *partition)
+static void lookout_renew(void *lookout, struct gf_partition *partition)
 {
     (void)partition;
-    gf_marks_observe(marks, NULL);
+    (void)gf_lookout_renew(lookout);
 }
 
 void gf_pass_dismantle(struct gf_instance *instance)
@@ -295,6 +328,7 @@ void gf_pass_dismantle(struct gf_instance *instance)
     struct gf_task *task = &instance->writer;
     struct gf_index *index = instance->index;
 
+    gf_linker_await(instance, task);
     instance->index = NULL;
     garbage_count(instance, 1);
     gf_index_destroy(index, &task->pace);
@@ -302,8 +336,9 @@ void gf_pass_dismantle(struct gf_instance *instance)
     for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
         struct gf_marks *marks = &instance->marks[i];
 
-        if (!gf_task_visit(task, marks->partition, marks_detach, marks))
+        if (!gf_task_visit(task, marks->partition, lookout_renew, marks->lookout))
             return;
+        gf_pace_step(&task->pace, SCAN_KEYS);
         gf_marks_deinit(marks, &task->pace);
     }
     gf_backlog_end(instance);

@@ -11,6 +11,7 @@
 #define URGENT_FACTOR 8u   /* indexing a key takes about so many times as long as writing it */
 #define AWAIT_NS 10000000u /* between two looks at the budget */
 #define LOOK_ELEMENTS 128u /* between two looks at the clock */
+#define BACKGROUND_NS_MIN 25000u /* a request that comes meanwhile hardly notices */
 
 static struct gf_tasks *tasks_of(const struct gf_task *task)
 {
@@ -24,7 +25,7 @@ void gf_task_wake(struct gf_task *task)
     struct gf_tasks *tasks = tasks_of(task);
 
     if (gf_link_is_free(&task->link))
-        gf_list_push_back(&tasks->ready, &task->link);
+        gf_list_push_back(task->is_background ? &tasks->background : &tasks->ready, &task->link);
     if (!gf_op_is_deferred(&tasks->turn))
         gf_core_defer(task->worker->core, GF_PHASE_WORK, &tasks->turn);
 }
@@ -72,6 +73,21 @@ static uint64_t task_run(struct gf_tasks *tasks, struct gf_task *task, uint64_t 
     return end_ns;
 }
 
+/* After other tasks, the turn has replies to send. They wait only for a slice that is overdue. */
+static void background_run(struct gf_tasks *tasks, uint64_t now_ns, bool follows_others)
+{
+    uint64_t earned_ns = (now_ns - tasks->background_ns) / 2;
+    struct gf_link *link;
+
+    if ((follows_others && earned_ns < GF_SLICE_NS) ||
+        !(link = gf_list_pop_front(&tasks->background)))
+        return;
+    if (earned_ns > GF_SLICE_NS)
+        earned_ns = GF_SLICE_NS;
+    tasks->end_ns = now_ns + (earned_ns > BACKGROUND_NS_MIN ? earned_ns : BACKGROUND_NS_MIN);
+    tasks->background_ns = task_run(tasks, gf_container(link, struct gf_task, link), now_ns);
+}
+
 static void turn_done(struct gf_op *op, int result)
 {
     struct gf_tasks *tasks = gf_container(op, struct gf_tasks, turn);
@@ -79,6 +95,7 @@ static void turn_done(struct gf_op *op, int result)
     uint64_t now_ns = gf_core_clock_ns(core);
     uint64_t urgent_ns = tasks->left_ns ? (now_ns - tasks->left_ns) * URGENT_FACTOR : 0;
     uint64_t urgent_end_ns = now_ns + (urgent_ns < URGENT_NS_MAX ? urgent_ns : URGENT_NS_MAX);
+    bool has_ready = !gf_list_empty(&tasks->ready);
 
     (void)result; /* always GF_OK */
     tasks->end_ns = now_ns + GF_SLICE_NS;
@@ -91,7 +108,9 @@ static void turn_done(struct gf_op *op, int result)
         now_ns = task_run(tasks, task, now_ns);
     }
     tasks->left_ns = gf_list_empty(&tasks->ready) ? 0 : now_ns;
-    if (!gf_list_empty(&tasks->ready) && !gf_op_is_deferred(op))
+    background_run(tasks, now_ns, has_ready);
+    if (!(gf_list_empty(&tasks->ready) && gf_list_empty(&tasks->background)) &&
+        !gf_op_is_deferred(op))
         gf_core_defer(core, GF_PHASE_WORK, op);
 }
 
@@ -283,6 +302,7 @@ void gf_tasks_init(struct gf_tasks *tasks, struct gf_worker *worker)
     gf_fibers_init(&tasks->fibers);
     tasks->fibers.free_max = SPARE_STACKS;
     gf_list_init(&tasks->ready);
+    gf_list_init(&tasks->background);
 }
 
 void gf_tasks_deinit(struct gf_tasks *tasks)

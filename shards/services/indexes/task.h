@@ -38,13 +38,14 @@ struct gf_task {
     void (*done)(struct gf_task *task);    /* after it, on the core's stack; may free the task */
     void (*resumed)(struct gf_task *task); /* after each pause: may close the budget; or NULL */
     bool is_urgent;                        /* its slices grow with the time that others take */
+    bool is_background; /* it gets short slices, and a third of a busy core at most */
 
     struct gf_budget budget; /* unlimited at the start */
     struct gf_pace pace;
     struct gf_worker *worker;
     uint64_t duration_ns; /* of its finished slices */
 
-    struct gf_link link; /* gf_tasks.ready */
+    struct gf_link link; /* gf_tasks.ready or .background */
     struct gf_fiber *fiber;
     struct gf_timer timer;
     struct gf_task_key *open_key;
@@ -56,10 +57,12 @@ struct gf_tasks {
     struct gf_worker *worker;
     struct gf_fibers fibers;
     struct gf_list ready;
+    struct gf_list background; /* ready, too */
     struct gf_op turn;
     uint32_t live_count;
-    uint64_t end_ns;  /* of the slice that runs */
-    uint64_t left_ns; /* when the last slice ended with work left; or 0 */
+    uint64_t end_ns;        /* of the slice that runs */
+    uint64_t left_ns;       /* when the last slice ended with work left; or 0 */
+    uint64_t background_ns; /* when the last slice in the background ended */
 };
 
 void gf_tasks_init(struct gf_tasks *tasks, struct gf_worker *worker);

@@ -1,7 +1,7 @@
 /* The engine of FT.INFO: it adds up the figures of all parts.
  *
  * The figures include all earlier writes, since some clients name new keys by num_docs. But it
- * waits only briefly for an index that is being built, and then tells how far that is.
+ * waits only briefly for an index that is being built or is stuck, and then tells how far that is.
  */
 #include <string.h>
 
@@ -13,6 +13,9 @@
 #include "shards/worker.h"
 
 #define BUILD_PATIENCE_NS 500000000u
+#define PATIENCE_NS 2000000000u
+#define OLD_FIGURES GF_INDEX_PENDING /* the others follow the texts, since ... */
+#define BACKLOG_VERSION 3u
 #define PROGRESS_MIN 0.001
 
 struct info {
@@ -30,16 +33,16 @@ static struct gf_search_plan *info_parse(struct gf_work *work,
     return plan;
 }
 
-static bool build_await(struct gf_host *host)
+static enum gf_instance_entry index_enter(struct gf_host *host)
 {
-    const struct gf_core *core = host->instance->worker->core;
-    uint64_t end_ns = core->now_ns + BUILD_PATIENCE_NS;
+    const struct gf_worker *worker = host->instance->worker;
+    uint64_t patience_ns = host->instance->is_building ? BUILD_PATIENCE_NS : PATIENCE_NS;
+    uint64_t timeout_ns = worker->settings.search_timeout * 1000000u;
 
-    while (gf_instance_progress(host->instance) < 1) {
-        if (core->now_ns >= end_ns || !gf_task_await(&host->runner->task))
-            return false;
-    }
-    return !host->instance->is_starved;
+    if (timeout_ns > 0 && patience_ns > timeout_ns / 2)
+        patience_ns = timeout_ns / 2;
+    return gf_instance_enter_until(host->instance, &host->runner->task, false,
+                                   worker->core->now_ns + patience_ns);
 }
 
 static void unfinished_count(const struct gf_host *host, struct gf_index_statistics *own)
@@ -58,19 +61,37 @@ static void unfinished_count(const struct gf_host *host, struct gf_index_statist
 static void finished_count(struct gf_host *host, struct gf_index_statistics *own)
 {
     struct gf_search_host *callbacks = &host->host;
-    const struct gf_index *index = callbacks->enter(callbacks);
-    struct gf_docset_walk walk;
+    const struct gf_index *index = host->instance->index;
+    struct gf_docset_walk walk = {.set = gf_index_all(index)};
     uint32_t doc;
 
-    if (!index)
-        return;
-    walk = (struct gf_docset_walk){.set = gf_index_all(index)};
     if (!callbacks->may_read)
         gf_index_add_statistics(index, own);
     while (callbacks->may_read && gf_docset_next(&walk, &doc) &&
            gf_work_step(&host->runner->work, 1))
         own->figures[GF_INDEX_DOCS] += callbacks->may_read(callbacks, gf_index_key(index, doc));
-    callbacks->leave(callbacks);
+}
+
+static void figures_count(struct gf_host *host, struct gf_index_statistics *own)
+{
+    enum gf_instance_entry entry = index_enter(host);
+
+    if (entry == GF_INSTANCE_ENTERED) {
+        finished_count(host, own);
+        gf_instance_leave(host->instance);
+    } else if (entry == GF_INSTANCE_DROPPED) {
+        gf_runner_fail(host->runner, GF_SEARCH_UNSETTLED);
+    } else {
+        unfinished_count(host, own);
+    }
+    if (!host->host.may_read)
+        own->figures[GF_INDEX_PENDING] = gf_backlog_pending_count(&host->instance->backlog);
+}
+
+/* An origin of release 0.2 refuses a longer answer. */
+static bool may_tell_backlog(const struct gf_worker *worker)
+{
+    return gf_view_has_version(&worker->view, BACKLOG_VERSION);
 }
 
 static void text_put(struct gf_search_wire *wire, const char *text, size_t size_max)
@@ -96,15 +117,15 @@ static bool info_answer(struct gf_search_plan *plan, struct gf_search_host *call
     struct gf_index_statistics own = {0};
 
     (void)question; /* there is one round */
-    if (build_await(host))
-        finished_count(host, &own);
-    else
-        unfinished_count(host, &own);
+    figures_count(host, &own);
     own.figures[GF_INDEX_CURSORS] = gf_cursors_count(host->instance);
-    for (uint32_t i = 0; i < GF_INDEX_FIGURES; i++)
+    for (uint32_t i = 0; i < OLD_FIGURES; i++)
         gf_search_put_u64(&wire, own.figures[i]);
     text_put(&wire, own.failure, sizeof(own.failure));
     text_put(&wire, own.failed_key, sizeof(own.failed_key));
+    for (uint32_t i = OLD_FIGURES; i < GF_INDEX_FIGURES && may_tell_backlog(host->instance->worker);
+         i++)
+        gf_search_put_u64(&wire, own.figures[i]);
     return gf_work_ok(plan->work);
 }
 
@@ -116,10 +137,12 @@ static enum gf_search_next info_merge(struct gf_search_plan *plan, const struct 
         struct gf_loader loader = gf_search_loader(answers[part]);
         struct gf_index_statistics one = {0};
 
-        for (uint32_t i = 0; i < GF_INDEX_FIGURES; i++)
+        for (uint32_t i = 0; i < OLD_FIGURES; i++)
             one.figures[i] = gf_load_u64(&loader);
         text_load(&loader, one.failure, sizeof(one.failure));
         text_load(&loader, one.failed_key, sizeof(one.failed_key));
+        for (uint32_t i = OLD_FIGURES; i < GF_INDEX_FIGURES && gf_loader_left(&loader) > 0; i++)
+            one.figures[i] = gf_load_u64(&loader);
         if (!gf_search_loaded(plan->work, &loader))
             return GF_SEARCH_FAILED;
         gf_index_statistics_add(&gf_container(plan, struct info, plan)->sum, &one);

@@ -14,7 +14,7 @@ Test(index_schema, refuses_mistakes)
         {"i STOPWORDS -1", "STOPWORDS: Value is outside"},
         {"i LANGUAGE elvish", "Invalid language"},
         {"i SCORE 1.5", "Invalid score"},
-        {"i SKIPINITIALSCAN", "SKIPINITIALSCAN is not supported"},
+        {"i SKIPINITIALSCAN", "No schema found"},
         {"i SCHEMA t AS", "AS requires an argument"},
         {"i SCHEMA t DATE", "Invalid field type for field `t`"},
         {"i SCHEMA t TAG NOSTEM", "Field `NOSTEM` does not have a type"},

@@ -84,12 +84,26 @@ static struct gf_bytes bytes_of(const struct document *document)
                              .size = document->count * sizeof(document->vectors[0])};
 }
 
-static enum gf_vectors_result set(uint32_t number, struct document document)
+static enum gf_vectors_result set_untended(uint32_t number, struct document document)
 {
     enum gf_vectors_result result = gf_vectors_set(field, number, bytes_of(&document), NULL);
 
     if (result == GF_VECTORS_OK)
         model[number] = document;
+    return result;
+}
+
+static void tend_all(struct gf_pace *pace)
+{
+    while (gf_vectors_tend(field, pace))
+        continue;
+}
+
+static enum gf_vectors_result set(uint32_t number, struct document document)
+{
+    enum gf_vectors_result result = set_untended(number, document);
+
+    tend_all(NULL);
     return result;
 }
 
@@ -325,9 +339,13 @@ Test(vectors, any_allocation_of_a_change_may_fail)
         uint32_t count = gf_vectors_count(field);
         uint32_t failing = 1;
 
-        for (failing_allocation = 1; set(i % 140, draw(2)) != GF_VECTORS_OK;
+        for (failing_allocation = 1; set_untended(i % 140, draw(2)) != GF_VECTORS_OK;
              failing_allocation = ++failing)
             GF_ASSERT(gf_vectors_count(field) == count && field->node_numbers.count == count);
+        for (failing = 1; field->unlinked.count > 0; failing++) {
+            failing_allocation = failing;
+            tend_all(NULL);
+        }
         check_graph();
     }
     failing_allocation = 0;
@@ -400,8 +418,90 @@ Test(vectors, changes_and_freeing_pause)
     create(GF_VECTOR_L2, true);
     fill(400);
     gf_vectors_set(field, 0, bytes_of(&document), &pace);
+    tend_all(&pace);
     cr_assert_gt(pauses, 10);
     pauses = 0;
     gf_vectors_destroy(field, &pace);
     cr_assert_geq(pauses, 40);
+}
+
+Test(vectors, unlinked_vectors_are_found_and_dead_ones_are_not)
+{
+    create(GF_VECTOR_L2, true);
+    for (uint32_t i = 0; i < DOCUMENTS; i++)
+        set_untended(i, draw(1));
+    cr_assert_eq(gf_vectors_backlog(field).unlinked_count, DOCUMENTS);
+    cr_assert(knn_recall(10, 1) == 1);
+    tend_all(NULL);
+    for (uint32_t i = 0; i < 200; i++)
+        set_untended(i, draw(1));
+    cr_assert_eq(gf_vectors_backlog(field).dead_count, 200);
+    cr_assert_geq(knn_recall(10, 1), 0.97);
+    cr_assert_geq(knn_recall(10, 2), 0.97);
+    cr_assert_geq(range_recall(0.7, 1), 0.97);
+    cr_assert_lt(starve(GF_BUDGET_NO_STEPS), DOCUMENTS);
+    destroy();
+}
+
+Test(vectors, a_dead_vector_that_returns_keeps_its_links)
+{
+    struct document moved;
+
+    create(GF_VECTOR_L2, true);
+    fill(50);
+    moved = model[0];
+    set_untended(0, draw(0));
+    set_untended(50, moved);
+    cr_assert_not(gf_vectors_tend(field, NULL));
+    check_graph();
+    destroy();
+}
+
+static void tend_in_pause(struct gf_pace *pace)
+{
+    (void)gf_vectors_tend(field, NULL);
+    pace->left = 5;
+}
+
+Test(vectors, the_graph_changes_in_the_pauses_of_a_search)
+{
+    create(GF_VECTOR_L2, true);
+    fill(DOCUMENTS);
+    for (uint32_t i = 0; i < DOCUMENTS; i += 2)
+        set_untended(i, draw(i % 3 == 0));
+    cr_assert_geq(
+        recall((struct gf_vectors_query){.k = 10}, 1, &(struct gf_pace){.pause = tend_in_pause}),
+        0.97);
+    check_graph();
+    destroy();
+}
+
+/* Few documents share few vectors. So the tended node often dies and returns, and now and then
+ * the field is emptied. */
+static void change_in_pause(struct gf_pace *pace)
+{
+    struct document document = {.count = pauses % 3,
+                                .vectors = {{(float)test_random_below(&chance, 30)}, {1}}};
+
+    pace->left = 20;
+    if (++pauses > 3000)
+        return;
+    for (uint32_t i = 0; i < 20 && pauses % 200 == 0; i++)
+        set_untended(i, draw(0));
+    set_untended((uint32_t)test_random_below(&chance, 20), document);
+    if (pauses % 50 == 0)
+        cr_assert(knn_recall(3, 1) == 1);
+}
+
+Test(vectors, documents_change_in_the_pauses_of_the_graph)
+{
+    struct gf_pace pace = {.pause = change_in_pause};
+
+    create(GF_VECTOR_L2, true);
+    while (pauses < 3000) {
+        change_in_pause(&pace);
+        tend_all(&pace);
+        check_graph();
+    }
+    destroy();
 }

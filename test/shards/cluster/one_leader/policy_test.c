@@ -188,3 +188,19 @@ Test(policy, a_module_that_only_the_leader_and_a_witness_have_is_held_back)
     gf_policy_hold_modules(&view);
     cr_expect_eq(view.held_modules, 1);
 }
+
+Test(policy, a_node_that_cannot_search_takes_over_only_if_it_must)
+{
+    struct gf_view view = {.seats_count = 3, .voters = 0x7};
+
+    for (uint32_t seat = 0; seat < view.seats_count; seat++) {
+        view.seats[seat].connected = true;
+        view.seats[seat].status.flags = GF_NODE_VOTES | GF_NODE_CURRENT;
+    }
+    view.seats[2].status.flags |= GF_NODE_INDEXING;
+    cr_expect_eq(gf_policy_heir(&view, UINT32_MAX), 1);
+    cr_expect_eq(gf_policy_heir(&view, 1u << 2), GF_NO_SEAT);
+    cr_expect(gf_policy_needs_self(&view));
+    view.seats[0].status.flags |= GF_NODE_BAD_DISK;
+    cr_expect_eq(gf_policy_heir(&view, 1u << 2), 2);
+}

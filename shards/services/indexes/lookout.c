@@ -1,0 +1,138 @@
+/* Passes the keys of a partition to the indexes that cover them. See lookout.h. */
+#include "shards/services/indexes/lookout.h"
+
+#include "modules/keyspace/cursor.h"
+#include "shards/server.h"
+#include "shards/services/indexes/coverage.h"
+#include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/marks.h"
+#include "shards/worker.h"
+
+#define PENDING_MAX 1024u /* keys that the walks of others bring to the marks of one partition */
+#define COVERED_MAX 256u  /* a stretch ends early when many indexes cover the same keys */
+
+static struct gf_partition *partition_of(const struct gf_lookout *lookout)
+{
+    return lookout->worker->partitions[lookout->worker->owned[lookout->place]];
+}
+
+static struct gf_coverage_walk covering(const struct gf_lookout *lookout,
+                                        const struct gf_object *object)
+{
+    return (struct gf_coverage_walk){.coverage = lookout->coverage,
+                                     .key = gf_object_key(object),
+                                     .types = 1u << gf_object_type(object)};
+}
+
+/* ---- observing ------------------------------------------------------------------------------- */
+
+static bool object_changed(void *state, const struct gf_object *object)
+{
+    const struct gf_lookout *lookout = state;
+    struct gf_coverage_walk walk = covering(lookout, object);
+    bool is_covered = false;
+
+    for (struct gf_instance *it; (it = gf_coverage_next(&walk)); is_covered = true)
+        gf_marks_add_changed(&it->marks[lookout->place], walk.key);
+    return is_covered;
+}
+
+static void keyspace_ended(void *state)
+{
+    struct gf_lookout *lookout = state;
+
+    gf_core_assert_here(lookout->worker->core->id);
+    lookout->keyspace = NULL;
+}
+
+void gf_lookout_deinit(struct gf_lookout *lookout)
+{
+    if (lookout->keyspace)
+        gf_observer_detach(&lookout->observer, lookout->keyspace);
+    gf_coverage_release(lookout->coverage);
+    lookout->keyspace = NULL;
+    lookout->coverage = NULL;
+}
+
+bool gf_lookout_is_current(const struct gf_lookout *lookout)
+{
+    return lookout->keyspace && lookout->keyspace == partition_of(lookout)->databases[0];
+}
+
+uint32_t gf_lookout_renew(struct gf_lookout *lookout)
+{
+    const struct gf_indexes *indexes = lookout->worker->indexes;
+    uint32_t count = 0;
+
+    if (!gf_lookout_is_current(lookout)) {
+        lookout->serial = lookout->cursor = 0;
+        lookout->walk++;
+    } else if (lookout->coverage == indexes->coverage) {
+        return 0;
+    }
+    gf_lookout_deinit(lookout);
+    if (!indexes->coverage)
+        return 0;
+    lookout->coverage = gf_coverage_acquire(indexes->coverage);
+    lookout->keyspace = gf_partition_keyspace(partition_of(lookout), 0);
+    lookout->observer = lookout->coverage->observer;
+    lookout->observer.ended = keyspace_ended;
+    gf_observer_attach_sieve(&lookout->observer, lookout->keyspace, lookout, object_changed);
+    for (struct gf_instance *it = NULL;
+         (it = gf_indexes_next(indexes, it)) && it->serial > lookout->serial; count++)
+        gf_marks_begin(&it->marks[lookout->place]);
+    lookout->serial = indexes->serial;
+    return count;
+}
+
+/* ---- walking --------------------------------------------------------------------------------- */
+
+struct stretch {
+    const struct gf_lookout *lookout;
+    const struct gf_marks *driver;
+    uint32_t covered_count;
+};
+
+static void key_offer(const struct stretch *stretch, struct gf_marks *marks, struct gf_bytes key)
+{
+    const struct gf_lookout *lookout = stretch->lookout;
+
+    if (marks->walk != lookout->walk)
+        return;
+    if (marks->cursor < lookout->cursor)
+        marks->cursor = lookout->cursor;
+    if (marks->cursor > lookout->cursor &&
+        gf_cursor_of(gf_keyspace_hash(lookout->worker->server->hash_seed, key)) < marks->cursor)
+        return;
+    if (marks == stretch->driver || gf_dict_count(&marks->pending) < PENDING_MAX)
+        gf_marks_add_pending(marks, key);
+    else
+        marks->walk++;
+}
+
+static bool object_visit(void *context, struct gf_object *object)
+{
+    struct stretch *stretch = context;
+    const struct gf_lookout *lookout = stretch->lookout;
+    struct gf_coverage_walk walk = covering(lookout, object);
+
+    if (!(walk.types & lookout->observer.types))
+        return true;
+    for (struct gf_instance *it; (it = gf_coverage_next(&walk)); stretch->covered_count++) {
+        (void)gf_observer_adopt(&lookout->observer, object); /* it is covered */
+        key_offer(stretch, &it->marks[lookout->place], walk.key);
+    }
+    return stretch->covered_count < COVERED_MAX;
+}
+
+/* With the expired keys: a script or a log whose clock is behind may still prolong them. */
+uint32_t gf_lookout_walk(struct gf_lookout *lookout, const struct gf_marks *driver, uint32_t count)
+{
+    struct stretch stretch = {.lookout = lookout, .driver = driver};
+
+    GF_ASSERT(gf_lookout_is_current(lookout));
+    lookout->cursor = gf_keyspace_scan_while(lookout->keyspace, lookout->cursor, count, 0,
+                                             object_visit, &stretch);
+    lookout->walk += lookout->cursor == 0;
+    return stretch.covered_count;
+}

@@ -1,0 +1,39 @@
+/* Observes and walks database 0 of one partition for all indexes, and fills their marks.
+ *
+ * Whatever replaces that keyspace (a flush, SWAPDB, a move, a rebuild) needs no call: the next
+ * writer finds another one there, and all indexes begin anew.
+ *
+ * Any writer that needs a walk takes it further, for all. An index that comes in the middle of one
+ * waits for the next. So does an index that cannot keep up, for the rest of its keys.
+ */
+#pragma once
+
+#include "modules/keyspace/observer.h"
+
+struct gf_marks;
+struct gf_worker;
+
+struct gf_lookout {
+    struct gf_worker *worker;
+    uint16_t place;               /* of its partition in gf_worker.owned */
+    struct gf_keyspace *keyspace; /* that is observed; or NULL */
+    struct gf_coverage *coverage; /* held; or NULL */
+    struct gf_observer observer;
+    uint64_t serial; /* of the newest instance that it knows */
+    uint64_t walk;   /* the number of the walk that is under way or next; from 1 */
+    uint64_t cursor; /* of that walk */
+};
+
+void gf_lookout_deinit(struct gf_lookout *lookout);
+
+/* The rest is called while the partition is on its own core. */
+
+/* gf_lookout_is_current - it observes the keyspace that the partition has now. */
+bool gf_lookout_is_current(const struct gf_lookout *lookout);
+
+/* gf_lookout_renew - takes the present keyspace and coverage. Returns how many marks have begun. */
+uint32_t gf_lookout_renew(struct gf_lookout *lookout);
+
+/* gf_lookout_walk - looks at about `count` more keys, for the writer of `driver`.
+ * Returns how often an index has covered one. */
+uint32_t gf_lookout_walk(struct gf_lookout *lookout, const struct gf_marks *driver, uint32_t count);

@@ -1,0 +1,61 @@
+/* Finds the builds that others wait for. See readiness.h. */
+#include "shards/services/indexes/readiness.h"
+
+#include "shards/base/placement/directory.h"
+#include "shards/server.h"
+#include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/lookout.h"
+#include "shards/worker.h"
+
+bool gf_readiness_is_loading(const struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+
+    return gf_loading_is_on(worker) || (worker->attention & GF_ATTENTION_REBUILD) ||
+           (view->seats[view->self].status.flags & GF_NODE_LOADING);
+}
+
+static bool has_new_keyspace(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (!gf_locks_is_away(&worker->locks, worker->owned[i]) &&
+            !gf_lookout_is_current(&worker->indexes->lookouts[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool is_rebuilding(struct gf_worker *worker)
+{
+    const struct gf_indexes *indexes = worker->indexes;
+    struct gf_instance *it = gf_indexes_next(indexes, NULL);
+
+    if (it && has_new_keyspace(worker)) {
+        gf_instance_look(it); /* its pass makes all others begin, too */
+        return true;
+    }
+    while (it && !(it->is_building && (it->was_built || indexes->is_starting)))
+        it = gf_indexes_next(indexes, it);
+    return it != NULL;
+}
+
+void gf_readiness_look(struct gf_worker *worker)
+{
+    struct gf_indexes *indexes = worker->indexes;
+    bool is_loading = gf_readiness_is_loading(worker);
+    bool is_unready =
+        indexes->coverage && (is_loading || (indexes->is_starting && is_rebuilding(worker)));
+
+    indexes->is_starting =
+        is_loading || is_unready || (indexes->is_starting && indexes->awaits_partitions);
+    if (is_unready != indexes->is_unready)
+        atomic_fetch_add(&worker->server->indexing_cores, is_unready ? 1u : -1u);
+    indexes->is_unready = is_unready;
+}
+
+bool gf_readiness_is_indexing(struct gf_worker *worker)
+{
+    worker->indexes->awaits_partitions = !worker->directory->is_settled;
+    gf_readiness_look(worker);
+    return is_rebuilding(worker);
+}
