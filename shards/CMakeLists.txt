@@ -218,6 +218,7 @@ gf_library(shards
   cluster/ownership/move_records.c
   cluster/ownership/nodes.c
   cluster/ownership/ownership.c
+  cluster/ownership/pacing.c
   cluster/ownership/parcel.c
   cluster/ownership/reach.c
   cluster/ownership/registrar.c

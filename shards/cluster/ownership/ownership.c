@@ -9,6 +9,7 @@
 #include "shards/cluster/ownership/inheritance.h"
 #include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/ownership/move_in.h"
+#include "shards/cluster/ownership/pacing.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
@@ -26,6 +27,7 @@
 #define PATIENCE_NS 20000000u /* for the requests before a pause; it doubles at each refusal */
 #define SWAPPING_NS 1000000u  /* between two rounds while a swap waits for its partition */
 #define PENDING_NS 500000u    /* between two rounds while a copy is pending, at first */
+#define INDEXING_NS 4000000u  /* between two rounds while something waits for an index */
 #define FULL_TIMEOUTS 40u     /* after a refusal; longer than a giver rests before it tries again */
 #define DOUBLINGS_MAX 6u
 #define TICKS_PER_TIMEOUT 10u
@@ -47,6 +49,7 @@ struct core_report {
     bool has_guests;
     bool has_dismissed;
     bool has_refused;
+    bool is_indexing;
     struct gf_node_set suspects;
     struct gf_copies_report copies;
 };
@@ -88,6 +91,8 @@ struct gf_ownership {
     bool is_out;
     bool is_due; /* there is news for the next round */
     bool has_left;
+    bool awaits_index; /* of this node, or a pause waits for that of another */
+    struct gf_pacing pacing;
     struct order order;
     struct core_report *cores;   /* each core writes its own during a round; owned */
     struct gf_holding *holdings; /* the same, by partition; owned */
@@ -232,6 +237,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     report->sent_size = gf_move_out_sent(worker);
     report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
     report->work = gf_metering_look(worker, ownership->holdings);
+    report->is_indexing = worker->request_hooks->is_indexing(worker);
     report->has_refused = worker->nodes->has_refused;
     worker->nodes->has_refused = false;
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
@@ -408,6 +414,17 @@ static struct gf_pause_wish wish_find(const struct gf_ownership *ownership)
     return (struct gf_pause_wish){0};
 }
 
+static void indexes_advance(struct gf_ownership *ownership)
+{
+    const struct gf_worker *worker = ownership->worker;
+
+    ownership->awaits_index = false;
+    for (uint16_t core = 0; core < worker->core->count; core++)
+        ownership->awaits_index |= ownership->cores[core].is_indexing;
+    if (!ownership->awaits_index && worker->directory->is_settled)
+        atomic_store(&worker->server->searchable_version, ownership->order.map.version);
+}
+
 /* One pause ends in a round of its own before the next begins, so that its partition is OPEN. */
 static void pause_advance(struct gf_ownership *ownership)
 {
@@ -417,6 +434,10 @@ static void pause_advance(struct gf_ownership *ownership)
     enum phase phase = ownership->phases[wish.partition];
 
     if (wish.number != 0 && order->pause.number == 0) {
+        if (!gf_pacing_allows(&ownership->pacing, ownership->worker)) {
+            ownership->awaits_index = true;
+            return;
+        }
         order->paused_generation = order->generation + 1;
     } else if (wish.number != 0 && phase == QUIET && order->news.quiet != wish.number) {
         order->news.quiet = wish.number;
@@ -522,6 +543,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     if (ownership->has_left)
         return;
     phases_advance(ownership);
+    indexes_advance(ownership);
     pause_advance(ownership);
     if (worker->nodes->copies)
         copies_advance(ownership);
@@ -549,6 +571,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
                        DRAINING_NS + (worker->core->now_ns - ownership->draining_ns) / 16);
     else if (ownership->order.is_swapping)
         gf_timer_start(worker->core, &ownership->rest, SWAPPING_NS);
+    else if (ownership->awaits_index)
+        gf_timer_start(worker->core, &ownership->rest, INDEXING_NS);
     else if (worker->nodes->copies)
         gf_timer_start(worker->core, &ownership->rest, copies_rest_ns(ownership));
     gf_heartbeat_look(worker);
@@ -686,6 +710,7 @@ void gf_ownership_start(struct gf_worker *worker)
 void gf_ownership_leave(struct gf_worker *worker)
 {
     worker->nodes->ownership->has_left = true;
+    gf_pacing_deinit(&worker->nodes->ownership->pacing);
     gf_timer_stop(worker->core, &worker->nodes->ownership->rest);
 }
 

@@ -6,6 +6,7 @@
 #include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/move_in.h"
 #include "shards/cluster/ownership/nodes.h"
+#include "shards/cluster/ownership/pacing.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/routing/announcement.h"
 #include "shards/cluster/routing/blocked.h"
@@ -68,6 +69,7 @@ static const struct {
     {"@count", gf_events_count},
     {"@known", gf_announcement_answer},
     {"@move", gf_move_in_receive},
+    {"@searchable", gf_pacing_answer},
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},
     {"@part", gf_testimony_answer},

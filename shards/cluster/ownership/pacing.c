@@ -1,0 +1,102 @@
+/* Asks a new owner whether it can search. See pacing.h. */
+#include "shards/cluster/ownership/pacing.h"
+
+#include "shards/base/placement/directory.h"
+#include "shards/cluster/transport/circuit.h"
+#include "shards/cluster/transport/relay.h"
+#include "shards/cluster/transport/resp.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define PACING_VERSION 3u
+#define PATIENCE_TIMEOUTS 16u /* fewer than a node that stops waits for a move */
+#define REST_PART 2u          /* of an election timeout: the longest rest for queries */
+#define SICK (GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY)
+
+void gf_pacing_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    (void)words; /* it has no arguments */
+    (void)count;
+    gf_resp_put_header(&conn->out, ':', atomic_load(&conn->worker->server->searchable_version));
+}
+
+static void question_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_pacing *pacing = owner;
+    uint64_t now_ns = pacing->worker->core->now_ns, waited_ns = now_ns - pacing->begin_ns;
+    uint64_t rest_ns = gf_directory_timeouts_ns(pacing->worker, 1) / REST_PART;
+
+    GF_ASSERT(!pacing->is_answered);
+    pacing->is_answered =
+        !gf_resp_is(reply, ':') || (uint64_t)gf_resp_number(reply) >= pacing->since;
+    if (pacing->is_answered)
+        pacing->end_ns = now_ns + (waited_ns < rest_ns ? waited_ns : rest_ns);
+    gf_pacing_deinit(pacing);
+}
+
+static void question_ended(void *owner, bool may_have_run)
+{
+    struct gf_pacing *pacing = owner;
+
+    (void)may_have_run; /* it only reads */
+    pacing->circuit = NULL;
+    pacing->end_ns = 0;
+}
+
+static void question_ask(struct gf_pacing *pacing, uint16_t node)
+{
+    static const struct gf_circuit_hooks hooks = {question_replied, question_ended};
+
+    pacing->circuit = gf_circuit_open(gf_relay_to(pacing->worker, node),
+                                      &(struct gf_circuit_terms){0}, &hooks, pacing);
+    gf_resp_put_request(gf_circuit_out(pacing->circuit), &GF_BYTES("@searchable"), 1);
+}
+
+static const struct gf_map_partition *latest_of(const struct gf_cluster_map *map)
+{
+    const struct gf_map_partition *latest = map->partitions;
+
+    for (uint32_t id = 1; id < map->partitions_count; id++) {
+        if (map->partitions[id].since > latest->since)
+            latest = &map->partitions[id];
+    }
+    return latest;
+}
+
+/* A node that is sick, or does not serve all that it owns, would make other commands wait. */
+static bool is_needed(const struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+
+    return worker->settings.search_indexes[0] && gf_view_has_version(view, PACING_VERSION) &&
+           worker->directory->is_settled && !(view->seats[view->self].status.flags & SICK);
+}
+
+bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker)
+{
+    const struct gf_cluster_map *map = &worker->directory->map;
+    const struct gf_map_partition *latest = latest_of(map);
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (!is_needed(worker) || latest->owner == GF_NO_NODE || map->nodes[latest->owner].life == 0)
+        return true;
+    if (pacing->since != latest->since) {
+        gf_pacing_deinit(pacing);
+        *pacing = (struct gf_pacing){.worker = worker,
+                                     .since = latest->since,
+                                     .begin_ns = now_ns,
+                                     .end_ns = now_ns +
+                                               gf_directory_timeouts_ns(worker, PATIENCE_TIMEOUTS)};
+    }
+    if (now_ns >= pacing->end_ns)
+        return true;
+    if (!pacing->is_answered && !pacing->circuit)
+        question_ask(pacing, latest->owner);
+    return false;
+}
+
+void gf_pacing_deinit(struct gf_pacing *pacing)
+{
+    gf_circuit_close(pacing->circuit);
+    pacing->circuit = NULL;
+}
