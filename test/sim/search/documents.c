@@ -7,10 +7,13 @@
 #define COVERED_KEYS 15 /* the first ones have the prefix; their rows fit a sim_reply */
 #define TAGS 3
 #define WORDS 4
+#define VECTORS 17 /* so few that documents share them, and dead ones return */
+#define GRAPH " VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
 
 const struct sim_documents_index sim_documents_indexes[] = {
-    {"hashes", "ON HASH PREFIX 1 d SCHEMA n NUMERIC t TAG w TEXT"},
-    {"json", "ON JSON PREFIX 1 d SCHEMA $.n AS n NUMERIC $.t AS t TAG $.w AS w TEXT"},
+    {"hashes", "ON HASH PREFIX 1 d SCHEMA n NUMERIC t TAG w TEXT v" GRAPH},
+    {"json",
+     "ON JSON PREFIX 1 d SCHEMA $.n AS n NUMERIC $.t AS t TAG $.w AS w TEXT $.v AS v" GRAPH},
 };
 
 enum type { HASH, JSON, OTHER }; /* OTHER: a string, or no key */
@@ -24,7 +27,7 @@ struct key {
     uint64_t settled_tick;
 };
 
-enum query { ALL, TAG, NOT_TAG, WORD, QUERIES_COUNT };
+enum query { ALL, TAG, NOT_TAG, WORD, NEAREST, QUERIES_COUNT };
 
 /* What one connection is doing. */
 struct task {
@@ -60,7 +63,8 @@ static bool is_match(const struct task *task, const struct key *key)
         return false;
     if (task->query == WORD)
         return key->version % WORDS == task->choice;
-    return task->query == ALL || (key->version % TAGS == task->choice) == (task->query == TAG);
+    return task->query == ALL || task->query == NEAREST ||
+           (key->version % TAGS == task->choice) == (task->query == TAG);
 }
 
 /* Both commands answer the key, the name "n" and the version, one after the other. */
@@ -97,7 +101,8 @@ static void search_heard(struct sim_probe *probe, const struct sim_reply *reply)
 
 static void search_send(struct sim_probe *probe, enum type type, enum query query)
 {
-    static const char *const queries[] = {"*", "@t:{t#}", "-@t:{t#}", "@w:word#"};
+    static const char *const queries[] = {"*", "@t:{t#}", "-@t:{t#}", "@w:word#",
+                                          "*=>[KNN\t99\t@v\t$q]"};
     static const char *const forms[][2] = {
         {"SEARCH", "RETURN 1 n LIMIT 0 99"},
         {"SEARCH", "RETURN 1 n SORTBY n LIMIT 0 9999"},
@@ -105,7 +110,7 @@ static void search_send(struct sim_probe *probe, enum type type, enum query quer
     };
     const char *const *form = forms[sim_below(model.world, GF_COUNT(forms))];
     struct task *task = task_of(probe);
-    char text[16];
+    char text[32];
 
     *task = (struct task){.searches = true,
                           .type = type,
@@ -113,11 +118,11 @@ static void search_send(struct sim_probe *probe, enum type type, enum query quer
                           .choice = (uint32_t)sim_below(model.world, TAGS),
                           .sent_tick = ++model.ticks};
     snprintf(text, sizeof(text), "%s", queries[query]);
-    if (query != ALL)
+    if (strchr(text, '#'))
         text[strcspn(text, "#")] = (char)('0' + task->choice);
     probe->heard = search_heard;
-    sim_probe_send(probe, "FT.%s %s %s %s", form[0], sim_documents_indexes[type].name, text,
-                   form[1]);
+    sim_probe_send(probe, "FT.%s %s %s %s%s", form[0], sim_documents_indexes[type].name, text,
+                   form[1], query == NEAREST ? " PARAMS 2 q 0000 DIALECT 2" : "");
 }
 
 static void search_draw(struct sim_probe *probe, enum type type)
@@ -174,9 +179,9 @@ static const char *document_format(struct key *key, enum type type, char *text, 
 
     key->type = type;
     snprintf(text, size,
-             type == HASH ? "HSET %s n %u t t%u w word%u"
-                          : "JSON.SET %s $ {\"n\":%u,\"t\":\"t%u\",\"w\":\"word%u\"}",
-             key->name, version, version % TAGS, version % WORDS);
+             type == HASH ? "HSET %s n %u t t%u w word%u v %04u"
+                          : "JSON.SET %s $ {\"n\":%u,\"t\":\"t%u\",\"w\":\"word%u\",\"v\":[%u]}",
+             key->name, version, version % TAGS, version % WORDS, version % VECTORS);
     return text;
 }
 
@@ -209,7 +214,7 @@ static void single_write(struct sim_probe *probe, struct key *key)
         break;
     case 1:
         sim_probe_send(probe,
-                       key->type == HASH && life_ms % 2 ? "HPEXPIRE %s %u FIELDS 3 n t w"
+                       key->type == HASH && life_ms % 2 ? "HPEXPIRE %s %u FIELDS 4 n t w v"
                                                         : "PEXPIRE %s %u",
                        key->name, life_ms);
         key->expires = true;

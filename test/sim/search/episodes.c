@@ -33,7 +33,7 @@ bool sim_episode_exists(const char *name)
 
 static void indexes_create(struct sim_side nodes)
 {
-    char request[160];
+    char request[256];
 
     for (uint32_t i = 0; i < SIM_DOCUMENTS_INDEXES; i++) {
         snprintf(request, sizeof(request), "FT.CREATE %s %s", sim_documents_indexes[i].name,
