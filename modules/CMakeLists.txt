@@ -186,6 +186,10 @@ gf_library(modules
   revisions/type.c
   revisions/wake.c
   revisions/write.c
+  suggest/commands.c
+  suggest/complete.c
+  suggest/dictionary.c
+  suggest/type.c
 
   geo/geo.c
   geo/geo_query.c

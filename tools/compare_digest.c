@@ -66,6 +66,8 @@ static void element_add(void *context, const struct gf_rdb_element *element)
         digest->chain = with_number(digest->chain, element->iterator > 1 ? hash : 0);
     else if (digest->kind == GF_RDB_KIND_ZSET)
         digest->sum += gf_hash64(&score, sizeof(score), hash);
+    else if (digest->kind == GF_RDB_KIND_TRIE)
+        digest->sum += gf_hash64(&score, sizeof(score), with_text(hash, element->value));
     else if (digest->kind == GF_RDB_KIND_STRING && gf_hll_valid(element->text))
         digest->sum += hash_of_hll(element->text);
     else if (digest->kind != GF_RDB_KIND_HASH)
@@ -119,7 +121,7 @@ uint64_t digest_of_value(struct gf_bytes payload, uint64_t now_ms)
     digest.kind = gf_rdb_value_kind(&reader);
     if (digest.kind == GF_RDB_KIND_STREAM)
         gf_rdb_stream_read(&reader, &stream, &digest);
-    else if (digest.kind >= GF_RDB_KIND_STRING && digest.kind <= GF_RDB_KIND_BLOOM)
+    else if (digest.kind >= GF_RDB_KIND_STRING && digest.kind <= GF_RDB_KIND_TRIE)
         gf_rdb_elements_read(&reader, element_add, &digest);
     else
         is_understood = false;

@@ -20,6 +20,7 @@
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
+#include "protocol/rdb/trie.h"
 #include "protocol/rdb/requests.h"
 #include "protocol/rdb/writer.h"
 #include "tools/about.h"
@@ -46,7 +47,7 @@ static const char usage[] =
     "  --version NUMBER   of the RDB format: 10 for Redis 7.0 and later and all Valkeys "
     "(default),\n"
     "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
-    "  --skip-modules     leave out values of modules, also JSON and Bloom filters\n"
+    "  --skip-modules     leave out values of modules, also JSON, Bloom filters, suggestions\n"
     "  --accept LIST      write the file in spite of these, separated by commas: trees,\n"
     "                     field-expiry, stream-marks, old-streams, moves\n"
     "  --quiet            say nothing but errors\n\n"
@@ -143,7 +144,8 @@ static bool type_is_exported(const struct export *export, const char *type)
         if (strcmp(type, types[i]) == 0)
             return true;
     return !export->skip_modules &&
-           (strcmp(type, GF_RDB_JSON_NAME) == 0 || strcmp(type, GF_RDB_BLOOM_NAME) == 0);
+           (strcmp(type, GF_RDB_JSON_NAME) == 0 || strcmp(type, GF_RDB_BLOOM_NAME) == 0 ||
+            strcmp(type, GF_RDB_TRIE_NAME) == 0);
 }
 
 static void module_skip(struct export *export, struct gf_bytes key, const char *type)

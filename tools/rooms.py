@@ -53,6 +53,7 @@ ROOMS = {
         "lua": "the interpreter of scripts, and its sandbox",
         "lualibs": "the libraries that scripts use",
         "keys": "commands on keys of any type",
+        "suggest": "dictionaries that complete a prefix",
         "revisions": "trees with revisions, leases and locks",
         "aggregate": "FT.AGGREGATE: expressions, groups and reducers",
         "search": "FT.SEARCH: from its arguments to its rows",

@@ -15,6 +15,7 @@
 #include "modules/streams/stream_group.h"
 #include "modules/streams/stream_idmp.h"
 #include "modules/strings/strings.h"
+#include "modules/suggest/dictionary.h"
 #include "modules/zsets/zsets.h"
 
 #define PART_SIZE ((size_t)GF_DIGEST_COST_MAX * GF_PACE_STEP_SIZE)
@@ -139,6 +140,22 @@ static bool zset_part(struct run *run, const struct gf_object *object)
         element_add(run, pair.member);
     }
     return run->at[0] < gf_zset_count_of(object);
+}
+
+static bool suggestions_part(struct run *run, const struct gf_suggestions *dictionary)
+{
+    uint32_t count = gf_suggestion_count(dictionary->root);
+
+    number_add(run, count);
+    for (; has_time(run) && run->at[0] < count; run->at[0]++) {
+        struct gf_rdb_element content =
+            gf_suggestion_content(gf_suggestions_at(dictionary, run->at[0]));
+
+        facts_add(run, &content.score, sizeof(content.score));
+        element_add(run, content.text);
+        element_add(run, content.value);
+    }
+    return run->at[0] < count;
 }
 
 /* ---- by id, in sections: at[2] counts those -------------------------------------------------- */
@@ -417,6 +434,8 @@ static bool part_run(struct run *run, const struct gf_object *object)
     case GF_TYPE_SET:
         return is_dict(object) ? dict_part(run, gf_object_pointer(object))
                                : packed_part(run, object);
+    case GF_TYPE_SUGGESTIONS:
+        return suggestions_part(run, gf_object_pointer(object));
     case GF_TYPE_REVISIONS:
         return tree_part(run, gf_object_pointer(object));
     default:

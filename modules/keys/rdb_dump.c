@@ -9,6 +9,7 @@
 #include "modules/sets/sets.h"
 #include "modules/streams/stream_rdb.h"
 #include "modules/strings/strings.h"
+#include "modules/suggest/dictionary.h"
 #include "modules/zsets/zsets.h"
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/payload.h"
@@ -141,6 +142,21 @@ static uint32_t bloom_dump(const struct gf_bloom *bloom, struct gf_chain *chain,
     return GF_RDB_VERSION_MODULE;
 }
 
+static uint32_t suggestions_dump(const struct gf_suggestions *dictionary, struct gf_chain *chain,
+                                 struct gf_pace *pace)
+{
+    uint32_t count = gf_suggestion_count(dictionary->root);
+
+    gf_rdb_trie_write_head(chain, count);
+    for (uint32_t rank = 0; rank < count; rank++) {
+        struct gf_rdb_element content = gf_suggestion_content(gf_suggestions_at(dictionary, rank));
+
+        gf_rdb_trie_write(chain, &content, pace);
+    }
+    gf_rdb_module_write_end(chain);
+    return GF_RDB_VERSION_MODULE;
+}
+
 /* Returns 0 when no version can hold the value, or a document's text finds no room. */
 static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct gf_chain *chain)
 {
@@ -163,6 +179,8 @@ static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct g
         return document_dump(object, chain, &x->pace);
     case GF_TYPE_BLOOM:
         return bloom_dump(gf_object_pointer(object), chain, &x->pace);
+    case GF_TYPE_SUGGESTIONS:
+        return suggestions_dump(gf_object_pointer(object), chain, &x->pace);
     default:
         return 0;
     }

@@ -11,6 +11,7 @@
 #include "modules/lists/lists.h"
 #include "modules/sets/sets.h"
 #include "modules/streams/stream_rdb.h"
+#include "modules/suggest/dictionary.h"
 #include "modules/zsets/zsets.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/values.h"
@@ -20,13 +21,14 @@ struct build {
     struct gf_rdb_reader reader;
     struct gf_exec x;      /* the command's limits and clock, and the private keyspace */
     struct gf_place place; /* in that keyspace */
-    bool has_expired_fields;
+    bool may_be_empty;     /* then the payload is good, and makes no key */
     union {
         struct gf_list_value list;
         struct gf_set set;
         struct gf_zset zset;
         struct gf_hash hash;
         struct gf_bloom *bloom;
+        struct gf_suggestions *suggestions;
     };
 };
 
@@ -101,7 +103,7 @@ static void hash_add(void *context, const struct gf_rdb_element *field)
     struct gf_dict_draft draft = {.value = field->value, .expire_ms = field->expire_ms};
 
     if (field->expire_ms != 0 && field->expire_ms <= build->x.now_ms)
-        build->has_expired_fields = true;
+        build->may_be_empty = true;
     else
         element_done(build, field, gf_hash_put(&build->hash, field->text, &draft) == GF_DICT_ADDED);
 }
@@ -139,6 +141,28 @@ static void bloom_build(struct build *build)
     gf_rdb_elements_read(&build->reader, bloom_add, build);
     if (build->bloom)
         build_give(build, &(struct gf_value){.type = GF_TYPE_BLOOM, .pointer = build->bloom});
+}
+
+static void suggestion_add(void *context, const struct gf_rdb_element *element)
+{
+    struct build *build = context;
+
+    element_done(build, element, gf_suggestions_put(build->suggestions, element));
+    gf_pace_step(build->reader.cursor.pace, GF_SUGGESTION_PUT_STEPS);
+}
+
+/* RediSearch can have an empty dictionary. */
+static void suggestions_build(struct build *build)
+{
+    struct gf_value value = {.type = GF_TYPE_SUGGESTIONS, .pointer = gf_suggestions_create()};
+
+    build->suggestions = value.pointer;
+    gf_rdb_elements_read(&build->reader, suggestion_add, build);
+    build->may_be_empty = !build->suggestions->root;
+    if (build->may_be_empty)
+        gf_suggestions_destroy(build->suggestions, NULL);
+    else
+        build_give(build, &value);
 }
 
 static void stream_build(struct build *build)
@@ -186,6 +210,8 @@ static void value_build(struct build *build)
         stream_build(build);
         break;
     case GF_RDB_KIND_TRIE:
+        suggestions_build(build);
+        break;
     case GF_RDB_KIND_MODULE:
     case GF_RDB_KIND_UNKNOWN:
         break;
@@ -203,7 +229,7 @@ static enum gf_payload_result value_take(struct build *build, struct gf_value *r
     if (!gf_rdb_ok(cursor) || cursor->at != cursor->end)
         return GF_PAYLOAD_ODD;
     if (object == NULL)
-        return build->has_expired_fields ? GF_PAYLOAD_EXPIRED : GF_PAYLOAD_ODD;
+        return build->may_be_empty ? GF_PAYLOAD_EXPIRED : GF_PAYLOAD_ODD;
     gf_keyspace_take(place->keyspace, place->hash, object, ret_value, &expire_ms);
     return GF_PAYLOAD_OK;
 }

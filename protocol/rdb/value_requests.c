@@ -1,4 +1,4 @@
-/* Elements become SET, RPUSH, SADD, ZADD, HSET, HPEXPIREAT, JSON.SET and BF.LOADCHUNK. */
+/* Elements become SET, RPUSH, SADD, ZADD, HSET, HPEXPIREAT, JSON.SET, BF.LOADCHUNK, FT.SUGADD. */
 #include "protocol/rdb/value_requests.h"
 
 #include "protocol/rdb/stream_requests.h"
@@ -8,7 +8,7 @@ static const char *const commands[] = {
     [GF_RDB_KIND_STRING] = "SET",         [GF_RDB_KIND_LIST] = "RPUSH",
     [GF_RDB_KIND_SET] = "SADD",           [GF_RDB_KIND_ZSET] = "ZADD",
     [GF_RDB_KIND_HASH] = "HSET",          [GF_RDB_KIND_JSON] = "JSON.SET",
-    [GF_RDB_KIND_BLOOM] = "BF.LOADCHUNK",
+    [GF_RDB_KIND_BLOOM] = "BF.LOADCHUNK", [GF_RDB_KIND_TRIE] = "FT.SUGADD",
 };
 
 /* A value on its way into requests. */
@@ -52,10 +52,14 @@ static void element_add(void *context, const struct gf_rdb_element *element)
     else if (filling->kind == GF_RDB_KIND_BLOOM)
         gf_rdb_request_add_number(requests, (int64_t)element->iterator);
     gf_rdb_request_add(requests, element->text);
-    if (filling->kind == GF_RDB_KIND_HASH)
+    if (filling->kind == GF_RDB_KIND_TRIE) {
+        score_add(requests, element->score);
+        gf_rdb_request_add_text(requests, "PAYLOAD");
+    }
+    if (filling->kind == GF_RDB_KIND_HASH || filling->kind == GF_RDB_KIND_TRIE)
         gf_rdb_request_add(requests, element->value);
     if (element->expire_ms != 0 || filling->kind == GF_RDB_KIND_BLOOM ||
-        gf_rdb_request_is_large(requests))
+        filling->kind == GF_RDB_KIND_TRIE || gf_rdb_request_is_large(requests))
         gf_rdb_request_end(requests);
     if (element->expire_ms != 0)
         expiry_add(filling, element);

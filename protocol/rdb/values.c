@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/document.h"
+#include "protocol/rdb/trie.h"
 #include "protocol/rdb/packed.h"
 
 /* The latest expiry that HPEXPIREAT takes, in the year 4199. Valkey allows later ones. */
@@ -260,6 +261,8 @@ static void module_read(struct reading *reading)
     (void)gf_rdb_read_length(reading->cursor); /* the id */
     if (reading->form->kind == GF_RDB_KIND_JSON)
         gf_rdb_document_read(reading->reader, reading->visit, reading->context);
+    else if (reading->form->kind == GF_RDB_KIND_TRIE)
+        gf_rdb_trie_read(reading->reader, reading->visit, reading->context);
     else
         gf_rdb_bloom_read(reading->reader, reading->visit, reading->context);
 }
@@ -273,6 +276,7 @@ static const struct form *module_form_of(const struct gf_rdb_reader *reader)
     } known[] = {
         {GF_RDB_JSON_NAME, 2, 4, {.kind = GF_RDB_KIND_JSON, .read = module_read}},
         {GF_RDB_BLOOM_NAME, 2, 4, {.kind = GF_RDB_KIND_BLOOM, .read = module_read}},
+        {GF_RDB_TRIE_NAME, 0, 2, {.kind = GF_RDB_KIND_TRIE, .read = module_read}},
     };
 
     for (size_t i = 0; i < GF_COUNT(known); i++) {

@@ -15,6 +15,7 @@ from redis.commands.search.aggregation import AggregateRequest, Desc
 from redis.commands.search.field import NumericField, TagField, TextField, VectorField
 from redis.commands.search.indexDefinition import IndexDefinition
 from redis.commands.search.query import NumericFilter, Query
+from redis.commands.search.suggestion import Suggestion
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -98,6 +99,14 @@ class RedisPy(ServerCase):
         rows = self.create_index().aggregate(request.apply(g="@kg * 1000").sort_by(Desc("@g"))).rows
         self.assertEqual(rows, [["sea", "north", "kg", "8", "g", "8000"],
                                 ["sea", "red", "kg", "3", "g", "3000"]])
+
+    def test_suggestions(self):
+        search = self.redis.ft()
+        self.assertEqual(search.sugget("names", "h"), [])
+        self.assertEqual(search.sugadd("names", Suggestion("Hake", 4, "17"), Suggestion("hoki"), increment=True), 2)
+        found = search.sugget("names", "h", fuzzy=True, with_scores=True, with_payloads=True)
+        self.assertEqual([(it.string, it.score, it.payload) for it in found], [("Hake", 2, "17"), ("hoki", 0.5, None)])
+        self.assertEqual((search.sugdel("names", "hoki"), search.suglen("names")), (1, 1))
 
     def test_bloom(self):
         bloom = self.redis.bf()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The values of RedisJSON and RedisBloom come in and go out: as payloads and in files."""
+"""The values of RedisJSON, RedisBloom and RediSearch come in and go out: as payloads and in files."""
 
 import os
 import random
@@ -16,10 +16,16 @@ from support.resp import OK, bulk, number, plain
 
 TEXT = '{"a":[1,1.0,-9223372036854775808,18446744073709551615],"é":"\\n","n":null}'.encode()
 ITEMS = [b"%d" % index for index in range(250)]
+FISH = [(b"hake", 2.0 ** -149, b""), (b"Hoki", 3.0, b"17")]   # the smallest float stands for 0
 
 
 def document(version, *fields):
     return module_value("ReJSON-RL", version, *fields)
+
+
+def suggestions(version, *entries):
+    rows = [(text + b"\0", score, data + b"\0", 0)[:2 + version] for text, score, data in entries]
+    return module_value("trietype0", version, len(rows), *sum(rows, ()))
 
 
 def typed(tag, form, *numbers):
@@ -45,7 +51,8 @@ def values():
     for item in ITEMS:
         model.add(item)
     return {b"two": document(2, TEXT, 0), b"indexed": document(2, TEXT, 1, b"key", b"index"),
-            b"three": document(3, TEXT), b"four": document(4, ALL_CBOR), b"bloom": model.value()}
+            b"three": document(3, TEXT), b"four": document(4, ALL_CBOR), b"bloom": model.value(),
+            b"fish": suggestions(2, *reversed(FISH))}
 
 
 def payload(value):
@@ -64,6 +71,9 @@ class Values(ServerCase):
         self.check(bulk(payload(values()[b"bloom"])), "DUMP", "bloom")
         self.assertEqual(plain(self.client.call("BF.MEXISTS", "bloom", *ITEMS)),
                          [1] * len(ITEMS))
+        self.check(bulk(payload(suggestions(1, *FISH))), "DUMP", "fish")
+        self.assertEqual(plain(self.client.call("FT.SUGGET", "fish", "h", "WITHSCORES", "WITHPAYLOADS")),
+                         [b"Hoki", b"1.5", b"17", b"hake", b"0", None])
 
     def tool(self, name, *words, status=0):
         done, out, err = shell([os.path.join(os.path.dirname(binary()), "tools", name), *words,
@@ -86,6 +96,8 @@ class Values(ServerCase):
                       document(3, b"[" * 129 + b"]" * 129), document(4, b"\x81" * 5000 + b"\x00"),
                       document(4, b"\x9b" + b"\xff" * 8), document(4, b"\xa1\x01\x01"),
                       document(4, b"\x01\x01"), document(4, typed(85, "B", 1)),
+                      suggestions(3, *FISH), suggestions(1, (b"", 1.0, b"")),
+                      suggestions(1, (b"a", float("nan"), b"")), module_value("trietype0", 1, 2 ** 60),
                       module_value("MBbloom--", 4, 0, 0, 5, 2),
                       module_value("MBbloom--", 4, 0, 1, 5, 2, 9, 0.1, 3, 5.0, 640, 0, b"few", 0)):
             self.check_error("ERR Bad data format", "RESTORE", "k", 0, payload(value))
@@ -104,7 +116,7 @@ class Values(ServerCase):
                          *(old.record(MODULE, key, value) for key, value in values().items()))
         self.assertNotIn("index", self.tool("rdb-import", path))
         self.check_all()
-        self.assertIn("left out: 5 values", self.tool("rdb-export", path, "--skip-modules"))
+        self.assertIn("left out: 6 values", self.tool("rdb-export", path, "--skip-modules"))
         self.tool("rdb-export", path)
         self.assertIn("RDB looks OK", shell(["redis-check-rdb", path])[1])
         self.check(OK, "FLUSHALL")

@@ -271,6 +271,7 @@ def value_lines(key, odd):
         "zset": [("ZADD", key, *pairs)],
         "stream": [("XADD", key, number + 1, "f", word) for number, word in enumerate(words[1000:1600])],
         "json": [("JSON.SET", key, "$", json.dumps(words))],
+        "suggestions": [("FT.SUGADD", key, number, 1, "PAYLOAD", word) for number, word in enumerate(words[1200:1600])],
         "bloom": [("BF.RESERVE", key, 0.01, 200000), ("BF.ADD", key, odd)],
     }
 

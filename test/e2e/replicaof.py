@@ -622,9 +622,11 @@ class Mocked(Case):
 
     def test_suggestions_are_keys_and_no_index(self):
         mock = self.mock()
-        mock.begin(self.server, snapshot())
-        mock.send(resp.encode(["FT.SUGADD", "words", "fish", 1]))
-        wait_for(self.server, state="stopped", error="does not know")
+        words = rdb_modules.module_value("trietype0", 0, 2, b"fin\0", 9.0, b"fry\0", 1.0)
+        mock.begin(self.server, snapshot(b"\7\5words" + words + b"\7\4none" + rdb_modules.module_value("trietype0", 1, 0)))
+        ignored_by_redis = "FT.SUGADD words fin 0", f"FT.SUGADD words {'f' * 256} 1"
+        mock.apply("FT.SUGADD words fish 1", *ignored_by_redis, "FT.SUGDEL words fry")
+        self.assertEqual(resp.plain(call(self.server, "FT.SUGGET", "words", "f")), [b"fin", b"fish"])
 
     def test_bad_snapshots_harm_nothing(self):
         for file, why in ((b"no snapshot at all", "does not begin"), (snapshot(b"\0\1k\1v")[:-10], "too early"),

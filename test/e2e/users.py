@@ -196,7 +196,8 @@ class Paths:
                  "FT.ALIASADD new hr", "FT.ALIASDEL people", "FT.DROPINDEX hr", "FT.DROPINDEX hr DD", "FT.DROP people",
                  "FT.DROP hr KEEPDOCS", "FT._DROPALL", "FT.CREATE all SCHEMA n TEXT"]
         writes = [set(plain(self.admin.call("ACL", "CAT", name))) for name in ("search", "write")]
-        self.assertEqual({line.split()[0].lower().encode() for line in lines}, writes[0] & writes[1])
+        with_keys = {b"ft.sugadd", b"ft.sugdel"}
+        self.assertEqual({line.split()[0].lower().encode() for line in lines}, writes[0] & writes[1] - with_keys)
         for rules, db in (("~app:* ~hr: ~hr:?*", 0), ("~app:* %R~hr:* (~* +get)", 0), ("~* db=1", 1)):
             client = self.log_in("+@all " + rules)
             client.call("SELECT", db)

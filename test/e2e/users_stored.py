@@ -300,7 +300,7 @@ class Stored(Case):
     def test_lines_about_commands_that_only_redis_has(self):
         rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
         self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
-                             'rename-command FT.SUGADD ""\nrename-command ECHO archive\n')
+                             'rename-command FT.DICTADD ""\nrename-command ECHO archive\n')
         self.start("--config", self.file)
         self.assertIn(rules, repr(plain(self.admin.call("ACL", "LIST"))))
         self.assertEqual(self.log_in().call("ARCHIVE", "hello"), bulk("hello"))

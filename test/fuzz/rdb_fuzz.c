@@ -25,6 +25,8 @@ const struct gf_bytes fuzz_seeds[] = {
              "\030\100\002\100\100\002\000\005\010\000D\040\214\020\022\000\040\002\002\002"
              "\004\004\232\231\231\231\231\231\231\077\002\006\004\013\330\037x\060\266\036"
              "\100\002\100\100\002\000\005\010\060\000\000\006\000\200\001\000\002\001\000"),
+    GF_BYTES("\007\001k\201\266\270\236\267\052\136\320\002\002\001\005\003Ab\000\004\000\000"
+             "\000\000\000\000\370\077\005\002p\000\002\000\000"),
     GF_BYTES("\000\001k\001v"),
     GF_BYTES("\000\001k\300\205"),
     GF_BYTES("\000\001k\302\001\002\003\200"),
@@ -149,7 +151,7 @@ static const char *const keys[] = {
     [GF_RDB_KIND_SET] = "set:0",       [GF_RDB_KIND_ZSET] = "sorted-set:0",
     [GF_RDB_KIND_HASH] = "hash:0",     [GF_RDB_KIND_STREAM] = "stream:0",
     [GF_RDB_KIND_JSON] = "json:0",     [GF_RDB_KIND_BLOOM] = "bf:0",
-    [GF_RDB_KIND_MODULE] = "module",
+    [GF_RDB_KIND_TRIE] = "search:0",   [GF_RDB_KIND_MODULE] = "module",
 };
 
 /* RESTORE what follows the first key, as a value of that key's type. */

@@ -51,6 +51,9 @@ JSON.CLEAR @j $.a/$.n; JSON.ARRTRIM @j $.a 1 3
 
 BF.ADD @b %m; BF.MADD @b %M; BF.RESERVE @b 0.01 50/100000; BF.MEXISTS @b %m %m; BF.CARD @b
 
+FT.SUGADD @u %m/%i %i _/INCR; FT.SUGADD @u %m/%i %i PAYLOAD %v; FT.SUGDEL @u %m/%i; FT.SUGLEN @u
+FT.SUGGET @u m/%m _/FUZZY _/WITHSCORES _/WITHPAYLOADS MAX %p
+
 ?REV.SET @r %m %v; ?REV.DEL @r %m _/PREFIX; ?REV.GET @r m PREFIX COUNT 3; ?REV.LEASE @r GRANT %t
 ?REV.SET @r %m %m LEASE %L; ?REV.LOCK @r lock LEASE %L _/QUEUE BLOCK 30
 ?REV.LEASE @r RENEW/REVOKE %L; ?REV.WATCH @r none AFTER 0 BLOCK 30; ?REV.DEL @r lock

@@ -7,6 +7,7 @@
 #include "modules/streams/streams_version.h"
 #include "modules/strings/strings_options.h"
 #include "protocol/rdb/format.h"
+#include "protocol/rdb/trie.h"
 #include "shards/worker.h"
 
 static bool compares_value(const struct gf_bytes *words, uint32_t count)
@@ -107,6 +108,21 @@ static bool restores_new_value(const struct gf_bytes *words, uint32_t count)
            gf_streams_restore_is_new(words, count);
 }
 
+static bool restores_suggestions(const struct gf_bytes *words, uint32_t count)
+{
+    char name[GF_RDB_MODULE_NAME_SIZE];
+    struct gf_rdb_cursor cursor;
+
+    (void)count;
+    if (gf_payload_is_own(words[3]))
+        return words[3].data[0] == GF_TYPE_SUGGESTIONS;
+    gf_rdb_cursor_init(&cursor, words[3]);
+    if (gf_rdb_read_number(&cursor, 1) != GF_RDB_MODULE_2)
+        return false;
+    gf_rdb_module_name(gf_rdb_read_length(&cursor), name);
+    return strcmp(name, GF_RDB_TRIE_NAME) == 0;
+}
+
 static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
 {
     const struct gf_option *row = gf_settings_find(name);
@@ -162,6 +178,10 @@ static const struct gf_novelty novelties[] = {
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},
     {.name = "restore", .version = 2, .applies = restores_new_value},
     {.name = "restore-asking", .version = 2, .applies = restores_new_value},
+    {.name = "restore", .version = 3, .applies = restores_suggestions},
+    {.name = "restore-asking", .version = 3, .applies = restores_suggestions},
+    {.name = "ft.sugadd", .version = 3},
+    {.name = "ft.sugdel", .version = 3},
     {.name = "xdelex", .version = 2},
     {.name = "xackdel", .version = 2},
     {.name = "xnack", .version = 2},

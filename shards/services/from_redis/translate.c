@@ -8,6 +8,7 @@
 #include "modules/row.h"
 #include "modules/trait.h"
 #include "protocol/rdb/indexes.h"
+#include "protocol/rdb/trie.h"
 #include "shards/services/from_redis/triples.h"
 
 #define OPTIONS_MAX 16u /* of an XADD that are looked at */
@@ -191,6 +192,16 @@ static void bloom_rewrite(struct request *r)
         r->count = 0;
 }
 
+/* RediSearch also passes on the suggestions that it has ignored. */
+static void sugadd_rewrite(struct request *r)
+{
+    double score;
+
+    if (gf_bytes_parse_double(r->words[3], &score) &&
+        ((float)score == 0 || !gf_trie_text_fits(r->words[2])))
+        r->count = 0;
+}
+
 #define REWRITE(name, function)                                                                    \
     {                                                                                              \
         {name, sizeof(name) - 1}, function                                                         \
@@ -223,6 +234,7 @@ static const struct {
     REWRITE("BF.MADD", bloom_rewrite),
     REWRITE("BF.INSERT", bloom_rewrite),
     REWRITE("BF.RESERVE", bloom_rewrite),
+    REWRITE("FT.SUGADD", sugadd_rewrite),
 };
 
 static void request_send(struct request *r)

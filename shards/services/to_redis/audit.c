@@ -120,6 +120,6 @@ bool gf_audit_has_passed(struct gf_feed *feed)
     gf_feed_bar(feed);
     gf_feed_fail(feed,
                  "it has refused a write or evicted a key: see its log. It may lack RedisJSON, "
-                 "RedisBloom, a database or a renamed command");
+                 "RedisBloom, RediSearch, a database or a renamed command");
     return false;
 }

@@ -7,6 +7,7 @@
 #include "core/text.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/document.h"
+#include "protocol/rdb/trie.h"
 #include "protocol/rdb/value_requests.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/feed.h"
@@ -134,7 +135,7 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 
 void gf_resend_module_values(struct gf_resend *resend)
 {
-    static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME};
+    static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME, GF_RDB_TRIE_NAME};
 
     for (uint32_t db = 0; db < resend->fetch.feed->worker->settings.databases; db++) {
         for (size_t i = 0; i < GF_COUNT(types) && resend->lacks_module_values[db]; i++) {

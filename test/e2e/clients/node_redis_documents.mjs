@@ -77,6 +77,15 @@ for (const RESP of [2, 3]) {
       await gives(client.keys("fish:*"), []);
     });
 
+    test("suggestions", async () => {
+      await gives(ft.sugGet("names", "h"), null);
+      await gives(ft.sugAdd("names", "Hake", 4, { INCR: true, PAYLOAD: "17" }), 1);
+      await gives(ft.sugGet("names", "hok", { FUZZY: true, MAX: 1 }), ["Hake"]);
+      await gives(ft.sugGetWithScoresWithPayloads("names", "h"), [{ suggestion: "Hake", score: 2, payload: "17" }]);
+      await gives(ft.sugLen("names"), 1);
+      await gives(ft.sugDel("names", "Hake"), 1);
+    });
+
     test("bloom", async () => {
       await gives(bf.reserve("seen", 0.001, 100), "OK");
       await gives(bf.add("seen", "a"), true);

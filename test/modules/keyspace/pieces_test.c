@@ -260,6 +260,16 @@ Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
     });
 }
 
+Test(pieces, suggestions_are_what_they_were_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("FT.SUGADD k s# #", "FT.SUGADD k S# # PAYLOAD @"),
+        .changes = COMMANDS("FT.SUGADD k S# # INCR", "FT.SUGADD k s# # PAYLOAD #", "FT.SUGDEL k s#",
+                            "FT.SUGDEL k S#"),
+        .order = "FT.SUGGET k s MAX 50 WITHSCORES",
+    });
+}
+
 Test(pieces, tree_of_revisions_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

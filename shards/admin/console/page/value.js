@@ -82,6 +82,14 @@ export const TYPES = {
       return [table(['Filter', '>Value'], inPairs((await ask('BF.INFO')).map(it => it ?? 'none')))];
     },
   },
+  trietype0: {
+    length: 'FT.SUGLEN',
+    unit: ['suggestion'],
+    async read(ask) {
+      const best = await ask('FT.SUGGET', '', 'MAX', PAGE_ITEMS, 'WITHPAYLOADS') ?? [];
+      return [table(['Best suggestions', 'Payload'], inPairs(best.map(it => cell(it ?? ''))))];
+    },
+  },
   revtree: { content: treeContent },
 };
 

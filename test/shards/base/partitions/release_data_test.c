@@ -51,6 +51,15 @@ Test(release_data, documents_and_filters_wait)
     cr_expect_eq(version_of("BF.EXISTS a 1"), 1);
 }
 
+Test(release_data, suggestions_wait)
+{
+    cr_expect_eq(version_of("FT.SUGADD a b 1"), 3);
+    cr_expect_eq(version_of("FT.SUGDEL a b"), 3);
+    cr_expect_eq(version_of("RESTORE a 0 \023suggestions\001Gchecksum"), 3);
+    cr_expect_eq(version_of("RESTORE a 0 \007\x81\xb6\xb8\x9e\xb7\x2a\x5e\xd0\x01-of-Redis"), 3);
+    cr_expect_eq(version_of("FT.SUGGET a b"), 1);
+}
+
 Test(release_data, new_writes_wait)
 {
     cr_expect_eq(version_of("SET a 1 EX 9 ifdne x"), 2);
