@@ -170,6 +170,7 @@ gf_library(modules
   document/parse.c
   document/print.c
   document/splice.c
+  document/tables.c
 
   bloom/bloom.c
   bloom/bloom_items.c

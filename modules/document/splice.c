@@ -4,9 +4,11 @@
 #include "core/text.h"
 
 #define SKIPS_PER_STEP 8u
+#define WIDENED_SIZE_MAX (128u << 10) /* heads change their size only up to 64 KB */
 
 /* A range of the block, and the nodes whose bodies hold it, from the root down. */
 struct range {
+    const struct gf_doc_tables *tables;
     const char *start;
     const char *end;
     int32_t added_count; /* children that the innermost holder gains */
@@ -31,6 +33,7 @@ static bool ancestors_add(struct range *range, struct gf_doc_node node, struct g
 
         if (!holder_add(range, node))
             return false;
+        walk.at = gf_doc_tables_seek(range->tables, node, gf_doc_start(target));
         for (uint32_t count = 1; walk.at <= gf_doc_start(target); count++) {
             range->start = walk.at;
             if (!gf_doc_next(&walk) || (count % SKIPS_PER_STEP == 0 && !gf_budget_step(budget, 1)))
@@ -88,25 +91,56 @@ static bool head_mend(struct gf_doc_head *head, struct gf_doc_node node, size_t 
     return head->size == node.head_size;
 }
 
-bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
-                        struct gf_doc_edits edits, struct gf_budget *budget)
+/* Returns how many holders, from the root down, keep the size of their head. */
+static uint32_t splice_fill(struct gf_doc_splice *splice, const struct range *range,
+                            struct gf_doc_node root)
 {
-    struct range range;
-
-    if (edits.count != 1 || !range_find(&range, root, &edits, budget) ||
-        range.depth + edits.depth > GF_DOC_DEPTH_MAX)
-        return false;
-    splice->offset = (size_t)(range.start - gf_doc_start(root));
-    splice->old_size = (size_t)(range.end - range.start);
-    splice->bytes = gf_doc_edit_bytes(&edits, edits.list);
-    splice->heads_count = range.depth;
-    for (uint32_t i = 0; i < range.depth; i++) {
-        struct gf_doc_node node = range.holders[i];
+    splice->offset = (size_t)(range->start - gf_doc_start(root));
+    splice->old_size = (size_t)(range->end - range->start);
+    splice->heads_count = range->depth;
+    for (uint32_t i = 0; i < range->depth; i++) {
+        struct gf_doc_node node = range->holders[i];
 
         splice->heads[i].offset = (uint32_t)(gf_doc_start(node) - gf_doc_start(root));
         if (!head_mend(&splice->heads[i], node, node.size - splice->old_size + splice->bytes.size,
-                       i + 1 == range.depth ? range.added_count : 0))
+                       i + 1 == range->depth ? range->added_count : 0))
+            return i;
+    }
+    return range->depth;
+}
+
+/* The range becomes all of the holder at `depth`, and `room` gets that holder after the edit. */
+static bool range_widen(struct range *range, uint32_t depth, struct gf_doc_edits edits,
+                        struct gf_doc_output *room)
+{
+    struct gf_doc_node holder = range->holders[depth];
+
+    if (depth == 0 || (size_t)holder.size + edits.list->size > WIDENED_SIZE_MAX)
+        return false;
+    range->start = gf_doc_start(holder);
+    range->end = gf_doc_end(holder);
+    range->added_count = 0;
+    range->depth = depth;
+    room->buf.size = 0;
+    return gf_doc_edit(room, holder, edits) > 0 && gf_budget_is_open(room->budget);
+}
+
+bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
+                        struct gf_doc_edits edits, const struct gf_doc_tables *tables,
+                        struct gf_doc_output *room)
+{
+    struct range range;
+    uint32_t depth;
+
+    range.tables = tables;
+    if (edits.count != 1 || !range_find(&range, root, &edits, room->budget) ||
+        range.depth + edits.depth > GF_DOC_DEPTH_MAX)
+        return false;
+    splice->bytes = gf_doc_edit_bytes(&edits, edits.list);
+    while ((depth = splice_fill(splice, &range, root)) < range.depth) {
+        if (!range_widen(&range, depth, edits, room))
             return false;
+        splice->bytes = gf_doc_output_bytes(room);
     }
     return true;
 }

@@ -5,13 +5,14 @@
 #pragma once
 
 #include "modules/document/edit.h"
+#include "modules/document/tables.h"
 
 #define GF_DOC_SPLICE_HEADS_MAX 16
 
 struct gf_doc_splice {
     size_t offset; /* in the block */
     size_t old_size;
-    struct gf_bytes bytes; /* borrowed from the edit */
+    struct gf_bytes bytes; /* borrowed from the edit, or from the plan's room */
     uint32_t heads_count;
     struct gf_doc_head {
         uint32_t offset;
@@ -20,9 +21,14 @@ struct gf_doc_splice {
     } heads[GF_DOC_SPLICE_HEADS_MAX];
 };
 
-/* gf_doc_splice_plan - fills `splice`, and changes nothing. False: gf_doc_edit must do it. */
+/* gf_doc_splice_plan - fills `splice`, and changes nothing. False: gf_doc_edit must do it.
+ *
+ * room       an empty output, which also gives the budget. If the head of a small value gets
+ *            another size, the splice replaces that whole value, which is written here.
+ */
 bool gf_doc_splice_plan(struct gf_doc_splice *splice, struct gf_doc_node root,
-                        struct gf_doc_edits edits, struct gf_budget *budget);
+                        struct gf_doc_edits edits, const struct gf_doc_tables *tables,
+                        struct gf_doc_output *room);
 
 /* gf_doc_splice_mend - writes the heads. The caller replaces the range. */
 void gf_doc_splice_mend(const struct gf_doc_splice *splice, char *block);

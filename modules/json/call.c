@@ -19,6 +19,7 @@
 #define MAXMEMORY_PARTS 8u
 #define CAPPED_COPIES 5u /* the text of packed floats is so much longer */
 
+#define TABLES_COPIES 4u /* a document with its tables is at most so much larger */
 #define EDITS_ROOM 8
 #define SLACK_PART 64u
 #define QUOTED_SIZE_MAX 128u /* of a path in an error */
@@ -109,6 +110,7 @@ void gf_json_run(struct gf_exec *x, bool (*body)(struct gf_json_call *call))
     struct gf_json_call call; /* too large to clear for each command */
 
     call.x = x;
+    call.tables.owner = NULL;
     call.path.tree = NULL;
     call.parsing.floats = GF_DOC_EXACT;
     call.values = gf_doc_output_in(values, sizeof(values), &call.budget);
@@ -143,6 +145,15 @@ bool gf_json_fail_path(struct gf_json_call *call, const char *more)
     return gf_json_fail(call, "ERR Path '%.*s' does not exist%s", (int)path.size, path.data, more);
 }
 
+/* JSON.MSET makes a new block, so its tables would be lost at once. */
+static bool may_grow_tables(const struct gf_json_call *call)
+{
+    const struct gf_command *command = call->x->command;
+
+    return (command->flags & GF_GROWS) && command->key_last == command->key_first &&
+           gf_exec_has_room(call->x, call->document.size * TABLES_COPIES);
+}
+
 bool gf_json_open(struct gf_json_call *call, struct gf_place place)
 {
     call->place = place;
@@ -153,6 +164,7 @@ bool gf_json_open(struct gf_json_call *call, struct gf_place place)
     if (gf_object_type(call->object) != GF_TYPE_JSON)
         return gf_json_fail(call, "WRONGTYPE Existing key has wrong Redis type");
     call->document = gf_object_bytes(call->object);
+    call->tables = (struct gf_doc_tables){call->object, may_grow_tables(call)};
     gf_json_allow(call, call->document.size);
     return true;
 }
@@ -164,8 +176,10 @@ bool gf_json_use_path(struct gf_json_call *call, struct gf_bytes text)
 
     gf_jsonpath_deinit(&call->path);
     call->path_text = text;
-    if (gf_jsonpath_compile(&call->path, text))
+    if (gf_jsonpath_compile(&call->path, text)) {
+        call->path.tables = call->path.is_singular ? &call->tables : NULL;
         return gf_budget_step(&call->budget, 1 + text.size);
+    }
     if (!call->path.mistake)
         return gf_json_fail_memory(call);
     return gf_json_fail(call, "%s", gf_jsonpath_error(&call->path, error));

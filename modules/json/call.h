@@ -9,6 +9,7 @@
 #pragma once
 
 #include "modules/document/parse.h"
+#include "modules/document/tables.h"
 #include "modules/jsonpath/jsonpath.h"
 #include "modules/place.h"
 
@@ -27,6 +28,7 @@ struct gf_json_call {
     struct gf_place place;
     struct gf_object *object; /* NULL: the key does not exist */
     struct gf_bytes document; /* empty: there is none */
+    struct gf_doc_tables tables;
     struct gf_bytes path_text;
     struct gf_jsonpath path; /* owned */
 

@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "modules/document/splice.h"
+#include "modules/keyspace/annex.h"
 #include "modules/keyspace/observer.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/shapes/block.h"
@@ -143,19 +144,21 @@ static size_t block_write(struct gf_json_call *call, const struct gf_doc_splice 
     return gf_json_is_ok(call) ? done_count : 0;
 }
 
-/* Returns `room`, or NULL if the edits are no splice. */
-static struct gf_doc_splice *splice_plan(struct gf_json_call *call, struct gf_doc_splice *room)
+static bool splice_plan(struct gf_json_call *call, struct gf_doc_splice *splice,
+                        struct gf_doc_output *room)
 {
-    struct gf_doc_node root = gf_doc_root(call->document);
-
-    return gf_doc_splice_plan(room, root, edits_of(call), &call->budget) ? room : NULL;
+    return gf_doc_splice_plan(splice, gf_doc_root(call->document), edits_of(call), &call->tables,
+                              room);
 }
 
 size_t gf_json_rebuild(struct gf_json_call *call, struct gf_doc_output *out)
 {
+    struct gf_doc_output room = {.budget = &call->budget};
     struct gf_doc_splice splice;
+    size_t done_count = block_write(call, splice_plan(call, &splice, &room) ? &splice : NULL, out);
 
-    return block_write(call, splice_plan(call, &splice), out);
+    gf_doc_output_deinit(&room);
+    return done_count;
 }
 
 /* Returns the new object, or NULL. */
@@ -196,6 +199,12 @@ static size_t size_after(const struct gf_json_call *call, const struct gf_doc_sp
     return call->document.size - splice->old_size + splice->bytes.size;
 }
 
+static size_t capacity_of(const struct gf_object *object)
+{
+    return object->flags & GF_OBJECT_BLOCK ? gf_alloc_size(gf_object_block(object).data)
+                                           : gf_object_block_size(object);
+}
+
 /* A document that has shrunk much gets a new block, which frees the rest. So does one that
  * goes to the log, which takes only a new block in pieces. */
 static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_splice *splice)
@@ -207,7 +216,7 @@ static bool suits_in_place(const struct gf_json_call *call, const struct gf_doc_
     if (size == call->document.size)
         return splice->bytes.size <= MOVE_SIZE_MAX;
     return size - splice->offset <= MOVE_SIZE_MAX &&
-           (size > call->document.size || 2 * size >= gf_object_memory(call->object));
+           (size > call->document.size || 2 * size >= capacity_of(call->object));
 }
 
 /* Gives the range its new size, and returns the document's bytes; or NULL. A document that is being
@@ -274,15 +283,38 @@ static size_t block_replace(struct gf_json_call *call, const struct gf_doc_splic
     return is_stored ? done_count : 0;
 }
 
+/* A new block of a document that shrinks is to free memory, so it gets no tables. */
+static bool splice_commit(struct gf_json_call *call, const struct gf_doc_splice *splice,
+                          const char *event)
+{
+    bool is_in_place = suits_in_place(call, splice);
+    struct gf_annex *tables = NULL;
+    bool is_done;
+
+    /* A trial that cannot pay for the copy ends here, while the key still has its tables. */
+    if (!is_in_place && !gf_budget_step(&call->budget, call->document.size / GF_PACE_STEP_SIZE))
+        return false;
+    if (is_in_place || splice->bytes.size >= splice->old_size)
+        tables = gf_doc_tables_take(call->object, splice, call->budget.pace);
+    is_done = is_in_place ? splice_apply(call, splice, event) : block_replace(call, splice, event);
+    if (is_done)
+        gf_object_set_annexes(call->object, tables);
+    else
+        gf_annexes_free(tables);
+    return is_done;
+}
+
 size_t gf_json_commit(struct gf_json_call *call, const char *event)
 {
-    struct gf_doc_splice room;
-    const struct gf_doc_splice *splice;
+    char bytes[GF_JSON_ROOM_SIZE];
+    struct gf_doc_output room = gf_doc_output_in(bytes, sizeof(bytes), &call->budget);
+    struct gf_doc_splice splice;
+    size_t done_count;
 
     if (gf_json_edits_count(call) == 0 || !gf_json_is_ok(call))
         return 0;
-    splice = splice_plan(call, &room);
-    if (splice && suits_in_place(call, splice))
-        return splice_apply(call, splice, event);
-    return block_replace(call, splice, event);
+    done_count = splice_plan(call, &splice, &room) ? splice_commit(call, &splice, event)
+                                                   : block_replace(call, NULL, event);
+    gf_doc_output_deinit(&room);
+    return done_count;
 }

@@ -6,6 +6,9 @@
 #include "modules/json/change.h"
 #include "modules/json/rows.h"
 
+#define NARROW_SIZE_MAX (256u << 10) /* of a patch, or of a part that is merged by itself */
+#define SEARCHES_MAX 4u /* through an object without a table: they cost as much as a merge */
+
 enum condition { ALWAYS, IF_MISSING, IF_PRESENT };
 
 /* ---- JSON.SET and JSON.MERGE ----------------------------------------------------------------- */
@@ -34,11 +37,93 @@ static void merged_write(struct gf_doc_output *out, struct gf_doc_node target,
     gf_doc_merge(out, target, gf_doc_at(patch->buf.data));
 }
 
+/* Whether the target is known to have none of the patch's names. */
+static bool only_adds(struct gf_json_call *call, struct gf_doc_node target,
+                      struct gf_doc_node patch)
+{
+    struct gf_doc_walk walk = gf_doc_walk_of(patch);
+    struct gf_doc_node old;
+
+    for (uint32_t i = 0; gf_doc_next(&walk); i++) {
+        if (!gf_budget_step(&call->budget, 1) ||
+            (i >= SEARCHES_MAX && !gf_doc_tables_have(&call->tables, target)) ||
+            gf_doc_tables_member(&call->tables, target, walk.name, &call->budget, &old))
+            return false;
+    }
+    return true;
+}
+
+static void members_append(struct gf_json_call *call, struct gf_doc_node target,
+                           struct gf_doc_node patch)
+{
+    struct gf_doc_node added;
+
+    gf_doc_merge(&call->values, (struct gf_doc_node){0}, patch);
+    if (!gf_json_is_ok(call))
+        return;
+    added = gf_doc_at(call->values.buf.data);
+    call->values_depth--;
+    gf_json_edit(call, (struct gf_doc_edit){.node = target,
+                                            .action = GF_DOC_INSERT,
+                                            .index = gf_doc_count(target),
+                                            .count = gf_doc_count(added),
+                                            .offset = added.head_size,
+                                            .size = added.size});
+}
+
+/* Follows a patch down while it names one member that exists. Returns by how many levels. */
+static uint32_t patch_descend(struct gf_json_call *call, struct gf_doc_node *target,
+                              struct gf_doc_node *patch)
+{
+    uint32_t depth = 0;
+
+    for (; patch->kind == GF_DOC_OBJECT; depth++) {
+        struct gf_doc_walk walk = gf_doc_walk_of(*patch);
+
+        if (!gf_doc_next(&walk) || walk.at != walk.end ||
+            !gf_doc_tables_member(&call->tables, *target, walk.name, &call->budget, target))
+            break;
+        *patch = walk.node;
+    }
+    return depth;
+}
+
+/* For the only match. A patch that touches one place becomes one edit there, which need not copy
+ * the match. Returns false, and has planned nothing, for other patches. */
+static bool narrow_merge_plan(struct gf_json_call *call, struct gf_doc_node target)
+{
+    struct gf_doc_node patch = gf_json_argument(call);
+    uint32_t depth;
+    bool are_objects, adds;
+
+    GF_ASSERT(call->results.buf.size == 0);
+    if (patch.size > NARROW_SIZE_MAX)
+        return false;
+    depth = patch_descend(call, &target, &patch);
+    are_objects = target.kind == GF_DOC_OBJECT && patch.kind == GF_DOC_OBJECT;
+    adds = are_objects && only_adds(call, target, patch);
+    if (!adds && (depth == 0 || (are_objects && target.size > NARROW_SIZE_MAX)))
+        return false;
+    argument_set_aside(call);
+    call->values_depth -= depth;
+    if (adds) {
+        members_append(call, target, patch);
+    } else if (patch.kind == GF_DOC_NULL) {
+        gf_json_edit(call, (struct gf_doc_edit){.node = target, .action = GF_DOC_REMOVE});
+    } else {
+        gf_doc_merge(&call->values, target, patch);
+        gf_json_replace(call, target, 0);
+    }
+    return true;
+}
+
 static bool match_merge(void *context, struct gf_doc_node match)
 {
     struct gf_json_call *call = context;
     size_t offset;
 
+    if (call->path.is_singular && narrow_merge_plan(call, match))
+        return true;
     argument_set_aside(call);
     offset = call->values.buf.size;
     merged_write(&call->values, match, &call->results);
@@ -172,6 +257,8 @@ static bool merge_body(struct gf_json_call *call)
                outcome_answer(call, gf_json_commit(call, event) > 0);
     if (!call->object)
         return outcome_answer(call, gf_json_store(call, &call->values, event));
+    if (narrow_merge_plan(call, gf_doc_root(call->document)))
+        return outcome_answer(call, gf_json_commit(call, event) > 0);
     call->results.is_scratch = false; /* it is still empty, and becomes the document */
     merged_write(&call->results, gf_doc_root(call->document), &call->values);
     return outcome_answer(call, gf_json_store(call, &call->results, event));

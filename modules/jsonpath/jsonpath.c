@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "modules/document/tables.h"
 #include "modules/jsonpath/parse.h"
 #include "modules/jsonpath/run.h"
 #include "modules/jsonpath/tokens.h"
@@ -105,7 +106,7 @@ static bool steps_follow(const struct gf_jsonpath *path, unsigned count, struct 
                          struct gf_doc_node *node)
 {
     for (const struct gf_jsonpath_step *step = path->steps; count > 0; count--, step++) {
-        if (step->name ? !gf_doc_member(*node, name_of(step), budget, node)
+        if (step->name ? !gf_doc_tables_member(path->tables, *node, name_of(step), budget, node)
                        : !gf_jsonpath_element(*node, step->number, budget, node))
             return false;
     }
@@ -115,7 +116,7 @@ static bool steps_follow(const struct gf_jsonpath *path, unsigned count, struct 
 static void tree_run(const struct gf_jsonpath *path, struct gf_doc_node root,
                      struct gf_budget *budget, struct gf_jsonpath_sink sink)
 {
-    struct gf_jsonpath_run run = {.root = root, .budget = budget};
+    struct gf_jsonpath_run run = {.root = root, .tables = path->tables, .budget = budget};
 
     sink.run = &run;
     gf_jsonpath_select(&sink, path->tree, root);

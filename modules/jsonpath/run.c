@@ -3,6 +3,7 @@
 #include "modules/jsonpath/run.h"
 
 #include "modules/document/output.h"
+#include "modules/document/tables.h"
 
 /* One query descends no deeper than the document. Those in its filters may start at the root. */
 #define DEPTH_MAX (GF_DOC_DEPTH_MAX + 64)
@@ -120,7 +121,8 @@ static bool selector_run(const struct gf_jsonpath_sink *to, const struct gf_json
 
     switch (selector->kind) {
     case GF_JSONPATH_NAME:
-        return !gf_doc_member(node, gf_doc_string(selector->literal), budget, &node) ||
+        return !gf_doc_tables_member(to->run->tables, node, gf_doc_string(selector->literal),
+                                     budget, &node) ||
                segment_run(to, next, node);
     case GF_JSONPATH_INDEX:
         return !gf_jsonpath_element(node, selector->index, budget, &node) ||

@@ -30,6 +30,7 @@ struct gf_jsonpath_constant {
 
 struct gf_jsonpath_run {
     struct gf_doc_node root;
+    const struct gf_doc_tables *tables; /* the path's */
     struct gf_budget *budget;
     unsigned depth; /* of the recursion over segments */
     struct gf_jsonpath_pattern patterns[GF_JSONPATH_CACHED];

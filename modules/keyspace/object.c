@@ -1,7 +1,7 @@
 /* Building objects: which parts one has, where its value goes, and when it can be reused.
  *
  * Behind its struct gf_object_block an object has a pointer to the block's share (sharing.h). It is
- * NULL until a reply points at the block, and again after each write.
+ * NULL until a reply points at the block, and again after each write. Its annexes (annex.h) follow.
  */
 #include "modules/keyspace/object.h"
 
@@ -11,6 +11,7 @@
 #include "core/assert.h"
 #include "core/share.h"
 #include "core/slab.h"
+#include "modules/keyspace/annex.h"
 #include "modules/keyspace/sharing.h"
 
 #define LARGE_MIN 1024u /* bytes; of larger blocks less is wasted */
@@ -26,6 +27,7 @@ struct shape {
 struct long_value {
     struct gf_object_block block;
     struct gf_share *share;
+    struct gf_annex *annexes; /* never beside a share */
 };
 
 static struct long_value long_value_of(const struct gf_object *object)
@@ -44,8 +46,32 @@ static void long_value_set(struct gf_object *object, struct gf_object_block bloc
     memcpy(gf_object_value(object), &value, sizeof(value));
 }
 
+struct gf_annex *gf_object_annexes(const struct gf_object *object)
+{
+    return object->flags & GF_OBJECT_BLOCK ? long_value_of(object).annexes : NULL;
+}
+
+void gf_object_set_annexes(struct gf_object *object, struct gf_annex *first)
+{
+    GF_ASSERT(object->type != GF_TYPE_STRING);
+    if (object->flags & GF_OBJECT_BLOCK)
+        memcpy(gf_object_value(object) + offsetof(struct long_value, annexes), &first,
+               sizeof(struct gf_annex *));
+    else
+        gf_annexes_free(first);
+}
+
+void gf_annexes_free(struct gf_annex *first)
+{
+    for (struct gf_annex *next; first; first = next) {
+        next = first->next;
+        gf_free(GF_MEMORY_DATA, first);
+    }
+}
+
 static void long_value_free(struct long_value value)
 {
+    gf_annexes_free(value.annexes);
     if (value.share)
         gf_share_abandon(value.share);
     else
@@ -297,9 +323,9 @@ void gf_object_unshare(struct gf_object *object)
 {
     struct long_value value = long_value_of(object);
 
-    if (!value.share)
-        return;
-    if (gf_share_has_readers(value.share)) {
+    if (!value.share) {
+        gf_annexes_free(value.annexes);
+    } else if (gf_share_has_readers(value.share)) {
         char *copy = gf_alloc(GF_MEMORY_DATA, gf_alloc_size(value.block.data));
 
         value.block.data = memcpy(copy, value.block.data, value.block.size);
@@ -326,5 +352,7 @@ size_t gf_object_memory(const struct gf_object *object)
 
     if (object->flags & GF_OBJECT_BLOCK)
         size += gf_alloc_size(gf_object_block(object).data);
+    for (const struct gf_annex *annex = gf_object_annexes(object); annex; annex = annex->next)
+        size += gf_alloc_size(annex);
     return size;
 }

@@ -19,5 +19,6 @@ struct gf_share *gf_keyspace_share(const struct gf_keyspace *keyspace, struct gf
 struct gf_share *gf_object_share(struct gf_object *object);
 
 /* gf_object_unshare - the block behind the object may be written, resized or given away
- * afterwards. It is a copy if the old block had readers. The object does not move. */
+ * afterwards. It is a copy if the old block had readers. The object does not move, and loses its
+ * annexes. */
 void gf_object_unshare(struct gf_object *object);

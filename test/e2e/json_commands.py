@@ -195,10 +195,10 @@ class Limits(Case):
     @unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory resident")
     def test_a_merge_at_the_root_makes_one_copy(self):
         with start_server("--durability", "none") as server, server.client(60) as client:
-            client.call("JSON.SET", "k", "$", json.dumps({"a": [0] * 400}))
+            client.call("JSON.SET", "k", "$", json.dumps({"a": [0] * 400, "b": 0}))
             self.assertEqual(client.call("JSON.SET", "k", "$.a[*]", json.dumps("x" * (MB // 10))), OK)
             before = server.peak_rss_bytes()
-            self.assertEqual(client.call("JSON.MERGE", "k", "$", '{"b":1}'), OK)
+            self.assertEqual(client.call("JSON.MERGE", "k", "$", '{"b":1,"c":1}'), OK)
             self.assertLess(server.peak_rss_bytes() - before, 60 * MB)
 
     def test_work(self):
