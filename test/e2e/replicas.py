@@ -369,7 +369,7 @@ class Refusals(Case):
 
     def test_a_replica_outlives_a_value_that_it_lacks_the_module_for(self):
         master, other = self.start(), self.start()
-        write(master, ("SELECT", 2), *(("BF.ADD", i, "a") for i in range(5)))
+        write(master, ("SELECT", 2), *(("BF.ADD", i, "a") for i in range(4)), ("FT.SUGADD", "words", "a", 1))
         replica = self.follow(master, program="valkey-server")
         master.wait_log("has refused a write")
         self.assertEqual(info(replica, "stats")["unexpected_error_replies"], "5")
