@@ -94,6 +94,7 @@ static void key_judge(const struct task *task, const struct key *key, const stru
 static void search_heard(struct sim_probe *probe, const struct sim_reply *reply)
 {
     SIM_CHECK(model.world, reply->kind == SIM_REPLY_ARRAY);
+    SIM_CHECK(model.world, reply->elements_count < SIM_REPLY_ELEMENTS_MAX);
     for (uint32_t i = 0; i < KEYS; i++)
         key_judge(task_of(probe), &model.keys[i], reply);
     model.judged_count++;
@@ -108,7 +109,8 @@ static void search_send(struct sim_probe *probe, enum type type, enum query quer
         {"SEARCH", "RETURN 1 n SORTBY n LIMIT 0 9999"},
         {"AGGREGATE", "LOAD 1 @__key FILTER @n>0"}, /* this version comes from the index */
     };
-    const char *const *form = forms[sim_below(model.world, GF_COUNT(forms))];
+    /* FT.AGGREGATE would add the distances, and its rows would not fit a sim_reply. */
+    const char *const *form = forms[sim_below(model.world, GF_COUNT(forms) - (query == NEAREST))];
     struct task *task = task_of(probe);
     char text[32];
 
