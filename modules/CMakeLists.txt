@@ -35,6 +35,8 @@ gf_library(modules
   search/wire.c
 
   query/clause.c
+  query/contenders.c
+  query/hits.c
   query/match.c
   query/nearest.c
   query/parse.c

@@ -87,6 +87,26 @@ bool gf_docset_next(struct gf_docset_walk *walk, uint32_t *ret_doc)
     return true;
 }
 
+uint32_t gf_docset_take(struct gf_docset_walk *walk, uint32_t first, uint32_t width, uint32_t *docs)
+{
+    const struct gf_docset *set = walk->set;
+    uint32_t count = 0;
+
+    if (is_few(set)) {
+        walk->at = few_seek(set, first);
+        while (walk->at < set->count && set->few[walk->at] - first < width)
+            docs[count++] = set->few[walk->at++];
+        return count;
+    }
+    while (walk->chunk < set->chunks_count && set->chunks[walk->chunk].high < high_of(first)) {
+        walk->chunk++;
+        walk->at = 0;
+    }
+    if (walk->chunk == set->chunks_count || set->chunks[walk->chunk].high != high_of(first))
+        return 0;
+    return gf_docset_chunk_take(&set->chunks[walk->chunk], &walk->at, (uint16_t)first, width, docs);
+}
+
 uint32_t gf_docset_from(const struct gf_docset *set, uint32_t doc)
 {
     struct gf_docset_walk walk = {.set = set};

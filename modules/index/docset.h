@@ -43,6 +43,15 @@ struct gf_docset_walk {
 
 bool gf_docset_next(struct gf_docset_walk *walk, uint32_t *ret_doc);
 
+/* gf_docset_take - writes the set's numbers in a range to `docs`, and moves the walk behind them.
+ * Returns how many.
+ *
+ * first      of the range: a multiple of `width`, and above the numbers that the walk has passed
+ * width      a power of two from 64 to 65,536
+ */
+uint32_t gf_docset_take(struct gf_docset_walk *walk, uint32_t first, uint32_t width,
+                        uint32_t *docs);
+
 /* gf_docset_add - in any order, also twice. Returns false without memory: nothing has changed. */
 bool gf_docset_add(struct gf_docset *set, uint32_t doc);
 

@@ -93,6 +93,26 @@ bool gf_docset_chunk_next(const struct gf_docset_chunk *chunk, uint32_t *at, uin
     return false;
 }
 
+uint32_t gf_docset_chunk_take(const struct gf_docset_chunk *chunk, uint32_t *at, uint16_t low,
+                              uint32_t width, uint32_t *docs)
+{
+    uint32_t base = (uint32_t)chunk->high << 16, end = low + width, count = 0, i = *at;
+    const uint16_t *array = array_of(chunk);
+
+    if (is_bits(chunk)) {
+        for (i = low; i < end; i += 64)
+            for (uint64_t word = chunk->bits[i / 64]; word != 0; word &= word - 1)
+                docs[count++] = base | i | (uint32_t)__builtin_ctzll(word);
+    } else {
+        if (i < chunk->count && array[i] < low)
+            i = gf_docset_chunk_seek(chunk, low);
+        for (; i < chunk->count && array[i] < end; i++)
+            docs[count++] = base | array[i];
+    }
+    *at = i;
+    return count;
+}
+
 size_t gf_docset_chunk_memory(const struct gf_docset_chunk *chunk)
 {
     return is_near(chunk) ? 0 : gf_alloc_size(chunk->far);

@@ -33,6 +33,8 @@ bool gf_docset_chunk_has(const struct gf_docset_chunk *chunk, uint16_t low);
 /* gf_docset_chunk_seek - where a walk begins that leaves out the numbers below `low`. */
 uint32_t gf_docset_chunk_seek(const struct gf_docset_chunk *chunk, uint16_t low);
 bool gf_docset_chunk_next(const struct gf_docset_chunk *chunk, uint32_t *at, uint32_t *ret_doc);
+uint32_t gf_docset_chunk_take(const struct gf_docset_chunk *chunk, uint32_t *at, uint16_t low,
+                              uint32_t width, uint32_t *docs);
 
 bool gf_docset_chunk_add(struct gf_docset_chunk *chunk, uint16_t low, size_t *held);
 void gf_docset_chunk_remove(struct gf_docset_chunk *chunk, uint16_t low, size_t *held);

@@ -14,6 +14,8 @@ static uint64_t occurrences_check(const struct gf_index *index,
 
         GF_ASSERT(id >= last && gf_roster_has(&column->terms.entries, id));
         GF_ASSERT(gf_docset_has(&gf_terms_at(&column->terms, id)->docs, doc));
+        GF_ASSERT(column->field->type != GF_FIELD_TEXT ||
+                  gf_occurrences_of(&all, id).count <= gf_terms_frequency_max(&column->terms, id));
         count += i == 0 || id != last;
         last = id;
     }

@@ -31,6 +31,11 @@ struct gf_index_norms gf_index_norms(const struct gf_index *index, uint32_t doc)
     };
 }
 
+uint32_t gf_index_length(const struct gf_index *index, uint32_t doc)
+{
+    return gf_index_doc_at(index, doc)->length;
+}
+
 uint64_t gf_index_total_length(const struct gf_index *index)
 {
     return index->total_length;

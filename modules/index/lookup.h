@@ -25,6 +25,8 @@ struct gf_index_norms {
 };
 
 struct gf_index_norms gf_index_norms(const struct gf_index *index, uint32_t doc);
+/* gf_index_length - that of the norms, without the cache miss of the others. */
+uint32_t gf_index_length(const struct gf_index *index, uint32_t doc);
 uint64_t gf_index_total_length(const struct gf_index *index);
 
 /* gf_index_prefetch - hides a cache miss, if called some documents before this one is read. */
@@ -41,6 +43,7 @@ struct gf_term {
     struct gf_bytes text;
     const struct gf_docset *docs; /* not empty */
     uint32_t id;                  /* within the field */
+    uint32_t frequency_max;       /* of a word: no document has it more often in the field */
 };
 
 /* gf_index_term - `text` is a folded word, or from gf_tag_term. */

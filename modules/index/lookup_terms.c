@@ -23,7 +23,11 @@ struct expansion {
 static struct gf_term term_at(const struct gf_terms *terms, uint32_t id)
 {
     return (struct gf_term){
-        .text = gf_terms_text(terms, id), .docs = &gf_terms_at(terms, id)->docs, .id = id};
+        .text = gf_terms_text(terms, id),
+        .docs = &gf_terms_at(terms, id)->docs,
+        .id = id,
+        .frequency_max = gf_terms_frequency_max(terms, id),
+    };
 }
 
 bool gf_index_term(const struct gf_index *index, const struct gf_field *field, struct gf_bytes text,

@@ -71,6 +71,7 @@ static bool entry_fill(struct gf_terms_entry *entry, struct gf_bytes text, size_
 {
     char *room = entry->text;
 
+    GF_ASSERT(text.size >> GF_TERM_SIZE_BITS == 0);
     if (text.size > GF_TERM_NEAR_MAX) {
         room = gf_held_resize(held, NULL, text.size);
         if (!room)
@@ -78,7 +79,7 @@ static bool entry_fill(struct gf_terms_entry *entry, struct gf_bytes text, size_
         memcpy(entry->text, &room, sizeof(room));
     }
     memcpy(room, text.data, text.size);
-    entry->size = (uint16_t)text.size;
+    entry->size = text.size & ((1u << GF_TERM_SIZE_BITS) - 1);
     entry->stem = GF_STEM_UNKNOWN;
     return true;
 }
@@ -116,6 +117,20 @@ bool gf_terms_add(struct gf_terms *terms, struct gf_bytes text, uint32_t doc, si
 {
     return (gf_terms_find(terms, text, ret_id) || term_create(terms, text, held, ret_id)) &&
            gf_terms_add_id(terms, *ret_id, doc, held);
+}
+
+/* The classes widen because a score grows ever less with the frequency. */
+uint32_t gf_terms_frequency_max(const struct gf_terms *terms, uint32_t id)
+{
+    static const uint32_t classes[] = {1, 2, 3, 4, 6, 10, 20, UINT32_MAX};
+
+    return classes[gf_terms_at(terms, id)->frequency_class];
+}
+
+void gf_terms_note_frequency(struct gf_terms *terms, uint32_t id, uint32_t frequency)
+{
+    while (gf_terms_frequency_max(terms, id) < frequency)
+        gf_terms_at(terms, id)->frequency_class++;
 }
 
 void gf_terms_remove(struct gf_terms *terms, uint32_t id, uint32_t doc, size_t *held)

@@ -10,6 +10,7 @@
 #include "modules/index/tree.h"
 
 #define GF_TERM_NEAR_MAX 10u
+#define GF_TERM_SIZE_BITS 13
 
 #define GF_STEM_UNKNOWN UINT32_MAX
 #define GF_STEM_NONE (UINT32_MAX - 1)
@@ -17,8 +18,9 @@
 struct gf_terms_entry {
     struct gf_docset docs;
     uint32_t stem; /* the id of the word's stem, which is in all documents of the word */
-    uint16_t size;
-    char text[GF_TERM_NEAR_MAX]; /* or an owned pointer to a longer one */
+    uint16_t size : GF_TERM_SIZE_BITS;
+    uint16_t frequency_class : 3; /* see gf_terms_frequency_max */
+    char text[GF_TERM_NEAR_MAX];  /* or an owned pointer to a longer one */
 };
 
 struct gf_terms {
@@ -45,6 +47,10 @@ bool gf_terms_find(const struct gf_terms *terms, struct gf_bytes text, uint32_t 
 bool gf_terms_add(struct gf_terms *terms, struct gf_bytes text, uint32_t doc, size_t *held,
                   uint32_t *ret_id);
 bool gf_terms_add_id(struct gf_terms *terms, uint32_t id, uint32_t doc, size_t *held);
+
+/* gf_terms_frequency_max - at least 1, and at least every frequency that was ever noted. */
+uint32_t gf_terms_frequency_max(const struct gf_terms *terms, uint32_t id);
+void gf_terms_note_frequency(struct gf_terms *terms, uint32_t id, uint32_t frequency);
 
 /* gf_terms_remove - takes a document from a term. Either may be gone already. */
 void gf_terms_remove(struct gf_terms *terms, uint32_t id, uint32_t doc, size_t *held);

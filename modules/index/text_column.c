@@ -192,15 +192,18 @@ static bool occurrences_sort(struct gf_index_change *change)
     return gf_index_change_require(change, is_sorted);
 }
 
-static void frequency_note(struct gf_index_change *change, const struct gf_field *field)
+static void frequency_note(struct gf_index_change *change, struct gf_index_column *column)
 {
-    uint64_t most = 0;
+    uint32_t most = 0, run = 0;
 
     for (uint64_t i = 0; i < change->index->occurrences.count; i++) {
-        most += id_at(change, i) == id_at(change, i - most);
+        run = i > 0 && id_at(change, i) == id_at(change, i - 1) ? run + 1 : 1;
+        most = run > most ? run : most;
+        if (run > 1)
+            gf_terms_note_frequency(&column->terms, id_at(change, i), run);
         gf_pace_step(change->budget->pace, 1);
     }
-    change->frequency_max = fmax(change->frequency_max, (double)most * repeats_of(field));
+    change->frequency_max = fmax(change->frequency_max, (double)most * repeats_of(column->field));
 }
 
 void gf_text_column_add(struct gf_index_change *change, struct gf_index_column *column,
@@ -213,7 +216,7 @@ void gf_text_column_add(struct gf_index_change *change, struct gf_index_column *
     if (!(field->flags & GF_FIELD_NOINDEX))
         strings_add(change, column, strings);
     if (occurrences_sort(change) && field->type == GF_FIELD_TEXT)
-        frequency_note(change, field);
+        frequency_note(change, column);
     if (!gf_occurrences_write(&change->index->draft, rows, position_in(change, field), budget)) {
         for (uint64_t i = 0; i < rows->count; i++)
             term_remove(change, column, id_at(change, i));

@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "modules/query/hits.h"
 #include "modules/query/nearest.h"
 #include "modules/query/words.h"
 
@@ -14,14 +15,18 @@ static void narrow(struct gf_match *match, const struct gf_clause *clause, struc
 
 /* ---- estimates ----------------------------------------------------------------------------- */
 
-static uint64_t prepare(struct gf_match *match, const struct gf_clause *clause)
+static uint64_t prepare(struct gf_match *match, const struct gf_clause *clause,
+                        const struct gf_match_state *parent)
 {
     struct gf_match_state *state = gf_match_state(match, clause);
     uint64_t least = UINT64_MAX, sum = 0;
 
+    state->parent = parent;
+    state->place = match->places_count++;
+    match->clauses[state->place] = clause;
     for (const struct gf_clause *child = clause->first;
          child && gf_work_step(match->work, LOOK_UP_STEPS); child = child->next) {
-        uint64_t estimate = prepare(match, child);
+        uint64_t estimate = prepare(match, child, state);
 
         least = estimate < least ? estimate : least;
         sum += estimate;
@@ -36,6 +41,11 @@ static uint64_t prepare(struct gf_match *match, const struct gf_clause *clause)
     } else {
         state->estimate = gf_index_all(match->index)->count;
     }
+    state->end = match->places_count;
+    if (gf_match_is_leaf(match, clause)) {
+        gf_hits_add(match->possible, state);
+        match->leaves_count++;
+    }
     return state->estimate;
 }
 
@@ -49,9 +59,11 @@ bool gf_match_init(struct gf_match *match, const struct gf_query_tree *tree,
         .states = gf_work_alloc(tree->work, tree->clauses_count, sizeof(*match->states)),
         .distances = gf_work_alloc(tree->work, tree->distances_count, sizeof(*match->distances)),
         .found = gf_subset_view(gf_index_all(index)),
+        .clauses = gf_work_alloc(tree->work, tree->clauses_count, sizeof(void *)),
+        .possible = gf_work_alloc(tree->work, gf_hits_words_count(tree), sizeof(uint64_t)),
     };
     if (gf_work_ok(match->work))
-        prepare(match, tree->root);
+        prepare(match, tree->root, NULL);
     return gf_work_ok(match->work);
 }
 
@@ -271,6 +283,7 @@ bool gf_match_run(struct gf_match *match, struct gf_match_filter filter)
         return gf_work_ok(match->work);
     }
     match->is_exact = filter.test != NULL;
+    gf_hits_prepare(match);
     narrow(match, root, &match->found);
     gf_match_keep(match, &match->found, filter);
     if (nearest)

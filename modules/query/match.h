@@ -10,11 +10,19 @@
 #include "modules/query/subset.h"
 #include "modules/shapes/rows.h"
 
-/* The terms of one TEXT field that a word or a pattern stands for. */
+/* The occurrences of some terms in the last document in which gf_hits_find met any. */
+struct gf_match_tally {
+    uint64_t stamp; /* tells its calls apart */
+    uint32_t doc;
+    uint32_t count; /* 0: there is no such document */
+};
+
+/* The terms of one field that a word, a tag or a pattern stands for. */
 struct gf_match_terms {
     struct gf_match_terms *next;
     const struct gf_field *field;
     struct gf_subset ids; /* of terms, not of documents */
+    struct gf_match_tally tally;
 };
 
 /* A word in a TEXT field that its clause does not name. It matches nothing, but scores count it. */
@@ -26,11 +34,14 @@ struct gf_match_elsewhere {
 
 /* What is known of one clause in this part. */
 struct gf_match_state {
+    const struct gf_match_state *parent;
+    uint32_t place, end;   /* in gf_match.clauses: its own, and that after its descendants */
     struct gf_subset docs; /* of a TERM; of an AND if `is_alternative` */
     struct gf_match_terms *terms;
     struct gf_match_elsewhere *elsewhere;
     uint64_t estimate;                  /* of its matches: not fewer than there are */
     double rarity;                      /* of a TERM: its inverse document frequency */
+    double frequency_max;               /* of a TERM: no gf_words_frequency is higher */
     struct gf_subset positions;         /* of its words in one document */
     struct gf_match_state *next_placed; /* the next sibling that has positions */
     uint32_t position;                  /* one of `positions` */
@@ -53,6 +64,12 @@ struct gf_match {
     const struct gf_clause *range; /* if set, the matches are not `found` but this range */
     uint64_t total;
     bool is_exact; /* vectors are scanned: hidden documents would shape the walk of a graph */
+
+    const struct gf_clause **clauses; /* as the query has them, each before its children */
+    uint32_t places_count;            /* of `clauses` */
+    uint32_t leaves_count;            /* see gf_match_is_leaf */
+    uint64_t *possible;               /* the set of hits (hits.h) that has all leaves */
+    struct gf_hits *hits;             /* or NULL */
 };
 
 /* gf_match_init - looks up the terms. Call gf_match_deinit even if it fails. */
@@ -93,6 +110,13 @@ static inline struct gf_match_state *gf_match_state(const struct gf_match *match
                                                     const struct gf_clause *clause)
 {
     return &match->states[clause->number];
+}
+
+/* gf_match_is_leaf - whether a clause adds to the score of any document by itself. */
+static inline bool gf_match_is_leaf(const struct gf_match *match, const struct gf_clause *clause)
+{
+    return (clause->kind == GF_CLAUSE_TERM || clause->kind == GF_CLAUSE_ALL) &&
+           gf_match_state(match, clause)->estimate > 0;
 }
 
 /* gf_match_is_all - whether a set has every document of the part. */

@@ -4,10 +4,9 @@
 
 #include <math.h>
 
+#include "modules/query/hits.h"
 #include "modules/query/words.h"
 
-#define BM25_K1 1.2
-#define BM25_B 0.75
 #define BM25_OLD_B 0.5
 #define TANH_STRETCH 4
 
@@ -40,7 +39,7 @@ static uint64_t length_of(const struct gf_match *match, const struct gf_subset *
     if (gf_match_is_all(match, set))
         return gf_index_total_length(match->index);
     for (uint32_t doc; gf_work_step(match->work, 1) && gf_docset_next(&walk, &doc);)
-        length += gf_index_norms(match->index, doc).length;
+        length += gf_index_length(match->index, doc);
     return length;
 }
 
@@ -89,40 +88,51 @@ void gf_score_prepare(struct gf_scoring *scoring, const uint64_t *statistics)
     }
 }
 
+struct document {
+    uint32_t number;
+    double damping;
+    const uint64_t *hits;
+};
+
 /* "*" counts as a term of rarity 1 that each document has once. */
 static double term_score(const struct gf_scoring *scoring, const struct gf_clause *clause,
-                         uint32_t doc, double length)
+                         const struct document *doc)
 {
     bool is_all = clause->kind == GF_CLAUSE_ALL;
-    double frequency = is_all ? 1 : gf_words_frequency(scoring->match, clause, doc);
+    double frequency = is_all ? 1 : gf_words_frequency(scoring->match, clause, doc->number);
     double rarity = is_all ? 1 : gf_match_state(scoring->match, clause)->rarity;
     double average = scoring->average_length;
 
     if (gf_scorer_is_standard(scoring->scorer))
-        return rarity * frequency * (BM25_K1 + 1) /
-               (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length / average));
+        return gf_score_term(rarity, frequency, doc->damping);
     if (scoring->scorer == GF_SCORER_BM25)
-        return rarity * frequency / (frequency + BM25_K1 * (1 - BM25_OLD_B + BM25_OLD_B * average));
+        return rarity * frequency /
+               (frequency + GF_BM25_K1 * (1 - BM25_OLD_B + BM25_OLD_B * average));
     return scoring->scorer == GF_SCORER_DISMAX ? frequency : rarity * frequency;
 }
 
 static double clause_score(const struct gf_scoring *scoring, const struct gf_clause *clause,
-                           uint32_t doc, double length)
+                           const struct document *doc)
 {
     bool takes_best = scoring->scorer == GF_SCORER_DISMAX && clause->kind == GF_CLAUSE_OR;
+    const struct gf_clause *child = NULL;
     double total = 0;
 
-    if (!gf_words_apply(scoring->match, clause, doc))
+    if (!gf_words_apply(scoring->match, clause, doc->number))
         return 0;
     if (clause->kind == GF_CLAUSE_TERM || clause->kind == GF_CLAUSE_ALL)
-        total = term_score(scoring, clause, doc, length);
-    for (const struct gf_clause *child = clause->first;
-         child && gf_work_step(scoring->match->work, 1); child = child->next) {
-        double score = clause_score(scoring, child, doc, length);
+        return clause->weight * term_score(scoring, clause, doc);
+    while ((child = gf_hits_next(scoring->match, doc->hits, clause, child))) {
+        double score = clause_score(scoring, child, doc);
 
         total = takes_best ? fmax(total, score) : total + score;
     }
     return clause->weight * total;
+}
+
+double gf_score_finish(const struct gf_scoring *scoring, double sum)
+{
+    return scoring->scorer == GF_SCORER_BM25STD ? sum : tanh(sum / TANH_STRETCH);
 }
 
 static double document_score(const struct gf_scoring *scoring, uint32_t doc)
@@ -130,16 +140,19 @@ static double document_score(const struct gf_scoring *scoring, uint32_t doc)
     const struct gf_match *match = scoring->match;
     struct gf_index_norms norms = gf_index_norms(match->index, doc);
     enum gf_scorer scorer = scoring->scorer;
+    struct document document = {.number = doc};
     double score;
 
     if (scorer == GF_SCORER_DOCSCORE)
         return norms.score;
-    score = clause_score(scoring, match->tree->root, doc, norms.length);
+    document.damping = gf_score_damping(scoring, norms.length);
+    document.hits = gf_hits_find(match, doc);
+    score = clause_score(scoring, match->tree->root, &document);
     if (scorer == GF_SCORER_DISMAX)
         return score;
     score *= norms.score;
     if (gf_scorer_is_standard(scorer))
-        return scorer == GF_SCORER_BM25STD ? score : tanh(score / TANH_STRETCH);
+        return gf_score_finish(scoring, score);
     if (scorer != GF_SCORER_BM25)
         score /= fmax(1, scorer == GF_SCORER_TFIDF ? norms.frequency_max : norms.length);
     return score / gf_words_spread(match, match->tree->root, doc);

@@ -7,6 +7,9 @@
 
 #include "modules/query/match.h"
 
+#define GF_BM25_K1 1.2
+#define GF_BM25_B 0.75
+
 enum gf_scorer {
     GF_SCORER_BM25STD,
     GF_SCORER_BM25STD_TANH,
@@ -50,3 +53,19 @@ void gf_score_prepare(struct gf_scoring *scoring, const uint64_t *statistics);
 
 /* gf_score - of a match; never NaN. */
 double gf_score(const struct gf_scoring *scoring, uint32_t doc);
+
+/* The pieces of BM25STD, which its upper bounds share. */
+
+/* gf_score_damping - the frequency at which a term reaches half of its highest score. */
+static inline double gf_score_damping(const struct gf_scoring *scoring, double length)
+{
+    return GF_BM25_K1 * (1 - GF_BM25_B + GF_BM25_B * length / scoring->average_length);
+}
+
+static inline double gf_score_term(double rarity, double frequency, double damping)
+{
+    return rarity * frequency * (GF_BM25_K1 + 1) / (frequency + damping);
+}
+
+/* gf_score_finish - from the sum over the terms, times the document's own score. */
+double gf_score_finish(const struct gf_scoring *scoring, double sum);

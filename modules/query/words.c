@@ -3,6 +3,9 @@
 
 #include <math.h>
 
+#include "modules/query/hits.h"
+
+#define FEW_CLAUSES 32u   /* to ask so many for their positions costs less than gf_hits_find */
 #define NOWHERE GF_NO_DOC /* positions are kept in the same kind of set as documents */
 
 /* ---- dictionaries -------------------------------------------------------------------------- */
@@ -11,6 +14,7 @@ struct look_up {
     struct gf_work *work;
     struct gf_match_state *state;
     const struct gf_field *field;
+    bool is_ranked; /* otherwise nothing needs the ids of tags */
 };
 
 static bool term_add(void *context, const struct gf_term *term)
@@ -19,7 +23,11 @@ static bool term_add(void *context, const struct gf_term *term)
     struct gf_match_state *state = look_up->state;
 
     gf_subset_unite(&state->docs, gf_subset_view(term->docs), look_up->work);
-    if (look_up->field->type != GF_FIELD_TEXT)
+    if (look_up->field->type == GF_FIELD_TEXT)
+        state->frequency_max += look_up->field->weight * term->frequency_max;
+    else if (look_up->is_ranked)
+        state->frequency_max = 1;
+    else
         return true;
     if (!state->terms || state->terms->field != look_up->field) {
         struct gf_match_terms *terms = gf_work_alloc(look_up->work, 1, sizeof(*terms));
@@ -36,7 +44,8 @@ static bool term_add(void *context, const struct gf_term *term)
 static void field_look_up(const struct gf_match *match, const struct gf_clause *clause,
                           const struct gf_field *field)
 {
-    struct look_up look_up = {match->work, gf_match_state(match, clause), field};
+    struct look_up look_up = {match->work, gf_match_state(match, clause), field,
+                              match->tree->is_ranked};
     const struct gf_term_pattern *pattern = &clause->term.pattern;
     struct gf_term term;
 
@@ -56,6 +65,7 @@ static void elsewhere_look_up(const struct gf_match *match, const struct gf_clau
 
     if (!gf_index_term(match->index, field, clause->term.pattern.text, &found.term))
         return;
+    state->frequency_max += field->weight * found.term.frequency_max;
     state->elsewhere = gf_work_alloc(match->work, 1, sizeof(found));
     if (state->elsewhere)
         *state->elsewhere = found;
@@ -113,6 +123,11 @@ static uint32_t occurrences_find(const struct gf_match *match, const struct gf_m
     return count;
 }
 
+static bool is_tallied(const struct gf_match_terms *terms, uint32_t doc)
+{
+    return terms->tally.count > 0 && terms->tally.doc == doc;
+}
+
 static double frequency_elsewhere(const struct gf_match *match,
                                   const struct gf_match_elsewhere *other, uint32_t doc)
 {
@@ -133,23 +148,28 @@ double gf_words_frequency(const struct gf_match *match, const struct gf_clause *
     double frequency = 0;
 
     if (clause->field)
-        return gf_docset_has(&state->docs.docs, doc);
-    for (const struct gf_match_terms *terms = state->terms; terms; terms = terms->next)
-        frequency += terms->field->weight * occurrences_find(match, terms, doc, NULL);
+        return (state->terms && is_tallied(state->terms, doc)) ||
+               gf_docset_has(&state->docs.docs, doc);
+    for (const struct gf_match_terms *terms = state->terms; terms; terms = terms->next) {
+        uint32_t count =
+            is_tallied(terms, doc) ? terms->tally.count : occurrences_find(match, terms, doc, NULL);
+
+        frequency += terms->field->weight * count;
+    }
     return frequency > 0 ? frequency + frequency_elsewhere(match, state->elsewhere, doc) : 0;
 }
 
-static void positions_add(const struct gf_match *match, const struct gf_clause *clause,
-                          uint32_t doc, struct gf_subset *positions)
+static void positions_add(const struct gf_match *match, const uint64_t *hits,
+                          const struct gf_clause *clause, uint32_t doc, struct gf_subset *positions)
 {
     const struct gf_match_terms *terms = gf_match_state(match, clause)->terms;
 
-    if (!gf_words_apply(match, clause, doc))
+    if (clause->field || !gf_words_apply(match, clause, doc))
         return;
     for (; terms; terms = terms->next)
         occurrences_find(match, terms, doc, positions);
-    for (clause = clause->first; clause && gf_work_step(match->work, 1); clause = clause->next)
-        positions_add(match, clause, doc, positions);
+    for (const struct gf_clause *child = NULL; (child = gf_hits_next(match, hits, clause, child));)
+        positions_add(match, hits, child, doc, positions);
 }
 
 /* ---- proximity ----------------------------------------------------------------------------- */
@@ -165,13 +185,16 @@ static bool seek(const struct gf_match *match, struct gf_match_state *state, uin
 static struct gf_match_state *children_place(const struct gf_match *match,
                                              const struct gf_clause *clause, uint32_t doc)
 {
+    const struct gf_match_state *parent = gf_match_state(match, clause);
+    const uint64_t *hits =
+        parent->end - parent->place > FEW_CLAUSES ? gf_hits_find(match, doc) : match->possible;
     struct gf_match_state *first = NULL, **end = &first;
 
-    for (clause = clause->first; clause && gf_work_step(match->work, 1); clause = clause->next) {
-        struct gf_match_state *state = gf_match_state(match, clause);
+    for (const struct gf_clause *it = NULL; (it = gf_hits_next(match, hits, clause, it));) {
+        struct gf_match_state *state = gf_match_state(match, it);
 
         gf_subset_deinit(&state->positions, match->work);
-        positions_add(match, clause, doc, &state->positions);
+        positions_add(match, hits, it, doc, &state->positions);
         gf_subset_own(&state->positions, match->work);
         if (seek(match, state, 0)) {
             *end = state;

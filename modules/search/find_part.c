@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "core/text.h"
+#include "modules/query/contenders.h"
 #include "modules/query/nearest.h"
 #include "modules/search/find.h"
 #include "modules/search/wire.h"
@@ -18,9 +19,7 @@ static void sort_value_set(const struct gf_find *find, const struct gf_matches *
     const struct gf_index *index = matches->match.index;
     bool has_value = true;
 
-    if (find->sort == GF_FIND_BY_SCORE)
-        row->number = gf_score(&matches->scoring, row->doc);
-    else if (find->sort == GF_FIND_BY_DISTANCE)
+    if (find->sort == GF_FIND_BY_DISTANCE)
         row->number = gf_nearest_distance(&matches->match, find->sort_column.distance, row->doc);
     else if (find->sort == GF_FIND_BY_NUMBER)
         has_value = gf_index_number(index, find->sort_field, row->doc, 0, &row->number);
@@ -48,6 +47,26 @@ static void page_fill_from_matches(const struct gf_find *find, const struct gf_m
             return;
         }
     }
+}
+
+static void page_fill_from_scores(const struct gf_matches *matches, struct gf_page *page)
+{
+    struct gf_page_row row = {0};
+    struct gf_contenders walk;
+    double least = -INFINITY;
+
+    GF_ASSERT(page->order == GF_PAGE_DESCENDING);
+    gf_contenders_init(&walk, &matches->scoring, page->capacity);
+    while (gf_contenders_next(&walk, least, &row.doc)) {
+        row.number = gf_score(&matches->scoring, row.doc);
+        if (row.number < least)
+            continue;
+        row.key = gf_index_key(matches->match.index, row.doc);
+        gf_page_offer(page, &row);
+        if (page->count == page->capacity)
+            least = page->rows[0].number;
+    }
+    gf_contenders_deinit(&walk);
 }
 
 /* Where matches are dense, the first numbers of the sort field fill the page. Returns false if that
@@ -104,7 +123,11 @@ static struct gf_page page_choose(const struct gf_find *find, const struct gf_ma
                               ? gf_page_of(work, GF_PAGE_UNORDERED, total)
                               : gf_page_of(work, find->order, needed);
 
-    if (page.capacity > 0 && !page_fill_from_numbers(find, &matches->match, &page))
+    if (page.capacity == 0)
+        return page;
+    if (find->sort == GF_FIND_BY_SCORE)
+        page_fill_from_scores(matches, &page);
+    else if (!page_fill_from_numbers(find, &matches->match, &page))
         page_fill_from_matches(find, matches, &page);
     for (uint64_t i = 0; i < page.count && gf_work_step(work, 1); i++)
         row_detach(find, matches, &page.rows[i]);

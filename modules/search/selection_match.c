@@ -1,5 +1,6 @@
 /* A selection on one part: the statistics of its terms, and its matches. */
 #include "core/text.h"
+#include "modules/query/hits.h"
 #include "modules/query/nearest.h"
 #include "modules/query/words.h"
 #include "modules/search/selection_parts.h"
@@ -241,20 +242,18 @@ static void term_list_add(struct term_list *list, struct gf_bytes term)
     list->terms[list->count++] = term;
 }
 
-static void terms_collect(const struct gf_selection_hit *hit, const struct gf_clause *clause,
-                          struct term_list *list)
+static void terms_collect(const struct gf_selection_hit *hit, const uint64_t *hits,
+                          const struct gf_clause *clause, struct term_list *list)
 {
-    for (; clause && list->count < list->max; clause = clause->next) {
-        if (!gf_work_step(hit->match->work, 1 + list->count))
-            return;
-        if (!gf_words_apply(hit->match, clause, hit->document))
-            continue;
-        if (clause->kind != GF_CLAUSE_TERM)
-            terms_collect(hit, clause->first, list);
-        else if (gf_words_frequency(hit->match, clause, hit->document) > 0)
-            term_list_add(list,
-                          gf_text_skip(clause->term.pattern.text, gf_clause_has_mark(clause)));
-    }
+    const struct gf_match *match = hit->match;
+
+    if (list->count == list->max || !gf_work_step(match->work, list->count) ||
+        !gf_words_apply(match, clause, hit->document))
+        return;
+    if (clause->kind == GF_CLAUSE_TERM && gf_words_frequency(match, clause, hit->document) > 0)
+        term_list_add(list, gf_text_skip(clause->term.pattern.text, gf_clause_has_mark(clause)));
+    for (const struct gf_clause *child = NULL; (child = gf_hits_next(match, hits, clause, child));)
+        terms_collect(hit, hits, child, list);
 }
 
 uint32_t gf_selection_terms(const struct gf_selection_hit *hit, struct gf_bytes *terms,
@@ -262,6 +261,6 @@ uint32_t gf_selection_terms(const struct gf_selection_hit *hit, struct gf_bytes 
 {
     struct term_list list = {.terms = terms, .max = max};
 
-    terms_collect(hit, hit->match->tree->root, &list);
+    terms_collect(hit, gf_hits_find(hit->match, hit->document), hit->match->tree->root, &list);
     return list.count;
 }

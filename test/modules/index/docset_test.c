@@ -39,6 +39,23 @@ static void model_check(const struct model *model)
     GF_ASSERT(count == model->set.count && gf_docset_from(&model->set, from) == GF_NO_DOC);
 }
 
+/* Every third range is left out. */
+static void ranges_check(const struct model *model)
+{
+    struct gf_docset_walk walk = {.set = &model->set};
+    uint32_t docs[128];
+
+    for (uint32_t first = 0; first < RANGE; first += first % 3 ? 128 : 256) {
+        uint32_t count = gf_docset_take(&walk, first, 128, docs), at = 0;
+
+        for (uint32_t doc = first; doc < first + 128; doc++) {
+            GF_ASSERT(!model->has[doc] || (at < count && docs[at] == doc));
+            at += model->has[doc];
+        }
+        GF_ASSERT(at == count);
+    }
+}
+
 static void combine(struct model *a, const struct model *b, uint32_t how)
 {
     struct gf_budget budget = gf_budget_unlimited(NULL);
@@ -66,6 +83,7 @@ Test(index_docset, combines_every_pair_of_forms)
         model_draw(&b, counts[i / 6 % 6], &random);
         combine(&a, &b, i / 36);
         model_check(&a);
+        ranges_check(&a);
         gf_docset_deinit(&a.set);
         gf_docset_deinit(&b.set);
     }
