@@ -1,7 +1,6 @@
 /* The table of documents: their keys, partitions and expiries. */
 #include "modules/index/index.h"
 
-#include "core/hash.h"
 #include "modules/index/held.h"
 #include "modules/index/index_parts.h"
 
@@ -142,23 +141,34 @@ uint32_t gf_index_partition(const struct gf_index *index, uint32_t doc)
     return gf_index_doc_at(index, doc)->partition;
 }
 
-static struct gf_tree_probe key_pair(const struct gf_index *index, struct gf_bytes key,
-                                     uint32_t doc)
+struct key_probe {
+    struct gf_tree_probe pair;
+    const struct gf_index *index;
+    struct gf_bytes key;
+};
+
+/* Ranks are no secret, so keys that share one must not be searched one by one. */
+static int key_compare(const struct gf_tree_probe *pair, uint32_t doc)
 {
-    return (struct gf_tree_probe){.key = gf_hash64(key.data, key.size, index->seed), .id = doc};
+    const struct key_probe *probe = (const struct key_probe *)pair;
+
+    return gf_bytes_compare(probe->key, gf_index_key(probe->index, doc));
+}
+
+static struct key_probe key_probe(const struct gf_index *index, struct gf_bytes key, uint32_t doc)
+{
+    return (struct key_probe){{gf_key_rank(key), doc, key_compare}, index, key};
 }
 
 /* Also finds a failed document. */
 static uint32_t key_find(const struct gf_index *index, struct gf_bytes key)
 {
-    struct gf_tree_probe pair = key_pair(index, key, 0);
-    struct gf_tree_cursor at = gf_tree_seek(&index->keys, &pair);
+    struct key_probe probe = key_probe(index, key, 0);
+    struct gf_tree_cursor at = gf_tree_seek(&index->keys, &probe.pair);
 
-    for (; at.leaf && gf_tree_key(at) == pair.key; gf_tree_next(&at)) {
-        if (gf_bytes_equal(gf_index_key(index, gf_tree_id(at)), key))
-            return gf_tree_id(at);
-    }
-    return GF_NO_DOC;
+    if (!at.leaf || gf_tree_key(at) != probe.pair.key)
+        return GF_NO_DOC;
+    return key_compare(&probe.pair, gf_tree_id(at)) == 0 ? gf_tree_id(at) : GF_NO_DOC;
 }
 
 uint32_t gf_index_find(const struct gf_index *index, struct gf_bytes key)
@@ -208,11 +218,11 @@ static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pac
     struct gf_budget budget = gf_budget_unlimited(pace);
     struct gf_index_change change = {.index = index, .budget = &budget, .doc = doc};
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
-    struct gf_tree_probe pair = key_pair(index, gf_index_key(index, doc), doc);
+    struct key_probe probe = key_probe(index, gf_index_key(index, doc), doc);
 
     gf_columns_erase(&change);
     expiry_set(index, doc, 0);
-    gf_tree_remove(&index->keys, &pair, &index->docs_size);
+    gf_tree_remove(&index->keys, &probe.pair, &index->docs_size);
     gf_docset_remove(&index->all, doc, &index->docs_size);
     gf_docset_remove(&members->docs, doc, &index->docs_size);
     gf_docset_remove(&members->failed, doc, &index->docs_size);
@@ -288,14 +298,14 @@ static bool doc_create(struct gf_index_change *change, struct gf_bytes key, uint
         partitions_reach(index, partition) ? record_create(change, key) : NULL;
     struct gf_index_doc *doc =
         record ? gf_roster_add(&index->docs, &index->docs_size, &change->doc) : NULL;
-    struct gf_tree_probe pair = key_pair(index, key, change->doc);
+    struct key_probe probe = key_probe(index, key, change->doc);
 
     if (!doc) {
         gf_held_free(&index->docs_size, record);
         return false;
     }
     *doc = (struct gf_index_doc){.record = record, .partition = partition};
-    return gf_tree_add(&index->keys, &pair, &index->docs_size);
+    return gf_tree_add(&index->keys, &probe.pair, &index->docs_size);
 }
 
 static bool doc_fill(struct gf_index_change *change, const struct gf_extract *extract)

@@ -55,7 +55,7 @@ struct gf_index {
     uint64_t seed;
     struct gf_roster docs; /* struct gf_index_doc */
     struct gf_docset all;  /* without the failed ones */
-    struct gf_tree keys;   /* by their hashes */
+    struct gf_tree keys;   /* by gf_key_rank, and then by their bytes */
     struct gf_tree expiries;
     struct gf_index_members *partitions; /* owned */
     uint32_t partitions_count;

@@ -1,6 +1,7 @@
 /* The look-ups of a query that need no search. */
 #include "modules/index/lookup.h"
 
+#include "core/hash.h"
 #include "modules/index/index_parts.h"
 
 const struct gf_docset *gf_index_all(const struct gf_index *index)
@@ -18,6 +19,16 @@ const struct gf_docset *gf_index_partition_docs(const struct gf_index *index, ui
 const struct gf_docset *gf_index_having(const struct gf_index *index, const struct gf_field *field)
 {
     return &index->columns[field->number].having;
+}
+
+uint64_t gf_key_rank(struct gf_bytes key)
+{
+    return gf_hash64(key.data, key.size, 0) >> 12;
+}
+
+struct gf_tree_cursor gf_index_by_rank(const struct gf_index *index)
+{
+    return gf_tree_at(&index->keys, 0);
 }
 
 struct gf_index_norms gf_index_norms(const struct gf_index *index, uint32_t doc)

@@ -17,6 +17,14 @@ const struct gf_docset *gf_index_partition_docs(const struct gf_index *index, ui
 /* gf_index_having - the documents in which the field is not missing. Of any field. */
 const struct gf_docset *gf_index_having(const struct gf_index *index, const struct gf_field *field);
 
+/* gf_key_rank - a hash of 52 bits, which a double can hold. It orders documents that nothing else
+ * orders, so it is the same on all nodes and in all releases. */
+uint64_t gf_key_rank(struct gf_bytes key);
+
+/* gf_index_by_rank - the first pair of a gf_key_rank and a document. Equal ranks go by key. Some of
+ * the documents may not be in gf_index_all. */
+struct gf_tree_cursor gf_index_by_rank(const struct gf_index *index);
+
 /* For scores. A word counts as often as the whole part of its field's weight, but at least once. */
 struct gf_index_norms {
     uint32_t length;        /* words, without stop words */

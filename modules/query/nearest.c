@@ -3,6 +3,10 @@
 
 #include <math.h>
 
+#define TIES_GROWTH 32u
+#define TIES_MAX 1024u  /* to seek more costs as much as a scan ... */
+#define SCAN_MAX 32768u /* ... which is no harm among so many candidates */
+
 static bool candidates_have(const void *context, uint32_t doc)
 {
     return gf_docset_has(context, doc);
@@ -37,6 +41,65 @@ static bool distances_keep(struct gf_work *work, struct gf_rows *rows,
     return gf_rows_sort(rows, hits_compare, NULL, work->budget.pace);
 }
 
+static int keys_compare(const void *context, const void *a, const void *b)
+{
+    const uint32_t *first = a, *second = b;
+
+    return gf_bytes_compare(gf_index_key(context, *first), gf_index_key(context, *second));
+}
+
+/* Keeps `k` hits. Of those that are as far as the last of them, the first by key stay. */
+static void hits_cut(const struct gf_match *match, struct gf_vectors_hits *hits, uint32_t k)
+{
+    struct gf_budget *budget = &match->work->budget;
+    struct gf_rows tied = {.size = sizeof(uint32_t)};
+    double last = hits->items[k - 1].distance;
+    uint32_t first = k - 1;
+
+    while (first > 0 && hits->items[first - 1].distance == last && gf_budget_step(budget, 1))
+        first--;
+    for (uint32_t i = first;
+         i < hits->count && hits->items[i].distance == last && gf_budget_step(budget, 1); i++) {
+        uint32_t *doc = gf_rows_add(&tied);
+
+        if (doc)
+            *doc = hits->items[i].number;
+        else
+            gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    }
+    if (!gf_rows_sort(&tied, keys_compare, match->index, budget->pace))
+        gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
+    for (uint32_t i = 0; i < tied.count && gf_budget_step(budget, 1); i++)
+        hits->items[first + i].number = *(const uint32_t *)gf_rows_at(&tied, i);
+    gf_rows_deinit(&tied, budget->pace);
+    hits->count = k;
+}
+
+/* KNN looks beyond its k, until it has all hits that are as far as the last one. */
+static struct gf_vectors_hits hits_find(const struct gf_match *match,
+                                        const struct gf_vectors *vectors,
+                                        struct gf_vectors_query query, uint32_t candidates_count)
+{
+    struct gf_budget *budget = &match->work->budget;
+    bool cuts = !query.is_range && query.k > 0 && query.k < candidates_count;
+    struct gf_vectors_hits hits = {0};
+    uint32_t k = query.k;
+
+    for (uint32_t more = cuts;; more *= TIES_GROWTH) {
+        query.k = k + more;
+        if (gf_vectors_search(vectors, &query, budget, &hits) != GF_VECTORS_OK)
+            GF_ASSERT(!gf_budget_is_open(budget)); /* the parser has checked the vector */
+        if (!cuts || hits.count < query.k ||
+            hits.items[query.k - 1].distance != hits.items[k - 1].distance ||
+            (more >= TIES_MAX && candidates_count > SCAN_MAX))
+            break;
+        gf_vectors_hits_deinit(&hits, budget);
+    }
+    if (cuts && hits.count > k)
+        hits_cut(match, &hits, k);
+    return hits;
+}
+
 void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
                        struct gf_subset *set)
 {
@@ -45,12 +108,11 @@ void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
                                        candidates_from};
     struct gf_vectors_query query = clause->vector.query;
     struct gf_work *work = match->work;
-    struct gf_vectors_hits hits = {0};
+    struct gf_vectors_hits hits;
 
     query.exact |= match->is_exact;
     query.filter = gf_match_is_all(match, set) ? NULL : &filter;
-    if (gf_vectors_search(vectors, &query, &work->budget, &hits) != GF_VECTORS_OK)
-        GF_ASSERT(!gf_work_ok(work)); /* the parser has checked the vector */
+    hits = hits_find(match, vectors, query, set->docs.count);
 
     gf_subset_deinit(set, work);
     for (uint32_t i = 0; i < hits.count && gf_work_step(work, 1); i++)

@@ -41,10 +41,19 @@ static bool row_load(const struct gf_find *find, struct gf_loader *loader, struc
     return gf_work_step(work, 1) && gf_loader_ok(loader);
 }
 
+/* Release 0.2.0 sends rows in an order of its own. Pages fit together if they keep that order. */
+static double rank_after(double last, struct gf_bytes key)
+{
+    double rank = (double)gf_key_rank(key);
+
+    return rank >= last ? rank : last + 1;
+}
+
 static void part_merge(struct gf_find *find, uint32_t part, struct gf_bytes answer)
 {
     struct gf_loader loader = gf_search_loader(answer);
     uint64_t total = gf_load_u64(&loader), count = gf_load_count(&loader, ROW_SIZE_MIN);
+    double rank = 0;
 
     if (total > UINT32_MAX || count > total)
         gf_loader_fail(&loader);
@@ -54,6 +63,8 @@ static void part_merge(struct gf_find *find, uint32_t part, struct gf_bytes answ
 
         if (!row_load(find, &loader, &row))
             break;
+        if (find->sort == GF_FIND_BY_NOTHING)
+            row.number = rank = rank_after(rank, row.key);
         gf_page_offer(&find->page, &row);
     }
     gf_search_loaded(find->plan.work, &loader);
@@ -81,6 +92,13 @@ static struct gf_page page_reorder(struct gf_page from, enum gf_page_order order
     return page;
 }
 
+static struct gf_page page_reorder_by_key(struct gf_page from)
+{
+    for (uint64_t i = 0; i < from.count; i++)
+        from.rows[i].number = 0;
+    return page_reorder(from, GF_PAGE_ASCENDING);
+}
+
 static void page_cut(struct gf_page *page, uint64_t offset, uint64_t limit)
 {
     if (page->count <= offset) {
@@ -104,15 +122,16 @@ static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
 {
     uint64_t nearest = gf_selection_nearest(find->selection);
     bool reorders = gf_find_reorders_nearest(find);
+    enum gf_page_order order = find->sort == GF_FIND_BY_NOTHING ? GF_PAGE_ASCENDING : find->order;
 
-    find->page = gf_page_of(find->plan.work, reorders ? GF_PAGE_NEAREST : find->order,
+    find->page = gf_page_of(find->plan.work, reorders ? GF_PAGE_NEAREST : order,
                             gf_find_rows_needed(find, rows_count(find, answers)));
     for (uint32_t i = 0; i < find->plan.request.parts_count; i++)
         part_merge(find, i, answers[i]);
     if (reorders)
         find->page = page_reorder(find->page, find->order);
     else if (find->order == GF_PAGE_UNORDERED && find->total <= GF_FIND_FEW)
-        find->page = page_reorder(find->page, GF_PAGE_ASCENDING);
+        find->page = page_reorder_by_key(find->page);
     gf_page_sort(&find->page);
     page_cut(&find->page, find->offset, find->limit);
     distances_charge(find);

@@ -8,6 +8,9 @@
  *   row       key, number and text if rows are ordered, score if asked for, distances, content
  *   content   enum gf_page_content; if LOADED: (1, name, value) ..., 0
  *
+ * Rows that nothing else orders go by gf_key_rank, and a part sends them in that order. Unlike the
+ * order of keys, it spreads the matches of any query evenly, so a walk soon meets the first ones.
+ *
  * A part sends contents with its rows if they are few and likely to be needed. The origin asks for
  * those that its page then lacks.
  */

@@ -9,7 +9,6 @@
 
 #define EAGER_ROWS_MAX 32u /* loading so many in vain costs about as much as another round */
 #define TRIES_PER_MATCH 4u /* so many numbers in order cost as much as reading that of one match */
-#define PLENTY 4u          /* pages: if one part has so many, each part has one */
 
 /* ---- inside the index ---------------------------------------------------------------------- */
 
@@ -19,7 +18,9 @@ static void sort_value_set(const struct gf_find *find, const struct gf_matches *
     const struct gf_index *index = matches->match.index;
     bool has_value = true;
 
-    if (find->sort == GF_FIND_BY_DISTANCE)
+    if (find->sort == GF_FIND_BY_NOTHING)
+        row->number = (double)gf_key_rank(gf_index_key(index, row->doc));
+    else if (find->sort == GF_FIND_BY_DISTANCE)
         row->number = gf_nearest_distance(&matches->match, find->sort_column.distance, row->doc);
     else if (find->sort == GF_FIND_BY_NUMBER)
         has_value = gf_index_number(index, find->sort_field, row->doc, 0, &row->number);
@@ -43,8 +44,6 @@ static void page_fill_from_matches(const struct gf_find *find, const struct gf_m
         if (!gf_page_is_closed_to(page, row.number)) {
             row.key = gf_index_key(matches->match.index, doc);
             gf_page_offer(page, &row);
-        } else if (page->order == GF_PAGE_UNORDERED) {
-            return;
         }
     }
 }
@@ -98,6 +97,42 @@ static bool page_fill_from_numbers(const struct gf_find *find, const struct gf_m
     return page->count == page->capacity;
 }
 
+/* The same for the order of ranks. The page is sorted afterwards. */
+static bool page_fill_from_ranks(const struct gf_match *match, struct gf_page *page)
+{
+    uint64_t tries = (match->range ? 1 : TRIES_PER_MATCH) * match->total;
+    const struct gf_docset *all = gf_index_all(match->index);
+    struct gf_tree_cursor at = gf_index_by_rank(match->index);
+
+    if (all->count / match->total * page->capacity > tries)
+        return false;
+    for (tries *= 2; page->count < page->capacity; gf_tree_next(&at)) {
+        uint32_t doc = gf_tree_id(at);
+
+        if (tries-- == 0 || !gf_work_step(page->work, 1))
+            return false;
+        if ((!match->range || gf_docset_has(all, doc)) && gf_match_has(match, doc))
+            gf_page_offer(
+                page, &(struct gf_page_row){.doc = doc, .key = gf_index_key(match->index, doc)});
+    }
+    return true;
+}
+
+static void page_fill(const struct gf_find *find, const struct gf_matches *matches,
+                      struct gf_page *page)
+{
+    if (find->sort == GF_FIND_BY_SCORE) {
+        page_fill_from_scores(matches, page);
+    } else if (find->sort != GF_FIND_BY_NOTHING) {
+        if (!page_fill_from_numbers(find, &matches->match, page))
+            page_fill_from_matches(find, matches, page);
+    } else if (!page_fill_from_ranks(&matches->match, page)) {
+        page->order = GF_PAGE_ASCENDING;
+        page_fill_from_matches(find, matches, page);
+        gf_page_sort(page);
+    }
+}
+
 /* Gives the row all that it needs of the index, in memory of its own. */
 static void row_detach(const struct gf_find *find, const struct gf_matches *matches,
                        struct gf_page_row *row)
@@ -123,12 +158,8 @@ static struct gf_page page_choose(const struct gf_find *find, const struct gf_ma
                               ? gf_page_of(work, GF_PAGE_UNORDERED, total)
                               : gf_page_of(work, find->order, needed);
 
-    if (page.capacity == 0)
-        return page;
-    if (find->sort == GF_FIND_BY_SCORE)
-        page_fill_from_scores(matches, &page);
-    else if (!page_fill_from_numbers(find, &matches->match, &page))
-        page_fill_from_matches(find, matches, &page);
+    if (page.capacity > 0)
+        page_fill(find, matches, &page);
     for (uint64_t i = 0; i < page.count && gf_work_step(work, 1); i++)
         row_detach(find, matches, &page.rows[i]);
     return page;
@@ -235,18 +266,20 @@ static void row_put(struct sender *sender, const struct gf_page_row *row, bool w
         gf_search_put_u64(&sender->wire, GF_PAGE_UNLOADED);
 }
 
-/* Whether the origin is likely to need the contents of a part's rows. A wrong guess costs time. */
-static bool loads_eagerly(const struct sender *sender, uint64_t count, uint64_t total)
+/* How many of a part's first rows get their contents at once. A wrong guess costs time. */
+static uint64_t eager_count(const struct sender *sender, uint64_t count, uint64_t total)
 {
     const struct gf_find *find = sender->find;
+    uint32_t parts_count = find->plan.request.parts_count;
+    double share = (double)find->limit / parts_count;
 
     if (find->order == GF_PAGE_UNORDERED && count > find->offset + find->limit)
-        return false;
-    if (find->offset == 0 && total * find->plan.request.parts_count <= find->limit)
-        return true;
-    if (find->order == GF_PAGE_UNORDERED && sender->host->part > 0 && total >= PLENTY * count)
-        return false;
-    return count <= EAGER_ROWS_MAX;
+        return 0;
+    if (find->offset == 0 && total * parts_count <= find->limit)
+        return count;
+    if (find->offset == 0 && find->order == GF_PAGE_UNORDERED && total > GF_FIND_FEW)
+        return (uint64_t)(share + 2 * sqrt(share) + 1); /* two standard deviations more */
+    return count <= EAGER_ROWS_MAX ? count : 0;
 }
 
 static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
@@ -254,7 +287,7 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     struct gf_find *find = sender->find;
     struct gf_matches matches;
     struct gf_page page;
-    bool with_content;
+    uint64_t loaded_count;
 
     if (!gf_matches_open(&matches, find->selection, sender->host, statistics))
         return false;
@@ -264,11 +297,11 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     if (find->sort == GF_FIND_BY_LOADED_TEXT)
         page = page_choose_by_loading(sender, page);
 
-    with_content = find->loads_keys && loads_eagerly(sender, page.count, matches.match.total);
+    loaded_count = find->loads_keys ? eager_count(sender, page.count, matches.match.total) : 0;
     gf_search_put_u64(&sender->wire, matches.match.total);
     gf_search_put_u64(&sender->wire, page.count);
     for (uint64_t i = 0; i < page.count && gf_work_step(page.work, 1); i++)
-        row_put(sender, &page.rows[i], with_content);
+        row_put(sender, &page.rows[i], i < loaded_count);
     return gf_work_ok(page.work);
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "core/text.h"
+#include "modules/search/wire.h"
 #include "support/query_fixture.h"
 
 #define SCHEMA "i,SCHEMA,t,TEXT,g,TAG,n,NUMERIC,v,VECTOR,FLAT,6,TYPE,INT8,DIM,3,DISTANCE_METRIC,L2"
@@ -66,13 +67,77 @@ Test(search_find, neither_parts_nor_hidden_keys_change_a_reply)
     query_fixture_deinit(&plain);
 }
 
+Test(search_find, ties_do_not_depend_on_parts_or_on_the_order_of_writes)
+{
+    static const char *const lines[] = {
+        "*",
+        "*,LIMIT,290,20",
+        "@g:{g1},LIMIT,1,2",
+        "@g:{g1},LIMIT,5,9",
+        "@n:[1 1],LIMIT,7,5",
+        "red,LIMIT,20,5",
+        "*,SORTBY,n,LIMIT,20,5",
+        "*=>[KNN 5 @v $v],PARAMS,2,v,000,DIALECT,2",
+    };
+    struct query_fixture plain;
+    char line[64];
+
+    query_fixture_init(&plain, 1, SCHEMA);
+    for (int i = 0; i < 600; i++) {
+        int n = i < 300 ? i : 599 - i;
+
+        (void)snprintf(line, sizeof(line), "k%d,t,red,g,g%d,n,%d,v,00%d", n, n % 17, n % 2, n > 1);
+        query_put(i < 300 ? &plain : &fixture, line);
+    }
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        cr_assert_eq(query_run(&plain, &gf_search_engine, gf_bytes_of(lines[i]))[0], '*');
+        expect_reply(lines[i], plain.reply.data);
+    }
+    query_fixture_deinit(&plain);
+}
+
+static uint32_t old_rows_count;
+
+/* Replaces the answer of the part with 20 matches: release 0.2.0 sends its oldest rows. */
+static void answer_as_before(struct query_fixture *asked, struct gf_buf *bytes)
+{
+    struct gf_work work = {.budget = asked->budget};
+    struct gf_search_wire wire = {&work, bytes};
+
+    if (bytes->size == 0 || bytes->data[0] != 20)
+        return;
+    bytes->size = 1;
+    gf_search_put_u64(&wire, old_rows_count);
+    for (uint32_t i = 0; i < old_rows_count; i++) {
+        gf_search_put_bytes(&wire, (struct gf_bytes){(char[]){'o', (char)('a' + i)}, 2});
+        gf_search_put_u64(&wire, 0);
+    }
+}
+
+Test(search_find, pages_fit_together_beside_an_older_node)
+{
+    char line[32], seen[50][32];
+
+    fill(&fixture, "k", 50);
+    fixture.damage = answer_as_before;
+    for (uint32_t i = 0; i < 50; i++) {
+        old_rows_count = i < 20 ? i + 1 : 20;
+        (void)snprintf(line, sizeof(line), "*,NOCONTENT,LIMIT,%u,1", i);
+        expect_reply(line, "*2\r\n:50");
+        (void)snprintf(seen[i], sizeof(seen[i]), "%s", fixture.reply.data);
+        for (uint32_t earlier = 0; earlier < i; earlier++)
+            cr_assert_str_neq(seen[earlier], seen[i]);
+    }
+    expect_reply("*,NOCONTENT,LIMIT,0,50", "\not\r");
+}
+
 Test(search_find, a_page_costs_little_however_many_match)
 {
     fill(&fixture, "k", 900);
     expect_reply("*,SORTBY,n,LIMIT,500,2", "k501");
     cr_expect(fixture.rounds == 2 && fixture.loads == 2);
     expect_reply("@g:{k0}", ":450");
-    cr_expect(fixture.rounds == 1 && fixture.loads == 10);
+    cr_expect(fixture.rounds == 1 && fixture.loads == 3 * 7); /* any part may have the first rows */
 
     fixture.budget.steps_left = 120;
     expect_reply("-@g:{k0},LIMIT,0,1", ":450");
