@@ -48,6 +48,7 @@ gf_library(modules
   query/words.c
   query/work.c
 
+  index/audience.c
   index/columns.c
   index/docset.c
   index/docset_chunk.c

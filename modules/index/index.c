@@ -92,6 +92,7 @@ void gf_index_destroy(struct gf_index *index, struct gf_pace *pace)
     for (uint32_t i = 0; i < index->schema->fields_count; i++)
         column_deinit(&index->columns[i], &index->columns_size, pace);
     docs_deinit(index, pace);
+    gf_audiences_deinit(&index->audiences, pace);
     GF_VERIFY(index->docs_size == 0 && index->columns_size == 0);
     gf_buf_deinit(&index->draft);
     gf_rows_deinit(&index->occurrences, pace);
@@ -219,6 +220,7 @@ static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pac
     struct gf_index_change change = {.index = index, .budget = &budget, .doc = doc};
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
     struct key_probe probe = key_probe(index, gf_index_key(index, doc), doc);
+    uint32_t length = gf_index_length(index, doc);
 
     gf_columns_erase(&change);
     expiry_set(index, doc, 0);
@@ -226,8 +228,9 @@ static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pac
     gf_docset_remove(&index->all, doc, &index->docs_size);
     gf_docset_remove(&members->docs, doc, &index->docs_size);
     gf_docset_remove(&members->failed, doc, &index->docs_size);
-    index->total_length -= gf_index_doc_at(index, doc)->length;
+    index->total_length -= length;
     doc_free(index, doc);
+    gf_audiences_note(index, doc, length, pace);
     gf_pace_step(pace, DOC_STEPS);
 }
 
@@ -312,11 +315,14 @@ static bool doc_fill(struct gf_index_change *change, const struct gf_extract *ex
 {
     struct gf_index *index = change->index;
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, change->doc)];
+    uint32_t length = gf_index_length(index, change->doc);
 
     if (extract->failure || extract->is_rejected)
         return gf_docset_insert(&members->failed, change->doc, &index->docs_size);
     if (!gf_columns_write(change, extract))
         return false;
+    if (gf_index_length(index, change->doc) != length || !gf_docset_has(&index->all, change->doc))
+        gf_audiences_note(index, change->doc, length, change->budget->pace);
     gf_docset_remove(&members->failed, change->doc, &index->docs_size);
     return gf_docset_insert(&members->docs, change->doc, &index->docs_size) &&
            gf_docset_insert(&index->all, change->doc, &index->docs_size);

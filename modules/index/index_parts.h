@@ -12,6 +12,7 @@
  */
 #pragma once
 
+#include "modules/index/audience.h"
 #include "modules/index/lookup.h"
 #include "modules/index/sections.h"
 #include "modules/index/statistics.h"
@@ -63,6 +64,7 @@ struct gf_index {
     size_t docs_size;                    /* bytes held by all of the above */
     size_t columns_size;                 /* the same of the columns, without vectors */
     struct gf_index_statistics failures; /* the other figures are 0 */
+    struct gf_audiences audiences;
 
     /* Used during a change, and kept for the next one. */
     struct gf_buf draft;        /* the new record */

@@ -12,6 +12,7 @@
 #define AREA_PROBES_MAX 1024 /* up to so many candidates are tested against an area one by one */
 
 static void narrow(struct gf_match *match, const struct gf_clause *clause, struct gf_subset *set);
+static void narrow_to(struct gf_match *match, struct gf_subset docs, struct gf_subset *set);
 
 /* ---- estimates ----------------------------------------------------------------------------- */
 
@@ -85,17 +86,25 @@ void gf_match_deinit(struct gf_match *match)
 
 /* ---- one document at a time ---------------------------------------------------------------- */
 
-void gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter)
+/* An audience that is far behind gets about as much work as the set would take without it. */
+bool gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter)
 {
     struct gf_match_walk walk = {.match = match, .docs.set = &set->docs};
     struct gf_subset kept = {0};
+    struct gf_audience_update update = {filter.test, filter.context, 2 * (uint64_t)set->docs.count,
+                                        &match->work->budget};
 
     if (!filter.test)
-        return;
+        return false;
+    if (filter.audience && gf_audience_update(filter.audience, update)) {
+        narrow_to(match, gf_subset_view(&filter.audience->docs), set);
+        return true;
+    }
     for (uint32_t doc; gf_match_next(&walk, &doc);)
         if (filter.test(filter.context, doc))
             gf_subset_add(&kept, doc, match->work);
     gf_subset_replace(set, kept, match->work);
+    return false;
 }
 
 struct probe {
@@ -154,7 +163,7 @@ static void narrow_numbers(struct gf_match *match, const struct gf_clause *claus
     struct gf_subset inside = {0};
 
     if (set->docs.count <= probes_max) {
-        gf_match_keep(match, set, (struct gf_match_filter){probe_numbers, &probe});
+        gf_match_keep(match, set, (struct gf_match_filter){probe_numbers, &probe, NULL});
         return;
     }
     if (is_area)
@@ -183,7 +192,7 @@ static void narrow_and(struct gf_match *match, const struct gf_clause *clause,
         if (child != rarest && child->kind != GF_CLAUSE_TERM)
             narrow(match, child, set);
     if (proximity.in_order || proximity.slop != GF_SLOP_ANY)
-        gf_match_keep(match, set, (struct gf_match_filter){probe_words, &probe});
+        gf_match_keep(match, set, (struct gf_match_filter){probe_words, &probe, NULL});
 }
 
 /* The candidates that match any child. Only if that is all of them can it be a view of `set`. */

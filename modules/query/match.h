@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "modules/index/audience.h"
 #include "modules/query/clause.h"
 #include "modules/query/subset.h"
 #include "modules/shapes/rows.h"
@@ -52,6 +53,7 @@ struct gf_match_state {
 struct gf_match_filter {
     bool (*test)(void *context, uint32_t doc);
     void *context;
+    struct gf_audience *audience; /* remembers which documents pass; or NULL */
 };
 
 struct gf_match {
@@ -83,8 +85,9 @@ bool gf_match_run(struct gf_match *match, struct gf_match_filter filter);
 /* gf_match_confirm - instead of gf_match_run: narrows `found` by all of the query but KNN. */
 void gf_match_confirm(struct gf_match *match);
 
-/* gf_match_keep - removes the documents that do not pass from a set. */
-void gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter);
+/* gf_match_keep - removes the documents that do not pass from a set. Returns whether the
+ * filter has an audience that is current. */
+bool gf_match_keep(struct gf_match *match, struct gf_subset *set, struct gf_match_filter filter);
 
 bool gf_match_has(const struct gf_match *match, uint32_t doc);
 

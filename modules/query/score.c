@@ -63,10 +63,10 @@ void gf_score_count(struct gf_match *match, struct gf_match_filter filter, uint6
 {
     struct gf_subset visible = gf_subset_view(gf_index_all(match->index));
     struct gf_work *work = match->work;
+    bool is_known = gf_match_keep(match, &visible, filter);
 
-    gf_match_keep(match, &visible, filter);
     statistics[GF_SCORE_DOCS] = visible.docs.count;
-    statistics[GF_SCORE_LENGTH] = length_of(match, &visible);
+    statistics[GF_SCORE_LENGTH] = is_known ? filter.audience->length : length_of(match, &visible);
     for (uint32_t i = 0; i < match->tree->clauses_count && gf_work_step(work, 1); i++)
         statistics[GF_SCORE_CLAUSES + i] = having_count(match, &match->states[i], &visible);
     gf_subset_deinit(&visible, work);

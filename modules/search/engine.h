@@ -49,6 +49,7 @@ struct gf_search_host {
 
     /* Whether the user may read this key. NULL: the user may read every key of the index. */
     bool (*may_read)(struct gf_search_host *host, struct gf_bytes key);
+    uint64_t rights; /* hosts with the same number have the same `may_read`; 0: unknown */
 
     /* The value of a key, of any type. It stays unchanged until `close`, also during pauses. Never
      * called between `enter` and `leave`, and for one key at a time. It may wait.

@@ -15,12 +15,14 @@ static bool is_readable(void *context, uint32_t doc)
 
 static struct gf_match_filter readable_filter(struct gf_matches *matches)
 {
-    return (struct gf_match_filter){matches->host->may_read ? is_readable : NULL, matches};
+    return (struct gf_match_filter){matches->host->may_read ? is_readable : NULL, matches,
+                                    matches->audience};
 }
 
 bool gf_matches_close(struct gf_matches *matches)
 {
     gf_match_deinit(&matches->match);
+    gf_audience_release(matches->audience);
     matches->host->leave(matches->host);
     return gf_work_ok(matches->match.work);
 }
@@ -28,11 +30,12 @@ bool gf_matches_close(struct gf_matches *matches)
 static bool matches_enter(struct gf_matches *matches, const struct gf_selection *selection,
                           struct gf_search_host *host)
 {
-    const struct gf_index *index = gf_work_ok(selection->plan->work) ? host->enter(host) : NULL;
+    struct gf_index *index = gf_work_ok(selection->plan->work) ? host->enter(host) : NULL;
 
     if (!index)
         return false;
     matches->host = host;
+    matches->audience = host->rights ? gf_audience_acquire(index, host->rights) : NULL;
     matches->scoring = (struct gf_scoring){.match = &matches->match, .scorer = selection->scorer};
     return gf_match_init(&matches->match, &selection->tree, index) || gf_matches_close(matches);
 }

@@ -35,6 +35,7 @@ bool gf_selection_confirm_value(const struct gf_selection *selection,
 /* A part's matches, while its index is entered. It must not be moved. */
 struct gf_matches {
     struct gf_search_host *host;
+    struct gf_audience *audience; /* of a limited user; held; or NULL */
     struct gf_match match;
     struct gf_scoring scoring;
 };

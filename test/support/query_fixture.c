@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "core/hash.h"
 #include "core/text.h"
 #include "modules/index/index.h"
 #include "protocol/reply.h"
@@ -166,6 +167,8 @@ static void part_ask(struct run *run, uint32_t part)
     };
 
     GF_ASSERT(plan);
+    if (run->fixture->hidden)
+        host.callbacks.rights = gf_hash64(run->fixture->hidden, strlen(run->fixture->hidden), 0);
     gf_buf_deinit(&run->answers[part]);
     if (!run->engine->answer(plan, &host.callbacks, gf_buf_bytes(&run->question),
                              &run->answers[part]))

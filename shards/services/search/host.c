@@ -151,6 +151,9 @@ static bool user_admit(struct gf_host *host, const struct gf_search_order *order
                                       GF_GRANT_READ))
             host->host.may_read = key_may_read;
     }
+    if (host->host.may_read)
+        host->host.rights =
+            gf_rights_finding_digest(host->user, &host->rights, worker->server->hash_seed);
     return true;
 }
 

@@ -147,6 +147,18 @@ Test(search_find, a_page_costs_little_however_many_match)
     expect_reply("red,LIMIT,0,1", "too much work");
 }
 
+Test(search_find, a_limited_user_pays_for_each_key_only_once)
+{
+    fill(&fixture, "k", 900);
+    fixture.hidden = "k1";
+    expect_reply("*", ":789");
+    query_put(&fixture, "k1000,t,rare");
+    query_put(&fixture, "k2000,t,rare");
+    fixture.budget.steps_left = 120;
+    expect_reply("*,LIMIT,0,1", ":790");
+    expect_reply("rare", ":1\r\n$5\r\nk2000");
+}
+
 Test(search_find, a_key_that_goes_after_the_match_is_left_out)
 {
     fill(&fixture, "k", 3);
