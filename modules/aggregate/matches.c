@@ -238,6 +238,7 @@ static bool row_load(struct gf_aggregate_matches *matches, struct gf_datum *row)
     const struct gf_layout *layout = &matches->plan->documents;
     struct gf_content *content = &matches->plan->content;
 
+    content->is_peek = matches->plan->output != layout; /* only groups are returned */
     if (!gf_content_open(content, matches->host, gf_datum_text(row[GF_KEY_PROPERTY])))
         return false;
     for (uint32_t i = 0; i < layout->width && gf_work_ok(matches->scratch->work); i++) {

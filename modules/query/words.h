@@ -3,7 +3,7 @@
 
 #include "modules/query/match.h"
 
-/* gf_words_look_up - fills `docs`, `terms`, `elsewhere` and `frequency_max` in the state of a TERM. */
+/* gf_words_look_up - fills the state of a TERM with what the dictionaries say of it. */
 void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clause);
 
 /* gf_words_apply - whether the words below a clause count for a match of its parent. */

@@ -71,6 +71,8 @@ bool gf_content_open(struct gf_content *content, struct gf_search_host *host, st
     content->object = host->open(host, key);
     if (content->object && !still_matches(content))
         gf_content_close(content);
+    if (content->object && host->use && !content->is_peek)
+        host->use(host);
     return content->object != NULL;
 }
 

@@ -7,11 +7,12 @@
 /* Where a value comes from: a field of the schema or of a hash, a JSON path, or "__key". */
 struct gf_content_source;
 
-/* Reads the values of one query, a key at a time. Zeroed but for the first three: ready. */
+/* Reads the values of one query, a key at a time. Zeroed but for the first four: ready. */
 struct gf_content {
     struct gf_search_plan *plan;
     const struct gf_selection *selection; /* which a value must still match; or NULL */
     uint32_t dialect;                     /* from 3 on, a path gives an array of all its matches */
+    bool is_peek;                         /* the values are not returned, so keys are not used */
     struct gf_content_source *sources;    /* owned */
     struct gf_bytes key;                  /* the open one; borrowed */
     struct gf_search_host *host;          /* of the open key */

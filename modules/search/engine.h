@@ -57,6 +57,10 @@ struct gf_search_host {
     const struct gf_object *(*open)(struct gf_search_host *host, struct gf_bytes key);
     void (*close)(struct gf_search_host *host);
 
+    /* Counts the open key as used, for eviction. NULL: the client's reads leave no trace. */
+    void (*use)(struct gf_search_host *host);
+    bool evicts_by_use; /* so keys should not be used on a guess */
+
     /* Whether the open key may differ from what the index showed. Always true in a round that has
      * not entered the index. NULL: keys never change. */
     bool (*may_have_changed)(struct gf_search_host *host);

@@ -193,7 +193,8 @@ static struct gf_page page_choose_by_loading(const struct sender *sender, struct
 {
     struct gf_find *find = sender->find;
     struct gf_page page = gf_page_of(all.work, find->order, gf_find_rows_needed(find, all.count));
-    struct gf_content content = {.plan = &find->plan}; /* in any dialect, the first value sorts */
+    /* In any dialect, the first value sorts. */
+    struct gf_content content = {.plan = &find->plan, .is_peek = true};
 
     for (uint64_t i = 0; i < all.count && gf_work_ok(all.work); i++) {
         struct gf_page_row *row = &all.rows[i];
@@ -266,6 +267,16 @@ static void row_put(struct sender *sender, const struct gf_page_row *row, bool w
         gf_search_put_u64(&sender->wire, GF_PAGE_UNLOADED);
 }
 
+/* Whether the page has room for all rows of a part, unless other parts have more matches. */
+static bool all_rows_fit(const struct gf_find *find, uint64_t count, uint64_t total)
+{
+    uint32_t parts_count = find->plan.request.parts_count;
+    uint64_t rivals = parts_count == 1 ? count : total * parts_count;
+
+    return find->offset == 0 && rivals <= find->limit &&
+           rivals <= gf_selection_nearest(find->selection);
+}
+
 /* How many of a part's first rows get their contents at once. A wrong guess costs time. */
 static uint64_t eager_count(const struct sender *sender, uint64_t count, uint64_t total)
 {
@@ -275,6 +286,8 @@ static uint64_t eager_count(const struct sender *sender, uint64_t count, uint64_
 
     if (find->order == GF_PAGE_UNORDERED && count > find->offset + find->limit)
         return 0;
+    if (sender->host->use && sender->host->evicts_by_use)
+        return all_rows_fit(find, count, total) ? count : 0;
     if (find->offset == 0 && total * parts_count <= find->limit)
         return count;
     if (find->offset == 0 && find->order == GF_PAGE_UNORDERED && total > GF_FIND_FEW)

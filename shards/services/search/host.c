@@ -128,6 +128,26 @@ static const struct gf_object *key_open(struct gf_search_host *callbacks, struct
     return NULL;
 }
 
+/* After a wait for the key, its partition may be lent to another core. That use is lost. */
+static void key_use(struct gf_search_host *callbacks)
+{
+    const struct gf_task_key *key = &host_of(callbacks)->key;
+    struct gf_worker *worker = key->task->worker;
+    struct gf_keyspace *keyspace;
+
+    if (gf_locks_is_away(&worker->locks, key->partition))
+        return;
+    keyspace = worker->partitions[key->partition]->databases[0];
+    if (keyspace == key->keyspace)
+        (void)gf_keyspace_find(keyspace, key->hash, key->key, key->now_ms);
+}
+
+static bool evicts_by_use(enum gf_eviction_policy policy)
+{
+    return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LRU ||
+           policy == GF_VOLATILE_LFU;
+}
+
 static void key_close(struct gf_search_host *callbacks)
 {
     gf_task_close(&host_of(callbacks)->runner->task);
@@ -225,6 +245,8 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
                  .leave = index_leave,
                  .open = key_open,
                  .close = key_close,
+                 .use = order->no_touch ? NULL : key_use,
+                 .evicts_by_use = evicts_by_use(worker->maxmemory.evictor.policy),
                  .may_have_changed = key_may_have_changed},
         .runner = runner,
         .instance = gf_indexes_find(worker, order->words[1]),

@@ -19,6 +19,7 @@ struct gf_search_order {
     uint32_t first_part;  /* that of this node's core 0 */
     uint32_t parts_count; /* of all nodes */
     bool skips_log;       /* the client does not wait for the disk */
+    bool no_touch;        /* CLIENT NO-TOUCH */
 };
 
 struct gf_host {

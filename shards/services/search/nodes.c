@@ -175,6 +175,7 @@ static void node_ask(struct gf_search_node *node)
     struct gf_worker *worker = origin->conn->worker;
     struct gf_circuit_terms terms = {.client = origin->conn->session.id,
                                      .user = origin->order.user,
+                                     .flags = origin->order.no_touch ? GF_CIRCUIT_NO_TOUCH : 0,
                                      .version = worker->directory->map.version};
     uint16_t number = gf_cluster_map_find_life(&worker->directory->map, node->life);
     struct gf_relay *relay = number != GF_NO_NODE ? gf_relay_to(worker, number) : NULL;

@@ -138,6 +138,7 @@ static struct gf_origin *origin_create(struct gf_conn *conn, const struct gf_byt
         .order = {.words = origin->words,
                   .words_count = count,
                   .user = conn->session.user,
+                  .no_touch = conn->session.no_touch,
                   .skips_log = conn->session.hasty},
         .cores = {.caller = &origin->runner, .run = order_answer},
         .main = main,
