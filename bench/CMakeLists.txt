@@ -61,6 +61,7 @@ gf_server_bench(bench_tls          120 tls)
 gf_server_bench(bench_scripts      120 scripts)
 gf_server_bench(bench_documents    120 documents)
 gf_server_bench(bench_embeddings   120 embeddings --only single)
+gf_server_bench(bench_passages     120 passages)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
 gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)
 
