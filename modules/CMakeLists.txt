@@ -42,6 +42,7 @@ gf_library(modules
   query/parse.c
   query/parse_terms.c
   query/parse_values.c
+  query/parse_words.c
   query/score.c
   query/subset.c
   query/syntax.c
@@ -49,6 +50,7 @@ gf_library(modules
   query/work.c
 
   index/audience.c
+  index/characters.c
   index/columns.c
   index/docset.c
   index/docset_chunk.c
@@ -67,6 +69,7 @@ gf_library(modules
   index/sections.c
   index/statistics.c
   index/stop_words.c
+  index/synonyms.c
   index/terms.c
   index/text_column.c
   index/tokens.c

@@ -115,14 +115,17 @@ static void word_add(struct gf_index_change *change, struct gf_index_column *col
 static void words_add(struct gf_index_change *change, struct gf_index_column *column,
                       struct gf_bytes text)
 {
+    struct gf_word_reader reader = {.rest = text, .budget = change->budget};
     char room[GF_TERM_SIZE_MAX];
-    struct gf_bytes word;
+    uint32_t id;
 
     if (text.size == 0 && (column->field->flags & GF_FIELD_INDEXEMPTY))
         word_add(change, column, text);
-    while (gf_next_word(&text, change->budget, room, &word)) {
-        if (!gf_schema_is_stop_word(change->index->schema, word))
-            word_add(change, column, word);
+    while (gf_next_word(&reader, room)) {
+        if (reader.is_in_run || !gf_schema_is_stop_word(change->index->schema, reader.term))
+            word_add(change, column, reader.term);
+        if (reader.pair.size > 0 && gf_budget_is_open(change->budget))
+            term_add(change, column, reader.pair, &id); /* at the position of its first half */
     }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "modules/budget.h"
+#include "modules/index/characters.h"
 
 #define GF_TERM_SIZE_MAX 4096u /* longer words and tags are cut */
 #define GF_TAG_DIGEST_SIZE 64u
@@ -10,26 +11,32 @@
 /* A word whose stem differs from it is also indexed as this byte and the stem. No word has it. */
 #define GF_STEM_MARK '\x01'
 
-/* gf_next_character - takes a code point off `rest`, which is not empty. A byte that is not UTF-8
- * is returned as its negative value. */
-int32_t gf_next_character(struct gf_bytes *rest);
-
-/* gf_characters_head - at most `size` bytes of `text`, without half a character at their end. */
-struct gf_bytes gf_characters_head(struct gf_bytes text, size_t size);
-
 /* gf_fold_some - takes as much off `rest` as fits into `room` in lower case. */
 struct gf_bytes gf_fold_some(struct gf_bytes *rest, char room[GF_TERM_SIZE_MAX]);
 
-/* gf_term_fold - `text` in lower case, and cut. Bytes that are not UTF-8 stay as they are. */
+/* gf_term_fold - `text` folded as one word, and cut. Bytes that are not UTF-8 stay as they are. */
 struct gf_bytes gf_term_fold(struct gf_bytes text, char room[GF_TERM_SIZE_MAX]);
 
-/* gf_is_word_separator - a blank, a line end, or ASCII punctuation other than _ and \. */
-bool gf_is_word_separator(char byte);
+/* The words of a text. Blanks and punctuation other than _ end a word; a backslash makes those of
+ * ASCII letters. In a script without spaces each character is a word, and neighbours make a run. */
+struct gf_word_reader {
+    struct gf_bytes rest;
+    struct gf_budget *budget;
+    bool keeps_ascii;   /* all of ASCII is letters: the text has lost its backslashes already */
+    bool keeps_unicode; /* all else is letters, as in cluster version 2 */
 
-/* gf_next_word - takes a word off `rest`, and folds it. A backslash makes a separator a letter.
- * Returns false at the end of the text or of the budget. */
-bool gf_next_word(struct gf_bytes *rest, struct gf_budget *budget, char room[GF_TERM_SIZE_MAX],
-                  struct gf_bytes *ret_word);
+    /* Of the last word: */
+    bool is_in_run;
+    struct gf_bytes source; /* as it is in the text */
+    struct gf_bytes term;   /* folded, in the room */
+    struct gf_bytes pair;   /* the term and the next one of its run, in the room; or empty */
+};
+
+/* gf_next_word - returns false at the end of the text or of the budget. */
+bool gf_next_word(struct gf_word_reader *reader, char room[GF_TERM_SIZE_MAX]);
+
+/* gf_tag_trim - without the blanks around it. */
+struct gf_bytes gf_tag_trim(struct gf_bytes tag, struct gf_budget *budget);
 
 /* gf_next_tag - takes a tag off `rest`: trimmed, but not folded. It may be empty.
  * `rest->data` is NULL after the last one. */

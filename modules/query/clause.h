@@ -61,7 +61,9 @@ struct gf_clause {
             struct gf_term_pattern pattern; /* unless `is_pattern`, only its text counts */
             struct gf_text_fields texts;
             bool is_pattern;
-            bool is_stem; /* made from a word of the query */
+            bool is_stem;   /* made from a word of the query */
+            bool is_pair;   /* two characters of a run */
+            bool is_linked; /* it goes on with the run of the sibling before it */
         } term;
         struct {
             struct gf_proximity proximity;
@@ -85,14 +87,16 @@ static inline bool gf_clause_has_mark(const struct gf_clause *clause)
 /* What the command says about its query. */
 struct gf_query_options {
     const struct gf_schema *schema;
-    const struct gf_bytes *params; /* name, value, name, value ... */
-    uint32_t params_count;         /* words */
+    const struct gf_synonyms *synonyms; /* or NULL; only gf_query_parse reads them */
+    const struct gf_bytes *params;      /* name, value, name, value ... */
+    uint32_t params_count;              /* words */
     struct gf_text_fields texts;
     struct gf_proximity proximity;
     uint8_t dialect;
     uint8_t language;
     bool is_verbatim;
     bool keeps_stop_words;
+    bool keeps_unicode; /* see gf_word_reader */
 };
 
 /* Zeroed but for `work` and `options`: ready for gf_query_parse. */
@@ -104,6 +108,7 @@ struct gf_query_tree {
     struct gf_clause *distances[GF_QUERY_DISTANCES_MAX]; /* with a name; `nearest` is the first */
     uint32_t distances_count;
     uint32_t clauses_count;
+    int32_t unsent_count; /* the statistics between parts have so many clauses fewer */
     bool is_ranked; /* matches differ in score: by words, weights, optional clauses or options */
 };
 

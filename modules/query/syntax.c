@@ -20,9 +20,25 @@ static bool is_escape(const char *at, const char *end)
     return end - at > 1 && at[0] == '\\' && (ispunct((uint8_t)at[1]) || isspace((uint8_t)at[1]));
 }
 
-static bool is_letter(char byte)
+/* The size of the blank at `at`, if it is not ASCII; or 0. */
+static size_t wide_blank_size(const struct gf_syntax *s, const char *at)
 {
-    return isalnum((uint8_t)byte) || byte == '_' || (uint8_t)byte >= 0x80;
+    struct gf_bytes rest = {at, (size_t)(s->end - at)};
+
+    if ((uint8_t)byte_at(s, at) < 0xc0 || s->tree->options.keeps_unicode)
+        return 0;
+    gf_work_step(s->work, 1);
+    return gf_character_kind(gf_next_character(&rest)) == GF_CHARACTER_BLANK
+               ? (size_t)(rest.data - at)
+               : 0;
+}
+
+/* Punctuation beyond ASCII is never syntax. gf_syntax_words splits at it. */
+static bool is_letter(const struct gf_syntax *s, const char *at)
+{
+    uint8_t byte = (uint8_t)byte_at(s, at);
+
+    return isalnum(byte) || byte == '_' || (byte >= 0x80 && wide_blank_size(s, at) == 0);
 }
 
 static const char *digits_end(const struct gf_syntax *s, const char *at)
@@ -66,14 +82,14 @@ static struct gf_bytes take_up_to(struct gf_syntax *s, const char *end)
 
 bool gf_syntax_sees_word(const struct gf_syntax *s)
 {
-    return is_letter(byte_at(s, s->at)) || is_escape(s->at, s->end) || number_end(s) > s->at;
+    return is_letter(s, s->at) || is_escape(s->at, s->end) || number_end(s) > s->at;
 }
 
 struct gf_bytes gf_syntax_word(struct gf_syntax *s)
 {
     const char *number = number_end(s), *at = s->at;
 
-    while (is_letter(byte_at(s, at)) || is_escape(at, s->end))
+    while (is_letter(s, at) || is_escape(at, s->end))
         at += *at == '\\' ? 2 : 1;
     return take_up_to(s, at > number ? at : number);
 }
@@ -119,9 +135,13 @@ static bool has_meaning(const struct gf_syntax *s)
 
 char gf_syntax_peek(struct gf_syntax *s)
 {
-    for (; s->at < s->end && gf_work_step(s->work, 1); s->at++)
+    while (s->at < s->end && gf_work_step(s->work, 1)) {
+        size_t blank_size = wide_blank_size(s, s->at);
+
         if (has_meaning(s))
             return *s->at;
+        s->at += blank_size > 0 ? blank_size : 1;
+    }
     return 0;
 }
 

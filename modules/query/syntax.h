@@ -66,6 +66,30 @@ void gf_syntax_field(struct gf_syntax *s);
  * except in dialect 1. */
 const struct gf_field *gf_syntax_field_of(struct gf_syntax *s, enum gf_field_type type);
 
+/* ---- from text to terms (parse_words.c) ---------------------------------------------------- */
+
+/* What stands around a word or a tag. Zeroed: nothing. */
+struct gf_syntax_affixes {
+    bool star_before, star_after;
+    uint32_t distance; /* the number of % on each side */
+};
+
+/* gf_syntax_affix - makes a TERM the pattern that the affixes ask for, if any. Returns it. */
+struct gf_clause *gf_syntax_affix(struct gf_clause *clause, struct gf_syntax_affixes affixes);
+
+/* gf_syntax_term - all of the text, folded, as one TERM. */
+struct gf_clause *gf_syntax_term(struct gf_syntax *s, struct gf_bytes text);
+
+/* gf_syntax_words - all words of a text that has lost its backslashes. ASCII does not split it. */
+struct gf_clause *gf_syntax_words(struct gf_syntax *s, struct gf_bytes text,
+                                  struct gf_syntax_affixes affixes);
+
+/* gf_syntax_phrase - the words that a document with this text would have, in a row. */
+struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text);
+
+/* gf_syntax_has_unicode - whether the rules for characters beyond ASCII apply to the text. */
+bool gf_syntax_has_unicode(const struct gf_syntax *s, struct gf_bytes text);
+
 /* ---- words and tags (parse_terms.c) -------------------------------------------------------- */
 
 struct gf_clause *gf_syntax_text(struct gf_syntax *s); /* a word, pattern or phrase; or "*" */

@@ -33,6 +33,9 @@ struct gf_search_request {
     const struct gf_bytes *words; /* the command's name, the index's name, and so on */
     uint32_t words_count;         /* at least 3 */
     const struct gf_schema *schema;
+    /* Or NULL. Only `parse` may read them. During FT.SYNUPDATE, they differ between parts. */
+    const struct gf_synonyms *synonyms;
+    bool has_old_parts; /* some may run a release of cluster version 2 */
     uint32_t parts_count;
     uint8_t dialect; /* of a query without DIALECT; 0 means 1 */
 };

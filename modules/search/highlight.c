@@ -74,50 +74,91 @@ struct reader {
     struct gf_highlight *highlight;
     struct gf_work *work;
     const struct gf_field *field;
-    struct gf_bytes rest;
-    struct gf_bytes gap, word; /* as they are in the text: the last word, and what was before it */
-    bool is_hit;
+    struct gf_word_reader words;
+    struct gf_bytes gap; /* the text before the last word */
+    uint32_t hit_left;   /* words of a hit, from the last word on; only a run has several */
+    bool begins_hit;
 };
 
-/* Whether this clause or one of its later siblings looks for the term or for its marked stem. */
-static bool is_sought(const struct reader *reader, const struct gf_clause *clause,
-                      struct gf_bytes term, struct gf_bytes stem)
+static bool term_fits(const struct reader *reader, const struct gf_clause *clause,
+                      struct gf_bytes term)
 {
-    for (; clause && gf_work_step(reader->work, 1); clause = clause->next) {
-        const struct gf_term_pattern *pattern = &clause->term.pattern;
+    const struct gf_term_pattern *pattern = &clause->term.pattern;
 
-        if (clause->kind != GF_CLAUSE_NOT && is_sought(reader, clause->first, term, stem))
-            return true;
-        if (clause->kind != GF_CLAUSE_TERM ||
-            !gf_text_fields_has(clause->term.texts, reader->field))
-            continue;
-        if (clause->term.is_pattern ? gf_term_matches(pattern, term, &reader->work->budget)
-                                    : gf_bytes_equal(pattern->text, term))
-            return true;
-        if (clause->term.is_stem && gf_bytes_equal(pattern->text, stem))
-            return true;
+    return clause->term.is_pattern ? gf_term_matches(pattern, term, &reader->work->budget)
+                                   : gf_bytes_equal(pattern->text, term);
+}
+
+static bool is_later_pair(const struct gf_clause *clause)
+{
+    return clause && clause->kind == GF_CLAUSE_TERM && clause->term.is_linked &&
+           clause->term.is_pair;
+}
+
+/* The characters of the run that begins with this pair, if the text has all of it here; or 0.
+ * It is not inlined, so that its room is not in each frame of a recursion. */
+__attribute__((noinline)) static uint32_t run_length(const struct reader *reader,
+                                                     const struct gf_clause *pair)
+{
+    struct gf_word_reader ahead = reader->words;
+    char room[GF_TERM_SIZE_MAX];
+
+    for (uint32_t length = 2; term_fits(reader, pair, ahead.pair); length++) {
+        pair = pair->next;
+        if (!is_later_pair(pair))
+            return length;
+        if (!gf_next_word(&ahead, room))
+            break;
     }
-    return false;
+    return 0;
+}
+
+static uint32_t term_length(const struct reader *reader, const struct gf_clause *clause,
+                            struct gf_bytes stem)
+{
+    if (!gf_text_fields_has(clause->term.texts, reader->field) || clause->term.is_linked)
+        return 0;
+    if (clause->term.is_pair)
+        return run_length(reader, clause);
+    return term_fits(reader, clause, reader->words.term) ||
+           (clause->term.is_stem && gf_bytes_equal(clause->term.pattern.text, stem));
+}
+
+/* How many words from the last one on this clause, or one of its later siblings, looks for. */
+static uint32_t hit_length(const struct reader *reader, const struct gf_clause *clause,
+                           struct gf_bytes stem)
+{
+    uint32_t most = 0;
+
+    for (; clause && gf_work_step(reader->work, 1); clause = clause->next) {
+        uint32_t length = 0;
+
+        if (clause->kind == GF_CLAUSE_TERM)
+            length = term_length(reader, clause, stem);
+        else if (clause->kind != GF_CLAUSE_NOT)
+            length = hit_length(reader, clause->first, stem);
+        most = length > most ? length : most;
+    }
+    return most;
 }
 
 static bool word_next(struct reader *reader)
 {
     const struct gf_query_tree *tree = &reader->highlight->selection->tree;
+    uint32_t left = reader->hit_left > 0 ? reader->hit_left - 1 : 0, length;
     char room[GF_TERM_SIZE_MAX], stem_room[GF_STEM_SIZE_MAX];
-    struct gf_budget *budget = &reader->work->budget;
-    struct gf_bytes text = reader->rest, term, stem;
-    size_t gap = 0;
+    struct gf_word_reader *words = &reader->words;
+    struct gf_bytes stem;
 
-    while (gap < text.size && gf_is_word_separator(text.data[gap]) && gf_budget_step(budget, 1))
-        gap++;
-    if (!gf_next_word(&reader->rest, budget, room, &term)) {
-        reader->gap = text;
+    reader->gap = words->rest;
+    if (!gf_next_word(words, room))
         return false;
-    }
-    reader->gap = gf_text_head(text, gap);
-    reader->word = (struct gf_bytes){text.data + gap, text.size - gap - reader->rest.size};
-    stem = gf_stem(&reader->highlight->stemmer, tree->options.language, term, budget, stem_room);
-    reader->is_hit = is_sought(reader, tree->root, term, stem);
+    reader->gap.size = (size_t)(words->source.data - reader->gap.data);
+    stem = gf_stem(&reader->highlight->stemmer, tree->options.language, words->term, words->budget,
+                   stem_room);
+    length = hit_length(reader, tree->root, stem);
+    reader->begins_hit = length > 0 && left == 0;
+    reader->hit_left = length > left ? length : left;
     return gf_work_ok(reader->work);
 }
 
@@ -129,12 +170,12 @@ static void text_add(const struct reader *reader, struct gf_bytes text)
 static void word_add(const struct reader *reader)
 {
     const struct gf_highlight *highlight = reader->highlight;
-    bool is_marked = reader->is_hit && gf_text_fields_has(highlight->marked, reader->field);
+    bool is_marked = gf_text_fields_has(highlight->marked, reader->field);
 
-    if (is_marked)
+    if (is_marked && reader->begins_hit)
         text_add(reader, highlight->open_tag);
-    text_add(reader, reader->word);
-    if (is_marked)
+    text_add(reader, reader->words.source);
+    if (is_marked && reader->hit_left == 1)
         text_add(reader, highlight->close_tag);
 }
 
@@ -153,7 +194,7 @@ static bool hit_approach(struct reader *reader)
     struct reader ahead = *reader, behind = *reader;
 
     for (uint64_t count = 0; word_next(&ahead); count++) {
-        if (ahead.is_hit) {
+        if (ahead.begins_hit) {
             *reader = behind;
             return true;
         }
@@ -163,9 +204,12 @@ static bool hit_approach(struct reader *reader)
     return false;
 }
 
+/* A fragment does not end inside of a hit. */
 static void fragment_add(struct reader *reader)
 {
-    for (uint64_t i = 0; i < reader->highlight->fragment_words && word_next(reader); i++) {
+    uint64_t count = reader->highlight->fragment_words;
+
+    for (uint64_t i = 0; (i < count || reader->hit_left > 1) && word_next(reader); i++) {
         if (i > 0)
             text_add(reader, reader->gap);
         word_add(reader);
@@ -202,8 +246,10 @@ struct gf_bytes gf_highlight_apply(struct gf_highlight *highlight, struct gf_byt
                                    struct gf_bytes value)
 {
     const struct gf_search_plan *plan = highlight->selection->plan;
-    struct reader reader = {
-        .highlight = highlight, .work = plan->work, .field = field_find(plan, name), .rest = value};
+    struct reader reader = {.highlight = highlight,
+                            .work = plan->work,
+                            .field = field_find(plan, name),
+                            .words = {.rest = value, .budget = &plan->work->budget}};
 
     gf_budget_give(&plan->work->budget, highlight->text.size);
     highlight->text.size = 0;

@@ -23,6 +23,7 @@ struct gf_selection *gf_selection_create(struct gf_search_plan *plan)
     selection->tree.work = plan->work;
     selection->tree.options = (struct gf_query_options){
         .schema = request->schema,
+        .synonyms = request->synonyms,
         .texts = GF_TEXT_FIELDS_ALL,
         .proximity.slop = GF_SLOP_ANY,
         .dialect = request->dialect ? request->dialect : 1,
@@ -117,6 +118,15 @@ static void language_read(struct gf_selection *selection, struct gf_args *args)
         gf_work_fail(selection->plan->work, "No such language");
 }
 
+/* Stems and synonyms are used anyway. */
+static void expander_read(struct gf_selection *selection, struct gf_args *args)
+{
+    struct gf_bytes name = gf_args_next(args);
+
+    if (args->error == GF_MSG_NONE && !gf_bytes_is(name, "SYNONYM"))
+        gf_work_fail(selection->plan->work, "No such expander %.*s", GF_WORK_QUOTE(name));
+}
+
 static void scorer_read(struct gf_selection *selection, struct gf_args *args)
 {
     struct gf_bytes name = gf_args_next(args);
@@ -156,7 +166,7 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args)
     } readers[] = {
         {"DIALECT", dialect_read}, {"PARAMS", params_read},     {"TIMEOUT", timeout_read},
         {"SLOP", slop_read},       {"LANGUAGE", language_read}, {"SCORER", scorer_read},
-        {"INKEYS", inkeys_read},   {"INFIELDS", infields_read},
+        {"INKEYS", inkeys_read},   {"INFIELDS", infields_read}, {"EXPANDER", expander_read},
     };
     struct gf_query_options *options = &selection->tree.options;
 
@@ -178,9 +188,25 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args)
     return true;
 }
 
+/* A node of cluster version 2 splits words only at ASCII, so its tree may differ. It expects the
+ * rounds and the number of statistics of that tree. */
+static bool tree_parse(struct gf_query_tree *tree, const struct gf_search_request *request)
+{
+    struct gf_query_tree old = *tree;
+
+    if (gf_query_parse(tree, request->words[2]) && request->has_old_parts) {
+        old.options.keeps_unicode = true;
+        old.options.synonyms = NULL;
+        (void)gf_query_parse(&old, request->words[2]); /* the work tells */
+        tree->unsent_count = (int32_t)tree->clauses_count - (int32_t)old.clauses_count;
+        tree->is_ranked = old.is_ranked;
+    }
+    return gf_work_ok(tree->work);
+}
+
 bool gf_selection_compile(struct gf_selection *selection, bool scored)
 {
-    if (!gf_query_parse(&selection->tree, selection->plan->request.words[2]))
+    if (!tree_parse(&selection->tree, &selection->plan->request))
         return false;
     selection->is_scored = scored;
     selection->tree.is_ranked |= scored && gf_scorer_is_standard(selection->scorer) &&

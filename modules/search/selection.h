@@ -16,7 +16,7 @@ struct gf_selection;
 struct gf_selection *gf_selection_create(struct gf_search_plan *plan);
 
 /* gf_selection_option - reads the next option if it is VERBATIM, NOSTOPWORDS, SLOP, INORDER,
- * LANGUAGE, SCORER, INKEYS, INFIELDS, PARAMS, DIALECT or TIMEOUT.
+ * LANGUAGE, EXPANDER, SCORER, INKEYS, INFIELDS, PARAMS, DIALECT or TIMEOUT.
  *
  * Returns    whether it was one of them. A mistake in it fails the work.
  */

@@ -61,20 +61,29 @@ static uint64_t *statistics_create(const struct gf_query_tree *tree)
 static bool statistics_put(const struct gf_query_tree *tree, const uint64_t *counts,
                            struct gf_buf *buf)
 {
+    uint32_t own_count = gf_score_statistics_count(tree);
     struct gf_search_wire wire = {tree->work, buf};
 
-    for (uint32_t i = 0; i < gf_score_statistics_count(tree) && gf_work_step(tree->work, 1); i++)
-        gf_search_put_u64(&wire, counts[i]);
+    for (int64_t i = 0; i + tree->unsent_count < own_count && gf_work_step(tree->work, 1); i++)
+        gf_search_put_u64(&wire, i < own_count ? counts[i] : 0);
     return gf_work_ok(tree->work);
 }
 
+/* The sender's tree may differ during FT.SYNUPDATE, or an update of the nodes. That skews the
+ * scores, but must not fail the query. */
 static void statistics_add(const struct gf_query_tree *tree, uint64_t *counts,
                            struct gf_bytes bytes)
 {
     struct gf_loader loader = gf_search_loader(bytes);
 
-    for (uint32_t i = 0; i < gf_score_statistics_count(tree) && gf_work_step(tree->work, 1); i++)
-        counts[i] += gf_load_u64(&loader);
+    for (uint32_t i = 0; i < GF_SCORE_CLAUSES || gf_loader_left(&loader) > 0; i++) {
+        uint64_t count = gf_load_u64(&loader);
+
+        if (!gf_loader_ok(&loader) || !gf_work_step(tree->work, 1))
+            break;
+        if (i < gf_score_statistics_count(tree))
+            counts[i] += count;
+    }
     gf_search_loaded(tree->work, &loader);
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/text.h"
 #include "fuzz/fuzz.h"
+#include "modules/index/synonyms.h"
 #include "support/query_fixture.h"
 
 #define DOCUMENTS 60
@@ -21,6 +22,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("dog|@v:[VECTOR_RANGE 9 $v]=>{$yield_distance_as:d},PARAMS,2,v,a1,DIALECT,3"),
     GF_BYTES("run *o*,HIGHLIGHT,TAGS,[,],SUMMARIZE,LEN,2,RETURN,4,t,u,AS,x,SLOP,2"),
     GF_BYTES("red,INKEYS,2,k1,k5,INFIELDS,1,t,FILTER,n,0,9,GEOFILTER,p,1,1,900,mi"),
+    GF_BYTES(
+        "“re\u0301d”\u00a0東京都|\"ｶﾞ京 fox’s\"|w'*กรุง*'|@g:{É\u00ad}|%ﬁx%,HIGHLIGHT,DIALECT,2"),
+    GF_BYTES("red,SKIPINITIALSCAN,Red,東京都,running dog"),
     {0},
 };
 
@@ -47,6 +51,7 @@ static void fixture_fill(void)
                        i % 6, i % 10);
         query_put(&fixture, line);
     }
+    query_put(&fixture, "wide,t,東京都ガ京 fox’s กรุงเทพ réd,g,é");
     query_put(&fixture, "bare,x,y");
 }
 
@@ -72,6 +77,26 @@ static void budget_try(struct gf_bytes input, struct gf_bytes whole, uint64_t st
               gf_bytes_equal(gf_buf_bytes(&fixture.reply), whole));
 }
 
+/* The same words as those of FT.SYNUPDATE, twice: the second time adds nothing. */
+static void synonyms_try(struct gf_bytes input)
+{
+    struct gf_synonyms *once, *twice;
+    struct gf_bytes words[16];
+    uint32_t count = 0;
+
+    while (input.size > 0 && count < GF_COUNT(words))
+        words[count++] = gf_text_cut(&input, ',');
+    if (count == 0 || gf_synonyms_update(NULL, words, count, &once))
+        return;
+    GF_ASSERT(!gf_synonyms_update(once, words, count, &twice));
+    GF_ASSERT(twice->words_count == once->terms_count + 2);
+    fixture.synonyms = twice;
+    query_run(&fixture, &gf_search_engine, twice->words[1]);
+    fixture.synonyms = NULL;
+    gf_synonyms_release(once);
+    gf_synonyms_release(twice);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_bytes input = {.data = (const char *)data, .size = size};
@@ -87,6 +112,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fixture.hidden = drawn(4) == 0 ? "k1" : NULL;
     fixture.budget = (struct gf_budget){.steps_left = STEPS, .bytes_left = BYTES};
 
+    synonyms_try(input);
     fixture.damage = damage;
     query_run(&fixture, &gf_search_engine, input);
     query_run(&fixture, &gf_tagvals_engine, GF_BYTES("g"));

@@ -240,6 +240,8 @@ const char *query_run(struct query_fixture *fixture, const struct gf_search_engi
         engine->parse(&work, &(struct gf_search_request){.words = line.words,
                                                          .words_count = line.count,
                                                          .schema = fixture->schema,
+                                                         .synonyms = fixture->synonyms,
+                                                         .has_old_parts = fixture->has_old_parts,
                                                          .parts_count = fixture->parts_count});
     if (run.plan)
         rounds_run(&run);

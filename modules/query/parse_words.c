@@ -1,0 +1,243 @@
+/* The terms that a text of the query looks for: words, stems, pairs of characters and synonyms. */
+#include "core/text.h"
+#include "modules/index/synonyms.h"
+#include "modules/query/syntax.h"
+
+#define FOLDED_PER_STEP 4u
+
+bool gf_syntax_has_unicode(const struct gf_syntax *s, struct gf_bytes text)
+{
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < text.size && i < GF_TERM_SIZE_MAX; i++)
+        bits |= (uint8_t)text.data[i];
+    return bits >= 0x80 && !s->tree->options.keeps_unicode;
+}
+
+static struct gf_bytes folded(struct gf_syntax *s, struct gf_bytes text)
+{
+    gf_work_step(s->work, text.size / FOLDED_PER_STEP);
+    return gf_work_copy(s->work, s->tree->options.keeps_unicode ? gf_fold_some(&text, s->room)
+                                                                : gf_term_fold(text, s->room));
+}
+
+static bool is_stop_word(const struct gf_syntax *s, struct gf_bytes word)
+{
+    const struct gf_query_options *options = &s->tree->options;
+
+    return !options->keeps_stop_words && gf_schema_is_stop_word(options->schema, word);
+}
+
+static bool is_pattern(struct gf_syntax_affixes affixes)
+{
+    return affixes.star_before || affixes.star_after || affixes.distance > 0;
+}
+
+struct gf_clause *gf_syntax_affix(struct gf_clause *clause, struct gf_syntax_affixes affixes)
+{
+    if (!clause || !is_pattern(affixes))
+        return clause;
+    clause->term.is_pattern = true;
+    clause->term.pattern.distance = affixes.distance;
+    if (affixes.star_before)
+        clause->term.pattern.match = affixes.star_after ? GF_TERM_INFIX : GF_TERM_SUFFIX;
+    else
+        clause->term.pattern.match = affixes.star_after ? GF_TERM_PREFIX : GF_TERM_FUZZY;
+    return clause;
+}
+
+/* ---- terms and stems ----------------------------------------------------------------------- */
+
+static struct gf_clause *term_create(struct gf_syntax *s, struct gf_bytes term)
+{
+    struct gf_clause *clause = gf_clause_create(s->tree, GF_CLAUSE_TERM);
+
+    if (!clause)
+        return NULL;
+    if (s->scope.field)
+        (void)gf_syntax_field_of(s, GF_FIELD_TEXT); /* only checks */
+    clause->term.pattern.text = term;
+    clause->term.texts = s->scope.texts;
+    s->tree->is_ranked = true;
+    return clause;
+}
+
+struct gf_clause *gf_syntax_term(struct gf_syntax *s, struct gf_bytes text)
+{
+    return term_create(s, folded(s, text));
+}
+
+/* The fields of the scope that have stems. Returns whether there are any. */
+static bool stemmed_fields(const struct gf_syntax *s, struct gf_text_fields *ret_texts)
+{
+    const struct gf_schema *schema = s->tree->options.schema;
+    bool any = false;
+
+    *ret_texts = (struct gf_text_fields){0};
+    for (uint32_t i = 0; i < schema->fields_count; i++) {
+        const struct gf_field *field = &schema->fields[i];
+
+        if (gf_text_fields_has(s->scope.texts, field) && !(field->flags & GF_FIELD_NOSTEM)) {
+            gf_text_fields_add(ret_texts, field);
+            any = true;
+        }
+    }
+    return gf_work_step(s->work, schema->fields_count / 8) && any;
+}
+
+static struct gf_clause *stem_add(struct gf_syntax *s, struct gf_clause *clause,
+                                  struct gf_bytes stem, struct gf_text_fields texts)
+{
+    struct gf_clause *added = term_create(s, stem);
+
+    if (added) {
+        added->term.texts = texts;
+        added->term.is_stem = true;
+    }
+    return gf_clause_join(s->tree, GF_CLAUSE_OR, clause, added);
+}
+
+/* A folded word, the words that have its stem, and the stem itself. */
+static struct gf_clause *stemmed_create(struct gf_syntax *s, struct gf_bytes word)
+{
+    const struct gf_query_options *options = &s->tree->options;
+    struct gf_clause *clause = term_create(s, word);
+    struct gf_text_fields texts;
+    struct gf_bytes stem;
+
+    if (options->is_verbatim || !stemmed_fields(s, &texts))
+        return clause;
+    stem = gf_stem(&s->stemmer, options->language, word, &s->work->budget, s->room);
+    stem = gf_work_copy(s->work, stem);
+    if (stem.size <= 1)
+        return clause;
+    clause = stem_add(s, clause, stem, texts);
+    stem = gf_text_skip(stem, 1);
+    return gf_bytes_equal(stem, word) ? clause : stem_add(s, clause, stem, texts);
+}
+
+/* ---- phrases and runs ---------------------------------------------------------------------- */
+
+static struct gf_clause *ignored_create(struct gf_syntax *s)
+{
+    return gf_clause_create(s->tree, GF_CLAUSE_IGNORED);
+}
+
+/* Adds the pairs of the run that the reader has begun, and leaves the reader at its last character.
+ * That is a term only if it is alone, or holds its position for the words that follow. */
+static struct gf_clause *run_add(struct gf_syntax *s, struct gf_clause *phrase,
+                                 struct gf_word_reader *reader, bool words_may_follow)
+{
+    GF_ASSERT(reader->is_in_run);
+    for (bool is_linked = false;; is_linked = true) {
+        bool is_pair = reader->pair.size > 0;
+        struct gf_clause *term;
+
+        if (!is_pair && is_linked && !(words_may_follow && reader->rest.size > 0))
+            return phrase;
+        term = term_create(s, gf_work_copy(s->work, is_pair ? reader->pair : reader->term));
+        if (!term)
+            return NULL;
+        term->term.is_pair = is_pair;
+        term->term.is_linked = is_linked;
+        phrase = gf_clause_join(s->tree, GF_CLAUSE_AND, phrase, term);
+        if (!is_pair || !gf_next_word(reader, s->room))
+            return phrase;
+    }
+}
+
+static struct gf_clause *phrase_close(struct gf_clause *phrase)
+{
+    if (phrase && phrase->kind == GF_CLAUSE_AND) {
+        phrase->all_of.proximity = (struct gf_proximity){.slop = 0, .in_order = true};
+        phrase->all_of.is_closed = true;
+    }
+    return phrase;
+}
+
+struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text)
+{
+    struct gf_word_reader reader = {
+        .rest = text, .budget = &s->work->budget, .keeps_unicode = s->tree->options.keeps_unicode};
+    struct gf_clause *phrase = ignored_create(s);
+
+    while (gf_next_word(&reader, s->room)) {
+        if (reader.is_in_run)
+            phrase = run_add(s, phrase, &reader, true);
+        else
+            phrase = gf_clause_join(s->tree, GF_CLAUSE_AND, phrase,
+                                    is_stop_word(s, reader.term)
+                                        ? ignored_create(s)
+                                        : term_create(s, gf_work_copy(s->work, reader.term)));
+    }
+    return phrase_close(phrase);
+}
+
+/* ---- words --------------------------------------------------------------------------------- */
+
+/* The clause of a folded word, or any other term of the word's groups. */
+static struct gf_clause *synonyms_add(struct gf_syntax *s, struct gf_clause *clause,
+                                      struct gf_bytes word)
+{
+    const struct gf_synonyms *synonyms = s->tree->options.synonyms;
+
+    if (s->tree->options.is_verbatim || !clause || clause->kind == GF_CLAUSE_IGNORED)
+        return clause;
+    for (uint32_t own = gf_synonyms_find(synonyms, word); own != 0 && gf_work_step(s->work, 1);
+         own = synonyms->terms[own].next) {
+        for (uint32_t at = synonyms->terms[own].group + 1u; synonyms->words[at].size > 0; at++)
+            if (at != own)
+                clause = gf_clause_join(s->tree, GF_CLAUSE_OR, clause,
+                                        gf_syntax_phrase(s, synonyms->words[at]));
+    }
+    return clause;
+}
+
+static struct gf_clause *word_create(struct gf_syntax *s, struct gf_bytes word,
+                                     struct gf_syntax_affixes affixes)
+{
+    if (is_pattern(affixes))
+        return gf_syntax_affix(term_create(s, word), affixes);
+    return is_stop_word(s, word) ? ignored_create(s)
+                                 : synonyms_add(s, stemmed_create(s, word), word);
+}
+
+/* A run is found inside of longer ones anyway. A star behind it allows for marks not yet typed. */
+static struct gf_clause *run_create(struct gf_syntax *s, struct gf_word_reader *reader,
+                                    struct gf_syntax_affixes affixes)
+{
+    const char *start = reader->source.data;
+    struct gf_clause *run = phrase_close(run_add(s, ignored_create(s), reader, false));
+    struct gf_bytes word = folded(s, (struct gf_bytes){start, (size_t)(reader->rest.data - start)});
+
+    if (!is_pattern(affixes))
+        return is_stop_word(s, word) ? ignored_create(s) : synonyms_add(s, run, word);
+    if (run && affixes.star_after && reader->rest.size == 0)
+        gf_syntax_affix(run->last ? run->last : run,
+                        (struct gf_syntax_affixes){.star_after = true});
+    return run;
+}
+
+struct gf_clause *gf_syntax_words(struct gf_syntax *s, struct gf_bytes text,
+                                  struct gf_syntax_affixes affixes)
+{
+    struct gf_word_reader reader = {.rest = text, .budget = &s->work->budget, .keeps_ascii = true};
+    struct gf_clause *all = NULL;
+    uint32_t count = 0;
+
+    if (!gf_syntax_has_unicode(s, text))
+        return word_create(s, folded(s, text), affixes);
+    for (; gf_next_word(&reader, s->room); count++) {
+        struct gf_syntax_affixes own = {.star_before = affixes.star_before && count == 0,
+                                        .star_after = affixes.star_after && reader.rest.size == 0,
+                                        .distance = affixes.distance};
+        struct gf_clause *one = reader.is_in_run
+                                    ? run_create(s, &reader, affixes)
+                                    : word_create(s, gf_work_copy(s->work, reader.term), own);
+
+        all = count == 0 ? one : gf_clause_join(s->tree, GF_CLAUSE_AND, all, one);
+    }
+    if (count == 0)
+        return ignored_create(s);
+    return count > 1 && !is_pattern(affixes) ? synonyms_add(s, all, folded(s, text)) : all;
+}

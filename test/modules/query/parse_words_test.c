@@ -1,0 +1,209 @@
+/* Text as people type it, in documents and in queries; and synonyms. */
+#include <criterion/criterion.h>
+
+#include "core/text.h"
+#include "modules/index/synonyms.h"
+#include "modules/index/tokens.h"
+#include "support/query_fixture.h"
+
+static struct query_fixture fixture;
+static struct gf_synonyms *synonyms;
+static struct gf_buf line;
+
+static void setup(void)
+{
+    query_fixture_init(&fixture, 2,
+                       "i,LANGUAGE,chinese,STOPWORDS,3,the,fu\u0308r,的,SCHEMA,t,TEXT,"
+                       "t,AS,g,TAG,t,AS,c,TAG,CASESENSITIVE");
+}
+
+static void teardown(void)
+{
+    query_fixture_deinit(&fixture);
+    gf_synonyms_release(synonyms);
+    gf_buf_deinit(&line);
+}
+
+TestSuite(query_words, .init = setup, .fini = teardown);
+
+static const char *search(const char *text, const char *query, const char *options)
+{
+    line.size = 0;
+    gf_text_format(&line, "k,t,%s%c", text, 0);
+    query_put(&fixture, line.data);
+    line.size = 0;
+    gf_text_format(&line, "%s,%s", query, options);
+    return query_run(&fixture, &gf_search_engine, gf_buf_bytes(&line));
+}
+
+static void expect_found(const char *text, const char *query, bool is_found)
+{
+    const char *reply = is_found ? "*2\r\n:1\r\n$1\r\nk\r\n" : "*1\r\n:0\r\n";
+
+    cr_expect_str_eq(search(text, query, "NOCONTENT"), reply, "%s in %s", query, text);
+    cr_expect_str_eq(search(text, query, "NOCONTENT,DIALECT,2"), reply, "%s in %s", query, text);
+}
+
+static void expect_marked(const char *text, const char *query, const char *marked)
+{
+    cr_expect(strstr(search(text, query, "HIGHLIGHT,TAGS,[,],DIALECT,2"), marked), "%s: %s", query,
+              fixture.reply.data);
+}
+
+Test(query_words, each_spelling_finds_the_other)
+{
+    static const char *const cases[][2] = {
+        {"“hello”", "hello"},
+        {"Maria’s", "maria's"},
+        {"cheap—really…", "cheap really"},
+        {"100\u00a0euros", "100 euros"},
+        {"¿Qué?", "«que\u0301»"},
+        {"Vie\u0302\u0323t", "việt"},
+        {"Straße", "STRASSE"},
+        {"ΟΔΟΣ", "οδος"},
+        {"İzmir", "izmir"},
+        {"ＦＩＮＥ１", "ﬁne1"},
+        {"\ufeffco\u00adop\u200e", "coop"},
+        {"x\u200by", "x y"},
+        {"한", "\u1112\u1161\u11ab"},
+        {"ｶﾞｲﾄﾞ", "ガイト\u3099"},
+        {"Acme™", "acme"},
+        {"ok👍🏽", "👍 ok"},
+        {"भारत।", "भारत"},
+        {"مـرحبا،", "مرحبا"},
+        {"ภาษา\u200bไทย", "ภาษาไทย"},
+        {"FÜR dich", "dich"},
+        {"𝐁old", "bold"},
+        {"x≠y", "x=\u0338y"},
+        {"\xff\xc3—x", "x \xff\xc3"},
+    };
+
+    for (size_t i = 0; i < GF_COUNT(cases); i++) {
+        expect_found(cases[i][0], cases[i][1], true);
+        expect_found(cases[i][1], cases[i][0], true);
+    }
+    expect_found("cafe\u0301s", "“CAFÉ*", true);
+    expect_found("cafe\u0301", "cafe*", false);
+    expect_found("l’école", "l’éc*", true);
+    expect_found("Paris", "-Paris–Rome", true);
+    expect_found("x", "(— | x)\u3000", true);
+    expect_found("x", "—*", false);
+}
+
+Test(query_words, tags_fold_less_than_words)
+{
+    expect_found("x^\u00a0Cafe\u0301\u3000", "@g:{CAFÉ} @c:{Café} @c:{Café\u00a0}", true);
+    expect_found("Café", "@c:{Cafe\u0301*} -@c:{café} -@g:{cafe}", true);
+    expect_found("\ufeffO’Neil\u00a0Ｊr", "@g:{o\\'neil jr} -@c:{O\\'Neil Jr}", true);
+    expect_found("Maße^m²^東京都", "@g:{masse|m2|東京}", false);
+}
+
+Test(query_words, each_part_of_a_run_is_found)
+{
+    const char *text = "我的東京タワーへ";
+    char part[32];
+
+    for (size_t first = 0; text[first]; first += 3) {
+        for (size_t size = 3; first + size <= strlen(text); size += 3) {
+            memcpy(part, text + first, size);
+            part[size] = 0;
+            expect_found(text, part, strcmp(part, "的") != 0);
+        }
+    }
+    expect_found("東京。京都", "東京都", false);
+    expect_found("東。京", "東京", false);
+    expect_found("新iPhones手机壳", "iphone手机", true);
+    expect_found("北京大学 2024年", "\"京大学 2024\"", true);
+    expect_found("北京大学 2024年", "\"北京大 2024\"", false);
+    expect_found("ไปกรุงเทพ", "กรุง กร*", true);
+}
+
+Test(query_words, marks_go_around_what_was_typed)
+{
+    expect_marked("“Cafe\u0301”—co\u00adop…", "café coop", "“[Cafe\u0301]”—[co\u00adop]…\r");
+    expect_marked("在北京大学和大学。", "北京大学", "在[北京大学]和大学。");
+    expect_marked("東京都庁", "京", "東[京]都庁");
+    expect_marked("東京都庁", "東京 京都", "[東京都]庁");
+    expect_marked("東京都庁", "w'*京都庁*'", "東[京都庁]");
+    expect_marked("在北京大学和", "北京大学,SUMMARIZE,LEN,2", "\n在[北京大学]... ");
+}
+
+Test(query_words, characters_that_vanish_still_cost_steps)
+{
+    struct gf_budget words = {.steps_left = 100}, tags = words;
+    char room[GF_TAG_ROOM_SIZE];
+
+    for (int i = 0; i < 1000; i++)
+        gf_buf_add_text(&line, "\u00ad");
+    gf_next_word(&(struct gf_word_reader){.rest = gf_buf_bytes(&line), .budget = &words}, room);
+    gf_tag_term(gf_buf_bytes(&line), false, &tags, room);
+    cr_expect(words.end == GF_BUDGET_NO_STEPS && tags.end == GF_BUDGET_NO_STEPS);
+}
+
+static size_t statistics_size;
+
+static void first_size_note(struct query_fixture *unused, struct gf_buf *bytes)
+{
+    (void)unused;
+    statistics_size = statistics_size ? statistics_size : bytes->size;
+}
+
+/* To release 0.2.0, each of these is one word. */
+Test(query_words, old_parts_get_the_statistics_that_they_expect)
+{
+    static const char *const queries[] = {"x", "東京都庁", "—", "x\u00a0z"};
+
+    fixture.has_old_parts = true;
+    fixture.damage = first_size_note;
+    for (size_t i = 0; i < GF_COUNT(queries); i++) {
+        statistics_size = 0;
+        cr_expect_eq(search("x y 東京都庁", queries[i], "NOCONTENT")[0], '*');
+        cr_expect_eq(statistics_size, 5, "%s: %zu", queries[i], statistics_size);
+    }
+}
+
+static const char *update(const char *text)
+{
+    struct gf_bytes words[8], rest = gf_bytes_of(text);
+    struct gf_synonyms *old = synonyms;
+    uint32_t count = 0;
+    const char *error;
+
+    while (rest.size > 0)
+        words[count++] = gf_text_cut(&rest, ',');
+    error = gf_synonyms_update(old, words, count, &synonyms);
+    if (!error)
+        gf_synonyms_release(old);
+    fixture.synonyms = synonyms;
+    return error;
+}
+
+Test(query_words, a_word_finds_the_terms_of_its_groups)
+{
+    cr_assert_null(update("one,Boy,child"));
+    cr_assert_null(update("two,child,baby,little one,赤ちゃん"));
+    cr_assert_null(update("one,SKIPINITIALSCAN,lad,BOY"));
+    expect_found("lad", "boy CHILD,EXPANDER,SYNONYM", true);
+    expect_found("baby", "child 赤ちゃん little\\ one", true);
+    expect_found("baby", "boy | two | \"child\" | child*", false);
+    expect_found("baby", "child,VERBATIM", false);
+    expect_found("one little", "baby", false);
+    expect_marked("little one の赤ちゃんだ", "baby", "[little] [one] の[赤ちゃん]だ");
+}
+
+Test(query_words, synonyms_have_limits)
+{
+    static struct gf_bytes full[GF_SYNONYMS_WORDS_MAX];
+
+    cr_expect(update("g,SKIPINITIALSCAN") && update(",x") && update("g,,x") && update("g,\u00ad"));
+    for (uint32_t i = 0; i <= GF_SYNONYMS_GROUP_MAX; i++) {
+        line.size = 0;
+        gf_text_format(&line, "g,w0,w%u%c", i, 0);
+        cr_assert_eq(update(line.data) != NULL, i == GF_SYNONYMS_GROUP_MAX);
+    }
+    for (uint32_t i = 0; i < GF_COUNT(full); i++)
+        full[i] = gf_bytes_of(i % 4 == 3 ? "" : "x");
+    gf_synonyms_replace(&synonyms, full, GF_COUNT(full));
+    cr_expect(strstr(update("x,y"), "16384"));
+    cr_expect_null(gf_synonyms_create(full, 3));
+}
