@@ -9,7 +9,6 @@ gf_library(shards
   worker.c
 
   services/search/commands.c
-  services/search/config_command.c
   services/search/cores.c
   services/search/cursor.c
   services/search/cursor_command.c
@@ -75,6 +74,7 @@ gf_library(shards
   admin/commands/config_apply.c
   admin/commands/config_command.c
   admin/commands/config_log.c
+  admin/commands/search_config_command.c
   admin/commands/conversion_record.c
   admin/commands/connection_command.c
   admin/commands/debug_command.c

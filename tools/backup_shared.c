@@ -63,6 +63,24 @@ static void definition_step(void *context)
         fprintf(stderr, "warning: the target keeps its own index '%s'\n", name);
 }
 
+/* An empty word ends each group. */
+static void synonyms_step(void *context)
+{
+    struct shared *shared = context;
+    const struct gf_definition *definition = &shared->definition;
+    struct gf_rdb_requests *requests = &shared->link->requests;
+
+    for (uint32_t i = 1; i < definition->words_count; i++) {
+        gf_rdb_request_begin(requests, "FT.SYNUPDATE", definition->words[0]);
+        gf_rdb_request_add(requests, definition->words[i++]);
+        gf_rdb_request_add(requests, GF_BYTES("SKIPINITIALSCAN")); /* so no term is taken for it */
+        while (i < definition->words_count && definition->words[i].size > 0)
+            gf_rdb_request_add(requests, definition->words[i++]);
+        gf_rdb_request_end(requests);
+        backup_link_drain(shared->link, 0);
+    }
+}
+
 /* ARCHIVE SHARED answers a version, and an entry with the setting. */
 static void indexes_copy(struct shared *shared, struct backup_link *source,
                          struct backup_claim *target)
@@ -75,8 +93,11 @@ static void indexes_copy(struct shared *shared, struct backup_link *source,
     gf_entry_read(&reader, (struct gf_bytes){loader.at, gf_loader_left(&loader)}, &limits);
     if (gf_entry_next(&reader) != GF_ENTRY_RAN || reader.words_count != 4)
         client_stop("the gofish beside this tool is of an earlier release");
-    for (struct gf_bytes rest = reader.words[3]; gf_definition_next(&rest, &shared->definition);)
-        backup_claim_try(target, definition_step, shared);
+    for (struct gf_bytes rest = reader.words[3]; gf_definition_next(&rest, &shared->definition);) {
+        bool is_synonyms = gf_bytes_is(shared->definition.kind, GF_DEFINITION_SYNONYMS);
+
+        backup_claim_try(target, is_synonyms ? synonyms_step : definition_step, shared);
+    }
     gf_entry_reader_deinit(&reader);
 }
 

@@ -230,6 +230,7 @@ class Whole(Case):
         with source.client() as client:
             for words in (
                     ("FT.ALIASADD", "other name", "kept"), ("HSET", "hash", "n", "tag", "brief", 1),
+                    ("FT.SYNUPDATE", "kept", "g", "a", "b"), ("FT.SYNUPDATE", "kept", "h", "b"),
                     ("ACL", "SETUSER", "picky", "on", "nopass", "(~a* +get)", "(~b* +set)"),
                     ("HPEXPIREAT", "hash", FAR_MS, "FIELDS", 1, "brief"), ("SET", b"\0 \r\n", "", "PXAT", FAR_MS),
                     ("XADD", "stream", "1-1", "a", 1), ("XGROUP", "CREATE", "stream", "group", 0),
@@ -250,6 +251,7 @@ class Whole(Case):
         self.assertNotIn("warning", self.load(port, *tls.flags, "--password", "own"))
         self.assertEqual(self.digest(target), self.digest(source))
         self.check_shared(target, users=(b"default", b"picky", b"saver"))
+        self.assertEqual(plain(target.call("FT.SYNDUMP", "kept")), [b"a", [b"g"], b"b", [b"g", b"h"]])
         for words in ("ACL", "GETUSER", "picky"), ("XPENDING", "stream", "group"), ("REV.GET", "tree", "/path"):
             self.assertEqual(target.call(*words), source.call(*words))
         self.wait(lambda: target.call("FT.SEARCH", "other name", "@n:{tag}", "NOCONTENT") ==

@@ -207,7 +207,7 @@ class OneNode(Everywhere, Case):
     def test_config(self):
         self.check("FT.CONFIG GET timeout", [[b"TIMEOUT", b"0"]])
         self.check("FT.CONFIG SET ON_TIMEOUT FAIL", b"OK")
-        self.assertIn(b"add DIALECT", ask(self.client, "FT.CONFIG SET DEFAULT_DIALECT 2"))
+        self.assertIn(b"always fails", ask(self.client, "FT.CONFIG SET ON_TIMEOUT RETURN"))
 
 
 class OnAFollower(Everywhere, Case):

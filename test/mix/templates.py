@@ -71,6 +71,7 @@ FT.AGGREGATE hashes/docs * GROUPBY 1 \\@tag REDUCE COUNT 0
 FT.AGGREGATE hashes * LOAD 1 \\@n WITHCURSOR COUNT 1 MAXIDLE 500; FT.INFO hashes/docs/extra
 FT.TAGVALS hashes tag; FT.DROPINDEX extra _/DD; FT.CREATE extra PREFIX 1 h1 SCHEMA n NUMERIC
 FT.ALTER extra SCHEMA ADD %m TAG; FT.ALIASUPDATE alias hashes/extra; FT._LIST
+FT.SYNUPDATE hashes/extra one/two red/blue crimson/navy; FT.SYNDUMP hashes/extra
 
 ACL SETUSER %m on >secret ~h* +@read/+@write/-get; ACL DELUSER %m; FUNCTION LOAD REPLACE %F
 FUNCTION DELETE %m; SCRIPT FLUSH

@@ -12,6 +12,8 @@
  * In a cluster, shared settings (shared_state.h) are answered when they are committed. For a
  * password the leader also waits until the followers ask for it: the client's next command is AUTH.
  */
+#include "shards/admin/commands/config_command.h"
+
 #include "shards/base/settings/secret.h"
 #include "shards/execution/clients/baseline_file.h"
 #include "shards/execution/script_store/catalog.h"
@@ -491,6 +493,17 @@ static void config_set(struct gf_exec *x)
     }
     gf_shared_propose_settings(fanout, x->args->words, x->args->count);
     gf_fanout_command_start(fanout);
+}
+
+void gf_config_set_one(struct gf_exec *x, const char *name, struct gf_bytes value)
+{
+    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(name), value};
+    struct gf_args args = {.words = words, .count = GF_COUNT(words)};
+    struct gf_args *own = x->args;
+
+    x->args = &args;
+    config_set(x);
+    x->args = own;
 }
 
 /* ---- CONFIG RESETSTAT, CONFIG REWRITE ------------------------------------------------------ */

@@ -1,8 +1,9 @@
-/* The commands that change and list indexes and aliases.
+/* The commands that change and list indexes, aliases and synonyms.
  *
  * Each change is an edit of the setting `search-indexes` (shared_state.h).
  */
 #include "core/text.h"
+#include "modules/index/synonyms.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
@@ -179,6 +180,21 @@ static void ft_aliasdel(struct gf_exec *x)
     change_start(x, gf_indexes_edit_remove_alias);
 }
 
+static void ft_synupdate(struct gf_exec *x)
+{
+    change_start(x, gf_indexes_edit_add_synonyms);
+}
+
+static void ft_syndump(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+
+    if (gf_indexes_find(worker, x->args->words[1]))
+        gf_synonyms_dump(gf_indexes_find_synonyms(worker, x->args->words[1]), x->reply);
+    else
+        gf_reply_error_text(x->reply, GF_INDEX_UNKNOWN);
+}
+
 /* Returns how many there are. `reply` may be NULL. */
 static uint64_t names_list(const struct gf_list *instances, struct gf_reply *reply)
 {
@@ -269,6 +285,19 @@ static const struct gf_command commands[] = {
         .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
         .summary = "Removes an alias.",
         GF_ARGS(WORD("alias")),
+    },
+    {
+        .name = "FT.SYNUPDATE", .run = ft_synupdate, .flags = EDIT_FLAGS | GF_GROWS, .arity = -4,
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes and synonyms",
+        .summary = "Adds terms to a group of synonyms.",
+        GF_ARGS(WORD("index"), WORD("group"), OPTION("skipinitialscan", "SKIPINITIALSCAN"),
+                {.name = "term", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
+    },
+    {
+        .name = "FT.SYNDUMP", .run = ft_syndump, .flags = GF_HOME | GF_READ | GF_NOSCRIPT,
+        .arity = 2, .since = "8.0.0", .group = "search", .complexity = "O(N), N = synonyms",
+        .summary = "The synonyms of an index, each with its groups.",
+        GF_ARGS(WORD("index")),
     },
     {
         .name = "FT._LIST", .run = ft_list, .flags = GF_HOME | GF_READ | GF_NOSCRIPT, .arity = 1,

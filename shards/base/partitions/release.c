@@ -149,6 +149,24 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool sets_dialect(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count; i += 2) {
+        if (gf_bytes_is(words[i], "search-default-dialect"))
+            return true;
+    }
+    return false;
+}
+
+static bool is_chinese(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i + 1 < count; i++) {
+        if (gf_bytes_is(words[i], "LANGUAGE") && gf_bytes_is(words[i + 1], "chinese"))
+            return true;
+    }
+    return false;
+}
+
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "set", .version = 2, .applies = compares_value},
@@ -173,6 +191,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "hsetex", .version = 2, .applies = is_new_hsetex},
     {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
+    {.name = "config|set", .version = 3, .applies = sets_dialect},
     {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},
@@ -189,6 +208,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "xidmprecord", .version = 2},
     {.name = "ft.create", .version = 3, .applies = skips_scan},
     {.name = "ft.create", .version = 2},
+    {.name = "ft.create", .version = 3, .applies = is_chinese},
+    {.name = "ft.synupdate", .version = 3},
     {.name = "ft.alter", .version = 2},
     {.name = "ft.dropindex", .version = 2},
     {.name = "ft.drop", .version = 2},

@@ -17,7 +17,7 @@ static const char foreign[] =
     "sentinel|remove sentinel|reset sentinel|set sentinel|simulate-failure "
     "ft.add ft.aliaslist ft.cursor|gc ft.cursor|profile ft.debug ft.del ft.dictadd ft.dictdel "
     "ft.dictdump ft.explaincli ft.get ft.hybrid ft.mget ft.profile ft.spellcheck "
-    "ft.synadd ft.syndump ft.synupdate ft._aliasaddifnx "
+    "ft.synadd ft._aliasaddifnx "
     "ft._aliasdelifx ft._alterifnx ft._createifnx ft._debug ft._dropifx ft._dropindexifx "
     "bf.load _ft.* cf.* cms.* graph.* rg.* search.* tdigest.* timeseries.* topk.* ts.* tfcall "
     "tfcallasync tfunction tfunction|* "

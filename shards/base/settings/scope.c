@@ -58,6 +58,8 @@ bool gf_config_set_is_shared(const struct gf_bytes *words, uint32_t count)
 {
     if (count < 4 || !gf_bytes_is(words[1], "SET"))
         return false;
+    if (gf_bytes_is(words[0], "FT.CONFIG"))
+        return gf_bytes_is(words[2], "DEFAULT_DIALECT");
     for (uint32_t i = 2; i < count; i += 2) {
         if (gf_settings_is_shared(gf_settings_find(words[i])))
             return true;

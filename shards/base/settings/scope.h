@@ -12,7 +12,7 @@ struct gf_settings;
 bool gf_settings_is_shared(const struct gf_option *row);
 
 /* gf_config_set_is_shared - the request is a CONFIG SET that names such an option, so the leader
- * must run it. The caller has made sure that words[0] is CONFIG. */
+ * must run it. The caller has made sure that words[0] is CONFIG or FT.CONFIG. */
 bool gf_config_set_is_shared(const struct gf_bytes *words, uint32_t count);
 
 /* gf_settings_is_indexes - it holds the definitions of indexes. `row` may be NULL. */

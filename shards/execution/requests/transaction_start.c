@@ -281,7 +281,8 @@ static bool logs_change(const struct gf_worker *worker, const struct gf_queued *
 
     return (command->flags & GF_HOME) && worker->layout.logs_shared_state &&
            ((command->flags & GF_WRITE) || (command->traits & GF_CHANGES_USERS) ||
-            (gf_bytes_is(queued->words[0], "CONFIG") &&
+            ((gf_bytes_is(queued->words[0], "CONFIG") ||
+              gf_bytes_is(queued->words[0], "FT.CONFIG")) &&
              gf_config_set_is_shared(queued->words, queued->words_count)));
 }
 

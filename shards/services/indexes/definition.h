@@ -1,8 +1,9 @@
 /* The text of the setting `search-indexes`, which logs and backups store. It has one line for each
- * index and alias. A line ends with a semicolon, and an alias stands behind its index.
+ * index and alias. A line ends with a semicolon, and stands behind that of the index it names.
  *
  *     index books PREFIX 1 book: SCHEMA title TEXT;     the words of FT.CREATE
  *     alias catalog books;
+ *     synonyms books sea ocean main ;                   all groups (modules/index/synonyms.h)
  *
  * Each word follows one space. A byte that is no visible ASCII, or is % or ;, is written as %XX.
  */
@@ -12,6 +13,7 @@
 
 #define GF_DEFINITION_INDEX "index"
 #define GF_DEFINITION_ALIAS "alias"
+#define GF_DEFINITION_SYNONYMS "synonyms"
 
 /* Zeroed at first. It can be used for one line after the other. */
 struct gf_definition {

@@ -24,6 +24,7 @@ void gf_indexes_edit_drop_all(struct gf_indexes_edit *edit);
 void gf_indexes_edit_add_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_update_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit);
+void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit);
 
 /* gf_indexes_edit_permit - the user may write all keys that the index of this name or alias covers,
  * or there is none. Otherwise the edit fails. The functions above check that themselves. */

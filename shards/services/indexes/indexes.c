@@ -6,6 +6,7 @@
 #include "core/hash.h"
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "modules/index/synonyms.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/definition.h"
@@ -21,6 +22,7 @@ struct gf_index_name {
     struct gf_key_node node; /* first */
     struct gf_index_name *older;
     struct gf_instance *instance;
+    struct gf_synonyms *synonyms; /* held; NULL for an alias */
     char text[];
 };
 
@@ -31,11 +33,18 @@ static uint64_t hash_of(struct gf_bytes text)
     return gf_hash64(text.data, text.size, 0);
 }
 
-static struct gf_instance *names_find(const struct gf_index_names *names, struct gf_bytes text)
+static struct gf_index_name *name_find(const struct gf_index_names *names, struct gf_bytes text)
 {
     struct gf_key_node *node = gf_key_table_find(&names->table, 0, hash_of(text), text);
 
-    return node ? gf_container(node, struct gf_index_name, node)->instance : NULL;
+    return node ? gf_container(node, struct gf_index_name, node) : NULL;
+}
+
+static struct gf_instance *names_find(const struct gf_index_names *names, struct gf_bytes text)
+{
+    const struct gf_index_name *name = name_find(names, text);
+
+    return name ? name->instance : NULL;
 }
 
 static void names_add(struct gf_index_names *names, struct gf_bytes text,
@@ -54,6 +63,13 @@ static void names_add(struct gf_index_names *names, struct gf_bytes text,
 struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name)
 {
     return names_find(&worker->indexes->names, name);
+}
+
+struct gf_synonyms *gf_indexes_find_synonyms(const struct gf_worker *worker, struct gf_bytes name)
+{
+    const struct gf_instance *instance = gf_indexes_find(worker, name);
+
+    return instance ? name_find(&worker->indexes->names, instance->schema->name)->synonyms : NULL;
 }
 
 struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,
@@ -79,6 +95,7 @@ static void names_replace(struct gf_indexes *indexes, struct gf_index_names name
             gf_instance_drop(old->instance);
         indexes->names.newest = old->older;
         gf_key_table_remove(&indexes->names.table, &old->node);
+        gf_synonyms_release(old->synonyms);
         gf_free(GF_MEMORY_OTHER, old);
     }
     indexes->names = names;
@@ -149,9 +166,14 @@ static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
     struct gf_definition it = {0};
 
     while (gf_definition_next(&rest, &it)) {
+        struct gf_index_name *known = name_find(&names, it.words[0]);
         struct gf_instance *instance;
 
-        if (names_find(&names, it.words[0]))
+        if (known && !known->synonyms && gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS)) {
+            known->synonyms = gf_synonyms_acquire(gf_indexes_find_synonyms(worker, it.words[0]));
+            gf_synonyms_replace(&known->synonyms, it.words + 1, it.words_count - 1);
+        }
+        if (known)
             continue;
         instance = gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) ? names_find(&names, it.words[1])
                                                              : instance_for(worker, &it);

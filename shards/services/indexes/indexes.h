@@ -49,6 +49,7 @@ bool gf_indexes_are_quiet(const struct gf_worker *worker);
 
 /* gf_indexes_find - by name or alias; or NULL. Acquire it to keep it over a pause. */
 struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name);
+struct gf_synonyms *gf_indexes_find_synonyms(const struct gf_worker *worker, struct gf_bytes name);
 
 /* gf_indexes_next - the instances that are not dropped, the newest first; from NULL to NULL. */
 struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,

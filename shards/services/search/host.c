@@ -5,6 +5,7 @@
 
 #include "modules/aggregate/index_filter.h"
 #include "modules/index/statistics.h"
+#include "modules/index/synonyms.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
@@ -209,15 +210,27 @@ static void log_await(struct gf_runner *runner)
 
 /* ---- the answer ------------------------------------------------------------------------------ */
 
+bool gf_host_has_old_parts(const struct gf_worker *worker)
+{
+    return worker->layout.splits_keys && !gf_view_has_version(&worker->view, 3);
+}
+
 struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_search_order *order,
                                      const struct gf_schema *schema)
 {
+    const struct gf_worker *worker = runner->task.worker;
+    struct gf_synonyms *synonyms = gf_indexes_find_synonyms(worker, schema->name);
     struct gf_search_request request = {.words = order->words,
                                         .words_count = order->words_count,
                                         .schema = schema,
+                                        .synonyms = gf_synonyms_acquire(synonyms),
+                                        .has_old_parts = gf_host_has_old_parts(worker),
+                                        .dialect = order->dialect,
                                         .parts_count = order->parts_count};
+    struct gf_search_plan *plan = order->engine->parse(&runner->work, &request);
 
-    return order->engine->parse(&runner->work, &request);
+    gf_synonyms_release(synonyms);
+    return plan;
 }
 
 static void engine_run(struct gf_host *host, const struct gf_search_order *order,

@@ -18,6 +18,7 @@ struct gf_search_order {
     uint64_t layout;      /* in a spread cluster: of this node, by the origin's map (layout.h) */
     uint32_t first_part;  /* that of this node's core 0 */
     uint32_t parts_count; /* of all nodes */
+    uint8_t dialect;      /* the origin's default: 1 .. 4 */
     bool skips_log;       /* the client does not wait for the disk */
     bool no_touch;        /* CLIENT NO-TOUCH */
 };
@@ -34,6 +35,9 @@ struct gf_host {
     bool has_timeout;        /* the query has one of its own */
     bool takes_starved;      /* for gf_instance_enter; an engine may set it */
 };
+
+/* gf_host_has_old_parts - a query may reach nodes that run a release of cluster version 2. */
+bool gf_host_has_old_parts(const struct gf_worker *worker);
 
 /* gf_host_parse - the order's plan, in the runner's work; or NULL. */
 struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_search_order *order,

@@ -15,7 +15,7 @@
 #define STEP_NAME GF_BYTES("@search")
 
 /* The places of a request's words. */
-enum { INDEX_ID = 1, LAYOUT, FIRST_PART, PARTS_COUNT, SKIPS_LOG, QUESTION, COMMAND };
+enum { INDEX_ID = 1, LAYOUT, FIRST_PART, PARTS_COUNT, FLAGS, QUESTION, COMMAND };
 
 struct gf_search_node {
     struct gf_search_nodes *nodes;
@@ -161,7 +161,7 @@ static void request_put(const struct gf_search_node *node, struct gf_chain *out)
     gf_resp_put_number(out, node->layout);
     gf_resp_put_number(out, node->first_part);
     gf_resp_put_number(out, order->parts_count);
-    gf_resp_put_number(out, order->skips_log);
+    gf_resp_put_number(out, order->skips_log | (order->dialect - 1u) << 1);
     gf_resp_put_word(out, order->question);
     gf_resp_put_word(out, gf_bytes_of(order->command->name));
     for (uint32_t i = 1; i < order->words_count; i++)
@@ -247,7 +247,8 @@ static bool order_parse(struct gf_search_order *order, const struct gf_worker *w
     order->layout = numbers[LAYOUT];
     order->first_part = (uint32_t)numbers[FIRST_PART];
     order->parts_count = (uint32_t)numbers[PARTS_COUNT];
-    order->skips_log = numbers[SKIPS_LOG] != 0;
+    order->skips_log = numbers[FLAGS] & 1;
+    order->dialect = (uint8_t)(1 + (numbers[FLAGS] >> 1 & 3));
     order->question = order->words[QUESTION];
     order->words += COMMAND;
     order->words_count -= COMMAND;

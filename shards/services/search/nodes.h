@@ -2,8 +2,9 @@
  *
  * The request on a circuit, which speaks for the client's user:
  *
- *     @search index-id layout first-part parts-count skips-log question command words...
+ *     @search index-id layout first-part parts-count flags question command words...
  *
+ * Bit 0 of the flags is `skips_log`. From cluster version 3 on, bits 1 and 2 are `dialect` - 1.
  * The reply is an array with the answer of each core, or an error. Closing the circuit cancels it.
  */
 #pragma once

@@ -1,24 +1,27 @@
-/* FT.CONFIG: the few options of RediSearch that clients ask for. It changes none of them. */
+/* FT.CONFIG: the few options of RediSearch that clients ask for, as other names of settings. */
 #include "modules/command/command.h"
+#include "shards/admin/commands/config_command.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/script_store/caseless.h"
 #include "shards/worker.h"
 
 static const struct search_option {
     const char *name;
-    const char *value;   /* NULL: that of search-timeout */
-    const char *refusal; /* of any other value */
+    const char *setting; /* NULL: it is always "fail" */
+    uint8_t version;     /* of a cluster that can change it */
 } options[] = {
-    {"TIMEOUT", NULL, "ERR use CONFIG SET search-timeout"},
-    {"ON_TIMEOUT", "fail", "ERR a query that times out always fails"},
-    {"DEFAULT_DIALECT", "1", "ERR the default dialect is always 1; add DIALECT to the query"},
+    {.name = "TIMEOUT", .setting = "search-timeout"},
+    {.name = "ON_TIMEOUT"},
+    {.name = "DEFAULT_DIALECT", .setting = "search-default-dialect", .version = 3},
 };
 
 static struct gf_bytes value_of(struct gf_exec *x, const struct search_option *option,
-                                char text[GF_I64_TEXT_MAX])
+                                char text[GF_SETTINGS_VALUE_SIZE])
 {
-    return option->value ? gf_bytes_of(option->value)
-                         : gf_bytes_of_u64(text, gf_session_of(x)->worker->settings.search_timeout);
+    if (!option->setting)
+        return GF_BYTES("fail");
+    return gf_settings_value(&gf_session_of(x)->worker->settings,
+                             gf_settings_find(gf_bytes_of(option->setting)), text);
 }
 
 static void config_get(struct gf_exec *x)
@@ -26,7 +29,7 @@ static void config_get(struct gf_exec *x)
     bool is_map = x->reply->resp == 3;
     struct gf_reply_open open = (is_map ? gf_reply_map_open : gf_reply_array_open)(x->reply);
     struct gf_bytes name = x->args->words[2];
-    char text[GF_I64_TEXT_MAX];
+    char text[GF_SETTINGS_VALUE_SIZE];
     uint32_t count = 0;
 
     for (const struct search_option *it = options; it < options + GF_COUNT(options); it++) {
@@ -43,15 +46,19 @@ static void config_get(struct gf_exec *x)
 
 static void config_set(struct gf_exec *x)
 {
-    char text[GF_I64_TEXT_MAX];
+    char text[GF_SETTINGS_VALUE_SIZE];
 
     for (const struct search_option *it = options; it < options + GF_COUNT(options); it++) {
         if (!gf_bytes_is(x->args->words[2], it->name))
             continue;
-        if (gf_caseless_equal(x->args->words[3], value_of(x, it, text)))
+        if (it->setting && gf_view_has_version(&gf_session_of(x)->worker->view, it->version))
+            gf_config_set_one(x, it->setting, x->args->words[3]);
+        else if (gf_caseless_equal(x->args->words[3], value_of(x, it, text)))
             gf_reply_ok(x->reply);
+        else if (it->setting)
+            gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
         else
-            gf_reply_error_text(x->reply, it->refusal);
+            gf_reply_error_text(x->reply, "ERR a query that times out always fails");
         return;
     }
     gf_reply_error_text(x->reply, "Invalid option");
@@ -66,9 +73,9 @@ static const struct gf_command subcommands[] = {
         GF_ARGS({.name = "option", .type = GF_ARG_STRING}),
     },
     {
-        .name = "SET", .run = config_set, .flags = GF_HOME, .arity = 4,
+        .name = "SET", .run = config_set, .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT, .arity = 4,
         .since = "8.0.0", .group = "search", .complexity = "O(1)",
-        .summary = "Accepts the value that an option already has, and refuses any other.",
+        .summary = "Changes TIMEOUT or DEFAULT_DIALECT, as CONFIG SET does.",
         GF_ARGS({.name = "option", .type = GF_ARG_STRING},
                 {.name = "value", .type = GF_ARG_STRING}),
     },

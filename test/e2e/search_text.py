@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""Synonyms and the default dialect, on one node and in each kind of cluster."""
+
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from cluster_nodes import Cluster                           # noqa: E402
+from search_server import ask, ask_all                      # noqa: E402
+from spread_nodes import Spread                             # noqa: E402
+from support.fixture import eventually, run, start_server   # noqa: E402
+
+COUNT = 40
+DUMP = [b"boy", [b"one"], b"child", [b"one", b"two"], b"baby", [b"two"]]
+
+
+class Everywhere:
+    """`client` changes things through one node, and `other` looks through another."""
+
+    def setUp(self):
+        self.client, self.other = (self.enterContext(node.client(60)) for node in self.nodes)
+        self.must("FLUSHALL", "FT.CREATE i LANGUAGE chinese SCHEMA t TEXT")
+        ask_all(self.client, *(f"HSET k{n} t baby" for n in range(COUNT)))
+
+    def must(self, *lines):
+        self.assertEqual(ask_all(self.client, *lines), [b"OK"] * len(lines))
+
+    def total(self, query):
+        return ask(self.other, f"FT.SEARCH {query}")[0]
+
+    def test_synonyms_last_as_long_as_their_index(self):
+        self.assertEqual(self.total("i child"), 0)
+        self.must("FT.ALIASADD a i", "FT.SYNUPDATE i one Boy", "FT.SYNUPDATE a two child baby",
+                  "FT.SYNUPDATE i one SKIPINITIALSCAN child boy")
+        self.assertEqual(self.total("a child"), COUNT)
+        self.must("FT.ALTER i SCHEMA ADD n NUMERIC", "FT.ALIASDEL a")
+        self.assertEqual(ask(self.other, "FT.SYNDUMP i"), DUMP)
+        self.assertEqual(self.total("i child"), COUNT)
+        self.must("FT.DROPINDEX i", "FT.CREATE i SCHEMA t TEXT")
+        self.assertEqual(ask(self.other, "FT.SYNDUMP i"), [])
+
+    def test_all_parts_use_the_default_dialect(self):
+        for line, total in (("FT.CONFIG SET default_dialect 2", 0), ("CONFIG SET search-default-dialect 1", COUNT)):
+            self.must(line)
+            self.assertEqual(self.total("i -x,y"), total)
+            self.assertEqual(self.total("i -x,y DIALECT 1"), COUNT)
+            self.assertEqual(ask(self.other, "FT.CONFIG GET DEFAULT_DIALECT"), [[b"DEFAULT_DIALECT", line[-1].encode()]])
+
+
+class Alone(Everywhere, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = [cls.enterClassContext(start_server(cores=2))] * 2
+
+    def test_mistakes(self):
+        for line, error in (("FT.SYNDUMP j", b"Unknown index"), ("FT.SYNUPDATE j g x", b"Unknown index"),
+                            ("FT.SYNUPDATE i g " + "x" * 129, b"128 bytes"), ("FT.SEARCH i x EXPANDER y", b"No such"),
+                            ("FT.CONFIG SET DEFAULT_DIALECT 0", b"between 1 and 4"),
+                            ("FT.CONFIG SET TIMEOUT null", b"integer")):
+            self.assertIn(error, ask(self.client, line))
+
+    def test_a_restart_keeps_synonyms(self):
+        server = self.enterContext(start_server("--durability", "sync"))
+        self.client = self.enterContext(server.client(60))
+        self.must("FT.CREATE i SCHEMA t TEXT", "FT.SYNUPDATE i one boy child", "FT.SYNUPDATE i two child baby")
+        server.kill()
+        server.restart("--durability", "sync")
+        with server.client(60) as client:
+            self.assertTrue(eventually(lambda: ask(client, "FT.SYNDUMP i") == DUMP, 30))
+            ask(client, "HELLO 3")
+            self.assertEqual(ask(client, "FT.SYNDUMP i"), dict(zip(DUMP[::2], DUMP[1::2])))
+
+    def test_timeout(self):
+        self.must("FT.CONFIG SET TIMEOUT 54321")
+        self.assertEqual(ask(self.other, "CONFIG GET search-timeout")[1], b"54321")
+
+    def test_rights(self):
+        self.must("ACL SETUSER app on >pw ~app:* +@all -@admin", "AUTH app pw")
+        for line in ("FT.SYNUPDATE i g x", "FT.CONFIG SET TIMEOUT 1"):
+            self.assertIn(b"NOPERM", ask(self.client, line))
+
+
+class OnFollowers(Everywhere, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cluster = cls.enterClassContext(Cluster(cores=1))
+        cls.nodes = cluster.others(cluster.wait_leader())
+        cluster.wait_ready()
+
+
+class Scattered(Everywhere, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cluster = cls.enterClassContext(Spread(cores=(2, 1, 1), partitions=16))
+        cluster.wait_settled()
+        cls.nodes = cluster[0], cluster[1]
+
+
+if __name__ == "__main__":
+    run()
