@@ -36,3 +36,7 @@ struct gf_aggregate_result gf_aggregate_take(struct gf_search_plan *plan);
  */
 void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, struct gf_reply *reply,
                         struct gf_pace *pace);
+
+/* gf_aggregate_reply_maps - answers a whole result as a bare array, with a map for each row. */
+void gf_aggregate_reply_maps(const struct gf_aggregate_result *result, struct gf_reply *reply,
+                             struct gf_pace *pace);

@@ -346,6 +346,15 @@ static void totals_set(const struct pipeline *line, uint64_t unsent_count)
         result->total = line->page->seen_count + (line->page == line->split ? unsent_count : 0);
 }
 
+static bool pipeline_finish(struct pipeline *line, uint64_t unsent_count)
+{
+    for (struct step *step = line->split; step && gf_work_step(line->work, 1); step = step->next)
+        step_finish(line, step);
+    totals_set(line, unsent_count);
+    gf_aggregate_conclude(line->plan, true);
+    return gf_work_ok(line->work);
+}
+
 bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answers)
 {
     uint64_t unsent_count;
@@ -354,9 +363,16 @@ bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *a
     if (!pipeline_init(&line, plan, answers[0].size))
         return false;
     unsent_count = answers_push(&line, answers);
-    for (struct step *step = line.split; step && gf_work_step(line.work, 1); step = step->next)
-        step_finish(&line, step);
-    totals_set(&line, unsent_count);
-    gf_aggregate_conclude(plan, true);
-    return gf_work_ok(line.work);
+    return pipeline_finish(&line, unsent_count);
+}
+
+bool gf_aggregate_run(struct gf_aggregate_plan *plan, struct gf_datum *const *rows, uint64_t count)
+{
+    struct pipeline line;
+
+    if (!pipeline_init(&line, plan, count))
+        return false;
+    for (uint64_t i = 0; i < count && gf_work_step(line.work, 1); i++)
+        row_push(&line, line.first, rows[i]);
+    return pipeline_finish(&line, 0);
 }

@@ -21,6 +21,9 @@ bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *
 /* gf_aggregate_merge - fills plan->result from the answers of all parts. */
 bool gf_aggregate_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answers);
 
+/* gf_aggregate_run - instead of both: runs all stages on rows that another engine has ordered. */
+bool gf_aggregate_run(struct gf_aggregate_plan *plan, struct gf_datum *const *rows, uint64_t count);
+
 /* The pieces of which a scroll makes its own pipeline. */
 
 /* gf_aggregate_is_strict - the total is exact, and a missing property is an error. */

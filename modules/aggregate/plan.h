@@ -17,6 +17,7 @@ enum gf_property_origin {
     GF_PROPERTY_KEY,
     GF_PROPERTY_SCORE,
     GF_PROPERTY_DISTANCE,
+    GF_PROPERTY_GIVEN,     /* by another engine */
     GF_PROPERTY_TERMS,     /* of the query, as a list */
     GF_PROPERTY_INDEXED,   /* a number or a sort value in the index */
     GF_PROPERTY_LOADED,    /* a field of the document */
@@ -32,8 +33,15 @@ struct gf_property {
     bool is_array;   /* ... which is hidden, and has this flag */
     enum gf_property_origin origin;
     uint32_t distance_index;
+    uint32_t given_index;
     const struct gf_field *field; /* or NULL */
     const struct gf_content_source *source;
+};
+
+/* A property whose values another engine puts into the rows. Stages use it like a field. */
+struct gf_given_property {
+    struct gf_bytes name; /* empty: there is no such property */
+    bool is_shown;        /* even if no stage names it */
 };
 
 /* The columns of rows. Documents have one layout, and each GROUPBY begins another. */
@@ -93,7 +101,9 @@ struct gf_aggregate_plan {
     bool adds_scores;
     bool counts; /* the total must be exact: WITHCOUNT, or LIMIT 0 0 */
     bool loads_all;
-    struct gf_stage *stages;
+    const struct gf_given_property *given; /* borrowed */
+    uint32_t given_count;
+    struct gf_stage *stages, *last_stage;
     struct gf_stage *page; /* the LIMIT or SORTBY after the last GROUPBY; or NULL */
     struct gf_layout documents;
     struct gf_layout *output;
@@ -105,6 +115,9 @@ struct gf_aggregate_plan {
 
 /* gf_aggregate_parse - divides the request's words into options and stages. */
 bool gf_aggregate_parse(struct gf_aggregate_plan *plan);
+
+/* gf_aggregate_parse_clause - the same for the next clause only. Returns whether it knows that. */
+bool gf_aggregate_parse_clause(struct gf_aggregate_plan *plan, struct gf_args *args);
 
 /* gf_aggregate_bind - turns names into columns. The selection must be compiled, because the query
  * names the distances. */

@@ -50,13 +50,27 @@ static bool is_key(struct gf_bytes name)
     return gf_bytes_equal(name, GF_BYTES("__key"));
 }
 
+static const struct gf_given_property *given_find(const struct gf_aggregate_plan *plan,
+                                                  struct gf_bytes name)
+{
+    for (uint32_t i = 0; i < plan->given_count && name.size > 0; i++) {
+        if (gf_bytes_equal(plan->given[i].name, name))
+            return &plan->given[i];
+    }
+    return NULL;
+}
+
 static uint32_t loaded_add(struct gf_aggregate_plan *plan, struct gf_bytes identifier,
                            struct gf_bytes name)
 {
     struct gf_property column = {.name = name, .origin = GF_PROPERTY_KEY};
+    const struct gf_given_property *given = given_find(plan, identifier);
     uint32_t index;
 
-    if (!is_key(identifier)) {
+    if (given) {
+        column.origin = GF_PROPERTY_GIVEN;
+        column.given_index = (uint32_t)(given - plan->given);
+    } else if (!is_key(identifier)) {
         column.origin = GF_PROPERTY_LOADED;
         column.field = gf_schema_find(plan->base.request.schema, identifier);
         column.source = gf_content_source(&plan->content, identifier);
@@ -97,7 +111,7 @@ static uint32_t column_of(void *context, struct gf_bytes name)
         indexed.source = gf_content_source(&plan->content, name);
         return column_add(&plan->documents, work, indexed);
     }
-    if (indexed.field || plan->loads_all || is_key(name))
+    if (indexed.field || plan->loads_all || is_key(name) || given_find(plan, name))
         return loaded_add(plan, name, name);
     return gf_work_fail(work, "Property `%.*s` not loaded nor in schema", GF_WORK_QUOTE(name));
 }
@@ -347,6 +361,10 @@ static void matches_bind(struct gf_aggregate_plan *plan)
     if (plan->adds_scores)
         column_add(plan->output, work,
                    (struct gf_property){.name = GF_BYTES("__score"), .origin = GF_PROPERTY_SCORE});
+    for (uint32_t i = 0; i < plan->given_count; i++) {
+        if (plan->given[i].is_shown)
+            loaded_add(plan, plan->given[i].name, plan->given[i].name);
+    }
 }
 
 /* Each part matches its own k nearest documents. A first stage keeps the k nearest of all. */

@@ -9,8 +9,7 @@ struct parser {
     struct gf_aggregate_plan *plan;
     struct gf_work *work;
     struct gf_args args;
-    struct gf_stage **end; /* of the list of stages */
-    const char *clause;    /* for errors */
+    const char *clause; /* for errors */
 };
 
 /* ---- words ----------------------------------------------------------------------------------- */
@@ -70,14 +69,15 @@ static struct gf_bytes alias_next(struct parser *parser)
 static struct gf_stage *stage_add(struct parser *parser, enum gf_stage_kind kind,
                                   uint64_t words_count)
 {
+    struct gf_aggregate_plan *plan = parser->plan;
     struct gf_args words = words_next(parser, words_count);
     struct gf_stage *stage = gf_work_alloc(parser->work, 1, sizeof(*stage));
 
     if (!stage)
         return NULL;
     *stage = (struct gf_stage){.kind = kind, .words = words, .order.limit = SORTED_ROWS};
-    *parser->end = stage;
-    parser->end = &stage->next;
+    *(plan->last_stage ? &plan->last_stage->next : &plan->stages) = stage;
+    plan->last_stage = stage;
     return stage;
 }
 
@@ -209,6 +209,15 @@ static bool clause_parse(struct parser *parser)
     return true;
 }
 
+bool gf_aggregate_parse_clause(struct gf_aggregate_plan *plan, struct gf_args *args)
+{
+    struct parser parser = {.plan = plan, .work = plan->base.work, .args = *args};
+    bool is_known = clause_parse(&parser);
+
+    *args = parser.args;
+    return is_known;
+}
+
 bool gf_aggregate_parse(struct gf_aggregate_plan *plan)
 {
     const struct gf_search_request *request = &plan->base.request;
@@ -216,7 +225,6 @@ bool gf_aggregate_parse(struct gf_aggregate_plan *plan)
         .plan = plan,
         .work = plan->base.work,
         .args = {.words = request->words, .count = request->words_count, .index = 3},
-        .end = &plan->stages,
     };
 
     while (gf_args_left(&parser.args) > 0 && gf_work_step(parser.work, 1)) {

@@ -129,3 +129,16 @@ void gf_aggregate_reply(struct gf_aggregate_result *result, uint64_t count, stru
     result->offset = result->rows.size - gf_loader_left(&loader);
     result->rows_left -= count;
 }
+
+void gf_aggregate_reply_maps(const struct gf_aggregate_result *result, struct gf_reply *reply,
+                             struct gf_pace *pace)
+{
+    struct gf_loader loader = gf_search_loader(gf_buf_bytes(&result->rows));
+
+    GF_ASSERT(result->offset == 0);
+    loader.pace = pace;
+    gf_reply_array(reply, result->rows_left);
+    for (uint64_t i = 0; i < result->rows_left; i++)
+        row_reply(reply, &loader);
+    GF_ASSERT(gf_loader_ok(&loader));
+}

@@ -5,6 +5,8 @@
 
 #include "core/text.h"
 
+#define VECTOR_ERROR "Error parsing vector similarity query: query vector "
+
 bool gf_query_param(const struct gf_query_tree *tree, struct gf_bytes name,
                     struct gf_bytes *ret_value)
 {
@@ -118,5 +120,30 @@ struct gf_clause *gf_clause_area(struct gf_query_tree *tree, const struct gf_fie
     clause = gf_clause_on(tree, GF_CLAUSE_AREA, field);
     if (clause)
         clause->area = area;
+    return clause;
+}
+
+/* Not left to the search: whether that runs would tell of keys that the user may not read. */
+static void vector_check(struct gf_work *work, const struct gf_vector_space *space,
+                         struct gf_bytes vector)
+{
+    if (vector.size != gf_vector_size(space))
+        gf_work_fail(work,
+                     VECTOR_ERROR "blob size (%zu) does not match index's expected size (%zu).",
+                     vector.size, gf_vector_size(space));
+    else if (!gf_vector_is_finite(space, vector.data))
+        gf_work_fail(work, VECTOR_ERROR "has an element that is not finite");
+}
+
+struct gf_clause *gf_clause_vector(struct gf_query_tree *tree, const struct gf_field *field,
+                                   struct gf_vectors_query query)
+{
+    struct gf_clause *clause = gf_clause_create(tree, GF_CLAUSE_VECTOR);
+
+    if (!clause)
+        return NULL;
+    vector_check(tree->work, &field->vector.space, query.vector);
+    clause->field = field;
+    clause->vector.query = query;
     return clause;
 }

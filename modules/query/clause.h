@@ -141,3 +141,7 @@ struct gf_clause *gf_clause_range(struct gf_query_tree *tree, const struct gf_fi
 /* gf_clause_area - from longitude, latitude, radius and unit as text. */
 struct gf_clause *gf_clause_area(struct gf_query_tree *tree, const struct gf_field *field,
                                  const struct gf_bytes words[4]);
+
+/* gf_clause_vector - KNN or a range. A vector that does not fit the field fails the work. */
+struct gf_clause *gf_clause_vector(struct gf_query_tree *tree, const struct gf_field *field,
+                                   struct gf_vectors_query query);

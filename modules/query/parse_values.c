@@ -5,7 +5,6 @@
 #include "modules/query/syntax.h"
 
 #define AREA_WORDS 4u
-#define VECTOR_ERROR "Error parsing vector similarity query: query vector "
 
 static struct gf_bytes joined(struct gf_syntax *s, struct gf_bytes head, struct gf_bytes tail)
 {
@@ -144,31 +143,17 @@ void gf_syntax_attributes(struct gf_syntax *s, struct gf_clause *clause)
 
 /* ---- vectors ------------------------------------------------------------------------------- */
 
-/* Not left to the search: whether that runs would tell of keys that the user may not read. */
-static void vector_check(struct gf_work *work, const struct gf_vector_space *space,
-                         struct gf_bytes vector)
-{
-    if (vector.size != gf_vector_size(space))
-        gf_work_fail(work,
-                     VECTOR_ERROR "blob size (%zu) does not match index's expected size (%zu).",
-                     vector.size, gf_vector_size(space));
-    else if (!gf_vector_is_finite(space, vector.data))
-        gf_work_fail(work, VECTOR_ERROR "has an element that is not finite");
-}
-
 /* Takes the parameter that has the vector, any pairs of a name and a value, and the "]". */
 static struct gf_clause *vector_parse(struct gf_syntax *s, struct gf_vectors_query query)
 {
     const struct gf_field *field = gf_syntax_field_of(s, GF_FIELD_VECTOR);
-    struct gf_clause *clause = gf_clause_create(s->tree, GF_CLAUSE_VECTOR);
+    struct gf_clause *clause;
 
-    if (!clause || !field || !gf_syntax_sees(s, "$"))
+    if (!field || !gf_syntax_sees(s, "$"))
         return gf_syntax_fail(s);
     query.vector = value_take(s);
-    vector_check(s->work, &field->vector.space, query.vector);
-    clause->field = field;
-    clause->vector.query = query;
-    while (gf_work_ok(s->work) && !gf_syntax_take(s, "]")) {
+    clause = gf_clause_vector(s->tree, field, query);
+    while (clause && gf_work_ok(s->work) && !gf_syntax_take(s, "]")) {
         struct gf_bytes name = value_take(s);
 
         attribute_set(s, clause, name, value_take(s));

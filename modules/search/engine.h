@@ -74,6 +74,7 @@ struct gf_search_plan {
     struct gf_work *work; /* borrowed; the plan is in its memory */
     struct gf_search_request request;
     int64_t timeout_ms;    /* TIMEOUT, for the server to enforce; 0: none; -1: not given */
+    uint64_t elapsed_ns;   /* since the request arrived; the server sets it before `reply` */
     bool keeps_statistics; /* for later requests, so even a single part is asked for them */
 };
 

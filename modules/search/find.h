@@ -97,6 +97,10 @@ static inline uint64_t gf_find_rows_needed(const struct gf_find *find, uint64_t 
 bool gf_find_shown_number(const struct gf_find *find, const struct gf_page_row *row,
                           struct gf_bytes *ret_text);
 
+/* gf_find_ranking - a plan for another engine, which reads its `page` in place of a reply: the best
+ * `count` keys of a compiled selection, by KNN or else by score. NULL if the work fails. */
+struct gf_find *gf_find_ranking(struct gf_selection *selection, uint64_t count);
+
 /* The functions of gf_search_engine. */
 struct gf_search_plan *gf_find_parse(struct gf_work *work, const struct gf_search_request *request);
 bool gf_find_answer(struct gf_search_plan *plan, struct gf_search_host *host,

@@ -259,6 +259,20 @@ struct gf_search_plan *gf_find_parse(struct gf_work *work, const struct gf_searc
     return NULL;
 }
 
+struct gf_find *gf_find_ranking(struct gf_selection *selection, uint64_t count)
+{
+    struct gf_find *find = gf_work_alloc(selection->plan->work, 1, sizeof(*find));
+
+    if (!find)
+        return NULL;
+    find->plan = *selection->plan;
+    find->selection = selection;
+    find->limit = count;
+    find->with_scores = selection->is_scored;
+    selection->tree.is_ranked = true; /* so even a query without words has its ties by key */
+    return plan_resolve(find) ? find : NULL;
+}
+
 void gf_find_destroy(struct gf_search_plan *plan)
 {
     struct gf_find *find = (struct gf_find *)plan;

@@ -318,31 +318,11 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     return gf_work_ok(page.work);
 }
 
-/* The keys of the question that are this part's. */
-static struct gf_bytes *keys_load(const struct sender *sender, struct gf_loader *question,
-                                  uint32_t *count)
-{
-    struct gf_work *work = sender->wire.work;
-    struct gf_bytes *keys = NULL;
-
-    while (gf_loader_left(question) > 0 && gf_work_step(work, 1)) {
-        uint64_t part = gf_load_u64(question);
-        struct gf_bytes key = gf_load_bytes(question);
-
-        if (part != sender->host->part)
-            continue;
-        keys = gf_work_grow(work, keys, *count, sizeof(*keys));
-        if (keys)
-            keys[(*count)++] = key;
-    }
-    gf_search_loaded(work, question);
-    return keys;
-}
-
 static bool contents_answer(struct sender *sender, struct gf_loader *question)
 {
     uint32_t count = 0;
-    const struct gf_bytes *keys = keys_load(sender, question, &count);
+    const struct gf_bytes *keys =
+        gf_search_load_keys(sender->wire.work, question, sender->host->part, &count);
     const bool *are_matches =
         gf_selection_confirm_keys(sender->find->selection, sender->host, keys, count);
 

@@ -20,6 +20,7 @@ struct gf_selection *gf_selection_create(struct gf_search_plan *plan)
         return NULL;
     plan->timeout_ms = -1;
     selection->plan = plan;
+    selection->query = request->words[2];
     selection->tree.work = plan->work;
     selection->tree.options = (struct gf_query_options){
         .schema = request->schema,
@@ -190,14 +191,15 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args)
 
 /* A node of cluster version 2 splits words only at ASCII, so its tree may differ. It expects the
  * rounds and the number of statistics of that tree. */
-static bool tree_parse(struct gf_query_tree *tree, const struct gf_search_request *request)
+static bool tree_parse(struct gf_query_tree *tree, struct gf_bytes query,
+                       const struct gf_search_request *request)
 {
     struct gf_query_tree old = *tree;
 
-    if (gf_query_parse(tree, request->words[2]) && request->has_old_parts) {
+    if (gf_query_parse(tree, query) && request->has_old_parts) {
         old.options.keeps_unicode = true;
         old.options.synonyms = NULL;
-        (void)gf_query_parse(&old, request->words[2]); /* the work tells */
+        (void)gf_query_parse(&old, query); /* the work tells */
         tree->unsent_count = (int32_t)tree->clauses_count - (int32_t)old.clauses_count;
         tree->is_ranked = old.is_ranked;
     }
@@ -206,7 +208,7 @@ static bool tree_parse(struct gf_query_tree *tree, const struct gf_search_reques
 
 bool gf_selection_compile(struct gf_selection *selection, bool scored)
 {
-    if (!tree_parse(&selection->tree, &selection->plan->request))
+    if (!tree_parse(&selection->tree, selection->query, &selection->plan->request))
         return false;
     selection->is_scored = scored;
     selection->tree.is_ranked |= scored && gf_scorer_is_standard(selection->scorer) &&

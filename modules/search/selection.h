@@ -25,7 +25,7 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args);
 /* gf_selection_next_integer - also takes "2500.0", as redis-py sends times. 0 after a mistake. */
 int64_t gf_selection_next_integer(struct gf_args *args);
 
-/* gf_selection_compile - parses the query, which is the request's third word.
+/* gf_selection_compile - parses the query.
  *
  * scored     whether the client asks for scores; then BM25STD also ranks a query without words
  */

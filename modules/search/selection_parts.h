@@ -6,6 +6,7 @@
 
 struct gf_selection {
     struct gf_search_plan *plan;
+    struct gf_bytes query; /* the request's third word, unless the engine sets another */
     struct gf_query_tree tree;
     struct gf_args keys; /* of INKEYS; `words` is NULL without that option */
     enum gf_scorer scorer;

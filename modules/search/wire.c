@@ -44,3 +44,22 @@ bool gf_search_loaded(struct gf_work *work, const struct gf_loader *loader)
         return gf_work_fail(work, "ERR a node sent a malformed part of the query");
     return gf_work_ok(work);
 }
+
+struct gf_bytes *gf_search_load_keys(struct gf_work *work, struct gf_loader *question,
+                                     uint32_t own_part, uint32_t *count)
+{
+    struct gf_bytes *keys = NULL;
+
+    while (gf_loader_left(question) > 0 && gf_work_step(work, 1)) {
+        uint64_t part = gf_load_u64(question);
+        struct gf_bytes key = gf_load_bytes(question);
+
+        if (part != own_part)
+            continue;
+        keys = gf_work_grow(work, keys, *count, sizeof(*keys));
+        if (keys)
+            keys[(*count)++] = key;
+    }
+    gf_search_loaded(work, question);
+    return keys;
+}

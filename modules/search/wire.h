@@ -20,3 +20,8 @@ struct gf_loader gf_search_loader(struct gf_bytes bytes);
 
 /* gf_search_loaded - fails the work unless all bytes were read and valid. Returns gf_work_ok. */
 bool gf_search_loaded(struct gf_work *work, const struct gf_loader *loader);
+
+/* gf_search_load_keys - reads pairs of a part and a key up to the end. Returns the keys of one
+ * part, and counts them in `count`, which must be 0. */
+struct gf_bytes *gf_search_load_keys(struct gf_work *work, struct gf_loader *question,
+                                     uint32_t own_part, uint32_t *count);
