@@ -1,6 +1,12 @@
 gf_library(modules
   builtin/builtin.c
 
+  hybrid/fusion.c
+  hybrid/hybrid.c
+  hybrid/plan_bind.c
+  hybrid/plan_parse.c
+  hybrid/rows.c
+
   aggregate/aggregate.c
   aggregate/best.c
   aggregate/datum.c

@@ -55,6 +55,7 @@ ROOMS = {
         "keys": "commands on keys of any type",
         "suggest": "dictionaries that complete a prefix",
         "revisions": "trees with revisions, leases and locks",
+        "hybrid": "FT.HYBRID: one ranking from a query and a vector",
         "aggregate": "FT.AGGREGATE: expressions, groups and reducers",
         "search": "FT.SEARCH: from its arguments to its rows",
         "query": "the query language: parsing, matching and scoring",

@@ -53,6 +53,9 @@ target_sources(command_fuzz PRIVATE ../sim/reply.c ../support/exec_fixture.c
 gf_fuzz(aggregate_fuzz.c gf_modules 4000)
 target_sources(aggregate_fuzz PRIVATE ../support/aggregate_fixture.c ../support/exec_fixture.c
                                       ../support/query_fixture.c)
+gf_fuzz(hybrid_fuzz.c gf_modules 2000)
+target_sources(hybrid_fuzz PRIVATE ../support/aggregate_fixture.c ../support/exec_fixture.c
+                                   ../support/query_fixture.c)
 gf_fuzz(rdb_fuzz.c gf_modules 20000)
 target_sources(rdb_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                 ../support/exec_words.c)

@@ -40,8 +40,11 @@ static const char *element_format(struct gf_buf *text, const char *resp)
             next = element_format(text, next);
         }
         gf_buf_add_text(text, "]");
-    } else if (*resp == ':') {
-        gf_buf_add(text, (struct gf_bytes){resp + 1, (size_t)(end - resp - 1)});
+    } else if (*resp == ':' || *resp == '+') {
+        size_t size = strcspn(resp, "\r");
+
+        gf_buf_add(text, (struct gf_bytes){resp + 1, size - 1});
+        next = resp + size + 2;
     } else if (number < 0) {
         gf_buf_add_text(text, "nil");
     } else {
@@ -51,7 +54,7 @@ static const char *element_format(struct gf_buf *text, const char *resp)
     return next;
 }
 
-static const char *reply_format(struct query_fixture *fixture, const char *resp)
+const char *aggregate_format(struct query_fixture *fixture, const char *resp)
 {
     const char *end;
     struct gf_buf text = {0};
@@ -68,7 +71,7 @@ static const char *reply_format(struct query_fixture *fixture, const char *resp)
 
 const char *aggregate_run(struct query_fixture *fixture, struct gf_bytes line)
 {
-    return reply_format(fixture, query_run(fixture, &gf_aggregate_engine, line));
+    return aggregate_format(fixture, query_run(fixture, &gf_aggregate_engine, line));
 }
 
 struct step {
@@ -107,5 +110,5 @@ const char *aggregate_step(struct query_fixture *fixture, struct gf_scroll *scro
     resp = query_run(fixture, &engine, line);
     fixture->ask = NULL;
     fixture->context = NULL;
-    return reply_format(fixture, resp);
+    return aggregate_format(fixture, resp);
 }

@@ -19,3 +19,6 @@ const char *aggregate_run(struct query_fixture *fixture, struct gf_bytes line);
 /* aggregate_step - the same for the next step of a scroll. The reply has the rows that it adds. */
 const char *aggregate_step(struct query_fixture *fixture, struct gf_scroll *scroll,
                            uint64_t room_size, struct gf_bytes line);
+
+/* aggregate_format - such a text from what query_run has returned for any engine. */
+const char *aggregate_format(struct query_fixture *fixture, const char *resp);
