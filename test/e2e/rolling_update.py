@@ -345,6 +345,7 @@ class SpreadOut(Update):
         self.restart(founders[0], binary())
         self.restart(last, binary())
         self.check("two new nodes", self.old_version)
+        self.check_error(last.call(*"FT.HYBRID numbers SEARCH * VSIM @v v".split()), "version is too low")
         self.restart(last, OLD)
         for node in founders[1:]:
             self.restart(node, binary())

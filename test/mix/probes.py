@@ -94,6 +94,8 @@ def queries_for(tag):
             *(["FT.SEARCH", "hashes", query, *more] for more in ([], ["NOCONTENT"], ["SORTBY", "n"])),
             ["FT.SEARCH", "hashes", query + " @n:[0 9]"],
             ["FT.AGGREGATE", "hashes", query, "LOAD", 2, "@__key", "@n"],
+            ["FT.HYBRID", "hashes", "SEARCH", query, "VSIM", "@vec", "AAAAAAAA", "FILTER", query,
+             "LOAD", 2, "@__key", "@n"],
             ["FT.SEARCH", "hashes", f"({query})=>[KNN 9 @vec $v]", "PARAMS", 2, "v", "AAAAAAAA",
              "DIALECT", 2]]
 

@@ -69,6 +69,7 @@ ADMIN = """
 FT.SEARCH hashes/docs/extra/alias *; FT.SEARCH hashes/docs * SORTBY n LIMIT 0 3
 FT.AGGREGATE hashes/docs * GROUPBY 1 \\@tag REDUCE COUNT 0
 FT.AGGREGATE hashes * LOAD 1 \\@n WITHCURSOR COUNT 1 MAXIDLE 500; FT.INFO hashes/docs/extra
+FT.HYBRID hashes SEARCH * VSIM \\@vec %V COMBINE RRF/LINEAR 2 WINDOW 5/500 LOAD 2 \\@n \\@__score
 FT.TAGVALS hashes tag; FT.DROPINDEX extra _/DD; FT.CREATE extra PREFIX 1 h1 SCHEMA n NUMERIC
 FT.ALTER extra SCHEMA ADD %m TAG; FT.ALIASUPDATE alias hashes/extra; FT._LIST
 FT.SYNUPDATE hashes/extra one/two red/blue crimson/navy; FT.SYNDUMP hashes/extra

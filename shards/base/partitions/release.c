@@ -214,6 +214,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "ft.dropindex", .version = 2},
     {.name = "ft.drop", .version = 2},
     {.name = "ft._dropall", .version = 2},
+    {.name = "ft.hybrid", .version = 3}, /* no write, but all nodes answer a part of it */
     {.name = "ft.aliasadd", .version = 2},
     {.name = "ft.aliasupdate", .version = 2},
     {.name = "ft.aliasdel", .version = 2},

@@ -16,7 +16,7 @@ static const char foreign[] =
     "sentinel|monitor sentinel|pending-scripts sentinel|primaries sentinel|primary "
     "sentinel|remove sentinel|reset sentinel|set sentinel|simulate-failure "
     "ft.add ft.aliaslist ft.cursor|gc ft.cursor|profile ft.debug ft.del ft.dictadd ft.dictdel "
-    "ft.dictdump ft.explaincli ft.get ft.hybrid ft.mget ft.profile ft.spellcheck "
+    "ft.dictdump ft.explaincli ft.get ft.mget ft.profile ft.spellcheck "
     "ft.synadd ft._aliasaddifnx "
     "ft._aliasdelifx ft._alterifnx ft._createifnx ft._debug ft._dropifx ft._dropindexifx "
     "bf.load _ft.* cf.* cms.* graph.* rg.* search.* tdigest.* timeseries.* topk.* ts.* tfcall "

@@ -5,6 +5,7 @@
 
 #include "modules/aggregate/aggregate.h"
 #include "modules/command/command.h"
+#include "modules/hybrid/hybrid.h"
 #include "modules/trait.h"
 #include "shards/execution/requests/session.h"
 #include "shards/services/search/cursor_command.h"
@@ -19,7 +20,7 @@ const struct gf_search_engine *gf_search_engine_of(const struct gf_command *comm
         {"FT.SEARCH", &gf_search_engine},   {"FT.AGGREGATE", &gf_aggregate_engine},
         {"FT.TAGVALS", &gf_tagvals_engine}, {"FT.INFO", &gf_info_engine},
         {"FT.DROPINDEX", &gf_drop_engine},  {"FT.DROP", &gf_drop_engine},
-        {"FT.EXPLAIN", &gf_explain_engine},
+        {"FT.EXPLAIN", &gf_explain_engine}, {"FT.HYBRID", &gf_hybrid_engine},
     };
 
     for (size_t i = 0; i < GF_COUNT(rows); i++) {
@@ -46,8 +47,9 @@ void gf_search_run(struct gf_exec *x)
 }
 
 /* clang-format off */
-#define QUERIES .flags = GF_HOME | GF_READ | GF_NOSCRIPT, .traits = GF_SEARCHES, \
-                .since = "8.0.0", .group = "search"
+#define QUERIES_SINCE(version) .flags = GF_HOME | GF_READ | GF_NOSCRIPT, .traits = GF_SEARCHES, \
+                               .since = (version), .group = "search"
+#define QUERIES QUERIES_SINCE("8.0.0")
 #define TEXT(name_) {.name = (name_), .type = GF_ARG_STRING}
 #define FLAG(name_, token_) \
     {.name = (name_), .type = GF_ARG_TOKEN, .token = (token_), .flags = GF_ARG_OPTIONAL}
@@ -59,11 +61,19 @@ void gf_search_run(struct gf_exec *x)
 #define LIST(name_, token_, item) \
     BLOCK(name_, token_, {.name = "count", .type = GF_ARG_INTEGER}, \
           {.name = (item), .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE})
-#define SHARED_ARGS \
+#define LIMIT_ARG \
     BLOCK("limit", "LIMIT", {.name = "offset", .type = GF_ARG_INTEGER}, \
-          {.name = "num", .type = GF_ARG_INTEGER}), \
-    FLAG("verbatim", "VERBATIM"), LIST("params", "PARAMS", "name-or-value"), \
+          {.name = "num", .type = GF_ARG_INTEGER})
+#define SHARED_ARGS \
+    LIMIT_ARG, FLAG("verbatim", "VERBATIM"), LIST("params", "PARAMS", "name-or-value"), \
     NUMBER("milliseconds", "TIMEOUT"), NUMBER("dialect", "DIALECT")
+#define STAGE_ARGS \
+    LIST("load", "LOAD", "field"), LIST("groupby", "GROUPBY", "property"), \
+    BLOCK("reduce", "REDUCE", TEXT("function"), LIST("arguments", NULL, "argument")), \
+    BLOCK("apply", "APPLY", TEXT("expression"), \
+          {.name = "name", .type = GF_ARG_STRING, .token = "AS"}), \
+    BLOCK("filter", "FILTER", TEXT("expression")), LIST("sortby", "SORTBY", "property")
+#define YIELD(name_) BLOCK(name_, "YIELD_SCORE_AS", TEXT("name"))
 #define CURSOR_ARGS TEXT("index"), {.name = "cursor", .type = GF_ARG_INTEGER}
 
 static const struct gf_command cursor_subcommands[] = {
@@ -97,15 +107,24 @@ static const struct gf_command commands[] = {
         .name = "FT.AGGREGATE", .run = gf_search_run, QUERIES, .arity = -3,
         .complexity = "O(N), N matches",
         .summary = "Groups, computes, filters and sorts the documents that match a query.",
-        GF_ARGS(TEXT("index"), TEXT("query"), LIST("load", "LOAD", "field"),
-                LIST("groupby", "GROUPBY", "property"),
-                BLOCK("reduce", "REDUCE", TEXT("function"), LIST("arguments", NULL, "argument")),
-                BLOCK("apply", "APPLY", TEXT("expression"),
-                      {.name = "name", .type = GF_ARG_STRING, .token = "AS"}),
-                BLOCK("filter", "FILTER", TEXT("expression")),
-                LIST("sortby", "SORTBY", "property"),
+        GF_ARGS(TEXT("index"), TEXT("query"), STAGE_ARGS,
                 BLOCK("cursor", "WITHCURSOR", NUMBER("count", "COUNT"), NUMBER("idle", "MAXIDLE")),
                 SHARED_ARGS),
+    },
+    {
+        .name = "FT.HYBRID", .run = gf_search_run, QUERIES_SINCE("8.4.0"), .arity = -7,
+        .complexity = "O(N), N matches",
+        .summary = "Ranks documents by a query and by a vector, and fuses the two rankings.",
+        GF_ARGS(TEXT("index"), {.name = "query", .type = GF_ARG_STRING, .token = "SEARCH"},
+                BLOCK("scorer", "SCORER", TEXT("name")), YIELD("text-score"),
+                {.name = "field", .type = GF_ARG_STRING, .token = "VSIM"}, TEXT("vector"),
+                LIST("knn", "KNN", "name-or-value"), LIST("range", "RANGE", "name-or-value"),
+                BLOCK("vector-filter", "FILTER", TEXT("query")), YIELD("vector-score"),
+                BLOCK("combine", "COMBINE", TEXT("method"),
+                      {.name = "count", .type = GF_ARG_INTEGER},
+                      {.name = "name-or-value", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
+                STAGE_ARGS, FLAG("nosort", "NOSORT"), LIMIT_ARG,
+                LIST("params", "PARAMS", "name-or-value"), NUMBER("milliseconds", "TIMEOUT")),
     },
     {
         .name = "FT.CURSOR", .arity = -2,

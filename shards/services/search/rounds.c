@@ -5,6 +5,7 @@
 
 #include "core/text.h"
 #include "modules/aggregate/aggregate.h"
+#include "modules/hybrid/hybrid.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/commands.h"
 #include "shards/services/search/cursor.h"
@@ -30,6 +31,7 @@ static bool rounds_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
         next = origin->order.engine->merge(origin->plan, nodes->answers, &question);
     }
     gf_buf_deinit(&question);
+    origin->plan->elapsed_ns = gf_core_clock_ns(origin->conn->worker->core) - origin->since_ns;
     return next == GF_SEARCH_REPLY && gf_work_ok(&origin->runner.work);
 }
 
@@ -55,7 +57,8 @@ static void fail_unknown(struct gf_origin *origin)
 
     if (!gf_local_has_lease(worker))
         gf_runner_fail(&origin->runner, GF_SEARCH_UNSETTLED);
-    else if (engine == &gf_search_engine || engine == &gf_aggregate_engine)
+    else if (engine == &gf_search_engine || engine == &gf_aggregate_engine ||
+             engine == &gf_hybrid_engine)
         gf_work_fail(&origin->runner.work, "%.*s: no such index",
                      GF_WORK_QUOTE(origin->order.words[1]));
     else

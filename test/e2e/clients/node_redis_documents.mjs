@@ -66,6 +66,23 @@ for (const RESP of [2, 3]) {
       await gives(results, [{ sea: "north", mean: "1.5" }, { sea: "red", mean: "3" }]);
     });
 
+    test("hybrid", async () => {
+      const vector = (x) => Buffer.from(Float32Array.of(x).buffer);
+      await ft.create("boats", { name: "TEXT",
+        v: { type: "VECTOR", ALGORITHM: "HNSW", TYPE: "FLOAT32", DIM: 1, DISTANCE_METRIC: "L2" },
+      }, { PREFIX: "boat:" });
+      await client.hSet("boat:1", { name: "ketch", v: vector(1) });
+      await client.hSet("boat:2", { name: "yawl", v: vector(2) });
+      const { totalResults, results, warnings } = await ft.hybrid("boats", {
+        SEARCH: { query: "yawl" },
+        VSIM: { field: "@v", vector: "$v", method: { type: "KNN", K: 2 }, YIELD_SCORE_AS: "near" },
+        COMBINE: { method: { type: "RRF", CONSTANT: 0 }, YIELD_SCORE_AS: "fused" },
+        LOAD: ["@name"], LIMIT: { offset: 0, count: 1 }, PARAMS: { v: vector(1) },
+      });
+      await ft.dropIndex("boats");
+      await gives([totalResults, results, warnings], [2, [{ name: "yawl", near: "0.5", fused: "1.5" }], []]);
+    });
+
     test("indexes", async () => {
       await ft.alter("fish", { "$.age": { type: "NUMERIC", AS: "age" } });
       await ft.aliasAdd("catch", "fish");
