@@ -221,7 +221,7 @@ class OneNode(BrowserCase):
         for key, year in ("book:1", 1952), ("book:2", 1851), (f"book:{MARKUP}", "soon"):
             self.call("HSET", key, "title", "the sea", "year", year)
         self.click("#indexes-form", "Refresh")
-        self.sees("#index-list", "books up to date 2", f" 1 book:{MARKUP} Invalid numeric", f"{MARKUP}\\xff up to date 0")
+        self.sees("#index-list", "books up to date 2", f"B 0 0 1 book:{MARKUP} Invalid numeric", f"{MARKUP}\\xff up to date 0")
         self.check_looks("indexes")
         self.call("ACL", "SETUSER", "default", "resetkeys", "~book:1")
         self.click("#indexes-form", "Refresh")
@@ -233,6 +233,14 @@ class OneNode(BrowserCase):
         self.call("ACL", "SETUSER", "default", "-ft._list")
         self.click("#indexes-form", "Refresh")
         self.sees("#failure", "NOPERM")
+
+    def test_the_backlog_of_an_index_that_lacks_memory(self):
+        self.call(*"FT.CREATE books SCHEMA title TEXT".split())
+        self.call("FT.SEARCH", "books", "*")
+        for line in "MULTI", *(f"HSET book:{n} title sea" for n in range(7)), "CONFIG SET maxmemory 1", "EXEC":
+            self.call(*line.split())
+        self.open(self.port, "indexes")
+        self.sees("#index-list", "books building", "B 7 0 0")
 
     def test_two_thousand_indexes(self):
         self.server.end()

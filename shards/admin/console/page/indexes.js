@@ -5,7 +5,7 @@ import { $, badge, code, element, note, onSubmit, pager, table } from './dom.js'
 import { count, percent, plural, size } from './format.js';
 
 const PAGE_ROWS = 50;
-const PIECE_INDEXES = 25; // of one request
+const PIECE_INDEXES = 8; // of one request, which times out after 20 s; each may take 2 s
 const NAME_BYTES = 200;
 const HEADINGS = ['Index', 'State', '>Documents', '>Memory', '>Pending documents', '>Unlinked vectors', '>Failures', 'Last failure'];
 
