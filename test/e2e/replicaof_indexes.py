@@ -200,7 +200,24 @@ class OneNode(Following):
         for line in changes:
             late.apply(line)
             self.check_indexes({"books": "SCHEMA a TAG b TAG", "alone": "SCHEMA c TAG"})
+        changes = "_FT._DROPINDEXIFX books", "_FT._CREATEIFNX books SKIPINITIALSCAN SCHEMA title TEXT"
+        late.apply(*changes, "HSET b:1 title sea")
+        first.apply(*changes)
+        self.finds(self.server, "books sea")
         self.check_failures()
+
+    def test_synonyms_chinese_and_suggestions(self):
+        synonyms = {"sea": ["water", "7"], "ocean": ["water"], "lots": ["7"]}
+        self.begin(self.server, record(index("books", TITLE, synonyms=synonyms), index("zh", TITLE, language=4)) + BOOK)
+        self.assertIn("calls=2,", info(self.server, "commandstats")["cmdstat_ft.synupdate"])
+        self.source.apply("_FT.SYNUPDATE books water SKIPINITIALSCAN brine", "FT.SYNUPDATE books water deep",
+                          "FT._CREATEIFNX new SKIPINITIALSCAN LANGUAGE chinese SCHEMA name TEXT",
+                          *["FT._ALTERIFNX new SKIPINITIALSCAN SCHEMA ADD a TAG"] * 2, "HSET b:1 name 老人与海",
+                          "FT.SUGADD words fish 1", "MULTI", "FT.SUGADD words fin 1", "FT.SUGDEL words fish", "EXEC")
+        self.check_failures()
+        self.finds(self.server, "books ocean", "books lots", "books brine", "books deep", "zh sea", "new 老人")
+        self.assertEqual(ask(self.server, "FT.SUGGET words fi"), [b"fin"])
+        self.assertEqual(call(self.server, "FT.SUGADD", "words", "fry", 1).value, READONLY)
 
     def import_file(self, records, *options, status=0):
         with tempfile.NamedTemporaryFile(buffering=0) as file:

@@ -299,6 +299,15 @@ static const char *index_change_name(struct gf_bytes name)
     return NULL;
 }
 
+/* A primary that is ahead may have sent documents of the new index already. ASYNC does nothing. */
+static void initial_scan_keep(struct request *r)
+{
+    for (uint32_t i = 2; i < r->count && !gf_bytes_is(r->words[i], "SCHEMA"); i++) {
+        if (gf_bytes_is(r->words[i], "SKIPINITIALSCAN"))
+            r->words[i] = GF_BYTES("ASYNC");
+    }
+}
+
 /* Under the plain names, valkey-search creates and drops the indexes of each database apart. */
 static void index_change_send(struct request *r)
 {
@@ -312,6 +321,8 @@ static void index_change_send(struct request *r)
         indexes->loss(indexes, r->words[1], "only database 0 can have indexes");
     } else {
         r->words[0] = gf_bytes_of(name);
+        if (r->translator->is_one_of_several && gf_bytes_is(r->words[0], "FT.CREATE"))
+            initial_scan_keep(r);
         indexes->request(indexes, r->words,
                          gf_bytes_is(r->words[0], "FT.DROPINDEX") ? 2 : r->count);
     }
