@@ -1,5 +1,6 @@
 /* The terms that a text of the query looks for: words, stems, pairs of characters and synonyms. */
 #include "core/text.h"
+#include "modules/index/stop_words.h"
 #include "modules/index/synonyms.h"
 #include "modules/query/syntax.h"
 
@@ -25,7 +26,11 @@ static bool is_stop_word(const struct gf_syntax *s, struct gf_bytes word)
 {
     const struct gf_query_options *options = &s->tree->options;
 
-    return !options->keeps_stop_words && gf_schema_is_stop_word(options->schema, word);
+    if (options->keeps_stop_words)
+        return false;
+    return options->keeps_unicode
+               ? gf_stop_words_had(options->schema->stop_words, word, &s->work->budget)
+               : gf_schema_is_stop_word(options->schema, word);
 }
 
 static bool is_pattern(struct gf_syntax_affixes affixes)

@@ -118,6 +118,18 @@ Test(query_words, each_part_of_a_run_is_found)
     expect_found("ไปกรุงเทพ", "กรุง กร*", true);
 }
 
+Test(query_words, the_characters_of_a_run_are_no_slop)
+{
+    expect_found("北京 大学", "北京 大学,SLOP,0", true);
+    expect_found("北京 大学", "(上海|北京) 大学,SLOP,0,INORDER", true);
+    expect_found("x 東京都庁 y", "x 東京都庁 y,SLOP,0,INORDER", true);
+    expect_found("x 東京都庁 y", "y x 東京都庁,SLOP,0", true);
+    expect_found("x 東京都庁 y", "x 東京都 y,SLOP,0,INORDER", false);
+    expect_found("x 東京都庁 y", "x 京都庁,SLOP,0", false);
+    expect_found("北京市大学", "大学 北京,SLOP,0", false);
+    expect_found("北京市大学", "大学 北京,SLOP,1", true);
+}
+
 Test(query_words, marks_go_around_what_was_typed)
 {
     expect_marked("“Cafe\u0301”—co\u00adop…", "café coop", "“[Cafe\u0301]”—[co\u00adop]…\r");
@@ -148,17 +160,18 @@ static void first_size_note(struct query_fixture *unused, struct gf_buf *bytes)
     statistics_size = statistics_size ? statistics_size : bytes->size;
 }
 
-/* To release 0.2.0, each of these is one word. */
+/* To release 0.2.0, each of these is one word, apart from stop words as they were listed. */
 Test(query_words, old_parts_get_the_statistics_that_they_expect)
 {
-    static const char *const queries[] = {"x", "東京都庁", "—", "x\u00a0z"};
+    static const char *const queries[] = {"x", "東京都庁", "—", "x\u00a0z", "für", "x FU\u0308R"};
 
     fixture.has_old_parts = true;
     fixture.damage = first_size_note;
     for (size_t i = 0; i < GF_COUNT(queries); i++) {
         statistics_size = 0;
         cr_expect_eq(search("x y 東京都庁", queries[i], "NOCONTENT")[0], '*');
-        cr_expect_eq(statistics_size, 5, "%s: %zu", queries[i], statistics_size);
+        cr_expect_eq(statistics_size, strchr(queries[i], ' ') ? 6 : 5, "%s: %zu", queries[i],
+                     statistics_size);
     }
 }
 
