@@ -66,6 +66,27 @@ class Imports(Case):
         replies = self.client.pipeline([words for it in writes(100) for words in (it, ("INFO", "stats"))])
         self.assertIn(max(figure(it, "pending_documents") for it in replies[1::2]), range(1, 23))
 
+    def test_a_hold_that_others_keep_up_shuts_out_no_writer(self):
+        """Nothing holds a script that names no keys, or keys that move here."""
+        flood = """for i = 1, 100 do
+            local n = redis.call('INCR', 'n')
+            redis.call('HSET', 'd:' .. n, 'v', struct.pack('<ffff', n % 7, n % 11, n % 13, n))
+        end"""
+        pool = self.enterContext(ThreadPoolExecutor())
+        self.start(*SLOW, "--search-max-unlinked", 0, cores=1)
+        self.must("FT.CREATE", "i", *GRAPH)
+
+        def keep_up():
+            if self.info("search_unlinked_vectors") < 400:
+                self.must("EVAL", flood, 0)
+            return self.count()
+
+        while keep_up() < 400:
+            pass
+        writer = pool.submit(self.enterContext(self.server.client(60)).pipeline, writes(2))
+        self.assertTrue(eventually(lambda: keep_up() and writer.done(), 15))
+        self.assertFalse(any(it.is_error() for it in writer.result()))
+
     def test_a_stuck_index_is_described_and_holds_no_writer(self):
         self.start("--busy-reply-threshold", 1, "--search-max-pending", 8, "--search-timeout", 1000, cores=1)
         self.must("HSET", "d:locked", "n", 0)

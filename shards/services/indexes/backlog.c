@@ -24,6 +24,7 @@
 #define DEBT_FREE 16u               /* holds nobody */
 #define DEBT_MAX 1024u           /* so that a huge transaction holds others for seconds at most */
 #define UNDER_WAY_MAX 32u        /* requests of a connection, soon after a hold */
+#define PATIENCE_NS 500000000u   /* between two writes of a connection, in a hold that lasts */
 #define ATTENTION_NS 1000000000u /* that a core checks its writes after it has seen a hold */
 
 static uint64_t at_most(uint64_t value, uint64_t max)
@@ -121,7 +122,8 @@ static bool is_held_by(const struct gf_conn *conn, const struct gf_instance *ins
     uint64_t released_ns = atomic_load(&server->index_released_ns[place]);
 
     if (atomic_load(&server->index_holds[place]) > 0)
-        return conn->indexed_write_ns != 0 && conn->indexed_write_ns >= released_ns;
+        return conn->indexed_write_ns != 0 && conn->indexed_write_ns >= released_ns &&
+               conn->worker->core->now_ns < conn->indexed_write_ns + PATIENCE_NS;
     return conn->requests_count >= UNDER_WAY_MAX &&
            conn->worker->core->now_ns < released_ns + ATTENTION_NS;
 }

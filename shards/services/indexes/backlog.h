@@ -3,7 +3,8 @@
  * Time: an instance *holds* the writes of its keys, on all cores, while too many keys are marked or
  * while the writers are in debt. Each vector beyond search-max-unlinked is a debt, which a step of
  * the linker pays. So writers go at the linker's pace, and never wait for a whole graph. After each
- * hold every connection may write once, so an import does not shut out other clients.
+ * hold every connection may write once, so an import does not shut out other clients. It may also
+ * write twice a second, because changes that nothing holds, such as a move, can keep a hold up.
  *
  * Memory: a marked key takes its memory in the index only later. So a core's clients must wait with
  * all writes while its marks may need much of the room below maxmemory.
