@@ -6,8 +6,10 @@
 #include "modules/aggregate/matches.h"
 #include "modules/aggregate/merger.h"
 #include "modules/aggregate/result.h"
+#include "modules/search/selection_parts.h"
 
 #define FILTERED_COUNT_MIN 1024u /* matches in the first window, if a FILTER may drop some */
+#define SIFT_SHARES 8u           /* of the work's memory */
 
 /* A stage at work. The origin's plan may have two for a stage: its own part runs, too. */
 struct step {
@@ -78,6 +80,11 @@ static void lack_report(const struct gf_aggregate_plan *plan, struct gf_bytes na
 static bool is_incomplete(const struct gf_aggregate_plan *plan, const struct gf_datum *row)
 {
     return !gf_aggregate_is_strict(plan) && row[GF_KEY_PROPERTY].kind == GF_DATUM_NUMBER;
+}
+
+struct gf_datum gf_aggregate_key(const struct gf_aggregate_plan *plan, const struct gf_datum *row)
+{
+    return row[is_incomplete(plan, row) ? GF_INCOMPLETE_KEY_PROPERTY : GF_KEY_PROPERTY];
 }
 
 /* APPLY or FILTER. Returns whether the row goes on. */
@@ -241,6 +248,45 @@ static void effort_check(struct pipeline *line, uint64_t rows_count)
         gf_budget_close(&line->work->budget, GF_BUDGET_NO_STEPS);
 }
 
+/* Each window looks at all matches. So if few pass the filters, one scan finds their keys, and those
+ * take the place of INKEYS. It gives up if the matches or the keys take too much memory. */
+static void matches_sift(struct pipeline *line, const struct gf_aggregate_matches *ordered)
+{
+    struct gf_work *work = line->work;
+    struct gf_aggregate_matches all = {.plan = line->plan,
+                                       .host = ordered->host,
+                                       .scratch = &line->scratch,
+                                       .needs_keys = true,
+                                       .skips_all_fields = true,
+                                       .copies_size_max = 1 + work->budget.bytes_left / 2};
+    struct gf_bytes *keys = gf_work_alloc(work, 1, sizeof(*keys));
+    bool fits = gf_aggregate_matches_find(&all, ordered->statistics) && !all.is_ordered;
+    uint64_t bytes_min = work->budget.bytes_left - work->budget.bytes_left / SIFT_SHARES;
+    uint32_t count = 0;
+
+    for (struct gf_datum *row; fits && (row = gf_aggregate_matches_next(&all));) {
+        if (!gf_aggregate_evaluate(line->plan, line->plan->stages, row, &line->scratch))
+            continue;
+        keys = gf_work_grow(work, keys, count, sizeof(*keys));
+        if (keys)
+            keys[count++] = gf_work_copy(work, gf_datum_text(gf_aggregate_key(line->plan, row)));
+        fits = keys && work->budget.bytes_left >= bytes_min;
+    }
+    if (fits)
+        line->plan->selection->keys = (struct gf_args){.words = keys, .count = count};
+    gf_aggregate_matches_deinit(&all);
+}
+
+/* Whether a window of full size has ended, and many more would follow for a few rows. */
+static bool wants_sifting(const struct pipeline *line, const struct gf_aggregate_matches *matches,
+                          uint64_t enough)
+{
+    return line->filters && matches->is_ordered && matches->copies_count == 0 &&
+           matches->window.size >= matches->order.size_max &&
+           matches->left_count > matches->window.count && line->sent_count <= enough / 4 &&
+           line->sent_count <= matches->window.count / GF_RARE_RATIO;
+}
+
 /* Returns how many more rows are known to reach the split, but were not made. */
 static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
                              struct gf_bytes statistics)
@@ -253,6 +299,7 @@ static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
                                            .is_ordered = goes_by_key(line),
                                            .wanted_count = enough,
                                            .needs_keys = needs_keys(line->split)};
+    bool has_sifted = false;
     struct gf_datum *row;
 
     if (line->filters && enough < FILTERED_COUNT_MIN)
@@ -261,8 +308,13 @@ static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
         matches.is_ordered = false; /* its rows are only counted */
     if (gf_aggregate_matches_find(&matches, statistics)) {
         effort_check(line, matches.left_count < enough ? matches.left_count : enough);
-        while (line->sent_count < enough && (row = gf_aggregate_matches_next(&matches)))
+        while (line->sent_count < enough && (row = gf_aggregate_matches_next(&matches))) {
             row_push(line, line->first, row);
+            if (!has_sifted && wants_sifting(line, &matches, enough)) {
+                matches_sift(line, &matches);
+                has_sifted = true;
+            }
+        }
     }
     gf_aggregate_matches_deinit(&matches);
     return line->filters ? 0 : matches.left_count;
@@ -272,6 +324,8 @@ bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *
                          struct gf_bytes statistics, struct gf_buf *answer)
 {
     struct gf_search_wire wire = {.work = plan->base.work, .buf = answer};
+    struct gf_work_mark mark = gf_work_mark(wire.work);
+    struct gf_args keys = plan->selection->keys;
     struct pipeline line;
     uint64_t unsent_count;
 
@@ -286,6 +340,8 @@ bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *
         unsent_count += line.split->seen_count - line.sent_count;
     }
     gf_search_put_double(&wire, (double)unsent_count);
+    plan->selection->keys = keys;
+    gf_work_rewind(wire.work, mark); /* the origin needs the room for the result */
     return gf_work_ok(line.work);
 }
 

@@ -15,6 +15,11 @@
 
 #include "modules/aggregate/plan.h"
 
+#define GF_RARE_RATIO 16u /* a FILTER that passes one in so many runs before matches are ordered */
+
+/* gf_aggregate_key - of a document's row on a part, even if the row lacks a property. */
+struct gf_datum gf_aggregate_key(const struct gf_aggregate_plan *plan, const struct gf_datum *row);
+
 bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *host,
                          struct gf_bytes statistics, struct gf_buf *answer);
 

@@ -80,6 +80,18 @@ static enum gf_scroll_step step_of(const struct gf_aggregate_plan *plan)
 
 /* ---- LIST ------------------------------------------------------------------------------------ */
 
+/* Whether so few rows pass a deferred FILTER that the next portions would fetch all other matches.
+ * It waits for a fair sample, because a list that filters makes the rows of all matches. */
+static bool wants_sifting(const struct gf_aggregate_plan *plan)
+{
+    const struct gf_scroll *scroll = plan->scroll;
+    uint64_t sample = scroll->listed_count;
+
+    return sample > scroll->unlisted_count / GF_RARE_RATIO &&
+           scroll->seen_count <= sample / GF_RARE_RATIO &&
+           scroll->seen_count <= plan->cursor.count && gf_scroll_defers_filter(plan);
+}
+
 static void list_ask(struct gf_aggregate_plan *plan, uint64_t room_size,
                      struct gf_search_wire *wire)
 {
@@ -94,6 +106,7 @@ static void list_ask(struct gf_aggregate_plan *plan, uint64_t room_size,
         count = smaller(count, limit_of(plan) - scroll->seen_count);
     gf_search_put_u64(wire, smaller(1 + room_size / LIST_SHARES / parts_count, GF_WINDOW_SIZE_MAX));
     gf_search_put_u64(wire, count);
+    gf_search_put_u64(wire, wants_sifting(plan));
     gf_work_append(wire->work, wire->buf, gf_buf_bytes(&scroll->position));
 }
 
@@ -131,6 +144,7 @@ static bool list_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *an
     }
     if (counts_rows && count_before == 0)
         plan->result.total = sent_count + merger.unsent_count;
+    scroll->unlisted_count = count_before + sent_count + merger.unsent_count - scroll->listed_count;
     scroll->has_last_list = !gf_merger_has_gap(&merger);
     return scroll->has_last_list || scroll->listed_count > count_before;
 }

@@ -25,10 +25,11 @@ struct gf_scroll {
     size_t keys_offset;     /* of the first key that has not been fetched */
     struct gf_buf position; /* of the last listed match; empty before the first */
     bool has_last_list;
-    uint64_t listed_count; /* in all lists so far */
-    uint64_t seen_count;   /* rows that have arrived at LIMIT */
-    uint64_t fetch_count;  /* keys of the next FETCH, or of the one under way */
-    uint64_t fetch_size;   /* bytes of rows after which that ends early */
+    uint64_t listed_count;   /* in all lists so far */
+    uint64_t unlisted_count; /* matches after the last list */
+    uint64_t seen_count;     /* rows that have arrived at LIMIT */
+    uint64_t fetch_count;    /* keys of the next FETCH, or of the one under way */
+    uint64_t fetch_size;     /* bytes of rows after which that ends early */
 };
 
 void gf_scroll_deinit(struct gf_scroll *scroll);

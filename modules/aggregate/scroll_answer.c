@@ -128,7 +128,7 @@ static void rows_list(struct list *list, uint64_t copies_size_max)
     for (struct gf_datum *row; is_found && (row = gf_aggregate_matches_next(&matches));) {
         if (!gf_aggregate_evaluate(plan, plan->stages, row, &part->scratch))
             continue;
-        list->position[GF_KEY_PROPERTY] = row[GF_KEY_PROPERTY];
+        list->position[GF_KEY_PROPERTY] = gf_aggregate_key(plan, row);
         for (uint32_t i = 0; i < list->order.keys_count && gf_work_step(part->work, 1); i++)
             list->position[1 + i] = row[plan->page->order.keys[i].column];
         position_offer(list);
@@ -142,15 +142,17 @@ static void list_answer(struct part *part)
     struct list list = {.part = part, .order = gf_scroll_order(part->plan)};
     uint64_t share = work->budget.bytes_left / LIST_SHARES, total;
     struct gf_scratch after_memory = {.work = work};
+    bool sifts;
 
     list.order.limit = gf_load_u64(&part->rest);
+    sifts = gf_load_u64(&part->rest) != 0;
     list.order.size_max = part->size_max < share ? part->size_max : share;
     list.position = gf_work_alloc(work, list.order.width, sizeof(*list.position));
     if (gf_loader_left(&part->rest) > 0)
         list.after = gf_datums_load(&after_memory, &part->rest, list.order.width);
     if (!gf_search_loaded(work, &part->rest))
         return;
-    if (list_needs_rows(part->plan))
+    if (sifts || list_needs_rows(part->plan))
         rows_list(&list, 2 * share);
     else
         gf_selection_visit(part->plan->selection, part->host, part->statistics, hit_list, &list,
@@ -207,6 +209,22 @@ static void fetch_answer(struct part *part)
     gf_aggregate_matches_deinit(&matches);
 }
 
+/* New synonyms add terms, and so change all scores. After the position, rows would then come again
+ * or never. */
+static bool has_lost_order(const struct part *part)
+{
+    const struct gf_query_tree *tree = &part->plan->selection->tree;
+    struct gf_loader loader = gf_search_loader(part->statistics);
+    int64_t count = tree->unsent_count;
+
+    if (part->statistics.size == 0 || sort_keys_count(part->plan) == 0)
+        return false;
+    for (; gf_loader_ok(&loader) && gf_loader_left(&loader) > 0 && gf_work_step(part->work, 1);
+         count++)
+        (void)gf_load_u64(&loader);
+    return count != gf_score_statistics_count(tree);
+}
+
 bool gf_scroll_answer(struct gf_aggregate_plan *plan, struct gf_search_host *host,
                       struct gf_bytes question, struct gf_buf *answer)
 {
@@ -226,6 +244,8 @@ bool gf_scroll_answer(struct gf_aggregate_plan *plan, struct gf_search_host *hos
         gf_loader_fail(&part.rest);
     else if (step == GF_SCROLL_STATISTICS)
         gf_selection_count(plan->selection, host, answer);
+    else if (has_lost_order(&part))
+        gf_work_fail(work, "ERR the synonyms of the cursor have changed; begin the query again");
     else if (step == GF_SCROLL_LIST)
         list_answer(&part);
     else

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/text.h"
+#include "modules/index/synonyms.h"
 #include "support/aggregate_fixture.h"
 
 static struct query_fixture fixture;
@@ -183,4 +184,68 @@ Test(scroll, small_portions_cost_about_as_much_as_the_whole)
         step_run(line, 4 << 20);
     expect_same_rows(line);
     cr_expect_lt(pauses_count - whole_count, 2 * whole_count);
+}
+
+Test(scroll, a_filter_that_few_pass_does_not_sort_all_matches)
+{
+    const char *line = "* FILTER @n%1000==999||@n==998 FILTER @odd+1 LOAD 1 __key";
+    struct gf_pace pace = {.pause = pause_count};
+    uint64_t scan_count;
+
+    aggregate_fixture_init_parts(&fixture, 6000, 1);
+    fixture.budget.pace = &pace;
+    fixture.budget.bytes_left = 600000;
+    whole_run("* FILTER @n%1000==999||@n==998 FILTER exists(@odd) LOAD 1 __key SORTBY 1 @__key");
+    scan_count = pauses_count;
+    pauses_count = 0;
+    rows_add(&rows, aggregate_run(&fixture, gf_bytes_of(line)));
+    expect_same_rows(line);
+    cr_expect_lt(pauses_count, 2 * scan_count);
+
+    rows.size = pauses_count = 0;
+    while (!scroll.has_ended)
+        step_run(line, 200000);
+    expect_same_rows(line);
+    cr_expect(scroll.result.lacks_rows && scroll.result.has_had_rows);
+    cr_expect_lt(pauses_count, 2 * scan_count);
+}
+
+static bool answer_weigh(struct gf_search_plan *plan, struct gf_search_host *host,
+                         struct gf_bytes question, struct gf_buf *answer)
+{
+    uint64_t before = plan->work->budget.bytes_left;
+
+    cr_assert(gf_aggregate_engine.answer(plan, host, question, answer));
+    cr_expect_eq(before - plan->work->budget.bytes_left, answer->size);
+    return true;
+}
+
+/* The origin's own part shares its memory with the result. */
+Test(scroll, a_part_keeps_only_its_answer)
+{
+    struct gf_search_engine engine = gf_aggregate_engine;
+
+    engine.answer = answer_weigh;
+    aggregate_fixture_init_parts(&fixture, 400, 1);
+    cr_expect_eq(*query_run(&fixture, &engine, GF_BYTES("* LOAD *")), '*');
+}
+
+Test(scroll, new_synonyms_of_its_words_end_an_order_by_score)
+{
+    const struct gf_bytes group[] = {GF_BYTES("g"), GF_BYTES("word1"), GF_BYTES("common"),
+                                     GF_BYTES("")};
+    struct gf_synonyms *synonyms = gf_synonyms_create(group, GF_COUNT(group));
+    char line[128];
+
+    aggregate_fixture_init(&fixture, 40);
+    for (int word = 0; word < 2; word++) {
+        snprintf(line, sizeof(line), "word%d ADDSCORES SORTBY 1 @__score WITHCURSOR COUNT 2", word);
+        fixture.synonyms = NULL;
+        whole_run("*");
+        for (int step = 0; step < 3; step++)
+            cr_expect_eq(*aggregate_step(&fixture, &scroll, 2000, gf_bytes_of(line)), '[');
+        fixture.synonyms = synonyms;
+        cr_expect_eq(*aggregate_step(&fixture, &scroll, 2000, gf_bytes_of(line)), word ? 'E' : '[');
+    }
+    gf_synonyms_release(synonyms);
 }
