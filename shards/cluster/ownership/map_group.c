@@ -19,12 +19,12 @@
 #include "shards/cluster/ownership/map_state.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/ownership/state.h"
+#include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/ownership/voters.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/cluster/ownership/strays.h"
 
 #define SEGMENT_SIZE (1u << 20)
 #define TAIL_SIZE (1u << 20)

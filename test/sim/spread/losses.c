@@ -1,10 +1,10 @@
 /* See losses.h. */
 #include "sim/spread/losses.h"
 
+#include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/state.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
-#include "shards/cluster/ownership/map_group.h"
 
 #define LASTING_NS (3600 * SIM_S)
 #define SLOW_ROUTE_NS (20 * SIM_MS) /* requests then last beyond the next tick of a core */
