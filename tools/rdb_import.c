@@ -98,6 +98,7 @@ struct import {
     uint64_t functions; /* libraries of them */
     uint64_t functions_done;
     uint64_t indexes_done;
+    bool has_made_index; /* the last one of the file; its aliases and synonyms follow */
     uint64_t expired;
     bool is_partial; /* the server has refused something, and the rest was loaded */
     bool is_gofish;
@@ -502,20 +503,27 @@ static void index_load(struct gf_rdb_index_visitor *indexes, const struct gf_byt
     struct import *import = gf_container(indexes, struct import, indexes);
     const struct move *move = move_find(import, 0);
     char name[CLIENT_QUOTED_MAX + 4], why[CLIENT_QUOTED_MAX + 4], command[CLIENT_QUOTED_MAX + 4];
+    bool is_create = gf_bytes_is(words[0], "FT.CREATE");
+    bool keeps_alias = gf_bytes_is(words[0], "FT.ALIASUPDATE") && !import->replace;
     struct client_element answer;
 
+    if (!is_create && !import->has_made_index)
+        return;
     if (move && move->to != 0) {
         index_lost(indexes, words[1], "only database 0 can have indexes");
         return;
     }
     database_select(import, 0);
-    gf_rdb_request_begin_alone(&import->requests, client_quote(words[0], command));
+    client_quote(keeps_alias ? GF_BYTES("FT.ALIASADD") : words[0], command);
+    gf_rdb_request_begin_alone(&import->requests, command);
     for (uint32_t i = 1; i < count; i++)
         gf_rdb_request_add(&import->requests, words[i]);
     answer = request_try(import);
     client_quote(words[1], name);
+    if (is_create)
+        import->has_made_index = answer.type != '-';
     if (answer.type != '-') {
-        import->indexes_done += gf_bytes_is(words[0], "FT.CREATE");
+        import->indexes_done += is_create;
     } else if (gf_bytes_is(answer.text, "Index already exists")) {
         fprintf(stderr, "the server has an index '%s' already, and keeps its definition\n", name);
     } else {

@@ -233,6 +233,8 @@ class OneNode(Following):
         self.check_indexes({})
         self.assertIn("1 search indexes defined", self.import_file(b"\xfe\1" + BOOK + record(BOOKS)))
         self.assertIn("'books' already", self.import_file(record(BOOKS)))
+        rival = index("rival", TITLE, prefixes=["r:"], aliases=["shelf"])
+        self.assertIn("Alias already exists", self.import_file(record(rival), status=3))
         self.assertIn("behind 0 of 1", self.import_file(record(BOOKS[:-3]), status=3))
         self.assertIn("'sounds': PHONETIC", self.import_file(record(SOUNDS) + BOOK, status=3))
         self.finds(self.server, "shelf sea")
