@@ -9,8 +9,9 @@
 #include "shards/worker.h"
 
 #define PACING_VERSION 3u
-#define PATIENCE_TIMEOUTS 16u /* fewer than a node that stops waits for a move */
-#define REST_PART 2u          /* of an election timeout: the longest rest for queries */
+#define PATIENCE_TIMEOUTS 16u   /* fewer than a node that stops waits for a move */
+#define SUSPENDED_TIMEOUTS 128u /* without pacing, after a wait in vain */
+#define REST_PART 2u            /* of an election timeout: the longest rest for queries */
 #define SICK (GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY)
 
 void gf_pacing_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -78,7 +79,8 @@ bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker)
     const struct gf_map_partition *latest = latest_of(map);
     uint64_t now_ns = worker->core->now_ns;
 
-    if (!is_needed(worker) || latest->owner == GF_NO_NODE || map->nodes[latest->owner].life == 0)
+    if (!is_needed(worker) || now_ns < pacing->suspended_until_ns || latest->owner == GF_NO_NODE ||
+        map->nodes[latest->owner].life == 0)
         return true;
     if (pacing->since != latest->since) {
         gf_pacing_deinit(pacing);
@@ -88,8 +90,12 @@ bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker)
                                      .end_ns = now_ns +
                                                gf_directory_timeouts_ns(worker, PATIENCE_TIMEOUTS)};
     }
-    if (now_ns >= pacing->end_ns)
+    if (now_ns >= pacing->end_ns) {
+        if (!pacing->is_answered && pacing->end_ns != 0)
+            pacing->suspended_until_ns =
+                pacing->end_ns + gf_directory_timeouts_ns(worker, SUSPENDED_TIMEOUTS);
         return true;
+    }
     if (!pacing->is_answered && !pacing->circuit)
         question_ask(pacing, latest->owner);
     return false;

@@ -4,7 +4,8 @@
  * an owner pauses a partition, it asks the node that got the cluster's latest one until that node
  * can search. Then the queries that have waited get some time to end.
  *
- * Failure: without that answer, the hand-over goes on after a few election timeouts.
+ * Failure: without that answer, the hand-over goes on after a few election timeouts. The next ones
+ * do not wait, or a node that cannot index would hold a stop up once for each partition.
  */
 #pragma once
 
@@ -23,6 +24,7 @@ struct gf_pacing {
     uint64_t since;             /* of the ownership that it waits for */
     uint64_t begin_ns;          /* of that wait */
     uint64_t end_ns;
+    uint64_t suspended_until_ns;
     bool is_answered;
 };
 
