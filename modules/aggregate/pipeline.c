@@ -248,8 +248,8 @@ static void effort_check(struct pipeline *line, uint64_t rows_count)
         gf_budget_close(&line->work->budget, GF_BUDGET_NO_STEPS);
 }
 
-/* Each window looks at all matches. So if few pass the filters, one scan finds their keys, and those
- * take the place of INKEYS. It gives up if the matches or the keys take too much memory. */
+/* Each window looks at all matches. So if few pass the filters, one scan finds their keys, and
+ * those take the place of INKEYS. It gives up if the matches or the keys take too much memory. */
 static void matches_sift(struct pipeline *line, const struct gf_aggregate_matches *ordered)
 {
     struct gf_work *work = line->work;
