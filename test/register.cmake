@@ -96,7 +96,7 @@ function(gf_unit_program program library)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
     gf_unit_builds(builds ${source})
     if(GF_SYSTEM_ALLOC) # under a sanitizer, optimising a test takes longer than running it
-      set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -O0)
+      set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -O0 -Wno-format-truncation)
     endif()
     if(CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=thread" AND NOT tsan IN_LIST builds)
       set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON) # one thread has no race
