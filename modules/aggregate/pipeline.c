@@ -320,11 +320,20 @@ static uint64_t matches_push(struct pipeline *line, struct gf_search_host *host,
     return line->filters ? 0 : matches.left_count;
 }
 
+/* The plan keeps its sources, so that of LOAD * is made before the mark. */
+static struct gf_work_mark answer_mark(struct gf_aggregate_plan *plan)
+{
+    if (plan->base.request.schema->is_json && !plan->content.root)
+        plan->content.root = gf_content_source(&plan->content, GF_BYTES("$"));
+    return gf_work_mark(plan->base.work);
+}
+
 bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *host,
                          struct gf_bytes statistics, struct gf_buf *answer)
 {
     struct gf_search_wire wire = {.work = plan->base.work, .buf = answer};
-    struct gf_work_mark mark = gf_work_mark(wire.work);
+    struct gf_work_mark mark = answer_mark(plan);
+    const struct gf_content_source *sources = plan->content.sources;
     struct gf_args keys = plan->selection->keys;
     struct pipeline line;
     uint64_t unsent_count;
@@ -341,6 +350,7 @@ bool gf_aggregate_answer(struct gf_aggregate_plan *plan, struct gf_search_host *
     }
     gf_search_put_double(&wire, (double)unsent_count);
     plan->selection->keys = keys;
+    GF_ASSERT(plan->content.sources == sources);
     gf_work_rewind(wire.work, mark); /* the origin needs the room for the result */
     return gf_work_ok(line.work);
 }

@@ -126,6 +126,10 @@ class Json(Hashes):
         line = "LOAD 4 $.id AS id note FILTER @id<11 APPLY @id+1 AS note SORTBY 2 @id DESC MAX 1 DIALECT 3"
         self.assertEqual(rows_of(self.ask("*", line)), [{"id": "[10]", "note": "11"}])
 
+    def test_whole_documents_are_loaded(self):
+        self.assertEqual(sorted(json.loads(row["$"])["id"] for row in rows_of(self.ask("*", "LOAD *"))),
+                         list(range(COUNT)))
+
     def test_a_boolean_is_loaded_as_a_number(self):
         self.client.call("JSON.SET", "sale:0", "$.paid", "true")
         self.assertEqual(rows_of(self.ask("*", "INKEYS 1 sale:0 LOAD 3 $.paid AS paid FILTER @paid==1")),
