@@ -194,7 +194,7 @@ class Paths:
             self.assertEqual(self.admin.call(*line.split()), OK)
         lines = ["FT.ALTER people SCHEMA ADD n AS m NUMERIC", "FT.ALIASUPDATE people app", "FT.ALIASUPDATE new hr",
                  "FT.ALIASADD new hr", "FT.ALIASDEL people", "FT.DROPINDEX hr", "FT.DROPINDEX hr DD", "FT.DROP people",
-                 "FT.DROP hr KEEPDOCS", "FT._DROPALL", "FT.CREATE all SCHEMA n TEXT"]
+                 "FT.DROP hr KEEPDOCS", "FT._DROPALL", "FT.CREATE all SCHEMA n TEXT", "FT.SYNUPDATE hr g ada eve"]
         writes = [set(plain(self.admin.call("ACL", "CAT", name))) for name in ("search", "write")]
         with_keys = {b"ft.sugadd", b"ft.sugdel"}
         self.assertEqual({line.split()[0].lower().encode() for line in lines}, writes[0] & writes[1] - with_keys)
