@@ -341,7 +341,11 @@ void gf_suggestions_check(const struct gf_suggestions *dictionary)
         struct gf_suggestion_summary sum = summary_of(node);
 
         GF_ASSERT(rank == 0 || probe_compare(&previous, node) < 0);
-        GF_ASSERT(memcmp(&sum, &node->subtree, sizeof(sum)) == 0);
+        GF_ASSERT(sum.count == node->subtree.count);
+        GF_ASSERT(sum.score_max == node->subtree.score_max);
+        GF_ASSERT(sum.density_max == node->subtree.density_max);
+        GF_ASSERT(sum.length_min == node->subtree.length_min);
+        GF_ASSERT(sum.length_max == node->subtree.length_max);
         GF_ASSERT(weight_of(node, BEFORE) <= DELTA * weight_of(node, BEHIND));
         GF_ASSERT(weight_of(node, BEHIND) <= DELTA * weight_of(node, BEFORE));
         previous = (struct probe){gf_suggestion_content(node).text, gf_suggestion_folded(node)};
