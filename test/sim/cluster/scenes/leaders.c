@@ -222,6 +222,22 @@ void sim_scene_full_leader(struct sim_member *leader)
     sim_probe_close(&probe);
 }
 
+static uint64_t log_length(struct sim_member *member)
+{
+    return sim_groups_last_index(sim_stage_owner(member, 0)->durable.replicas, 0);
+}
+
+/* The padding changes no data, so no check of health waits for it. A narrow connection needs many
+ * election timeouts for it, and later faults would meet a follower that is far behind. */
+static void padding_await(struct sim_member *follower, uint64_t goal)
+{
+    for (uint64_t length; (length = log_length(follower)) < goal;) {
+        SIM_RUN_UNTIL(follower->cluster, SIM_STAGE_PATIENCE, log_length(follower) != length);
+        if (log_length(follower) == length)
+            sim_cluster_fail(follower->cluster, "a follower stops in a long log");
+    }
+}
+
 /* libraft counts the entries behind its last snapshot in 32 bits. */
 void sim_scene_long_log(struct sim_member *leader)
 {
@@ -235,6 +251,8 @@ void sim_scene_long_log(struct sim_member *leader)
     sim_cluster_run(cluster, cluster->timeout_ns);
     if (sim_groups_counted(sim_stage_owner(leader, 0)->durable.replicas) >= LONG_LOG)
         sim_cluster_fail(cluster, "libraft counts too many entries");
+    for (uint32_t i = 1; i < cluster->size; i++)
+        padding_await(sim_stage_follower(leader, i), log_length(leader));
 }
 
 static bool is_founded(struct sim_cluster *cluster)
