@@ -17,6 +17,8 @@
 #define FREE_PART 8u       /* of the free memory: the backlog of all cores may be so large ... */
 #define LIMIT_PART 128u    /* ... and this part of maxmemory larger */
 #define HOLD_NS 100000000u /* that writes wait after the last progress */
+#define GARBAGE_MIN 64u    /* fewer are freed in a moment */
+#define GARBAGE_PART 16u   /* of maxmemory: so far writes may pass it while there is garbage */
 
 #define CHANGES_SIZE_MAX (1u << 20) /* bytes in the index: large documents take long */
 #define CHANGES_MIN 8u              /* the lowest limit; that of writers in debt */
@@ -268,14 +270,16 @@ void gf_backlog_count_vectors(struct gf_instance *instance)
     struct gf_backlog *backlog = &instance->backlog;
     struct gf_vectors_backlog now = gf_index_backlog(instance->index);
     uint64_t limit = instance->worker->settings.search_max_unlinked;
-    uint64_t free_count = backlog->unlinked_count > limit ? backlog->unlinked_count : limit;
 
+    if (backlog->takes_changes && now.unlinked_count > backlog->unlinked_count)
+        backlog->written_count += now.unlinked_count - backlog->unlinked_count;
     backlog->unlinked_count = now.unlinked_count;
-    if (backlog->takes_changes && now.unlinked_count > free_count) {
+    backlog->written_count = at_most(backlog->written_count, now.unlinked_count);
+    if (backlog->written_count > limit) {
         uint64_t price = now.unlinked_count > 2 * limit ? 2 : 1;
 
-        backlog->debt =
-            at_most(backlog->debt + price * (now.unlinked_count - free_count), DEBT_MAX);
+        backlog->debt = at_most(backlog->debt + price * (backlog->written_count - limit), DEBT_MAX);
+        backlog->written_count = limit;
         hold_look(instance);
     }
     if (now.dead_count > 0 || backlog->debt > 0)
@@ -285,10 +289,40 @@ void gf_backlog_count_vectors(struct gf_instance *instance)
 void gf_backlog_pay(struct gf_instance *instance, uint64_t count)
 {
     struct gf_backlog *backlog = &instance->backlog;
+    uint64_t before = backlog->unlinked_count;
 
-    backlog->debt -= at_most(count, backlog->debt);
     if (instance->index) /* only the writer raises it, because that may be a debt */
-        backlog->unlinked_count =
-            at_most(gf_index_backlog(instance->index).unlinked_count, backlog->unlinked_count);
+        backlog->unlinked_count = at_most(gf_index_backlog(instance->index).unlinked_count, before);
+    if (backlog->debt == 0)
+        backlog->written_count -= at_most(before - backlog->unlinked_count, backlog->written_count);
+    backlog->debt -= at_most(count, backlog->debt);
     hold_look(instance);
+}
+
+/* ---- garbage --------------------------------------------------------------------------------- */
+
+/* An index frees slowly, and writes may pass maxmemory meanwhile. So garbage counts only if it will
+ * make up for that and no key can go instead, or if a lowered limit would evict far too much. */
+static bool garbage_counts(const struct gf_instance *instance)
+{
+    const struct gf_worker *worker = instance->worker;
+    uint64_t count;
+
+    if (worker->settings.maxmemory == 0 || instance->is_dropped || !instance->index)
+        return false;
+    count = gf_index_backlog(instance->index).dead_count;
+    if (count < GARBAGE_MIN)
+        return false;
+    return worker->maxmemory.excess > 0 ||
+           (gf_maxmemory_is_binding(worker) &&
+            count * instance->backlog.document_size >= worker->settings.maxmemory / GARBAGE_PART);
+}
+
+void gf_backlog_weigh_garbage(struct gf_instance *instance)
+{
+    bool has_garbage = garbage_counts(instance);
+
+    if (instance->has_garbage != has_garbage)
+        atomic_fetch_add(&instance->worker->server->garbage_count, has_garbage ? 1u : -1u);
+    instance->has_garbage = has_garbage;
 }

@@ -1,10 +1,10 @@
 /* Keeps writes from outrunning the indexes.
  *
  * Time: an instance *holds* the writes of its keys, on all cores, while too many keys are marked or
- * while the writers are in debt. Each vector beyond search-max-unlinked is a debt, which a step of
- * the linker pays. So writers go at the linker's pace, and never wait for a whole graph. After each
- * hold every connection may write once, so an import does not shut out other clients. It may also
- * write twice a second, because changes that nothing holds, such as a move, can keep a hold up.
+ * while the writers are in debt. Each written vector beyond search-max-unlinked is a debt, which a
+ * step of the linker pays. So writers go at the linker's pace, and never wait for a whole graph.
+ * After each hold every connection may write once, so an import does not shut out other clients. It
+ * may also write twice a second, because changes that nothing holds can keep a hold up.
  *
  * Memory: a marked key takes its memory in the index only later. So a core's clients must wait with
  * all writes while its marks may need much of the room below maxmemory.
@@ -35,6 +35,7 @@ struct gf_backlog {
     uint64_t progress_ns;   /* the same, or the time of the first change since */
 
     uint64_t unlinked_count;
+    uint64_t written_count; /* those of them that no walk has brought, up to the limit */
     uint64_t debt;
     bool is_stalled; /* the writer has made no progress for a while */
     bool holds;
@@ -52,6 +53,10 @@ void gf_backlog_end(struct gf_instance *instance);
 
 /* gf_backlog_pay - after so many steps of the linker; UINT64_MAX when it cannot go on. */
 void gf_backlog_pay(struct gf_instance *instance, uint64_t count);
+
+/* gf_backlog_weigh_garbage - decides whether eviction and refusals wait for what the index is about
+ * to free (memory/maxmemory.h). */
+void gf_backlog_weigh_garbage(struct gf_instance *instance);
 
 void gf_backlog_tick(struct gf_worker *worker);
 

@@ -1,11 +1,9 @@
 /* Tends the graphs of all instances in turn. See linker.h. */
 #include "shards/services/indexes/linker.h"
 
-#include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/worker.h"
 
-#define GARBAGE_MIN 64u /* dead vectors */
 #define AWAIT_NS 1000000u
 
 static struct gf_linker *linker_of(const struct gf_instance *instance)
@@ -20,14 +18,6 @@ static struct gf_instance *first_of(const struct gf_linker *linker)
     return link ? gf_container(link, struct gf_instance, linker_link) : NULL;
 }
 
-/* No key is evicted and no write refused for memory that is about to be free. */
-static void garbage_declare(struct gf_instance *instance, bool has_garbage)
-{
-    if (instance->has_garbage != has_garbage)
-        atomic_fetch_add(&instance->worker->server->garbage_count, has_garbage ? 1u : -1u);
-    instance->has_garbage = has_garbage;
-}
-
 static void linker_main(struct gf_task *task)
 {
     struct gf_linker *linker = gf_container(task, struct gf_linker, task);
@@ -37,7 +27,7 @@ static void linker_main(struct gf_task *task)
         if (gf_index_tend(instance->index, &task->pace) && !instance->is_dropped) {
             gf_list_remove(&instance->linker_link);
             gf_list_push_back(&linker->due, &instance->linker_link);
-            garbage_declare(instance, gf_index_backlog(instance->index).dead_count >= GARBAGE_MIN);
+            gf_backlog_weigh_garbage(instance);
             gf_backlog_pay(instance, 1);
         } else {
             gf_linker_remove(instance);
@@ -64,7 +54,7 @@ void gf_linker_add(struct gf_instance *instance)
     if (instance->is_dropped || !instance->index)
         return;
     backlog = gf_index_backlog(instance->index);
-    garbage_declare(instance, backlog.dead_count >= GARBAGE_MIN);
+    gf_backlog_weigh_garbage(instance);
     if (backlog.dead_count + backlog.unlinked_count == 0 ||
         !gf_link_is_free(&instance->linker_link))
         return;
@@ -81,7 +71,7 @@ void gf_linker_remove(struct gf_instance *instance)
 {
     if (!gf_link_is_free(&instance->linker_link))
         gf_list_remove(&instance->linker_link);
-    garbage_declare(instance, false);
+    gf_backlog_weigh_garbage(instance);
     gf_backlog_pay(instance, UINT64_MAX);
 }
 
