@@ -15,6 +15,8 @@
 #define DOT_ABOVE 0x307
 #define FINAL_SIGMA 0x3c2
 #define SIGMA 0x3c3
+#define LETTER_APOSTROPHE 0x2bc
+#define ELLIPSIS 0x2026
 #define NON_JOINER 0x200c
 #define JOINER 0x200d
 
@@ -146,13 +148,20 @@ static void cluster_add(struct cluster *cluster, int32_t code, utf8proc_option_t
     }
 }
 
+/* Two of these letters spell a country, and are shown as its flag. */
+static bool is_half_flag(int32_t code)
+{
+    return is_within(code, 0x1f1e6, 0x1f1ff);
+}
+
 static void marks_take(struct cluster *cluster, struct gf_bytes *rest)
 {
     for (uint32_t i = 0; i < MARKS_MAX && rest->size > 0; i++) {
         struct gf_bytes after = *rest;
         int32_t code = gf_next_character(&after);
+        bool ends_flag = i == 0 && is_half_flag(code) && is_half_flag(cluster->codes[0]);
 
-        if (code < FIRST_MARK || gf_character_kind(code) != GF_CHARACTER_MARK)
+        if (code < FIRST_MARK || (!ends_flag && gf_character_kind(code) != GF_CHARACTER_MARK))
             return;
         cluster_add(cluster, code, 0);
         *rest = after;
@@ -164,7 +173,7 @@ static int32_t as_typed(int32_t code)
 {
     if (is_within(code, 0x2010, 0x2015))
         return '-';
-    if (is_within(code, 0x2018, 0x201b))
+    if (is_within(code, 0x2018, 0x201b) || code == LETTER_APOSTROPHE)
         return '\'';
     if (is_within(code, 0x201c, 0x201f))
         return '"';
@@ -176,11 +185,18 @@ static void tag_code_add(struct cluster *cluster, int32_t code)
 {
     const utf8proc_property_t *property = utf8proc_get_property(code);
     bool has_other_width = property->decomp_type == UTF8PROC_DECOMP_TYPE_WIDE ||
-                           property->decomp_type == UTF8PROC_DECOMP_TYPE_NARROW;
+                           property->decomp_type == UTF8PROC_DECOMP_TYPE_NARROW || code == ELLIPSIS;
     bool shapes = code == JOINER || code == NON_JOINER || code > UINT16_MAX;
 
     if (property->category != UTF8PROC_CATEGORY_CF || shapes)
         cluster_add(cluster, lower(as_typed(code)), has_other_width ? UTF8PROC_COMPAT : 0);
+}
+
+/* The vowel signs of Hebrew and Arabic, which most writers leave out. */
+static bool is_vowel_point(int32_t code)
+{
+    return (is_within(code, 0x591, 0x5c7) && order_of(code) != 0) ||
+           is_within(code, 0x64b, 0x652) || code == 0x670;
 }
 
 static void codes_fold(const struct cluster *from, enum gf_fold fold, struct cluster *to)
@@ -192,8 +208,8 @@ static void codes_fold(const struct cluster *from, enum gf_fold fold, struct clu
             continue; /* of the Turkish capital I */
         if (fold == GF_FOLD_TAG)
             tag_code_add(to, code);
-        else
-            cluster_add(to, code, UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE);
+        else if (!is_vowel_point(code))
+            cluster_add(to, as_typed(code), UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE);
     }
 }
 

@@ -72,6 +72,9 @@ Test(query_words, each_spelling_finds_the_other)
         {"भारत।", "भारत"},
         {"مـرحبا،", "مرحبا"},
         {"ภาษา\u200bไทย", "ภาษาไทย"},
+        {"كَتَبَ", "كتب"},
+        {"שָׁלוֹם", "שלום"},
+        {"🇪🇸🇩🇪", "🇩🇪 🇪🇸"},
         {"FÜR dich", "dich"},
         {"𝐁old", "bold"},
         {"x≠y", "x=\u0338y"},
@@ -88,6 +91,7 @@ Test(query_words, each_spelling_finds_the_other)
     expect_found("Paris", "-Paris–Rome", true);
     expect_found("x", "(— | x)\u3000", true);
     expect_found("x", "—*", false);
+    expect_found("🇪🇸🇩🇪", "🇸🇪 | 🇸🇩", false);
 }
 
 Test(query_words, tags_fold_less_than_words)
@@ -95,6 +99,7 @@ Test(query_words, tags_fold_less_than_words)
     expect_found("x^\u00a0Cafe\u0301\u3000", "@g:{CAFÉ} @c:{Café} @c:{Café\u00a0}", true);
     expect_found("Café", "@c:{Cafe\u0301*} -@c:{café} -@g:{cafe}", true);
     expect_found("\ufeffO’Neil\u00a0Ｊr", "@g:{o\\'neil jr} -@c:{O\\'Neil Jr}", true);
+    expect_found("Oʼer…", "@g:{o\\'er...}", true);
     expect_found("Maße^m²^東京都", "@g:{masse|m2|東京}", false);
 }
 

@@ -38,6 +38,13 @@ Test(suggest, case_and_typos_are_about_characters)
                {"FT.SUGGET k \"\\xffz\" FUZZY", "*1\r\n$3\r\n\xff\x80z"});
 }
 
+Test(suggest, typographic_marks_equal_plain_ones)
+{
+    EXEC_STEPS({"FT.SUGADD k l’a–b 1", ":1"}, {"FT.SUGADD k \"d'or\" 1", ":2"},
+               {"FT.SUGGET k \"l'a-\"", "*1\r\n$9\r\nl’a–b"},
+               {"FT.SUGGET k d’", "*1\r\n$4\r\nd'or"});
+}
+
 Test(suggest, wrong_arguments_change_nothing)
 {
     EXEC_STEPS({"FT.SUGADD k a x", "-ERR invalid score"},
