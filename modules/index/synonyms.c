@@ -12,6 +12,63 @@
 
 _Static_assert(GF_SYNONYMS_WORDS_MAX <= UINT16_MAX, "a place has 16 bits");
 
+/* ---- terms --------------------------------------------------------------------------------- */
+
+static enum gf_character_kind first_kind(struct gf_bytes text)
+{
+    return gf_character_kind(gf_next_character(&text));
+}
+
+/* A query splits the term again. So a word is only put in lower case if its folded form would be
+ * split otherwise: ½ gains a slash, and № becomes letters that join the next word. */
+static struct gf_bytes word_spell(const struct gf_word_reader *word, char room[GF_TERM_SIZE_MAX])
+{
+    struct gf_word_reader again = {.rest = word->term, .budget = word->budget, .keeps_ascii = true};
+    struct gf_bytes source = word->source;
+
+    if (gf_bytes_equal(source, word->term) ||
+        (first_kind(source) == first_kind(word->term) && gf_next_word(&again, room) &&
+         gf_bytes_equal(again.term, word->term)))
+        return word->term;
+    return gf_fold_some(&source, room);
+}
+
+static struct gf_bytes gap_spell(struct gf_bytes gap, char room[GF_TERM_SIZE_MAX])
+{
+    gap = gf_term_fold(gap, room);
+    return gf_bytes_is(gap, "'") || gf_bytes_is(gap, "-") ? gap : GF_BYTES(" ");
+}
+
+/* Leaves out a space at the beginning or after another. Returns the new size. */
+static size_t term_append(char term[GF_SYNONYM_ROOM_SIZE], size_t size, struct gf_bytes text)
+{
+    for (size_t i = 0; i < text.size && size < GF_SYNONYM_ROOM_SIZE; i++)
+        if (text.data[i] != ' ' || (size > 0 && term[size - 1] != ' '))
+            term[size++] = text.data[i];
+    return size;
+}
+
+struct gf_bytes gf_synonym_term(struct gf_bytes text, struct gf_budget *budget,
+                                char room[GF_SYNONYM_ROOM_SIZE])
+{
+    struct gf_word_reader reader = {.rest = text, .budget = budget, .keeps_ascii = true};
+    char word_room[GF_TERM_SIZE_MAX], spelling[GF_TERM_SIZE_MAX];
+    const char *gap = NULL; /* behind the last word, unless its run goes on */
+    size_t size = 0;
+
+    while (size < GF_SYNONYM_ROOM_SIZE && gf_next_word(&reader, word_room)) {
+        struct gf_bytes between = {gap, gap ? (size_t)(reader.source.data - gap) : 0};
+
+        if (between.size > 0)
+            size = term_append(room, size, gap_spell(between, spelling));
+        size = term_append(room, size, word_spell(&reader, spelling));
+        gap = reader.pair.size > 0 ? NULL : reader.rest.data;
+    }
+    if (size > GF_SYNONYM_SIZE_MAX)
+        return GF_BYTES("");
+    return (struct gf_bytes){room, size - (size > 0 && room[size - 1] == ' ')};
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 /* That of the term, or else a free one. */
@@ -136,10 +193,13 @@ static uint32_t draft_open(struct draft *draft, const struct gf_synonyms *old, s
 
 static const char *draft_add(struct draft *draft, struct gf_bytes word)
 {
-    char room[GF_TERM_SIZE_MAX];
-    struct gf_bytes term = has_good_size(word) ? gf_term_fold(word, room) : word;
+    struct gf_budget budget = {.steps_left = UINT64_MAX};
+    char room[GF_TAG_ROOM_SIZE];
+    struct gf_bytes term = has_good_size(word) ? gf_synonym_term(word, &budget, room) : word;
     uint32_t terms_count = draft->count - draft->first;
 
+    if (term.size == 0 && has_good_size(word)) /* such as a lone arrow, which Redis accepts */
+        term = gf_tag_term(word, false, &budget, room);
     if (!has_good_size(term))
         return BAD_SIZE;
     for (uint32_t at = draft->first; at < draft->count; at++)

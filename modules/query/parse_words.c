@@ -180,7 +180,17 @@ struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text)
 
 /* ---- words --------------------------------------------------------------------------------- */
 
-/* The clause of a folded word, or any other term of the word's groups. */
+/* The first place of a text of the query among the synonyms; or 0. */
+static uint32_t synonym_find(struct gf_syntax *s, struct gf_bytes text)
+{
+    const struct gf_synonyms *synonyms = s->tree->options.synonyms;
+
+    if (!synonyms)
+        return 0;
+    return gf_synonyms_find(synonyms, gf_synonym_term(text, &s->work->budget, s->room));
+}
+
+/* The clause of a word as it was typed, or any other term of the word's groups. */
 static struct gf_clause *synonyms_add(struct gf_syntax *s, struct gf_clause *clause,
                                       struct gf_bytes word)
 {
@@ -188,7 +198,7 @@ static struct gf_clause *synonyms_add(struct gf_syntax *s, struct gf_clause *cla
 
     if (s->tree->options.is_verbatim || !clause || clause->kind == GF_CLAUSE_IGNORED)
         return clause;
-    for (uint32_t own = gf_synonyms_find(synonyms, word); own != 0 && gf_work_step(s->work, 1);
+    for (uint32_t own = synonym_find(s, word); own != 0 && gf_work_step(s->work, 1);
          own = synonyms->terms[own].next) {
         for (uint32_t at = synonyms->terms[own].group + 1u; synonyms->words[at].size > 0; at++)
             if (at != own)
@@ -199,12 +209,12 @@ static struct gf_clause *synonyms_add(struct gf_syntax *s, struct gf_clause *cla
 }
 
 static struct gf_clause *word_create(struct gf_syntax *s, struct gf_bytes word,
-                                     struct gf_syntax_affixes affixes)
+                                     struct gf_bytes typed, struct gf_syntax_affixes affixes)
 {
     if (is_pattern(affixes))
         return gf_syntax_affix(term_create(s, word), affixes);
     return is_stop_word(s, word) ? ignored_create(s)
-                                 : synonyms_add(s, stemmed_create(s, word), word);
+                                 : synonyms_add(s, stemmed_create(s, word), typed);
 }
 
 /* A run is found inside of longer ones anyway. A star behind it allows for marks not yet typed. */
@@ -213,10 +223,10 @@ static struct gf_clause *run_create(struct gf_syntax *s, struct gf_word_reader *
 {
     const char *start = reader->source.data;
     struct gf_clause *run = phrase_close(run_add(s, ignored_create(s), reader, false));
-    struct gf_bytes word = folded(s, (struct gf_bytes){start, (size_t)(reader->rest.data - start)});
+    struct gf_bytes typed = {start, (size_t)(reader->rest.data - start)};
 
     if (!is_pattern(affixes))
-        return is_stop_word(s, word) ? ignored_create(s) : synonyms_add(s, run, word);
+        return is_stop_word(s, folded(s, typed)) ? ignored_create(s) : synonyms_add(s, run, typed);
     if (run && affixes.star_after && reader->rest.size == 0)
         gf_syntax_affix(run->last ? run->last : run,
                         (struct gf_syntax_affixes){.star_after = true});
@@ -231,18 +241,19 @@ struct gf_clause *gf_syntax_words(struct gf_syntax *s, struct gf_bytes text,
     uint32_t count = 0;
 
     if (!gf_syntax_has_unicode(s, text))
-        return word_create(s, folded(s, text), affixes);
+        return word_create(s, folded(s, text), text, affixes);
     for (; gf_next_word(&reader, s->room); count++) {
         struct gf_syntax_affixes own = {.star_before = affixes.star_before && count == 0,
                                         .star_after = affixes.star_after && reader.rest.size == 0,
                                         .distance = affixes.distance};
-        struct gf_clause *one = reader.is_in_run
-                                    ? run_create(s, &reader, affixes)
-                                    : word_create(s, gf_work_copy(s->work, reader.term), own);
+        struct gf_clause *one =
+            reader.is_in_run
+                ? run_create(s, &reader, affixes)
+                : word_create(s, gf_work_copy(s->work, reader.term), reader.source, own);
 
         all = count == 0 ? one : gf_clause_join(s->tree, GF_CLAUSE_AND, all, one);
     }
     if (count == 0)
         return ignored_create(s);
-    return count > 1 && !is_pattern(affixes) ? synonyms_add(s, all, folded(s, text)) : all;
+    return count > 1 && !is_pattern(affixes) ? synonyms_add(s, all, text) : all;
 }

@@ -209,6 +209,24 @@ Test(query_words, a_word_finds_the_terms_of_its_groups)
     expect_marked("little one の赤ちゃんだ", "baby", "[little] [one] の[赤ちゃん]だ");
 }
 
+Test(query_words, a_synonym_is_split_as_a_document_is)
+{
+    static const char *const cases[][2] = {
+        {"Acme™", "acme"},    {"zeta", "Zeta™"},  {"“Big®  Co”", "big®co"},
+        {"o'neil", "O’Neil"}, {"Wi‑Fi", "wi–fi"}, {"น้ำ\u200bดื่ม", "น้ำดื่ม"},
+        {"½", "½"},           {"№5", "№5"},       {"20℃", "20℃"},
+        {"ｶﾞｲﾄﾞ", "ガイド"},
+    };
+
+    for (size_t i = 0; i < GF_COUNT(cases); i++) {
+        line.size = 0;
+        gf_text_format(&line, "g,other,→,%s%c", cases[i][0], 0);
+        cr_assert_null(update(line.data));
+        expect_found(cases[i][1], "other", true);
+        expect_found("other", cases[i][1], true);
+    }
+}
+
 Test(query_words, synonyms_have_limits)
 {
     static struct gf_bytes full[GF_SYNONYMS_WORDS_MAX];
