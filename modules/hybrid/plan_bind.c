@@ -36,6 +36,16 @@ static void nearest_add(const struct gf_hybrid_plan *plan, struct gf_query_tree 
     tree->distances[tree->distances_count++] = tree->nearest;
 }
 
+/* Clients repeat their filter in SEARCH. As in Redis, its tags add nothing to the score. */
+static void tags_mute(struct gf_work *work, struct gf_clause *clause)
+{
+    for (; clause && gf_work_step(work, 1); clause = clause->next) {
+        if (clause->kind == GF_CLAUSE_TERM && clause->field && clause->field->type == GF_FIELD_TAG)
+            clause->weight = 0;
+        tags_mute(work, clause->first);
+    }
+}
+
 static bool ranking_bind(struct gf_hybrid_plan *plan, enum gf_hybrid_phase phase)
 {
     struct gf_hybrid_ranking *ranking = &plan->rankings[phase];
@@ -49,6 +59,8 @@ static bool ranking_bind(struct gf_hybrid_plan *plan, enum gf_hybrid_phase phase
                             phase == GF_HYBRID_TEXT ? "SEARCH" : "VSIM FILTER");
     if (phase == GF_HYBRID_VECTOR)
         nearest_add(plan, tree);
+    else
+        tags_mute(tree->work, tree->root);
     ranking->find = gf_find_ranking(ranking->selection, plan->window);
     return gf_work_ok(tree->work);
 }

@@ -61,6 +61,14 @@ Test(hybrid, linear_weighs_the_scores)
            "[[__key k1 __score 0.7] [__key k4 __score 0.3]]");
 }
 
+Test(hybrid, tags_match_but_do_not_score)
+{
+    expect("SEARCH @g:{x|y} VSIM @v a KNN 2 K 1 COMBINE LINEAR 0 LIMIT 0 2",
+           "4 results [[__key k1 __score 0.7] [__key k2 __score 0]]");
+    expect("SEARCH (fish)(@g:{x}) SCORER DISMAX VSIM @v a COMBINE LINEAR 4 ALPHA 1 BETA 0",
+           "[[__key k3 __score 2]");
+}
+
 Test(hybrid, every_spelling_of_the_clients_is_read)
 {
     expect("2 search none vsim @v $p knn 8 EF_RUNTIME 5 k 1 SHARD_K_RATIO 0.5 YIELD_SCORE_AS s "
