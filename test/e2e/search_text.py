@@ -48,6 +48,17 @@ class Everywhere:
             self.assertEqual(self.total("i -x,y DIALECT 1"), COUNT)
             self.assertEqual(ask(self.other, "FT.CONFIG GET DEFAULT_DIALECT"), [[b"DEFAULT_DIALECT", line[-1].encode()]])
 
+    def test_only_a_change_takes_the_right_to_config_set(self):
+        timeout = ask(self.client, "FT.CONFIG GET TIMEOUT")[0][1].decode()
+        script = "EVAL return(redis.pcall('FT.CONFIG','SET',unpack(ARGV))) 0"
+        self.must(f"{script} DEFAULT_DIALECT 1", f"{script} TIMEOUT {timeout}")
+        self.assertIn(b"a script cannot", ask(self.client, f"{script} DEFAULT_DIALECT 2"))
+        self.must("ACL SETUSER plain on >pw ~* +@all -@admin -@dangerous", "AUTH plain pw",
+                  f"FT.CONFIG SET TIMEOUT {timeout}", "FT.CONFIG SET ON_TIMEOUT FAIL", "FT.CONFIG SET DEFAULT_DIALECT 1")
+        for line in ("FT.CONFIG SET TIMEOUT 1", "FT.CONFIG SET DEFAULT_DIALECT 2"):
+            self.assertIn(b"NOPERM", ask(self.client, line))
+            self.assertIn(b"NOPERM", ask_all(self.client, "MULTI", line, "HLEN k1", "EXEC")[-1][0])
+
 
 class Alone(Everywhere, unittest.TestCase):
     @classmethod
@@ -76,6 +87,12 @@ class Alone(Everywhere, unittest.TestCase):
         self.must("FT.CONFIG SET TIMEOUT 54321")
         self.assertEqual(ask(self.other, "CONFIG GET search-timeout")[1], b"54321")
 
+    def test_a_hidden_config_is_not_reached(self):
+        for name in ("secret", ""):
+            with start_server("--rename-command", "CONFIG", name) as server, server.client(60) as self.client:
+                self.must("FT.CONFIG SET DEFAULT_DIALECT 1")
+                self.assertIn(b"renamed or disabled", ask(self.client, "FT.CONFIG SET TIMEOUT 1"))
+
     def test_rights(self):
         self.must("ACL SETUSER app on >pw ~app:* +@all -@admin", "AUTH app pw")
         for line in ("FT.SYNUPDATE i g x", "FT.CONFIG SET TIMEOUT 1"):
@@ -85,7 +102,7 @@ class Alone(Everywhere, unittest.TestCase):
 class OnFollowers(Everywhere, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cluster = cls.enterClassContext(Cluster(cores=1))
+        cluster = cls.enterClassContext(Cluster(cores=1, secret=True))
         cls.nodes = cluster.others(cluster.wait_leader())
         cluster.wait_ready()
 
@@ -93,7 +110,7 @@ class OnFollowers(Everywhere, unittest.TestCase):
 class Scattered(Everywhere, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cluster = cls.enterClassContext(Spread(cores=(2, 1, 1), partitions=16))
+        cluster = cls.enterClassContext(Spread(cores=(2, 1, 1), partitions=16, secret=True))
         cluster.wait_settled()
         cls.nodes = cluster[0], cluster[1]
 

@@ -1,6 +1,11 @@
 /* FT.CONFIG: the few options of RediSearch that clients ask for, as other names of settings. */
+#include <string.h>
+
 #include "modules/command/command.h"
+#include "modules/registry.h"
 #include "shards/admin/commands/config_command.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/script_store/caseless.h"
 #include "shards/worker.h"
@@ -44,22 +49,51 @@ static void config_get(struct gf_exec *x)
     gf_reply_close(x->reply, open, count);
 }
 
-static void config_set(struct gf_exec *x)
+/* A change takes what CONFIG SET takes. Returns NULL, or the whole error reply. */
+static const char *why_forbidden(struct gf_exec *x)
 {
+    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), x->args->words[2],
+                                     x->args->words[3]};
+    const struct gf_conn *conn = gf_session_of(x)->conn;
+    struct gf_user *user = gf_permit_limits_of(conn->worker, conn->session.user);
+    struct gf_rights_request request = gf_permit_request_of(conn, NULL, words, GF_COUNT(words));
+    const struct gf_command *config = gf_registry_find(request.registry, words[0]), *container;
+
+    if (conn->session.peer && strcmp(conn->session.peer, "lua") == 0) /* gf_call_conn */
+        return "ERR a script cannot change a setting";
+    if ((config->flags & GF_DISABLED) ||
+        gf_registry_find_public(request.registry, words[0]) != config)
+        return "ERR CONFIG is renamed or disabled, so FT.CONFIG changes nothing";
+    request.command = gf_registry_find_words(request.registry, words, GF_COUNT(words), &container);
+    if (user && gf_rights_check(user, &request).reason != GF_DENIED_NOTHING)
+        return "NOPERM changing this option takes the right to CONFIG SET";
+    return NULL;
+}
+
+/* Anybody may set the value that an option has, as applications do at their start. */
+static void option_set(struct gf_exec *x, const struct search_option *option)
+{
+    const char *error =
+        option->setting ? why_forbidden(x) : "ERR a query that times out always fails";
     char text[GF_SETTINGS_VALUE_SIZE];
 
+    if (!error && gf_view_has_version(&gf_session_of(x)->worker->view, option->version))
+        gf_config_set_one(x, option->setting, x->args->words[3]);
+    else if (gf_caseless_equal(x->args->words[3], value_of(x, option, text)))
+        gf_reply_ok(x->reply);
+    else if (error)
+        gf_reply_error_text(x->reply, error);
+    else
+        gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
+}
+
+static void config_set(struct gf_exec *x)
+{
     for (const struct search_option *it = options; it < options + GF_COUNT(options); it++) {
-        if (!gf_bytes_is(x->args->words[2], it->name))
-            continue;
-        if (it->setting && gf_view_has_version(&gf_session_of(x)->worker->view, it->version))
-            gf_config_set_one(x, it->setting, x->args->words[3]);
-        else if (gf_caseless_equal(x->args->words[3], value_of(x, it, text)))
-            gf_reply_ok(x->reply);
-        else if (it->setting)
-            gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
-        else
-            gf_reply_error_text(x->reply, "ERR a query that times out always fails");
-        return;
+        if (gf_bytes_is(x->args->words[2], it->name)) {
+            option_set(x, it);
+            return;
+        }
     }
     gf_reply_error_text(x->reply, "Invalid option");
 }
@@ -73,7 +107,7 @@ static const struct gf_command subcommands[] = {
         GF_ARGS({.name = "option", .type = GF_ARG_STRING}),
     },
     {
-        .name = "SET", .run = config_set, .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT, .arity = 4,
+        .name = "SET", .run = config_set, .flags = GF_HOME, .arity = 4,
         .since = "8.0.0", .group = "search", .complexity = "O(1)",
         .summary = "Changes TIMEOUT or DEFAULT_DIALECT, as CONFIG SET does.",
         GF_ARGS({.name = "option", .type = GF_ARG_STRING},
