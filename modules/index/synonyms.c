@@ -245,7 +245,8 @@ const char *gf_synonyms_update(const struct gf_synonyms *old, const struct gf_by
 
 /* ---- FT.SYNDUMP ---------------------------------------------------------------------------- */
 
-static void term_dump(const struct gf_synonyms *synonyms, uint32_t first, struct gf_reply *reply)
+static void term_dump(const struct gf_synonyms *synonyms, uint32_t first, struct gf_reply *reply,
+                      struct gf_pace *pace)
 {
     uint32_t count = 0;
 
@@ -253,14 +254,19 @@ static void term_dump(const struct gf_synonyms *synonyms, uint32_t first, struct
         count++;
     gf_reply_bulk(reply, synonyms->words[first]);
     gf_reply_array(reply, count);
-    for (uint32_t at = first; at != 0; at = synonyms->terms[at].next)
+    for (uint32_t at = first; at != 0; at = synonyms->terms[at].next) {
         gf_reply_bulk(reply, synonyms->words[synonyms->terms[at].group]);
+        gf_pace_step(pace, 1);
+    }
 }
 
-void gf_synonyms_dump(const struct gf_synonyms *synonyms, struct gf_reply *reply)
+void gf_synonyms_dump(const struct gf_synonyms *synonyms, struct gf_reply *reply,
+                      struct gf_pace *pace)
 {
     gf_reply_map(reply, synonyms ? synonyms->terms_count : 0);
-    for (uint32_t at = 1; synonyms && at < synonyms->words_count; at++)
+    for (uint32_t at = 1; synonyms && at < synonyms->words_count; at++) {
         if (gf_synonyms_find(synonyms, synonyms->words[at]) == at)
-            term_dump(synonyms, at, reply);
+            term_dump(synonyms, at, reply, pace);
+        gf_pace_step(pace, 1);
+    }
 }

@@ -16,6 +16,7 @@
 #define GF_SYNONYM_ROOM_SIZE (GF_SYNONYM_SIZE_MAX + 1)
 
 struct gf_budget;
+struct gf_pace;
 struct gf_reply;
 
 /* One word of the list, if it is a term. Place 0 has a name, so it stands for "none". */
@@ -56,4 +57,5 @@ const char *gf_synonyms_update(const struct gf_synonyms *old, const struct gf_by
 uint32_t gf_synonyms_find(const struct gf_synonyms *synonyms, struct gf_bytes term);
 
 /* gf_synonyms_dump - the reply of FT.SYNDUMP: each term, with the names of its groups. */
-void gf_synonyms_dump(const struct gf_synonyms *synonyms, struct gf_reply *reply);
+void gf_synonyms_dump(const struct gf_synonyms *synonyms, struct gf_reply *reply,
+                      struct gf_pace *pace);

@@ -94,8 +94,10 @@ class Alone(Everywhere, unittest.TestCase):
                 self.assertIn(b"renamed or disabled", ask(self.client, "FT.CONFIG SET TIMEOUT 1"))
 
     def test_rights(self):
-        self.must("ACL SETUSER app on >pw ~app:* +@all -@admin", "AUTH app pw")
-        for line in ("FT.SYNUPDATE i g x", "FT.CONFIG SET TIMEOUT 1"):
+        self.must("FT.CREATE read PREFIX 1 app: SCHEMA t TEXT", "FT.SYNUPDATE read g x", "FT.ALIASADD a i",
+                  "ACL SETUSER app on >pw %R~app:* +@all -@admin", "AUTH app pw")
+        self.assertEqual(ask(self.client, "FT.SYNDUMP read"), [b"x", [b"g"]])
+        for line in ("FT.SYNUPDATE i g x", "FT.SYNUPDATE read g y", "FT.SYNDUMP i", "FT.SYNDUMP a"):
             self.assertIn(b"NOPERM", ask(self.client, line))
 
 

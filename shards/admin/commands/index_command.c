@@ -11,6 +11,7 @@
 #include "shards/execution/requests/words.h"
 #include "shards/services/indexes/edit.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/search/origin.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/admin/commands/shared_state.h"
 #include "shards/worker.h"
@@ -37,8 +38,7 @@ static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *share
     return true; /* "already exists" is a promise, too */
 }
 
-static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn,
-                        struct gf_reply *reply)
+static void denial_log(const struct gf_indexes_edit *edit, struct gf_conn *conn)
 {
     if (edit->is_denied && gf_conn_is_open(conn))
         gf_permit_log(&(struct gf_permit_refusal){
@@ -48,6 +48,12 @@ static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn
             .user = gf_bytes_of(gf_permit_user_name(conn)),
             .conn = conn,
         });
+}
+
+static void edit_refuse(const struct gf_indexes_edit *edit, struct gf_conn *conn,
+                        struct gf_reply *reply)
+{
+    denial_log(edit, conn);
     gf_reply_error_text(reply, edit->error);
 }
 
@@ -185,14 +191,29 @@ static void ft_synupdate(struct gf_exec *x)
     change_start(x, gf_indexes_edit_add_synonyms);
 }
 
+/* On the fiber of a query. The list is held, since its index may go during a pause. */
+static void synonyms_dump(struct gf_origin *origin)
+{
+    struct gf_indexes_edit edit = {.worker = origin->conn->worker,
+                                   .user = origin->order.user,
+                                   .command = origin->order.command,
+                                   .words = origin->order.words + 1,
+                                   .words_count = 1};
+    struct gf_synonyms *synonyms;
+
+    if (!gf_indexes_edit_permit_reading(&edit)) {
+        denial_log(&edit, origin->conn);
+        gf_runner_fail(&origin->runner, edit.error);
+        return;
+    }
+    synonyms = gf_synonyms_acquire(gf_indexes_find_synonyms(edit.worker, edit.words[0]));
+    gf_synonyms_dump(synonyms, &origin->reply, origin->runner.work.budget.pace);
+    gf_synonyms_release(synonyms);
+}
+
 static void ft_syndump(struct gf_exec *x)
 {
-    const struct gf_worker *worker = gf_session_of(x)->worker;
-
-    if (gf_indexes_find(worker, x->args->words[1]))
-        gf_synonyms_dump(gf_indexes_find_synonyms(worker, x->args->words[1]), x->reply);
-    else
-        gf_reply_error_text(x->reply, GF_INDEX_UNKNOWN);
+    (void)gf_origin_start(x, synonyms_dump);
 }
 
 /* Returns how many there are. `reply` may be NULL. */
@@ -295,6 +316,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "FT.SYNDUMP", .run = ft_syndump, .flags = GF_HOME | GF_READ | GF_NOSCRIPT,
+        .traits = GF_SEARCHES,
         .arity = 2, .since = "8.0.0", .group = "search", .complexity = "O(N), N = synonyms",
         .summary = "The synonyms of an index, each with its groups.",
         GF_ARGS(WORD("index")),

@@ -41,6 +41,15 @@ bool gf_indexes_edit_permit(struct gf_indexes_edit *edit, struct gf_bytes name)
     return !instance || schema_permit(edit, instance->schema, GF_GRANT_WRITE);
 }
 
+bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit)
+{
+    const struct gf_instance *instance = gf_indexes_find(edit->worker, edit->words[0]);
+
+    if (!instance)
+        gf_indexes_edit_fail(edit, GF_INDEX_UNKNOWN);
+    return instance && schema_permit(edit, instance->schema, GF_GRANT_READ);
+}
+
 /* Writes the setting with a new line for the name words[0], and without its old one of that
  * kind. Indexes come first. Synonyms keep their place, so that the log gets a short splice.
  *

@@ -30,4 +30,8 @@ void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit);
  * or there is none. Otherwise the edit fails. The functions above check that themselves. */
 bool gf_indexes_edit_permit(struct gf_indexes_edit *edit, struct gf_bytes name);
 
+/* gf_indexes_edit_permit_reading - the index words[0] exists, and the user may read all its keys.
+ * Otherwise the edit fails. */
+bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit);
+
 void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error);

@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "modules/index/synonyms.h"
 #include "modules/index/tokens.h"
+#include "protocol/reply.h"
 #include "support/query_fixture.h"
 
 static struct query_fixture fixture;
@@ -225,6 +226,31 @@ Test(query_words, a_synonym_is_split_as_a_document_is)
         expect_found(cases[i][1], "other", true);
         expect_found("other", cases[i][1], true);
     }
+}
+
+static struct gf_chain dumped;
+static size_t size_at_pause;
+
+static void slice_check(struct gf_pace *pace)
+{
+    cr_assert_leq(gf_chain_size(&dumped) - size_at_pause, 200);
+    size_at_pause = gf_chain_size(&dumped);
+    pace->left = 10;
+}
+
+Test(query_words, a_dump_pauses_even_within_the_groups_of_one_term)
+{
+    struct gf_pace pace = {.left = 10, .pause = slice_check};
+    struct gf_bytes words[900];
+    struct gf_reply reply;
+
+    for (uint32_t i = 0; i < GF_COUNT(words); i++)
+        words[i] = gf_bytes_of(i % 3 == 2 ? "" : "x");
+    synonyms = gf_synonyms_create(words, GF_COUNT(words));
+    gf_reply_init(&reply, &dumped, 2);
+    gf_synonyms_dump(synonyms, &reply, &pace);
+    cr_expect_gt(size_at_pause, 2000);
+    gf_chain_clear(&dumped);
 }
 
 Test(query_words, synonyms_have_limits)
