@@ -4,17 +4,38 @@
 #include "core/alloc.h"
 #include "core/text.h"
 
+#define ESCAPE_SIZE 3u
+#define NAMES_COUNT 2u /* the words that every line has */
+
+/* Returns the size written. */
+static size_t byte_write(char to[ESCAPE_SIZE], uint8_t byte)
+{
+    static const char digits[] = "0123456789abcdef";
+
+    if (byte > ' ' && byte <= '~' && byte != '%' && byte != ';') {
+        to[0] = (char)byte;
+        return 1;
+    }
+    to[0] = '%';
+    to[1] = digits[byte / 16];
+    to[2] = digits[byte % 16];
+    return ESCAPE_SIZE;
+}
+
 static void word_write(struct gf_buf *text, struct gf_bytes word)
 {
-    gf_buf_add_text(text, " ");
-    for (size_t i = 0; i < word.size; i++) {
-        uint8_t byte = (uint8_t)word.data[i];
+    char piece[128];
+    size_t size = 0;
 
-        if (byte > ' ' && byte <= '~' && byte != '%' && byte != ';')
-            gf_buf_add(text, (struct gf_bytes){.data = &word.data[i], .size = 1});
-        else
-            gf_text_format(text, "%%%02x", byte);
+    piece[size++] = ' ';
+    for (size_t i = 0; i < word.size; i++) {
+        if (size + ESCAPE_SIZE > sizeof(piece)) {
+            gf_buf_add(text, (struct gf_bytes){piece, size});
+            size = 0;
+        }
+        size += byte_write(piece + size, (uint8_t)word.data[i]);
     }
+    gf_buf_add(text, (struct gf_bytes){piece, size});
 }
 
 void gf_definition_write(struct gf_buf *text, const char *kind, const struct gf_bytes *words,
@@ -45,12 +66,13 @@ static struct gf_bytes word_read(struct gf_bytes text, char *to)
 /* The words' bytes follow their array, in one block. Missing words are empty. */
 static void line_read(struct gf_definition *definition, struct gf_bytes line)
 {
+    size_t counted_size = definition->wants_names_only ? 0 : line.size;
     uint32_t count = 0;
     char *to;
 
-    for (size_t i = 0; i < line.size; i++)
+    for (size_t i = 0; i < counted_size; i++)
         count += line.data[i] == ' ';
-    count = count < 2 ? 2 : count;
+    count = count < NAMES_COUNT ? NAMES_COUNT : count;
     definition->line = line;
     definition->kind = gf_text_cut(&line, ' ');
     definition->words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(struct gf_bytes) + line.size);

@@ -21,6 +21,7 @@ struct gf_definition {
     struct gf_bytes kind;
     struct gf_bytes *words; /* decoded, at least two; the first is the name; owned */
     uint32_t words_count;
+    bool wants_names_only; /* set by the caller: only the first two words are decoded */
 };
 
 /* gf_definition_next - takes a line off `rest`. At the end it frees the words and returns false. */

@@ -61,7 +61,7 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
     struct gf_bytes rest = gf_bytes_of(edit->worker->settings.search_indexes);
     bool puts_synonyms = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_SYNONYMS);
     bool is_written = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_INDEX);
-    struct gf_definition it = {0};
+    struct gf_definition it = {.wants_names_only = true};
     uint32_t others_count = 0;
 
     if (is_written)
