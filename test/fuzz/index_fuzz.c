@@ -15,7 +15,8 @@ const struct gf_bytes fuzz_seeds[] = {
         "i PREFIX 1 a STOPWORDS 1 of SCORE_FIELD n SCHEMA t TEXT WEIGHT 2 SORTABLE t AS g TAG "
         "SEPARATOR , INDEXEMPTY n NUMERIC p GEO\nt Running,of,extraordinarily,\xc3\x84 n 1\n"
         "t running,runs n 2 p 1,2\nt running\nt running,a\\-b,\nt running n -0\nt runs n 5\nn x"),
-    GF_BYTES("i LANGUAGE_FIELD l NOHL SCHEMA t TEXT v VECTOR HNSW 8 TYPE INT8 DIM 2 "
+    GF_BYTES("i SKIPINITIALSCAN LANGUAGE_FIELD l NOHL "
+             "SCHEMA t TEXT v VECTOR HNSW 8 TYPE INT8 DIM 2 "
              "DISTANCE_METRIC COSINE M 2 INDEXMISSING\nv ab t katzen l german\nv cd t katzen\nv e"),
     GF_BYTES("i ON JSON SCORE_FIELD $.s SCHEMA $..t AS t TEXT $.g[*] TAG SORTABLE $.n NUMERIC "
              "$.p GEO $.v VECTOR FLAT 6 TYPE FLOAT16 DIM 2 DISTANCE_METRIC IP\n"

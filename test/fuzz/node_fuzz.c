@@ -34,6 +34,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("13EVAL \"redis.call('set',KEYS[1],1) return redis.call(unpack(ARGV))\" 1 a mget b c\n"
              "MULTI\nEVAL_RO \"return redis.pcall('keys','*')\" 0\nINCR b\nEXEC\nSCRIPT KILL\n"
              "SCRIPT LOAD return\nSCRIPT FLUSH\nFCALL f 1 a\nFUNCTION STATS\n"),
+    GF_BYTES("11FT.CREATE i SKIPINITIALSCAN SCHEMA t TEXT\nFT.SYNUPDATE i g a Acme™\nFT.SYNDUMP i\n"
+             "FT.CONFIG SET DEFAULT_DIALECT 2\nFT.CONFIG GET *\nMULTI\nFT.CONFIG SET TIMEOUT 9\n"
+             "FT.SYNDUMP i\nFT.DROPINDEX i\nEXEC\n"),
     {0},
 };
 

@@ -24,7 +24,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("red,INKEYS,2,k1,k5,INFIELDS,1,t,FILTER,n,0,9,GEOFILTER,p,1,1,900,mi"),
     GF_BYTES(
         "“re\u0301d”\u00a0東京都|\"ｶﾞ京 fox’s\"|w'*กรุง*'|@g:{É\u00ad}|%ﬁx%,HIGHLIGHT,DIALECT,2"),
-    GF_BYTES("red,SKIPINITIALSCAN,Red,東京都,running dog"),
+    GF_BYTES("red,SKIPINITIALSCAN,Red,東京都,running dog,Acme™ ½,l’été,🇪🇸น้ำ"),
     {0},
 };
 
