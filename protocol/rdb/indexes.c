@@ -501,6 +501,8 @@ static bool index_take(struct index it)
         it.visitor->loss(it.visitor, gf_buf_bytes(&it.name), it.problem);
     else if (gf_rdb_ok(it.cursor))
         index_send(&it);
+    else if (it.name.size > 0)
+        it.visitor->loss(it.visitor, gf_buf_bytes(&it.name), it.cursor->problem);
     index_deinit(&it);
     return gf_rdb_ok(it.cursor);
 }
@@ -532,7 +534,8 @@ void gf_rdb_indexes_read(const struct gf_rdb_reader *reader, struct gf_rdb_index
     if (gf_rdb_ok(&cursor))
         return;
     snprintf(why, sizeof(why),
-             "version %" PRIu32 " cannot be read behind %" PRIu64 " of %" PRIu64 " indexes: %s",
+             "version %" PRIu32 " cannot be read behind %" PRIu64 " of %" PRIu64 " indexes: %s; "
+             "FT._LIST on the source names all",
              blank.version, done, count, cursor.problem);
     visitor->loss(visitor, GF_BYTES("the rest of ft_index0"), why);
 }

@@ -151,7 +151,8 @@ class OneNode(Following):
         self.source.apply("MULTI", "FT.CREATE", "FT.ALTER books", "FT.DICTADD d w", "SET a 1", "EXEC",
                           "SELECT 1", "FT.DROPINDEX books")
         self.check_failures("'a??b' is left out: GEOSHAPE", "'FT.CREATE sounds' is left out: PHONETIC", "its language",
-                            "TEMPORARY", "SVS-VAMANA", "unknown option", "too large", "behind 8 of 10 indexes", "too old",
+                            "TEMPORARY", "SVS-VAMANA", "unknown option", "too large",
+                            "'h' is left out: a field of an unknown type", "behind 8 of 10 indexes", "too old",
                             "valkey-search", "'FT.CREATE' is", "'FT.ALTER books' is", "FT.DICTADD", "only database 0")
         self.finds(self.server, "shelf sea")
         self.assertEqual(ask(self.server, "GET a"), b"1")
@@ -184,6 +185,26 @@ class OneNode(Following):
         self.finds(self.server, "mine sea", "titles sea", "typed sea")
         self.assertIn(b"years", ask(self.server, "FT._LIST"))
         self.assertEqual(self.server.stderr().count("replaces a different one"), 3)
+
+    def test_an_index_that_has_skipped_keys_does_not_stand_for_a_whole_one(self):
+        self.change(self.server, "FT.CREATE early SKIPINITIALSCAN SCHEMA title TEXT year TAG")
+        self.begin(self.server, record(index("early", TITLE)) + BOOK)
+        self.change(self.server, "FT.CREATE late SKIPINITIALSCAN SCHEMA title TEXT")
+        self.source.apply("FT._CREATEIFNX late SCHEMA title TEXT")
+        self.finds(self.server, "early @year:{1952}", "late sea")
+
+    def test_the_data_comes_without_indexes_that_do_not_fit(self):
+        self.begin(self.server, record(BOOKS))
+        self.change(self.server, "CONFIG SET maxmemory 1")
+        self.source.send(resp.encode("HSET b:1 title sea".split()))
+        wait_for(self.server, state="stopped", error="set replicaof-skip-indexes yes")
+        self.change(self.server, "FT.DROPINDEX books", "CONFIG SET maxmemory 0 replicaof-skip-indexes yes",
+                    "FT.CREATE own SCHEMA title TEXT")
+        self.begin(self.server, record(BOOKS, index("shapes", field("s", SHAPE, 1))) + BOOK)
+        self.source.apply("FT._CREATEIFNX years SCHEMA year TAG", "FT._DROPINDEXIFX own")
+        self.check_indexes({"own": "SCHEMA title TEXT"})
+        self.check_failures()
+        self.finds(self.server, "own sea")
 
     def test_a_late_primary_undoes_nothing(self):
         first, late = self.mock(), self.mock()
@@ -218,6 +239,12 @@ class OneNode(Following):
         self.finds(self.server, "books ocean", "books lots", "books brine", "books deep", "zh sea", "new 老人")
         self.assertEqual(ask(self.server, "FT.SUGGET words fi"), [b"fin"])
         self.assertEqual(call(self.server, "FT.SUGADD", "words", "fry", 1).value, READONLY)
+
+    def test_suggestions_as_redisearch_1_2_has_dumped_them(self):
+        dump = bytes.fromhex("0781b6b89eb72a5ed00102020505666973680004000000000000044005027000050466696e0004000000000000"
+                             "f03f050100000a006230fe865c3b7cd5")
+        self.assertEqual(call(self.server, "RESTORE", "words", 0, dump), resp.OK)
+        self.assertEqual(ask(self.server, "FT.SUGGET words f WITHPAYLOADS"), [b"fish", b"p", b"fin", None])
 
     def import_file(self, records, *options, status=0):
         with tempfile.NamedTemporaryFile(buffering=0) as file:

@@ -149,10 +149,11 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
-static bool sets_dialect(const struct gf_bytes *words, uint32_t count)
+static bool sets_search_option(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i < count; i += 2) {
-        if (gf_bytes_is(words[i], "search-default-dialect"))
+        if (gf_bytes_is(words[i], "search-default-dialect") ||
+            gf_bytes_is(words[i], "replicaof-skip-indexes"))
             return true;
     }
     return false;
@@ -191,7 +192,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "hsetex", .version = 2, .applies = is_new_hsetex},
     {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
-    {.name = "config|set", .version = 3, .applies = sets_dialect},
+    {.name = "config|set", .version = 3, .applies = sets_search_option},
     {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},

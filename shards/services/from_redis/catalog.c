@@ -37,6 +37,8 @@ static void loss_note(struct gf_rdb_index_visitor *visitor, struct gf_bytes what
         gf_container(visitor, struct gf_catalog_feed, visitor)->catalog;
     char text[sizeof(catalog->error)];
 
+    if (catalog->is_skipped)
+        return;
     snprintf(text, sizeof(text), "'%.*s' is left out: %.200s",
              (int)gf_text_head(what, NAME_SHOWN_MAX).size, what.data, why);
     gf_attempt_make_printable(text);
@@ -157,6 +159,14 @@ static void index_replace(struct gf_catalog_feed *feed, const struct gf_schema *
     gf_buf_deinit(&before);
 }
 
+/* By the schema and not by what this core has done, because each node decides for itself. */
+static bool may_lack_keys(const struct gf_catalog_feed *feed, struct gf_bytes name)
+{
+    const struct gf_instance *instance = gf_indexes_find(worker_of(feed), name);
+
+    return instance->schema->skips_initial_scan && instance->serial > feed->catalog->flush_serial;
+}
+
 /* An index here never gives way to one that go-fish cannot take: it may be its substitute. */
 static void index_create(struct gf_catalog_feed *feed, const struct gf_bytes *words, uint32_t count)
 {
@@ -169,6 +179,7 @@ static void index_create(struct gf_catalog_feed *feed, const struct gf_bytes *wo
     else if (!ours)
         command_run(feed, words, count);
     else if (!gf_bytes_equal(ours->name, words[1]) ||
+             (!theirs->skips_initial_scan && may_lack_keys(feed, words[1])) ||
              !gf_coverage_of_index(ours, theirs, pace_of(feed)))
         index_replace(feed, ours, words, count);
     gf_schema_release(ours);
@@ -246,7 +257,8 @@ static void request_take(struct gf_rdb_index_visitor *visitor, const struct gf_b
     bool is_flush = gf_bytes_is(words[0], "FT._DROPALL");
 
     GF_ASSERT(is_flush || count > 1);
-    if ((is_flush && feed->catalog->names_count == 0) || !gf_source_writer_flush(feed->writer))
+    if (feed->catalog->is_skipped || (is_flush && feed->catalog->names_count == 0) ||
+        !gf_source_writer_flush(feed->writer))
         return;
     while (feed->catalog->is_busy) {
         if (!gf_attempt_wait(attempt))
@@ -259,6 +271,16 @@ static void request_take(struct gf_rdb_index_visitor *visitor, const struct gf_b
         change_run(feed, words, count);
     feed->catalog->is_busy = false;
     gf_routines_wake(attempt->routines);
+}
+
+void gf_source_catalog_init(struct gf_source_catalog *catalog, const struct gf_worker *worker)
+{
+    memset(catalog, 0, sizeof(*catalog));
+    catalog->is_skipped = worker->settings.replicaof_skip_indexes;
+    catalog->flush_serial = worker->indexes->serial;
+    if (catalog->is_skipped)
+        gf_log_line(GF_LOG_NOTICE,
+                    "replicaof: replicaof-skip-indexes leaves out the source's indexes");
 }
 
 struct gf_catalog_feed gf_catalog_feed_of(struct gf_source_catalog *catalog,

@@ -14,14 +14,19 @@
 
 #define GF_CATALOG_NAMES_MAX 4096u /* twice as many as a server can have */
 
-/* Of one copy. Zeroed at first. */
+/* Of one copy. */
 struct gf_source_catalog {
     uint64_t names[GF_CATALOG_NAMES_MAX]; /* hashes of the first primary's; a ring */
     uint64_t names_count;                 /* ever added */
     bool is_busy;                         /* with a change of some primary */
+    bool is_skipped;                      /* replicaof-skip-indexes, as the load began */
+    uint64_t flush_serial;                /* of the newest instance that is older than all keys */
     uint64_t failures_count;
     char error[GF_SOURCE_WHY_MAX]; /* about the first failure, which may cause the others */
 };
+
+/* gf_source_catalog_init - just before the flush with which a load begins. */
+void gf_source_catalog_init(struct gf_source_catalog *catalog, const struct gf_worker *worker);
 
 /* Takes the changes of one primary, on its applier's routine. */
 struct gf_catalog_feed {

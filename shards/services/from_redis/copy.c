@@ -75,7 +75,7 @@ static void data_replace(struct gf_source_copy *copy)
         if (!gf_attempt_wait(&copy->attempt))
             return;
     }
-    memset(&copy->catalog, 0, sizeof(copy->catalog));
+    gf_source_catalog_init(&copy->catalog, copy->attempt.worker);
     gf_source_writer_open(&writer, &copy->attempt);
     GF_SINK_COMMAND(&writer.sink, GF_BYTES("FLUSHALL"));
     GF_SINK_COMMAND(&writer.sink, GF_BYTES("FUNCTION"), GF_BYTES("FLUSH"));

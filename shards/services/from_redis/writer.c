@@ -56,6 +56,14 @@ static bool is_transient(struct gf_bytes error)
     return false;
 }
 
+static const char *advice_for(const struct gf_worker *worker, struct gf_bytes error)
+{
+    if (!gf_bytes_match(GF_BYTES("*OOM *"), error, false) || !worker->settings.search_indexes[0])
+        return "";
+    return " Indexes take memory too: to copy without them, drop them here and set "
+           "replicaof-skip-indexes yes.";
+}
+
 /* Each primary of a cluster passes the same FUNCTION DELETE on. RedisBloom passes on the items
  * that a full filter has refused. */
 static void element_check(struct gf_source_writer *writer, struct gf_bytes label,
@@ -72,8 +80,8 @@ static void element_check(struct gf_source_writer *writer, struct gf_bytes label
         return;
     }
     (void)gf_attempt_end(writer->attempt, is_transient(text) ? GF_ATTEMPT_RETRY : GF_ATTEMPT_STOP,
-                         "'%.*s' has failed here: %.*s", (int)label.size, label.data,
-                         (int)text.size, text.data);
+                         "'%.*s' has failed here: %.*s%s", (int)label.size, label.data,
+                         (int)text.size, text.data, advice_for(writer->attempt->worker, text));
 }
 
 /* BF.MADD and its kind have their errors in an array. */
