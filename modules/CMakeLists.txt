@@ -181,6 +181,7 @@ gf_library(modules
   document/output.c
   document/parse.c
   document/print.c
+  document/series.c
   document/splice.c
   document/tables.c
 

@@ -21,6 +21,12 @@ struct gf_doc_splice {
     } heads[GF_DOC_SPLICE_HEADS_MAX];
 };
 
+/* Each one fits the block as those before it leave it. */
+struct gf_doc_splices {
+    const struct gf_doc_splice *list; /* borrowed */
+    size_t count;
+};
+
 /* gf_doc_splice_plan - fills `splice`, and changes nothing. False: gf_doc_edit must do it.
  *
  * room       an empty output, which also gives the budget. If the head of a small value gets

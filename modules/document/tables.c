@@ -3,7 +3,8 @@
  *     name --hash--> slot --> entry --> the member's offset from the start of its object
  *
  * Entries ascend, so a splice moves only those behind it, and no slot. The entry of a removed
- * member points at the next member. That is harmless, because a search compares the name.
+ * member points at the next member. That is harmless, because a search compares the name. At the
+ * end such entries are dropped, but their slots stay taken, so the capacity shrinks with them.
  */
 #include "modules/document/tables.h"
 
@@ -60,11 +61,13 @@ static uint32_t *slot_find(const struct table *table, struct gf_doc_node object,
                            struct gf_bytes name)
 {
     uint32_t at = (uint32_t)gf_hash64(name.data, name.size, (uintptr_t)table) % table->slots_count;
+    const char *start = gf_doc_start(object);
 
     for (; table->slots[at] != 0; at = (at + 1) % table->slots_count) {
-        const char *member = gf_doc_start(object) + table->entries[table->slots[at] - 1];
+        uint32_t entry = table->slots[at] - 1;
 
-        if (member < gf_doc_end(object) && gf_bytes_equal(gf_doc_string(gf_doc_at(member)), name))
+        if (entry < table->count &&
+            gf_bytes_equal(gf_doc_string(gf_doc_at(start + table->entries[entry])), name))
             break;
     }
     return &table->slots[at];
@@ -195,9 +198,12 @@ bool gf_doc_tables_member(const struct gf_doc_tables *tables, struct gf_doc_node
     return true;
 }
 
-bool gf_doc_tables_have(const struct gf_doc_tables *tables, struct gf_doc_node object)
+bool gf_doc_tables_serve(const struct gf_doc_tables *tables, struct gf_doc_node object)
 {
-    return table_find(tables, object) != NULL;
+    uint32_t start;
+
+    return gf_doc_count(object) < MEMBERS_MIN ||
+           (start_find(tables, object, &start) && tables->may_grow);
 }
 
 const char *gf_doc_tables_seek(const struct gf_doc_tables *tables, struct gf_doc_node container,
@@ -223,6 +229,29 @@ static bool is_within_member(const struct table *table, const struct gf_doc_spli
     return false;
 }
 
+/* The inner loop has a fixed length, so that the compiler makes vector instructions of it. */
+static void entries_move(struct table *table, uint32_t first, uint32_t growth, struct gf_pace *pace)
+{
+    uint32_t *at = table->entries + first;
+    const uint32_t *end = table->entries + table->count + 1;
+
+    for (; end - at >= MOVES_PER_STEP; at += MOVES_PER_STEP) {
+        for (size_t i = 0; i < MOVES_PER_STEP; i++)
+            at[i] += growth;
+        gf_pace_step(pace, 1);
+    }
+    while (at < end)
+        *at++ += growth;
+}
+
+static void entries_trim(struct table *table)
+{
+    uint32_t count = entries_below(table, table->entries[table->count]);
+
+    table->capacity -= table->count - count;
+    table->count = count;
+}
+
 /* Returns false if the splice replaces or removes the object. */
 static bool table_follow(struct table *table, const struct gf_doc_splice *splice,
                          struct gf_pace *pace)
@@ -240,15 +269,13 @@ static bool table_follow(struct table *table, const struct gf_doc_splice *splice
         return true;
     /* An entry at the splice itself moves only if the member before it grows at its end. */
     moved = splice->offset - table->start + !is_within_member(table, splice);
-    for (uint32_t i = entries_below(table, moved), last = table->count; i <= last; i++) {
-        table->entries[i] += growth;
-        if (i % MOVES_PER_STEP == 0)
-            gf_pace_step(pace, 1);
-    }
+    entries_move(table, entries_below(table, moved), growth, pace);
+    if (splice->bytes.size == 0)
+        entries_trim(table);
     return true;
 }
 
-struct gf_annex *gf_doc_tables_take(struct gf_object *owner, const struct gf_doc_splice *splice,
+struct gf_annex *gf_doc_tables_take(struct gf_object *owner, struct gf_doc_splices splices,
                                     struct gf_pace *pace)
 {
     struct gf_annex *first = gf_object_annexes(owner);
@@ -256,8 +283,12 @@ struct gf_annex *gf_doc_tables_take(struct gf_object *owner, const struct gf_doc
     gf_object_set_annexes(owner, NULL);
     for (struct gf_annex **link = &first; *link;) {
         struct gf_annex *annex = *link;
+        bool stays = true;
 
-        if (table_follow((struct table *)annex, splice, pace)) {
+        for (size_t i = 0; i < splices.count && stays; i++)
+            stays = table_follow((struct table *)annex, &splices.list[i], pace);
+        gf_pace_step(pace, (uint32_t)splices.count);
+        if (stays) {
             link = &annex->next;
         } else {
             *link = annex->next;

@@ -10,7 +10,7 @@
 #include "modules/document/node.h"
 
 struct gf_annex;
-struct gf_doc_splice;
+struct gf_doc_splices;
 
 /* A command's access to them. The functions also take NULL, and nodes of other blocks. */
 struct gf_doc_tables {
@@ -23,13 +23,14 @@ bool gf_doc_tables_member(const struct gf_doc_tables *tables, struct gf_doc_node
                           struct gf_bytes name, struct gf_budget *budget,
                           struct gf_doc_node *ret_node);
 
-bool gf_doc_tables_have(const struct gf_doc_tables *tables, struct gf_doc_node object);
+/* gf_doc_tables_serve - whether many searches in the object are cheap. */
+bool gf_doc_tables_serve(const struct gf_doc_tables *tables, struct gf_doc_node object);
 
 /* gf_doc_tables_seek - where the last known child begins that is not behind `at`. */
 const char *gf_doc_tables_seek(const struct gf_doc_tables *tables, struct gf_doc_node container,
                                const char *at);
 
 /* gf_doc_tables_take - takes them off their owner, and makes them fit the block as it will be after
- * the splice. The caller gives them to that block's owner, or frees them (keyspace/annex.h). */
-struct gf_annex *gf_doc_tables_take(struct gf_object *owner, const struct gf_doc_splice *splice,
+ * the splices. The caller gives them to that block's owner, or frees them (keyspace/annex.h). */
+struct gf_annex *gf_doc_tables_take(struct gf_object *owner, struct gf_doc_splices splices,
                                     struct gf_pace *pace);

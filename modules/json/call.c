@@ -145,13 +145,14 @@ bool gf_json_fail_path(struct gf_json_call *call, const char *more)
     return gf_json_fail(call, "ERR Path '%.*s' does not exist%s", (int)path.size, path.data, more);
 }
 
-/* JSON.MSET makes a new block, so its tables would be lost at once. */
+/* A write that does not grow also runs on a full node. */
 static bool may_grow_tables(const struct gf_json_call *call)
 {
-    const struct gf_command *command = call->x->command;
+    const struct gf_exec *x = call->x;
 
-    return (command->flags & GF_GROWS) && command->key_last == command->key_first &&
-           gf_exec_has_room(call->x, call->document.size * TABLES_COPIES);
+    if (x->command->flags & GF_GROWS)
+        return gf_exec_has_room(x, call->document.size * TABLES_COPIES);
+    return (x->command->flags & GF_WRITE) && x->space->value_mib_max == 0;
 }
 
 bool gf_json_open(struct gf_json_call *call, struct gf_place place)

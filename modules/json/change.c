@@ -1,12 +1,11 @@
 /* See change.h.
  *
- * One edit that moves little is made in place, without a pause. All others make a new block, which
+ * Edits that move little are made in place, without a pause. All others make a new block, which
  * takes the old one's place at the end. So nobody ever sees half a change.
  */
 #include "modules/json/change.h"
 
 #include "core/alloc.h"
-#include "modules/document/splice.h"
 #include "modules/keyspace/annex.h"
 #include "modules/keyspace/observer.h"
 #include "modules/keyspace/pieces.h"
@@ -16,7 +15,9 @@
 #include "modules/strings/strings.h"
 
 #define MOVE_SIZE_MAX (1u << 20) /* bytes that an edit in place may move: some 50 microseconds */
-#define SAVED 0 /* index of gf_tap.cursor, as for a string: the bytes that were saved */
+#define SERIES_SIZE_MIN 8192u
+#define SERIES_PARTS 8u /* a series adds and removes at most this part of its document */
+#define SAVED 0         /* index of gf_tap.cursor, as for a string: the bytes that were saved */
 
 bool gf_json_edit(struct gf_json_call *call, struct gf_doc_edit edit)
 {
@@ -244,28 +245,36 @@ static char *range_resize(struct gf_json_call *call, const struct gf_doc_splice 
 static void tap_tell(struct gf_json_call *call, const struct gf_doc_splice *splice,
                      const char *data)
 {
+    struct gf_exec x = {.keyspace = call->place.keyspace}; /* call->x has that of the first key */
     struct gf_bytes key = call->place.key;
     size_t size = size_after(call, splice);
 
-    gf_string_edited(call->x, key, data, splice->offset,
+    gf_string_edited(&x, key, data, splice->offset,
                      size == call->document.size ? splice->bytes.size : size - splice->offset);
     for (uint32_t i = 0; i < splice->heads_count; i++)
-        gf_string_edited(call->x, key, data, splice->heads[i].offset, splice->heads[i].size);
+        gf_string_edited(&x, key, data, splice->heads[i].offset, splice->heads[i].size);
+}
+
+/* False without memory. */
+static bool splice_write(struct gf_json_call *call, const struct gf_doc_splice *splice)
+{
+    char *data = range_resize(call, splice);
+
+    if (!data)
+        return false;
+    memcpy(data + splice->offset, splice->bytes.data, splice->bytes.size);
+    gf_doc_splice_mend(splice, data);
+    tap_tell(call, splice, data);
+    return true;
 }
 
 static bool splice_apply(struct gf_json_call *call, const struct gf_doc_splice *splice,
                          const char *event)
 {
-    char *data;
-
     if (!gf_json_size_fits(call, size_after(call, splice)))
         return false;
-    data = range_resize(call, splice);
-    if (!data)
+    if (!splice_write(call, splice))
         return gf_json_fail_memory(call);
-    memcpy(data + splice->offset, splice->bytes.data, splice->bytes.size);
-    gf_doc_splice_mend(splice, data);
-    tap_tell(call, splice, data);
     gf_keyspace_changed(call->place.keyspace, call->object);
     gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
     return true;
@@ -295,7 +304,8 @@ static bool splice_commit(struct gf_json_call *call, const struct gf_doc_splice 
     if (!is_in_place && !gf_budget_step(&call->budget, call->document.size / GF_PACE_STEP_SIZE))
         return false;
     if (is_in_place || splice->bytes.size >= splice->old_size)
-        tables = gf_doc_tables_take(call->object, splice, call->budget.pace);
+        tables =
+            gf_doc_tables_take(call->object, (struct gf_doc_splices){splice, 1}, call->budget.pace);
     is_done = is_in_place ? splice_apply(call, splice, event) : block_replace(call, splice, event);
     if (is_done)
         gf_object_set_annexes(call->object, tables);
@@ -304,6 +314,111 @@ static bool splice_commit(struct gf_json_call *call, const struct gf_doc_splice 
     return is_done;
 }
 
+/* ---- several edits in place ------------------------------------------------------------------ */
+
+/* In bytes. */
+struct series_cost {
+    size_t added, removed, moved;
+};
+
+static struct series_cost series_cost(struct gf_doc_splices splices, size_t size)
+{
+    struct series_cost cost = {0};
+
+    for (const struct gf_doc_splice *it = splices.list; it < splices.list + splices.count; it++) {
+        size = size - it->old_size + it->bytes.size;
+        if (it->bytes.size > it->old_size)
+            cost.added += it->bytes.size - it->old_size;
+        else
+            cost.removed += it->old_size - it->bytes.size;
+        cost.moved += it->bytes.size == it->old_size ? it->old_size : size - it->offset;
+    }
+    return cost;
+}
+
+/* Grows the block and takes the growth back. A block that stays half full keeps its capacity. */
+static bool block_reserve(struct gf_json_call *call, size_t size)
+{
+    const struct gf_place *place = &call->place;
+    struct gf_annex *tables = gf_object_annexes(call->object);
+    struct gf_object *grown;
+    char *data;
+
+    gf_object_set_annexes(call->object, NULL);
+    grown = gf_keyspace_grow_tapped(place->keyspace, place->hash, call->object, size, &data);
+    if (grown) {
+        call->object = gf_keyspace_grow_tapped(place->keyspace, place->hash, grown,
+                                               call->document.size, &data);
+        GF_ASSERT(call->object == grown);
+        call->document.data = data;
+    }
+    gf_object_set_annexes(call->object, tables);
+    return grown || gf_json_fail_memory(call);
+}
+
+bool gf_json_suits_series(const struct gf_json_call *call)
+{
+    return call->object && (call->object->flags & GF_OBJECT_BLOCK) &&
+           call->document.size >= SERIES_SIZE_MIN && !gf_exec_is_inexact(call->x);
+}
+
+bool gf_json_series_add(struct gf_json_call *call, struct gf_doc_series *series)
+{
+    return gf_doc_series_add(series, gf_doc_root(call->document), edits_of(call), &call->tables);
+}
+
+bool gf_json_series_prepare(struct gf_json_call *call, struct gf_doc_series *series)
+{
+    size_t size = call->document.size, capacity = capacity_of(call->object);
+    struct series_cost cost;
+
+    GF_ASSERT(gf_json_suits_series(call));
+    if (!gf_doc_series_close(series, gf_doc_root(call->document)))
+        return false;
+    cost = series_cost(gf_doc_series_splices(series), size);
+    if (cost.moved > MOVE_SIZE_MAX || cost.added + cost.removed > size / SERIES_PARTS ||
+        2 * (size - cost.removed) < capacity)
+        return false;
+    return gf_budget_step(&call->budget, cost.moved / GF_PACE_STEP_SIZE) &&
+           gf_json_size_fits(call, size + cost.added - cost.removed) &&
+           (size + cost.added <= capacity || block_reserve(call, size + cost.added));
+}
+
+void gf_json_series_apply(struct gf_json_call *call, const struct gf_doc_series *series)
+{
+    struct gf_doc_splices splices = gf_doc_series_splices(series);
+    struct series_cost cost = series_cost(splices, gf_object_bytes(call->object).size);
+    struct gf_annex *tables = gf_doc_tables_take(call->object, splices, call->budget.pace);
+
+    gf_pace_step(call->budget.pace, (uint32_t)(splices.count + cost.moved / GF_PACE_STEP_SIZE));
+    for (size_t i = 0; i < splices.count; i++) {
+        bool has_room;
+
+        call->document = gf_object_bytes(call->object);
+        has_room = splice_write(call, &splices.list[i]);
+        GF_ASSERT(has_room);
+    }
+    gf_object_set_annexes(call->object, tables);
+    gf_keyspace_changed(call->place.keyspace, call->object);
+}
+
+static size_t series_commit(struct gf_json_call *call, const char *event)
+{
+    struct gf_doc_series series;
+    bool is_prepared;
+
+    gf_doc_series_init(&series, &call->budget);
+    is_prepared = gf_json_series_add(call, &series) && gf_json_series_prepare(call, &series);
+    if (is_prepared)
+        gf_json_series_apply(call, &series);
+    gf_doc_series_deinit(&series);
+    if (!is_prepared)
+        return gf_json_is_ok(call) ? block_replace(call, NULL, event) : 0;
+    gf_exec_changed(call->x, call->x->db, call->place.key, GF_EVENT_MODULE, event);
+    return gf_json_edits_count(call);
+}
+
+/* Several edits of a singular path come from a patch. Other paths pass over much anyway. */
 size_t gf_json_commit(struct gf_json_call *call, const char *event)
 {
     char bytes[GF_JSON_ROOM_SIZE];
@@ -313,6 +428,8 @@ size_t gf_json_commit(struct gf_json_call *call, const char *event)
 
     if (gf_json_edits_count(call) == 0 || !gf_json_is_ok(call))
         return 0;
+    if (gf_json_edits_count(call) > 1 && call->path.is_singular && gf_json_suits_series(call))
+        return series_commit(call, event);
     done_count = splice_plan(call, &splice, &room) ? splice_commit(call, &splice, event)
                                                    : block_replace(call, NULL, event);
     gf_doc_output_deinit(&room);

@@ -1,7 +1,8 @@
 /* JSON.MSET: several JSON.SETs, all or none.
  *
  * The triples are sorted by key, and keep their order within a key. Each key's new document is made
- * aside. Only when all of them are ready do the keys change.
+ * aside; for a large one, a series of splices is planned instead, if its triples are independent.
+ * Only when all of them are ready do the keys change.
  */
 #include "core/alloc.h"
 #include "modules/json/change.h"
@@ -17,10 +18,16 @@
 
 enum word { KEY, PATH, VALUE, WORDS_COUNT };
 
+struct plan {
+    struct gf_object *object; /* the key's; borrowed */
+    struct gf_doc_series series;
+};
+
 struct triple {
     const struct gf_bytes *words;
     struct gf_value value;    /* owned; only a key's first triple holds its new document */
     struct gf_object *object; /* owned; takes over `value` */
+    struct plan *plan;        /* owned; or NULL. It stands in place of `value` */
 };
 
 struct mset {
@@ -28,6 +35,7 @@ struct mset {
     struct gf_rows triples;
     size_t texts_size;
     size_t documents_size;
+    size_t plans_count;
     bool leads_nowhere; /* one of the paths */
 };
 
@@ -72,15 +80,20 @@ static bool document_keep(struct mset *mset, struct gf_doc_output *out, struct g
     return gf_exec_has_room(call->x, mset->documents_size) || gf_json_fail_memory(call);
 }
 
+static bool path_begin(struct gf_json_call *call, const struct gf_bytes *words)
+{
+    call->values.buf.size = call->edits.buf.size = call->results.buf.size = 0;
+    call->values_depth = 0;
+    return gf_json_use_path(call, words[PATH]);
+}
+
 static bool triple_prepare(struct mset *mset, const struct gf_bytes *words, struct gf_value *value)
 {
     struct gf_json_call *call = mset->call;
     struct gf_doc_output out = {.budget = &call->budget};
     bool is_kept;
 
-    call->values.buf.size = call->edits.buf.size = call->results.buf.size = 0;
-    call->values_depth = 0;
-    if (!gf_json_use_path(call, words[PATH]) || !gf_json_parse(call, words[VALUE]))
+    if (!path_begin(call, words) || !gf_json_parse(call, words[VALUE]))
         return false;
     if (gf_jsonpath_is_root(&call->path))
         return document_keep(mset, &call->values, value);
@@ -93,28 +106,97 @@ static bool triple_prepare(struct mset *mset, const struct gf_bytes *words, stru
     return is_kept;
 }
 
-static bool documents_prepare(struct mset *mset)
+static bool triple_plan(struct gf_json_call *call, const struct triple *triple,
+                        struct gf_doc_series *series)
 {
-    struct gf_exec *x = mset->call->x;
-    struct triple *first = NULL; /* of the current key */
+    return path_begin(call, triple->words) && call->path.is_singular &&
+           !gf_jsonpath_is_root(&call->path) && triple->words[VALUE].size < call->document.size &&
+           gf_json_parse(call, triple->words[VALUE]) && gf_json_set_plan(call) &&
+           gf_json_edits_count(call) > 0 && gf_json_series_add(call, series);
+}
 
-    for (uint64_t i = 0; i < mset->triples.count; i++) {
-        struct triple *triple = gf_rows_at(&mset->triples, i);
+static void plan_drop(struct triple *triple)
+{
+    if (triple->plan)
+        gf_doc_series_deinit(&triple->plan->series);
+    gf_free(GF_MEMORY_OTHER, triple->plan);
+    triple->plan = NULL;
+}
 
-        if (!first || !gf_bytes_equal(first->words[KEY], triple->words[KEY])) {
-            first = triple;
-            if (!gf_json_open(mset->call, gf_place_of(x, x->db, first->words[KEY])))
-                return false;
-        }
+/* Every triple sees the old document here. So an error counts only if it comes again when they are
+ * applied in turn. */
+static bool key_plan(struct mset *mset, uint64_t start, uint64_t end)
+{
+    struct gf_json_call *call = mset->call;
+    struct triple *first = gf_rows_at(&mset->triples, start);
+    struct plan *plan = gf_alloc_try(GF_MEMORY_OTHER, sizeof(*plan));
+
+    if (!plan)
+        return false;
+    first->plan = plan;
+    gf_doc_series_init(&plan->series, &call->budget);
+    while (start < end && triple_plan(call, gf_rows_at(&mset->triples, start), &plan->series))
+        start++;
+    if (start < end || !gf_json_series_prepare(call, &plan->series)) {
+        call->error[0] = '\0';
+        plan_drop(first);
+        return false;
+    }
+    plan->object = call->object;
+    mset->plans_count++;
+    return true;
+}
+
+static bool key_prepare(struct mset *mset, uint64_t start, uint64_t end)
+{
+    struct gf_json_call *call = mset->call;
+    struct triple *first = gf_rows_at(&mset->triples, start);
+
+    plan_drop(first);
+    if (!gf_json_open(call, gf_place_of(call->x, call->x->db, first->words[KEY])))
+        return false;
+    if (gf_json_suits_series(call) && key_plan(mset, start, end))
+        return true;
+    call->tables.may_grow = false; /* they go with the old block */
+    for (uint64_t i = start; i < end; i++) {
+        const struct triple *triple = gf_rows_at(&mset->triples, i);
+
         if (!triple_prepare(mset, triple->words, &first->value))
             return false;
     }
     return true;
 }
 
+/* Those that have no new document yet. */
+static bool keys_prepare(struct mset *mset)
+{
+    mset->plans_count = 0;
+    for (uint64_t start = 0, end = 0; start < mset->triples.count; start = end) {
+        const struct triple *first = gf_rows_at(&mset->triples, start);
+
+        for (; end < mset->triples.count &&
+               triple_compare(NULL, first, gf_rows_at(&mset->triples, end)) == 0;
+             end++)
+            gf_exec_pause(mset->call->x, 1);
+        if (!first->value.bytes.data && !key_prepare(mset, start, end))
+            return false;
+    }
+    return true;
+}
+
+/* The path of a later key can make the command inexact. The log then needs a new block of each. */
+static bool documents_prepare(struct mset *mset)
+{
+    if (!keys_prepare(mset))
+        return false;
+    return mset->plans_count == 0 || !gf_exec_is_inexact(mset->call->x) || keys_prepare(mset);
+}
+
 /* Keys in several logs: do these get the new documents, and not a JSON.SET for each triple? */
 static bool logs_documents(const struct mset *mset)
 {
+    if (mset->plans_count > 0)
+        return false;
     return mset->documents_size <= 2 * mset->texts_size || gf_exec_is_inexact(mset->call->x);
 }
 
@@ -157,6 +239,11 @@ static void triple_store(struct mset *mset, struct triple *triple)
     struct gf_place place = gf_place_of(x, x->db, triple->words[KEY]);
     bool is_first = triple->object != NULL;
 
+    if (triple->plan) {
+        mset->call->place = place;
+        mset->call->object = triple->plan->object;
+        gf_json_series_apply(mset->call, &triple->plan->series);
+    }
     if (is_first)
         gf_keyspace_install(place.keyspace, place.hash, triple->object, x->now_ms);
     if (!logs_documents(mset))
@@ -181,6 +268,7 @@ static bool mset_body(struct gf_json_call *call)
         else if (triple->object)
             gf_keyspace_discard(gf_exec_keyspace(call->x, triple->words[KEY]), triple->object);
         gf_free(GF_MEMORY_DATA, (char *)triple->value.bytes.data);
+        plan_drop(triple);
         gf_exec_pause(call->x, 1);
     }
     gf_rows_deinit(&mset.triples, call->budget.pace);

@@ -6,7 +6,8 @@
 #include "modules/json/change.h"
 #include "modules/json/rows.h"
 
-#define NARROW_SIZE_MAX (256u << 10) /* of a patch, or of a part that is merged by itself */
+#define NARROW_SIZE_MAX (256u << 10) /* of a patch that is taken apart */
+#define WHOLE_SIZE_MAX 1024u         /* of an object for which one edit is cheaper than several */
 #define SEARCHES_MAX 4u /* through an object without a table: they cost as much as a merge */
 
 enum condition { ALWAYS, IF_MISSING, IF_PRESENT };
@@ -37,83 +38,76 @@ static void merged_write(struct gf_doc_output *out, struct gf_doc_node target,
     gf_doc_merge(out, target, gf_doc_at(patch->buf.data));
 }
 
-/* Whether the target is known to have none of the patch's names. */
-static bool only_adds(struct gf_json_call *call, struct gf_doc_node target,
-                      struct gf_doc_node patch)
+/* Whether an edit for each member of the patch costs less than a copy of the target. */
+static bool suits_members(const struct gf_json_call *call, struct gf_doc_node target,
+                          struct gf_doc_node patch)
 {
-    struct gf_doc_walk walk = gf_doc_walk_of(patch);
-    struct gf_doc_node old;
-
-    for (uint32_t i = 0; gf_doc_next(&walk); i++) {
-        if (!gf_budget_step(&call->budget, 1) ||
-            (i >= SEARCHES_MAX && !gf_doc_tables_have(&call->tables, target)) ||
-            gf_doc_tables_member(&call->tables, target, walk.name, &call->budget, &old))
-            return false;
-    }
-    return true;
+    if (target.kind != GF_DOC_OBJECT || patch.kind != GF_DOC_OBJECT)
+        return false;
+    if (target.size <= WHOLE_SIZE_MAX)
+        return gf_doc_count(patch) == 1;
+    return gf_doc_count(patch) <= SEARCHES_MAX || gf_doc_tables_serve(&call->tables, target);
 }
 
 static void members_append(struct gf_json_call *call, struct gf_doc_node target,
-                           struct gf_doc_node patch)
+                           struct gf_bytes members, uint32_t count)
 {
-    struct gf_doc_node added;
-
-    gf_doc_merge(&call->values, (struct gf_doc_node){0}, patch);
-    if (!gf_json_is_ok(call))
-        return;
-    added = gf_doc_at(call->values.buf.data);
-    call->values_depth--;
     gf_json_edit(call, (struct gf_doc_edit){.node = target,
                                             .action = GF_DOC_INSERT,
                                             .index = gf_doc_count(target),
-                                            .count = gf_doc_count(added),
-                                            .offset = added.head_size,
-                                            .size = added.size});
+                                            .count = count,
+                                            .offset = (uint32_t)call->values.buf.size,
+                                            .size = (uint32_t)members.size});
+    gf_doc_output_append(&call->values, members);
 }
 
-/* Follows a patch down while it names one member that exists. Returns by how many levels. */
-static uint32_t patch_descend(struct gf_json_call *call, struct gf_doc_node *target,
-                              struct gf_doc_node *patch)
+static void members_plan(struct gf_json_call *call, struct gf_doc_node target,
+                         struct gf_doc_node patch)
 {
-    uint32_t depth = 0;
+    struct gf_doc_output added = {.budget = &call->budget, .is_scratch = true};
+    struct gf_doc_walk walk = gf_doc_walk_of(patch);
+    uint32_t added_count = 0;
 
-    for (; patch->kind == GF_DOC_OBJECT; depth++) {
-        struct gf_doc_walk walk = gf_doc_walk_of(*patch);
+    while (gf_doc_next(&walk) && gf_budget_step(&call->budget, 1)) {
+        size_t offset = call->values.buf.size;
+        struct gf_doc_node old;
 
-        if (!gf_doc_next(&walk) || walk.at != walk.end ||
-            !gf_doc_tables_member(&call->tables, *target, walk.name, &call->budget, target))
-            break;
-        *patch = walk.node;
+        if (!gf_doc_tables_member(&call->tables, target, walk.name, &call->budget, &old)) {
+            if (walk.node.kind == GF_DOC_NULL)
+                continue;
+            gf_doc_put_string(&added, walk.name);
+            gf_doc_merge(&added, (struct gf_doc_node){0}, walk.node);
+            added_count++;
+        } else if (walk.node.kind == GF_DOC_NULL) {
+            gf_json_edit(call, (struct gf_doc_edit){.node = old, .action = GF_DOC_REMOVE});
+        } else if (suits_members(call, old, walk.node)) {
+            members_plan(call, old, walk.node);
+        } else {
+            gf_doc_merge(&call->values, old, walk.node);
+            gf_json_replace(call, old, offset);
+        }
     }
-    return depth;
+    if (added_count > 0)
+        members_append(call, target, gf_doc_output_bytes(&added), added_count);
+    gf_doc_output_deinit(&added);
 }
 
-/* For the only match. A patch that touches one place becomes one edit there, which need not copy
- * the match. Returns false, and has planned nothing, for other patches. */
+/* For the only match. The patch becomes an edit at each place that it touches, so the match need
+ * not be copied. Returns false, and has planned nothing, if that does not pay. */
 static bool narrow_merge_plan(struct gf_json_call *call, struct gf_doc_node target)
 {
     struct gf_doc_node patch = gf_json_argument(call);
-    uint32_t depth;
-    bool are_objects, adds;
+    size_t path_depth_max = call->path.tree ? call->path_text.size / 2 + 1 : call->path.steps_count;
 
     GF_ASSERT(call->results.buf.size == 0);
-    if (patch.size > NARROW_SIZE_MAX)
-        return false;
-    depth = patch_descend(call, &target, &patch);
-    are_objects = target.kind == GF_DOC_OBJECT && patch.kind == GF_DOC_OBJECT;
-    adds = are_objects && only_adds(call, target, patch);
-    if (!adds && (depth == 0 || (are_objects && target.size > NARROW_SIZE_MAX)))
+    if (patch.size > NARROW_SIZE_MAX || path_depth_max + call->values_depth > GF_DOC_DEPTH_MAX ||
+        !suits_members(call, target, patch))
         return false;
     argument_set_aside(call);
-    call->values_depth -= depth;
-    if (adds) {
-        members_append(call, target, patch);
-    } else if (patch.kind == GF_DOC_NULL) {
-        gf_json_edit(call, (struct gf_doc_edit){.node = target, .action = GF_DOC_REMOVE});
-    } else {
-        gf_doc_merge(&call->values, target, patch);
-        gf_json_replace(call, target, 0);
-    }
+    call->values_depth = 0; /* no edit can be too deep */
+    members_plan(call, target, patch);
+    if (gf_json_edits_count(call) == 0) /* it counts as a write all the same */
+        members_append(call, target, GF_BYTES(""), 0);
     return true;
 }
 

@@ -240,6 +240,20 @@ class LargeDocuments(unittest.TestCase):
         self.assertTrue(client.call("JSON.MGET", *self.KEYS, ".") == expected)
         return client
 
+    def test_several_change_in_place_during_a_rewrite(self):
+        text = json.dumps({"n": {str(i): 0 for i in range(300)}, "pad": "x" * 100000, "s": ["1"]})
+        with start_server(*self.OPTIONS) as server:
+            client = self.enterContext(server.client(60))
+            client.pipeline([*(("JSON.SET", key, "$", text) for key in self.KEYS), ("BGREWRITEAOF",)])
+            for i in range(300):
+                triples = " ".join(f"{key} $.n['{i}'] 1 {key} $.m{i} {i}" for key in self.KEYS)
+                self.assertEqual(client.call(*words_of(f"MSET {triples}")), OK)
+            self.assertTrue(eventually(lambda: not is_rewriting(client), 60))
+            client = self.restart(server, client)
+            self.assertEqual(client.call("JSON.MSET", "a", "$.x", 1, "c", r'$.s[?match(@, "\\p{N}")]', 2), OK)
+            client = self.restart(server, client)
+            self.assertEqual(plain(client.call("JSON.GET", "a", "x")), b"1")
+
     def test_they_go_to_the_log_in_pieces_while_they_change(self):
         text = json.dumps({"n": 1000, "pad": "x" * (MB + 1), "list": [], "last": 2})
         with start_server(*self.OPTIONS) as server:

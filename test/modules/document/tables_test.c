@@ -13,7 +13,7 @@
 #define CHEAP_STEPS 100u    /* they pass over 800 members, or copy 50 KB */
 
 static struct exec_fixture fixture;
-static struct gf_bytes words[5];
+static struct gf_bytes words[16];
 static uint32_t words_count;
 
 static void setup(void)
@@ -31,7 +31,7 @@ TestSuite(tables, .init = setup, .fini = teardown, .timeout = 120);
 /* Each # stands for a name with this number, and each ' for a double quote. */
 static void words_make(const char *form, uint32_t number)
 {
-    static char line[512];
+    static char line[2048];
     struct gf_bytes rest = {line, 0};
 
     for (; *form != '\0'; form++) {
@@ -72,7 +72,7 @@ static bool is_dear(const char *form, uint32_t number)
     x.key_hash = gf_keyspace_hash(fixture.context.hash_seed, words[1]);
     x.command->run(&x);
     gf_chain_clear(&chain);
-    GF_ASSERT(x.postponed ? run(form, number)[0] == '+' : x.changed);
+    GF_ASSERT(x.postponed ? run(form, number)[0] != '-' : x.changed);
     return x.postponed;
 }
 
@@ -85,6 +85,10 @@ Test(tables, adding_members_one_by_one_is_linear)
         {"JSON.SET k $.a.# {}", "JSON.SET k $.a.#.# 1"},
         {"JSON.MERGE k $ {'#':1,'x#':2}", "JSON.MERGE k $.y# 1"},
         {"JSON.MERGE k $ {'a':{'b':{'#':{'n':1}}}}"},
+        {"JSON.MERGE k $ {'z':2,'#':1}"},
+        {"JSON.MERGE k $ {'z':'#','a':{'b':{'#':1},'n':'#'}}"},
+        {"JSON.MSET k $.# 1"},
+        {"JSON.MSET k $.a.# 1 j $ 1 k $.a.x# {} k $.z '#'"},
     };
 
     for (size_t f = 0; f < GF_COUNT(forms); f++) {
@@ -99,9 +103,34 @@ Test(tables, adding_members_one_by_one_is_linear)
     }
 }
 
+Test(tables, removing_the_last_members_is_linear)
+{
+    uint32_t dear_count = 0;
+
+    run("JSON.SET j $ {}", 0);
+    for (uint32_t i = 0; i < MEMBERS; i++)
+        run("JSON.SET j $.# 1", i);
+    run("COPY j k", 0);
+    for (uint32_t i = MEMBERS; i-- > SMALL_MEMBERS;)
+        dear_count += is_dear("JSON.DEL k $.#", i);
+    cr_expect_lt(dear_count, MEMBERS / 50);
+}
+
 static struct gf_bytes block_of(const char *key)
 {
     return gf_object_bytes(exec_find(&fixture, key));
+}
+
+/* The triples of a JSON.MSET, one by one. Returns whether all have succeeded. */
+static bool triples_run(struct gf_bytes key)
+{
+    for (uint32_t i = 1; i < words_count; i += 3) {
+        struct gf_bytes set[] = {GF_BYTES("JSON.SET"), key, words[i + 1], words[i + 2]};
+
+        if (exec_run_words(&fixture, set, GF_COUNT(set), NULL)[0] != '+')
+            return false;
+    }
+    return true;
 }
 
 /* Runs it on k, and on a copy without tables. A merge must also give the bytes of a whole one,
@@ -142,6 +171,8 @@ Test(tables, follow_every_change)
         "JSON.MERGE k $ {'a':{'#':null}}",
         "JSON.MERGE k $ {'a':{'#':{'o':{'#':[0.5,1.5],'p':null}}}}",
         "JSON.MERGE k $ {'#':{'q':null,'r':1}}",
+        "JSON.MERGE k $ {'#':null,'x#':1,'a':{'x#':null,'#':{'o':{'n':'#'}}}}",
+        "JSON.MERGE k $ {'x#':null,'a':{'#':null,'x#':{'p':1,'q':{}}},'#':2}",
         "EXPIRE k 100",
         "PERSIST k",
     };
@@ -163,6 +194,38 @@ Test(tables, follow_every_change)
                      number);
     }
     cr_expect_not_null(gf_object_annexes(exec_find(&fixture, "k")));
+}
+
+Test(tables, triples_in_place_act_as_in_turn)
+{
+    static const char *const paths[] = {"#",   "#",     "x#",  "#.p",  "#.q",   "#.p.q",
+                                        "a.#", "a.#.p", "a.n", "#[0]", "#[-1]", "#.*"};
+    static const char *const values[] = {"1", "'#'", "{}", "{'p':{}}", "[1]", "{'q':'##########'}"};
+    uint32_t in_place_count = 0;
+    uint64_t seed = 1;
+
+    run("JSON.SET k $ {'a':{}}", 0);
+    for (uint32_t i = 0; i < SMALL_MEMBERS; i++)
+        run(i % 2 ? "JSON.SET k $.# 1" : "JSON.SET k $.a.# 1", i);
+    for (uint32_t i = 0; i < 3000; i++) {
+        char form[256] = "JSON.MSET";
+        bool is_done;
+
+        for (uint32_t left = 1 + i % 4; left > 0; left--) {
+            uint64_t choice = gf_random_next(&seed);
+
+            snprintf(form + strlen(form), 48, " k $.%s %s", paths[choice % GF_COUNT(paths)],
+                     values[(choice >> 32) % GF_COUNT(values)]);
+        }
+        run("COPY k before REPLACE", 0);
+        run("COPY k plain REPLACE", 0);
+        is_done = run(form, SMALL_MEMBERS + i / 15)[0] == '+';
+        cr_assert_eq(is_done, triples_run(GF_BYTES("plain")), "%s", form);
+        cr_assert(gf_bytes_equal(block_of("k"), block_of(is_done ? "plain" : "before")), "%s",
+                  form);
+        in_place_count += is_done && i % 4 > 0 && gf_object_annexes(exec_find(&fixture, "k"));
+    }
+    cr_expect_gt(in_place_count, 100);
 }
 
 Test(tables, are_bounded_counted_and_freed)
