@@ -376,6 +376,7 @@ gf_library(shards
   execution/requests/transaction.c
   execution/requests/transaction_run.c
   execution/requests/transaction_start.c
+  execution/requests/wait_confirm.c
   execution/requests/wait_line.c
   execution/requests/wait_run.c
   execution/requests/wait_step.c

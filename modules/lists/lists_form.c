@@ -1,6 +1,5 @@
 /* A list in either of its forms: found, read, changed, stored. */
 #include "core/assert.h"
-#include "modules/lists/count.h"
 #include "modules/lists/digits.h"
 #include "modules/lists/lists.h"
 #include "modules/lists/lists_pieces.h"
@@ -110,13 +109,6 @@ void gf_list_write_header(const struct gf_run *run, char *place)
     place[4] = (char)run->shape.prefix_size;
     place[5] = (char)(run->shape.characters > 0 ? run->shape.characters : run->shape.fixed_size);
     place[6] = (char)(run->shape.coding << 1 | run->shape.numbers);
-}
-
-uint64_t gf_list_count_of(const struct gf_object *object)
-{
-    if (object->flags & GF_OBJECT_POINTER)
-        return ((const struct gf_deque *)gf_object_pointer(object))->count;
-    return gf_list_open_bytes(gf_object_bytes(object)).count;
 }
 
 void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list_value *ret_list)

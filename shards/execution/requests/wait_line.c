@@ -6,9 +6,8 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "modules/lists/count.h"
 #include "modules/revisions/wake.h"
-#include "modules/zsets/zsets.h"
+#include "shards/execution/requests/wait_confirm.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -82,6 +81,7 @@ static struct gf_wait_line *line_create(struct gf_worker *worker, const struct g
     line->keyed =
         (struct gf_key_node){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
     line->partition = place->partition;
+    line->marked_ns = UINT64_MAX;
     atomic_init(&line->missing_at, UINT64_MAX);
     gf_list_init(&line->places);
     gf_key_table_add(&partition->waited, &line->keyed);
@@ -150,6 +150,14 @@ bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_p
     const struct gf_wait_line *line = line_find(worker, place);
 
     return line && line_is_busy(line);
+}
+
+void gf_wait_line_unmark(struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    struct gf_wait_line *line = line_find(worker, place);
+
+    if (line)
+        line->marked_ns = UINT64_MAX;
 }
 
 static void line_note_if_busy(void *is_busy, struct gf_key_node *node)
@@ -297,44 +305,6 @@ static bool place_is_due(const struct gf_wait_place *place, const struct gf_obje
            gf_wait_place_is_served_by(place, value);
 }
 
-/* A value of a loaded module counts as one. */
-static uint64_t elements_count(const struct gf_object *value)
-{
-    if (value->type == GF_TYPE_LIST)
-        return gf_list_count_of(value);
-    return value->type == GF_TYPE_ZSET ? gf_zset_count_of(value) : 1;
-}
-
-static bool may_have_hung_up(const struct gf_worker *worker, const struct gf_wait_place *place)
-{
-    const struct gf_waiter *waiter = place->waiter;
-    const struct gf_wait_line *line = place->line;
-
-    if (!waiter->relay.driver ||
-        (line->owed_count > 0 &&
-         atomic_load(&waiter->home->core->inputs.read_until_ns) > line->owed_since_ns))
-        return false;
-    return worker->core->driver->ops->input_waits(worker->core->driver, &waiter->relay);
-}
-
-static void pop_begin_turn(struct gf_worker *worker, struct gf_wait_place *place)
-{
-    struct gf_wait_line *line = place->line;
-    const struct gf_object *at_risk =
-        may_have_hung_up(worker, place) ? gf_wait_place_value(worker, place) : NULL;
-
-    if (at_risk && line->owed_count == 0) {
-        line->owed_count = elements_count(at_risk);
-        line->owed_since_ns = gf_core_clock_ns(worker->core);
-    }
-    line->owed_count -= line->owed_count > 0;
-    if (at_risk)
-        gf_wait_step(worker, place->waiter, GF_WAIT_CONFIRM,
-                     (uint32_t)(place - place->waiter->places));
-    else
-        gf_waiter_look(worker, place, GF_WAIT_TURN);
-}
-
 /* The line may be gone afterwards, or on loan. */
 static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *place)
 {
@@ -345,12 +315,14 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     if ((waiter->command->flags & GF_WRITE) && !waiter->is_lazy)
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
-    if (waiter->pops)
-        pop_begin_turn(worker, place);
+    if (waiter->pops && gf_wait_confirm_is_needed(worker, place))
+        gf_wait_confirm_begin(worker, place);
+    else if (waiter->pops)
+        gf_waiter_look(worker, place, GF_WAIT_TURN);
     else if (waiter->is_scout)
         gf_wait_step(worker, waiter, GF_WAIT_WOKEN, 0);
     else
-        gf_waiter_want_all(worker, waiter, (uint32_t)(place - waiter->places));
+        gf_waiter_want_all(worker, waiter, gf_wait_place_index(place));
 }
 
 /* The next place in this pass that is due for a turn; or NULL. */
@@ -379,8 +351,6 @@ static void line_rest(const struct gf_worker *worker, struct gf_wait_line *line)
 
     gf_list_remove(&line->ready_link);
     line->swapped &= line->stalled != NULL;
-    if (!line->stalled)
-        line->owed_count = 0;
     if (filled || line_is_held(worker, line))
         atomic_store(&line->missing_at, UINT64_MAX);
     atomic_store(&line->filled, filled);

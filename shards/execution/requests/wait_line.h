@@ -7,11 +7,6 @@
  * The waiters of a tree are lazy: they take nothing from each other, so their line is served once
  * in a turn of the core, and only those run whom the changes concern (modules/revisions/wake.h).
  *
- * The hang-up of a follower's client is a frame on a relay, which only the waiter's home can read.
- * While that relay has unhandled input, a pop's turn begins with a CONFIRM. One such reading of the
- * relay counts for all elements that the key had by then. Otherwise a queue behind a busy relay
- * would give out only one element in each turn of the core.
- *
  * In a cluster, a failover could keep a pop, and lose the write that had emptied an earlier key of
  * it in another partition. So a line knows from which position of the log its key is missing
  * whatever is lost. A value that is served at once does not move that position: its push and its
@@ -34,8 +29,7 @@ struct gf_wait_line {
     uint32_t behind;               /* places that get a turn when the key is missing, too     */
     uint32_t needs_key;            /* ... and so do the places of such waiters                */
     uint32_t eager;                /* places of waiters that are not lazy                     */
-    uint64_t owed_count;           /* further pops for which the key had an element ... */
-    uint64_t owed_since_ns;        /* ... at this time, when it stalled for a CONFIRM */
+    uint64_t marked_ns;            /* when a MARK queued (wait_confirm.h); UINT64_MAX: none   */
     struct gf_link ready_link;     /* gf_waiting.ready, or gf_partition.waited_ready; or free */
     struct gf_link *next;          /* while it is ready: the place to look at next; or NULL   */
     struct gf_wait_place *stalled; /* whose turn is not over; or NULL                         */
@@ -63,6 +57,9 @@ void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bo
 /* gf_wait_line_missing_at - the place is in line, and its key is missing. Returns the position at
  * which no failover can bring a value back. On the partition's own core. */
 uint64_t gf_wait_line_missing_at(struct gf_worker *worker, const struct gf_wait_place *place);
+
+/* gf_wait_line_unmark - the line at this key, if there is one. The place may have left it. */
+void gf_wait_line_unmark(struct gf_worker *worker, const struct gf_wait_place *place);
 
 /* gf_wait_line_leave - fine for a place that is not in line. */
 void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place);

@@ -22,11 +22,6 @@
 
 #define NS_PER_MS UINT64_C(1000000)
 
-static uint32_t index_of(const struct gf_wait_place *place)
-{
-    return (uint32_t)(place - place->waiter->places);
-}
-
 static bool is_spent(const struct gf_waiter *waiter)
 {
     return (atomic_load(&waiter->ticket) & GF_TICKET_SPENT) != 0;
@@ -45,11 +40,17 @@ static bool is_free_here(const struct gf_worker *worker, const struct gf_wait_pl
     return place->core == worker->core->id && gf_locks_would(&worker->locks, &claim);
 }
 
+/* A waiter that is in line came before all who only queue for the key's lock. */
+static bool may_pass_locks(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    return !gf_locks_key_is_held(&worker->locks, place->partition, place->hash) && place->line;
+}
+
 /* ---- stand-ins ----------------------------------------------------------------------------- */
 
 static void stand_in_aim(struct gf_request *request, const struct gf_wait_place *place)
 {
-    request->wait_index = index_of(place);
+    request->wait_index = gf_wait_place_index(place);
     request->partition = place->partition;
     request->key_hash = place->hash;
 }
@@ -184,6 +185,11 @@ static void key_claim(struct gf_worker *worker, struct gf_wait_place *place, enu
     gf_request_arrive(worker, stand_in_create(worker, place, step));
 }
 
+void gf_waiter_mark(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    gf_request_arrive(worker, stand_in_create(worker, place, GF_WAIT_MARK));
+}
+
 void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place)
 {
     struct gf_waiter *waiter = place->waiter;
@@ -208,6 +214,24 @@ static void await_run(const struct gf_worker *worker, struct gf_request *request
         request->wait_index = next;
 }
 
+/* All keys are of this core. A move passes nobody at its destination, where an earlier request of
+ * its own client may wait. */
+static bool all_may_pass_locks(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    const struct gf_waiter *waiter = place->waiter;
+
+    if (!waiter->pops || !may_pass_locks(worker, place))
+        return false;
+    for (uint32_t i = 0; i < waiter->places_count; i++) {
+        const struct gf_wait_place *other = &waiter->places[i];
+
+        if (other->hash != place->hash && !is_free_here(worker, other) &&
+            !may_pass_locks(worker, other))
+            return false;
+    }
+    return true;
+}
+
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
 {
     struct gf_waiter *waiter = place->waiter;
@@ -226,7 +250,10 @@ void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
     } else {
         gf_request_set_partitions(request, plan.partitions, gf_plan_hashes(&plan),
                                   plan.partitions_count);
-        gf_request_arrive(worker, request);
+        if (all_may_pass_locks(worker, place))
+            gf_request_run_here(worker, request);
+        else
+            gf_request_arrive(worker, request);
     }
     gf_plan_deinit(&plan);
 }
@@ -359,7 +386,7 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
                     struct gf_wait_place *place)
 {
     struct gf_waiter *waiter = request->waiter;
-    uint32_t lined_up = place->line ? waiter->places_count : index_of(place);
+    uint32_t lined_up = place->line ? waiter->places_count : gf_wait_place_index(place);
     struct gf_wait wait = {.over = true};
 
     if (waiter->on_one_key && !ticket_take(worker, waiter, false))
@@ -393,7 +420,7 @@ static bool spans_logs(const struct gf_worker *worker, const struct gf_waiter *w
 static void await_missing(struct gf_worker *worker, struct gf_request *request,
                           const struct gf_wait_place *place, bool spans)
 {
-    bool is_last = index_of(place) + 1 == place->waiter->places_count;
+    bool is_last = gf_wait_place_index(place) + 1 == place->waiter->places_count;
     bool is_sync = worker->durable.sync && !request->hasty;
     uint64_t position = 0;
 
@@ -456,12 +483,6 @@ static bool look_run(struct gf_worker *worker, struct gf_request *request)
     return true;
 }
 
-/* A waiter that is in line came before all who only queue for the key's lock. */
-static bool may_pass_locks(const struct gf_worker *worker, const struct gf_wait_place *place)
-{
-    return !gf_locks_key_is_held(&worker->locks, place->partition, place->hash) && place->line;
-}
-
 void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place, enum gf_wait_step step)
 {
     if (is_spent(place->waiter))
@@ -496,6 +517,8 @@ bool gf_waiters_run(struct gf_worker *worker, struct gf_request *request)
     request->wait_step = GF_WAIT_NOTHING;
     if (step == GF_WAIT_AWAIT)
         await_run(worker, request);
+    else if (step == GF_WAIT_MARK)
+        gf_wait_line_unmark(worker, &request->waiter->places[request->wait_index]);
     else if (!(step == GF_WAIT_RUN ? all_run(worker, request) : look_run(worker, request)))
         return gf_request_run_again(worker, request);
     request->state = GF_REQUEST_DONE;

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/base/partitions/outbox.h"
+#include "shards/execution/requests/wait_confirm.h"
 #include "shards/execution/requests/wait_line.h"
 #include "shards/worker.h"
 
@@ -36,6 +37,12 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
     case GF_WAIT_TURN:
         gf_waiter_look(worker, &waiter->places[index], step);
         break;
+    case GF_WAIT_CONFIRMED:
+        gf_wait_confirm_end(worker, &waiter->places[index]);
+        break;
+    case GF_WAIT_MARK:
+        gf_waiter_mark(worker, &waiter->places[index]);
+        break;
     case GF_WAIT_AWAIT:
         gf_waiter_await(worker, &waiter->places[index]);
         break;
@@ -58,7 +65,7 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
         gf_waiter_woken(waiter);
         break;
     case GF_WAIT_CONFIRM:
-        gf_waiter_confirm(&waiter->places[index]);
+        gf_wait_confirm_read(&waiter->places[index]);
         break;
     case GF_WAIT_ANSWERED:
         gf_waiter_answered(waiter);

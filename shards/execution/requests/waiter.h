@@ -36,18 +36,20 @@ enum gf_ticket {
 /* What a core is asked to do for a waiter. A step goes to the core of a key, or home. */
 enum gf_wait_step {
     GF_WAIT_NOTHING,
-    GF_WAIT_LOOK,     /* a pop: take from this key, or line up and go on to the next     */
-    GF_WAIT_TURN,     /* a LOOK in line: it comes before all who wait for the key's lock */
-    GF_WAIT_AWAIT,    /* wait until this key is not locked; after the last one, RUN      */
-    GF_WAIT_RUN,      /* run the command on all keys                                     */
-    GF_WAIT_HURRY,    /* the timeout has passed: finish a LOOK that is held up here      */
-    GF_WAIT_YIELD,    /* lines of this core that stand still for the waiter go on        */
-    GF_WAIT_LEAVE,    /* take the waiter out of this core's lines                        */
-    GF_WAIT_BLOCKED,  /* home: it is in all its lines                                    */
-    GF_WAIT_WOKEN,    /* home: a scout has its turn                                      */
-    GF_WAIT_CONFIRM,  /* home: TURN, once that core has read its sockets again            */
-    GF_WAIT_ANSWERED, /* home: the client's request has its reply                        */
-    GF_WAIT_RELEASED, /* home: the ticket that was TAKEN while it became ENDING is free  */
+    GF_WAIT_LOOK,      /* a pop: take from this key, or line up and go on to the next     */
+    GF_WAIT_TURN,      /* a LOOK in line: it comes before all who wait for the key's lock */
+    GF_WAIT_CONFIRMED, /* a TURN, after which the lock of a CONFIRM is released */
+    GF_WAIT_MARK,      /* wait behind all who want the key's lock; then unmark the line */
+    GF_WAIT_AWAIT,     /* wait until this key is not locked; after the last one, RUN      */
+    GF_WAIT_RUN,       /* run the command on all keys                                     */
+    GF_WAIT_HURRY,     /* the timeout has passed: finish a LOOK that is held up here      */
+    GF_WAIT_YIELD,     /* lines of this core that stand still for the waiter go on        */
+    GF_WAIT_LEAVE,     /* take the waiter out of this core's lines                        */
+    GF_WAIT_BLOCKED,   /* home: it is in all its lines                                    */
+    GF_WAIT_WOKEN,     /* home: a scout has its turn                                      */
+    GF_WAIT_CONFIRM,   /* home: read the relays again (wait_confirm.h)                     */
+    GF_WAIT_ANSWERED,  /* home: the client's request has its reply                        */
+    GF_WAIT_RELEASED,  /* home: the ticket that was TAKEN while it became ENDING is free  */
 };
 
 /* What a run needs to know of the client. The fields are those of its request. */
@@ -79,11 +81,9 @@ struct gf_wait_place {
     struct gf_link link;       /* line->places                                             */
 
     /* Of `core`. */
-    bool looking;              /* a LOOK waits for the key's lock                          */
-    struct gf_link leave_link; /* gf_partition.waited_leaving                              */
-
-    /* Of the waiter's home. */
-    bool awaits_turn; /* after a CONFIRM */
+    bool looking;                    /* a LOOK waits for the key's lock                          */
+    struct gf_link leave_link;       /* gf_partition.waited_leaving                              */
+    struct gf_wait_confirm *confirm; /* that holds the key; or NULL. The waiter's home reads it */
 };
 
 struct gf_waiter {
@@ -123,8 +123,6 @@ struct gf_waiter {
     /* Of its home. */
     struct gf_timer timer;
     struct gf_timer retry_timer;
-    struct gf_op confirm;
-    uint64_t confirm_pass; /* core/inputs.h, of the last CONFIRM */
     enum gf_wait_end end;
     bool blocked;
     bool finished;
@@ -157,6 +155,11 @@ static inline struct gf_bytes gf_wait_place_key(const struct gf_wait_place *plac
     return place->waiter->words[place->word];
 }
 
+static inline uint32_t gf_wait_place_index(const struct gf_wait_place *place)
+{
+    return (uint32_t)(place - place->waiter->places);
+}
+
 /* gf_wait_step - do a step on the core where it belongs; within this call, if that is this one.
  * gf_wait_step_everywhere - the same, once on each core of the first `count` keys. */
 void gf_wait_step(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_wait_step step,
@@ -167,12 +170,13 @@ void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
 /* The steps at home (waiters.c). */
 void gf_waiter_blocked(struct gf_waiter *waiter);
 void gf_waiter_woken(struct gf_waiter *waiter);
-void gf_waiter_confirm(struct gf_wait_place *place);
+void gf_waiter_end_if_hung_up(struct gf_waiter *waiter);
 void gf_waiter_answered(struct gf_waiter *waiter);
 void gf_waiter_released(struct gf_waiter *waiter);
 
 /* The steps at the keys (wait_run.c). */
 void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place, enum gf_wait_step step);
+void gf_waiter_mark(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_hurry(struct gf_worker *worker, struct gf_wait_place *place);

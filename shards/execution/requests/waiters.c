@@ -39,7 +39,6 @@ void gf_waiter_answered(struct gf_waiter *waiter)
     waiter->home->stats.timed_waits -= waiter->blocked && waiter->timeout_ms > 0;
     gf_timer_stop(waiter->home->core, &waiter->timer);
     gf_timer_stop(waiter->home->core, &waiter->retry_timer);
-    gf_core_defer_cancel(waiter->home->core, &waiter->confirm);
     if (conn)
         conn_unblock(conn);
     if (conn && waiter->hung_up)
@@ -214,43 +213,12 @@ static void retry_start(struct gf_waiter *waiter)
         gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
 }
 
-/* The pop waits only for input that had arrived before, so a busy relay cannot starve it. */
-static void confirm_done(struct gf_op *op, int result)
+void gf_waiter_end_if_hung_up(struct gf_waiter *waiter)
 {
-    struct gf_waiter *waiter = gf_container(op, struct gf_waiter, confirm);
-    struct gf_worker *worker = waiter->home;
-    struct gf_conn *conn = waiter->request->conn;
+    const struct gf_conn *conn = waiter->finished ? NULL : waiter->request->conn;
 
-    (void)result; /* always GF_OK */
-    if (!gf_inputs_reach(worker->core, waiter->confirm_pass)) {
-        gf_core_defer(worker->core, GF_PHASE_WORK, op);
-        return;
-    }
-    (void)gf_waiter_acquire(waiter);
     if (conn && conn->ended)
         (void)waiter_end(waiter, GF_WAIT_GONE);
-    for (uint32_t i = 0; i < waiter->places_count; i++) {
-        if (!waiter->places[i].awaits_turn)
-            continue;
-        waiter->places[i].awaits_turn = false;
-        gf_wait_step(worker, waiter, GF_WAIT_TURN, i);
-    }
-    gf_waiter_release(waiter);
-    gf_waiters_after(worker);
-}
-
-void gf_waiter_confirm(struct gf_wait_place *place)
-{
-    struct gf_waiter *waiter = place->waiter;
-    struct gf_core *core = waiter->home->core;
-
-    if (waiter->finished)
-        return;
-    place->awaits_turn = true;
-    waiter->confirm_pass = gf_inputs_next_pass(&core->inputs);
-    waiter->confirm.done = confirm_done;
-    if (!gf_op_is_deferred(&waiter->confirm))
-        gf_core_defer(core, GF_PHASE_WORK, &waiter->confirm);
 }
 
 void gf_waiters_let_pass(struct gf_conn *conn)

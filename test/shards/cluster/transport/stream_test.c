@@ -144,13 +144,18 @@ Test(seat_stream, requests_without_credit_end_the_relay)
     close(fd);
 }
 
-static void pops_block(void)
+static void all_block(const char *request)
 {
     seat_accept();
     for (uint32_t i = 0; i < STREAMS; i++) {
-        create(i, "BLPOP list 0\n");
+        create(i, request);
         RELAY_UNTIL(relays.worker->waiting.clients == i + 1);
     }
+}
+
+static void pops_block(void)
+{
+    all_block("BLPOP list 0\n");
 }
 
 /* The node makes no turn, so the frame stays in its socket. */
@@ -238,26 +243,71 @@ static uint64_t ticking_now_ns(struct gf_driver *driver)
     return ++ticking_ns;
 }
 
-Test(seat_stream, pops_on_a_relay_that_is_never_quiet_wait_for_one_turn_together)
+static void relay_make_busy(void)
 {
     struct gf_core *core = relays.worker->core;
     static struct gf_driver_ops ops;
-    struct node_client pusher;
 
-    pops_block();
-    pusher_open(&pusher);
     ticking_ns = gf_core_clock_ns(core);
     ops = *core->driver->ops;
     ops.input_waits = input_always_waits;
     ops.input_sizes = one_byte_each_turn;
     ops.now_ns = ticking_now_ns;
     core->driver->ops = &ops;
+}
+
+Test(seat_stream, pops_on_a_relay_that_is_never_quiet_wait_for_one_turn_together)
+{
+    struct node_client pusher;
+
+    pops_block();
+    pusher_open(&pusher);
+    relay_make_busy();
     node_client_play(&pusher, "RPUSH list a bb ccc\n");
     cr_expect_eq(relays.worker->waiting.clients, STREAMS);
     relay_turn();
     cr_expect_eq(relays.worker->waiting.clients, 0);
     node_client_close(&pusher);
     close(fd);
+}
+
+static void busy_relay_expect(const char *blocking, const char *requests, const char *replies)
+{
+    struct node_client pusher;
+
+    all_block(blocking);
+    pusher_open(&pusher);
+    relay_make_busy();
+    node_client_send(&pusher, requests);
+    node_client_expect(&pusher, replies);
+    node_client_close(&pusher);
+    close(fd);
+}
+
+Test(seat_stream, pops_on_a_busy_relay_come_before_the_next_command)
+{
+    busy_relay_expect("BLPOP list 0\n", "RPUSH list a bb\nDBSIZE\nLLEN list\nLPOP list\n",
+                      ":2\r\n:0\r\n:0\r\n$-1\r\n");
+}
+
+Test(seat_stream, moves_on_a_busy_relay_come_before_the_next_command)
+{
+    busy_relay_expect("BLMOVE list {list}2 LEFT LEFT 0\n", "RPUSH list a bb\nLPOP list\n",
+                      ":2\r\n$-1\r\n");
+}
+
+Test(seat_stream, pop_with_a_count_on_a_busy_relay_takes_nothing_of_a_later_push)
+{
+    busy_relay_expect("BLMPOP 0 1 list LEFT COUNT 9\n",
+                      "RPUSH list a\nRPUSH list b\nRPUSH list c\nRPUSH list d\nLLEN list\n",
+                      ":1\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+}
+
+Test(seat_stream, pushes_that_wait_for_a_busy_relay_share_its_next_reading)
+{
+    busy_relay_expect("BLPOP list 0\n", "RPUSH list a\nRPUSH list b\nRPUSH list c\nLLEN list\n",
+                      ":1\r\n:1\r\n:1\r\n:0\r\n");
+    cr_expect_eq(relays.worker->core->inputs.ended_count, 2);
 }
 
 Test(seat_stream, other_circuits_have_no_grants)
