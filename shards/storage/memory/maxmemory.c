@@ -379,7 +379,7 @@ static bool purge_allocator(struct gf_worker *worker)
     int64_t worth = at_least(memory_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
 
     if (worker->core->count == 1 || memory->excess > 0 ||
-        memory->outside - memory->outside_low < at_least(worth, memory->outside_low))
+        memory->outside - memory->outside_low < at_least(worth, memory->outside_low / 2))
         return false;
     gf_memory_purge();
     measure_outside(worker);

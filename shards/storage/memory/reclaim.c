@@ -8,7 +8,7 @@
 #define RETIRED_BUDGET 16         /* elements */
 #define FLUSHED_BUDGET 64         /* buckets or objects */
 #define SPARSE_BUDGET 2           /* pages */
-#define SHRUNK_SIZE_MIN (4 << 20) /* bytes by which other cores' data must shrink ... */
+#define SHRUNK_SIZE_MIN (4 << 20) /* bytes by which the data must shrink ... */
 #define SHRUNK_PART 64            /* ... and this part of it, to be worth a look at all pages */
 
 static bool anything_flushed(const struct gf_server *server)
@@ -69,23 +69,26 @@ bool gf_reclaim_pages(struct gf_worker *worker)
            gf_pages_trim(worker->server->pages);
 }
 
-/* The allocator reuses such blocks by itself, but only as long as this thread goes on
- * allocating. */
+/* The allocator reuses such blocks by itself, but only as long as this thread goes on allocating.
+ * Data in slabs is left out, or new keys would hide that a big value has gone. The pages of such a
+ * value come back only with its last elements, so after a purge amid garbage any loss will do. */
 void gf_reclaim_visited(struct gf_worker *worker)
 {
+    const struct gf_server *server = worker->server;
     int64_t *peak = &worker->maxmemory.visited_peak;
-    int64_t size = 0;
+    int64_t data_size, size, worth;
+    bool has_garbage;
 
     if (!worker->core->has_visited)
         return;
-    for (uint16_t id = 0; id < worker->core->count; id++) {
-        if (id != worker->core->id)
-            size += atomic_load_explicit(&worker->core->peers[id]->memory.bytes[GF_MEMORY_DATA],
-                                         memory_order_relaxed);
-    }
-    if (*peak - size > SHRUNK_SIZE_MIN + *peak / SHRUNK_PART)
+    has_garbage = gf_reclaim_is_pending(server);
+    data_size = gf_server_memory_of(server, GF_MEMORY_DATA);
+    size = data_size - (int64_t)gf_pages_used_size(server->pages);
+    worth = SHRUNK_SIZE_MIN + data_size / SHRUNK_PART;
+    if (*peak - size > worth) {
         gf_memory_purge();
-    else if (size < *peak)
-        return;
-    *peak = size;
+        *peak = has_garbage ? size + worth : size;
+    } else if (size > *peak) {
+        *peak = size;
+    }
 }
