@@ -4,6 +4,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "modules/document/tables.h"
 #include "modules/exec.h"
 #include "modules/hashes/hashes.h"
 #include "modules/index/sections.h"
@@ -27,6 +28,7 @@ struct reading {
     struct gf_budget budget;
     struct gf_hash hash;     /* either this ... */
     struct gf_doc_node root; /* ... or this */
+    struct gf_doc_tables tables;
     const struct gf_field *field;
     bool has_match;                /* of the field's path */
     bool has_array;                /* among those matches */
@@ -189,6 +191,20 @@ static bool match_add(void *context, struct gf_doc_node match)
     return true;
 }
 
+/* Cores share the schema, so a copy of the path borrows the document's tables. */
+static void matches_add(struct reading *reading, struct gf_jsonpath path)
+{
+    path.tables = &reading->tables;
+    gf_jsonpath_run(&path, reading->root, &reading->budget, match_add, reading);
+}
+
+static bool first_find(struct reading *reading, struct gf_jsonpath path,
+                       struct gf_doc_node *ret_node)
+{
+    path.tables = &reading->tables;
+    return gf_jsonpath_first(&path, reading->root, &reading->budget, ret_node);
+}
+
 /* ---- a document ---------------------------------------------------------------------------- */
 
 static bool field_read(struct reading *reading, const struct gf_field *field)
@@ -199,7 +215,7 @@ static bool field_read(struct reading *reading, const struct gf_field *field)
     reading->field = field;
     reading->has_match = reading->has_array = false;
     if (reading->root.body)
-        gf_jsonpath_run(&field->locator.path, reading->root, &reading->budget, match_add, reading);
+        matches_add(reading, field->locator.path);
     else if (hash_find(reading, &field->locator, &text) && append(reading, PRESENT))
         string_add(reading, text);
     gf_budget_step(&reading->budget, 1);
@@ -215,7 +231,7 @@ static struct gf_bytes setting_read(struct reading *reading, const struct gf_loc
 
     if (!reading->root.body)
         return hash_find(reading, locator, &text) ? text : GF_BYTES("");
-    if (!gf_jsonpath_first(&locator->path, reading->root, &reading->budget, &node))
+    if (!first_find(reading, locator->path, &node))
         return text;
     if (gf_doc_is_number(node))
         return (struct gf_bytes){reading->text,
@@ -268,6 +284,7 @@ bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
     GF_ASSERT(gf_schema_takes(schema, object));
     if (schema->is_json) {
         reading.root = gf_doc_root(gf_object_bytes(object));
+        reading.tables.owner = reading.hash.object;
         reading.budget.steps_left += (uint64_t)reading.root.size * STEPS_PER_BYTE;
     }
     gf_sections_reset(&extract->values);

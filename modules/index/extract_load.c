@@ -2,6 +2,7 @@
 #include "modules/index/extract.h"
 
 #include "modules/document/print.h"
+#include "modules/document/tables.h"
 #include "modules/exec.h"
 #include "modules/hashes/hashes.h"
 #include "modules/index/sections.h"
@@ -85,8 +86,12 @@ static enum gf_loaded json_load(const struct gf_locator *locator, const struct g
     char room[ROOM_SIZE];
     struct gf_doc_output out = gf_doc_output_in(room, sizeof(room), budget);
     struct gf_doc_node root = gf_doc_root(gf_object_bytes(object));
-    enum gf_loaded loaded = (wants_all ? all_print : first_print)(&locator->path, root, &out);
+    struct gf_doc_tables tables = {.owner = (struct gf_object *)object};
+    struct gf_jsonpath path = locator->path;
+    enum gf_loaded loaded;
 
+    path.tables = &tables;
+    loaded = (wants_all ? all_print : first_print)(&path, root, &out);
     gf_section_append(text, gf_doc_output_bytes(&out), budget);
     gf_doc_output_deinit(&out);
     return loaded;

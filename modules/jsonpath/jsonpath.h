@@ -21,7 +21,7 @@ struct gf_jsonpath_step {
 struct gf_jsonpath {
     struct gf_jsonpath_tree *tree; /* owned; NULL if `steps` is the whole path */
     const char *mistake;           /* why the text was refused; NULL for lack of memory */
-    /* NULL; or the caller lends those of the document, for a singular path (document/tables.h). */
+    /* NULL; or the caller lends those of the document (document/tables.h). */
     const struct gf_doc_tables *tables;
     uint32_t mistake_at;
     uint8_t steps_count;
