@@ -179,6 +179,29 @@ static void module_data_found(struct import *import)
         module_found(import, "data");
 }
 
+static void element_ignore(void *context, const struct gf_rdb_element *element)
+{
+    (void)context;
+    (void)element;
+}
+
+/* With --skip-modules, suggestions beyond the server's limits pass as of an unknown version. */
+static enum gf_rdb_found record_next(struct import *import)
+{
+    struct gf_rdb_reader *reader = &import->reader;
+    enum gf_rdb_found found = gf_rdb_reader_next(reader);
+    struct gf_rdb_cursor start = reader->cursor;
+
+    if (found != GF_RDB_FOUND_KEY || !import->skip_modules ||
+        gf_rdb_value_kind(reader) != GF_RDB_KIND_TRIE)
+        return found;
+    gf_rdb_elements_read(reader, element_ignore, NULL);
+    if (!gf_rdb_ok(&reader->cursor))
+        reader->module_version = UINT32_MAX;
+    reader->cursor = start;
+    return found;
+}
+
 static void key_check(struct import *import)
 {
     struct gf_rdb_reader *reader = &import->reader;
@@ -213,7 +236,7 @@ static void file_check(struct import *import)
     gf_rdb_requests_init(&import->requests, NULL);
     import->requests.reply.discard = true;
     gf_rdb_reader_init(reader, import->file);
-    while ((found = gf_rdb_reader_next(reader)) < GF_RDB_FOUND_END) {
+    while ((found = record_next(import)) < GF_RDB_FOUND_END) {
         if (found == GF_RDB_FOUND_KEY)
             key_check(import);
         else if (found == GF_RDB_FOUND_MODULE)
@@ -548,7 +571,7 @@ static void file_load(struct import *import)
     import->requests.done = request_done;
     import->indexes = (struct gf_rdb_index_visitor){.request = index_load, .loss = index_lost};
     gf_rdb_reader_init(&import->reader, import->file);
-    while ((found = gf_rdb_reader_next(&import->reader)) < GF_RDB_FOUND_END) {
+    while ((found = record_next(import)) < GF_RDB_FOUND_END) {
         bool has_expired = reader->expire_ms > 0 && reader->expire_ms <= now_ms;
 
         if (found == GF_RDB_FOUND_FUNCTION && !import->skip_functions)

@@ -123,6 +123,13 @@ class Values(ServerCase):
         self.tool("rdb-import", path)
         self.check_all()
 
+    def test_suggestions_beyond_the_limits_can_be_left_out(self):
+        path = self.file(old.record(MODULE, b"big", suggestions(1, (b"a", 1.0, bytes(2 << 20)))),
+                         old.record(MODULE, b"fish", suggestions(1, *FISH)))
+        self.assertIn("above 1 MB", self.tool("rdb-import", path, status=1))
+        self.assertIn("left out: 1", self.tool("rdb-import", path, "--skip-modules"))
+        self.assertEqual(plain(self.client.call("KEYS", "*")), [b"fish"])
+
     def test_a_file_with_a_broken_document_changes_nothing(self):
         path = self.file(old.record(MODULE, b"good", document(3, TEXT)),
                          old.record(MODULE, b"bad", document(3, b"[1,")))
