@@ -49,6 +49,7 @@ gf_library(modules
   query/parse_terms.c
   query/parse_values.c
   query/parse_words.c
+  query/proximity.c
   query/score.c
   query/subset.c
   query/syntax.c

@@ -67,7 +67,8 @@ struct gf_clause {
         } term;
         struct {
             struct gf_proximity proximity;
-            bool is_closed; /* clauses that follow it do not join it */
+            bool is_closed;  /* clauses that follow it do not join it */
+            bool is_synonym; /* a phrase that stands for one word of the query */
         } all_of;
         struct {
             struct gf_vectors_query query;

@@ -5,6 +5,7 @@
 
 #include "modules/query/hits.h"
 #include "modules/query/nearest.h"
+#include "modules/query/proximity.h"
 #include "modules/query/words.h"
 
 #define LOOK_UP_STEPS 8u
@@ -43,6 +44,7 @@ static uint64_t prepare(struct gf_match *match, const struct gf_clause *clause,
         state->estimate = gf_index_all(match->index)->count;
     }
     state->end = match->places_count;
+    gf_proximity_prepare(match, clause);
     if (gf_match_is_leaf(match, clause)) {
         gf_hits_add(match->possible, state);
         match->leaves_count++;
@@ -75,7 +77,7 @@ void gf_match_deinit(struct gf_match *match)
     gf_subset_deinit(&match->found, work);
     for (uint32_t i = 0; match->states && i < match->tree->clauses_count; i++) {
         gf_subset_deinit(&match->states[i].docs, work);
-        gf_subset_deinit(&match->states[i].positions, work);
+        gf_subset_deinit(&match->states[i].spans.starts, work);
         for (struct gf_match_terms *terms = match->states[i].terms; terms; terms = terms->next)
             gf_subset_deinit(&terms->ids, work);
         gf_pace_step(work->budget.pace, 1);
@@ -139,7 +141,7 @@ static bool probe_words(void *context, uint32_t doc)
 {
     const struct probe *probe = context;
 
-    return gf_words_are_near(probe->match, probe->clause, doc);
+    return gf_proximity_holds(probe->match, probe->clause, doc);
 }
 
 /* ---- whole sets ---------------------------------------------------------------------------- */
@@ -178,7 +180,7 @@ static void narrow_and(struct gf_match *match, const struct gf_clause *clause,
                        struct gf_subset *set)
 {
     const struct gf_clause *rarest = clause->first, *child;
-    struct gf_proximity proximity = clause->all_of.proximity;
+    struct gf_proximity proximity = gf_proximity_of(match, clause);
     struct probe probe = {match, clause};
 
     while (gf_match_state(match, rarest)->estimate != gf_match_state(match, clause)->estimate &&

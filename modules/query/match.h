@@ -33,6 +33,17 @@ struct gf_match_elsewhere {
     struct gf_term term;
 };
 
+/* Where a clause is in one document. See proximity.c. */
+struct gf_match_spans {
+    struct gf_subset starts;
+    uint32_t width;                     /* the positions that each takes up, in any document */
+    uint32_t start;                     /* one of `starts` */
+    struct gf_match_spans *next_choice; /* of the same child of an AND */
+    struct gf_match_spans *next_child;  /* in a first choice: that of the next child */
+    struct gf_match_chain *chains;      /* those that end here, ascending */
+    uint32_t chains_count, chains_passed;
+};
+
 /* What is known of one clause in this part. */
 struct gf_match_state {
     const struct gf_match_state *parent;
@@ -40,13 +51,12 @@ struct gf_match_state {
     struct gf_subset docs; /* of a TERM; of an AND if `is_alternative` */
     struct gf_match_terms *terms;
     struct gf_match_elsewhere *elsewhere;
-    uint64_t estimate;                  /* of its matches: not fewer than there are */
-    double rarity;                      /* of a TERM: its inverse document frequency */
-    double frequency_max;               /* of a TERM: no gf_words_frequency is higher */
-    struct gf_subset positions;         /* of its words in one document */
-    struct gf_match_state *next_placed; /* the next sibling that has positions */
-    uint32_t position;                  /* one of `positions` */
-    bool is_alternative;                /* an AND that a match of its parent need not satisfy */
+    uint64_t estimate;    /* of its matches: not fewer than there are */
+    double rarity;        /* of a TERM: its inverse document frequency */
+    double frequency_max; /* of a TERM: no gf_words_frequency is higher */
+    bool is_alternative;  /* an AND that a match of its parent need not satisfy */
+    bool is_run;          /* an AND of the pairs of one run */
+    struct gf_match_spans spans;
 };
 
 /* A condition on documents. `test` NULL: all pass. */

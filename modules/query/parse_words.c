@@ -1,10 +1,12 @@
 /* The terms that a text of the query looks for: words, stems, pairs of characters and synonyms. */
+#include "core/hash.h"
 #include "core/text.h"
 #include "modules/index/stop_words.h"
 #include "modules/index/synonyms.h"
 #include "modules/query/syntax.h"
 
 #define FOLDED_PER_STEP 4u
+#define BUCKETS 128u
 
 bool gf_syntax_has_unicode(const struct gf_syntax *s, struct gf_bytes text)
 {
@@ -178,7 +180,7 @@ struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text)
     return phrase_close(phrase);
 }
 
-/* ---- words --------------------------------------------------------------------------------- */
+/* ---- synonyms ------------------------------------------------------------------------------ */
 
 /* The first place of a text of the query among the synonyms; or 0. */
 static uint32_t synonym_find(struct gf_syntax *s, struct gf_bytes text)
@@ -190,23 +192,82 @@ static uint32_t synonym_find(struct gf_syntax *s, struct gf_bytes text)
     return gf_synonyms_find(synonyms, gf_synonym_term(text, &s->work->budget, s->room));
 }
 
-/* The clause of a word as it was typed, or any other term of the word's groups. */
+/* A term or a phrase that a word stands for, in a hash table. */
+struct meaning {
+    struct meaning *next;
+    struct gf_clause *clause;
+};
+
+static bool phrases_equal(const struct gf_clause *a, const struct gf_clause *b)
+{
+    if (!a->first && !b->first)
+        return gf_bytes_equal(a->term.pattern.text, b->term.pattern.text);
+    for (a = a->first, b = b->first; a && b && phrases_equal(a, b); a = a->next)
+        b = b->next;
+    return !a && !b;
+}
+
+/* Returns whether the clause is a term or a phrase that the table did not have. */
+static bool meaning_add(struct gf_syntax *s, struct meaning **buckets, struct gf_clause *clause)
+{
+    struct meaning **at;
+    uint64_t hash = 0;
+
+    if (clause->kind == GF_CLAUSE_TERM)
+        hash = gf_hash64(clause->term.pattern.text.data, clause->term.pattern.text.size, 0);
+    else if (clause->kind != GF_CLAUSE_AND || !clause->all_of.is_closed)
+        return false;
+    for (const struct gf_clause *it = clause->first; it && gf_work_step(s->work, 1); it = it->next)
+        hash = gf_hash64(it->term.pattern.text.data, it->term.pattern.text.size, hash);
+    for (at = &buckets[hash % BUCKETS]; *at && gf_work_step(s->work, 1); at = &(*at)->next) {
+        if (!phrases_equal((*at)->clause, clause))
+            continue;
+        if (clause->kind == GF_CLAUSE_TERM) /* as a stem, it left out the NOSTEM fields */
+            (*at)->clause->term.texts = clause->term.texts;
+        return false;
+    }
+    *at = gf_work_alloc(s->work, 1, sizeof(**at));
+    if (*at)
+        (*at)->clause = clause;
+    return true;
+}
+
+static struct gf_clause *synonym_add(struct gf_syntax *s, struct meaning **buckets,
+                                     struct gf_clause *clause, struct gf_bytes synonym)
+{
+    struct gf_clause *phrase = gf_syntax_phrase(s, synonym);
+
+    if (phrase && !meaning_add(s, buckets, phrase))
+        return clause;
+    if (phrase && phrase->kind == GF_CLAUSE_AND)
+        phrase->all_of.is_synonym = true;
+    return gf_clause_join(s->tree, GF_CLAUSE_OR, clause, phrase);
+}
+
+/* The clause of a typed word, or any other term of the word's groups. Each is there only once,
+ * because an OR adds up the scores of its children. */
 static struct gf_clause *synonyms_add(struct gf_syntax *s, struct gf_clause *clause,
                                       struct gf_bytes word)
 {
     const struct gf_synonyms *synonyms = s->tree->options.synonyms;
+    uint32_t own = synonym_find(s, word);
+    struct meaning **buckets;
 
-    if (s->tree->options.is_verbatim || !clause || clause->kind == GF_CLAUSE_IGNORED)
+    if (own == 0 || s->tree->options.is_verbatim || !clause || clause->kind == GF_CLAUSE_IGNORED)
         return clause;
-    for (uint32_t own = synonym_find(s, word); own != 0 && gf_work_step(s->work, 1);
-         own = synonyms->terms[own].next) {
+    buckets = gf_work_alloc(s->work, BUCKETS, sizeof(void *));
+    for (struct gf_clause *it = clause->kind == GF_CLAUSE_OR ? clause->first : clause;
+         it && gf_work_step(s->work, 1); it = it->next)
+        meaning_add(s, buckets, it);
+    for (; own != 0 && gf_work_step(s->work, 1); own = synonyms->terms[own].next) {
         for (uint32_t at = synonyms->terms[own].group + 1u; synonyms->words[at].size > 0; at++)
             if (at != own)
-                clause = gf_clause_join(s->tree, GF_CLAUSE_OR, clause,
-                                        gf_syntax_phrase(s, synonyms->words[at]));
+                clause = synonym_add(s, buckets, clause, synonyms->words[at]);
     }
     return clause;
 }
+
+/* ---- words --------------------------------------------------------------------------------- */
 
 static struct gf_clause *word_create(struct gf_syntax *s, struct gf_bytes word,
                                      struct gf_bytes typed, struct gf_syntax_affixes affixes)

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "modules/query/hits.h"
+#include "modules/query/proximity.h"
 #include "modules/query/words.h"
 
 #define BM25_OLD_B 0.5
@@ -155,7 +156,7 @@ static double document_score(const struct gf_scoring *scoring, uint32_t doc)
         return gf_score_finish(scoring, score);
     if (scorer != GF_SCORER_BM25)
         score /= fmax(1, scorer == GF_SCORER_TFIDF ? norms.frequency_max : norms.length);
-    return score / gf_words_spread(match, match->tree->root, doc);
+    return score / gf_proximity_spread(match, match->tree->root, doc);
 }
 
 double gf_score(const struct gf_scoring *scoring, uint32_t doc)

@@ -1,13 +1,6 @@
 /* Terms, their frequencies and their positions. */
 #include "modules/query/words.h"
 
-#include <math.h>
-
-#include "modules/query/hits.h"
-
-#define FEW_CLAUSES 32u   /* to ask so many for their positions costs less than gf_hits_find */
-#define NOWHERE GF_NO_DOC /* positions are kept in the same kind of set as documents */
-
 /* ---- dictionaries -------------------------------------------------------------------------- */
 
 struct look_up {
@@ -99,10 +92,9 @@ void gf_words_look_up(const struct gf_match *match, const struct gf_clause *clau
 
 /* ---- occurrences --------------------------------------------------------------------------- */
 
-/* Counts the occurrences of the terms in a document, and adds `width` positions from each to any
- * `positions`. */
+/* Counts the occurrences of the terms in a document, and adds them to any `positions`. */
 static uint32_t occurrences_find(const struct gf_match *match, const struct gf_match_terms *terms,
-                                 uint32_t doc, struct gf_subset *positions, uint32_t width)
+                                 uint32_t doc, struct gf_subset *positions)
 {
     struct gf_occurrences all = gf_index_occurrences(match->index, terms->field, doc);
     const struct gf_docset *ids = &terms->ids.docs;
@@ -118,8 +110,8 @@ static uint32_t occurrences_find(const struct gf_match *match, const struct gf_m
         if (!gf_docset_has(ids, gf_occurrences_term_id(&all, i)))
             continue;
         count++;
-        for (uint32_t k = 0; k < width; k++)
-            gf_subset_add(positions, gf_occurrences_position(&all, i) + k, match->work);
+        if (positions)
+            gf_subset_add(positions, gf_occurrences_position(&all, i), match->work);
     }
     return count;
 }
@@ -152,162 +144,18 @@ double gf_words_frequency(const struct gf_match *match, const struct gf_clause *
         return (state->terms && is_tallied(state->terms, doc)) ||
                gf_docset_has(&state->docs.docs, doc);
     for (const struct gf_match_terms *terms = state->terms; terms; terms = terms->next) {
-        uint32_t count = is_tallied(terms, doc) ? terms->tally.count
-                                                : occurrences_find(match, terms, doc, NULL, 0);
+        uint32_t count =
+            is_tallied(terms, doc) ? terms->tally.count : occurrences_find(match, terms, doc, NULL);
 
         frequency += terms->field->weight * count;
     }
     return frequency > 0 ? frequency + frequency_elsewhere(match, state->elsewhere, doc) : 0;
 }
 
-static bool is_pair(const struct gf_clause *clause)
+void gf_words_locate(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc,
+                     struct gf_subset *positions)
 {
-    return clause->kind == GF_CLAUSE_TERM && clause->term.is_pair;
-}
-
-static bool is_linked(const struct gf_clause *clause)
-{
-    return clause && clause->kind == GF_CLAUSE_TERM && clause->term.is_linked;
-}
-
-/* Of several pairs. */
-static bool is_run(const struct gf_clause *clause)
-{
-    return clause->kind == GF_CLAUSE_AND && is_pair(clause->last) && is_linked(clause->last);
-}
-
-static void positions_add(const struct gf_match *match, const uint64_t *hits,
-                          const struct gf_clause *clause, uint32_t doc, struct gf_subset *positions,
-                          uint32_t width)
-{
-    const struct gf_match_terms *terms = gf_match_state(match, clause)->terms;
-
-    if (clause->field || !gf_words_apply(match, clause, doc))
-        return;
-    for (; terms; terms = terms->next)
-        occurrences_find(match, terms, doc, positions, width);
-    for (const struct gf_clause *child = NULL; (child = gf_hits_next(match, hits, clause, child));)
-        positions_add(match, hits, child, doc, positions, is_pair(child) ? 2 : 1);
-}
-
-/* ---- proximity ----------------------------------------------------------------------------- */
-
-/* Moves to the first position that is at least `from`. Returns whether there is one. */
-static bool seek(const struct gf_match *match, struct gf_match_state *state, uint32_t from)
-{
-    state->position = gf_docset_from(&state->positions.docs, from);
-    return state->position != NOWHERE && gf_work_step(match->work, 1);
-}
-
-/* The positions that a child takes up. A run is placed at its first character. */
-static uint32_t width_of(const struct gf_match *match, const struct gf_match_state *state)
-{
-    const struct gf_clause *clause = match->clauses[state->place];
-
-    if (is_run(clause))
-        return state->end - state->place;
-    return is_pair(clause) && !is_linked(clause->next) ? 2 : 1;
-}
-
-/* Returns the list of the children that have words in the document, each at its first position. */
-static struct gf_match_state *children_place(const struct gf_match *match,
-                                             const struct gf_clause *clause, uint32_t doc)
-{
-    const struct gf_match_state *parent = gf_match_state(match, clause);
-    const uint64_t *hits =
-        parent->end - parent->place > FEW_CLAUSES ? gf_hits_find(match, doc) : match->possible;
-    struct gf_match_state *first = NULL, **end = &first;
-
-    for (const struct gf_clause *it = NULL; (it = gf_hits_next(match, hits, clause, it));) {
-        struct gf_match_state *state = gf_match_state(match, it);
-
-        gf_subset_deinit(&state->positions, match->work);
-        if (gf_words_apply(match, it, doc))
-            positions_add(match, hits, is_run(it) ? it->first : it, doc, &state->positions, 1);
-        gf_subset_own(&state->positions, match->work);
-        if (seek(match, state, 0)) {
-            *end = state;
-            end = &state->next_placed;
-        }
-    }
-    *end = NULL;
-    return first;
-}
-
-static bool are_near_in_order(const struct gf_match *match, struct gf_match_state *first,
-                              uint32_t slop)
-{
-    do {
-        uint32_t between = 0;
-
-        for (struct gf_match_state *at = first; between <= slop; at = at->next_placed) {
-            uint32_t end = at->position + width_of(match, at);
-
-            if (!at->next_placed)
-                return true;
-            if (!seek(match, at->next_placed, end))
-                return false;
-            between += at->next_placed->position - end;
-        }
-    } while (seek(match, first, first->position + 1));
-    return false;
-}
-
-static bool are_near_in_any_order(const struct gf_match *match, struct gf_match_state *first,
-                                  uint32_t slop)
-{
-    for (;;) {
-        struct gf_match_state *lowest = first;
-        uint64_t highest = 0, count = 0;
-
-        for (struct gf_match_state *at = first; at; at = at->next_placed) {
-            uint32_t width = width_of(match, at), last = at->position + width - 1;
-
-            count += width;
-            lowest = at->position < lowest->position ? at : lowest;
-            highest = last > highest ? last : highest;
-        }
-        if (highest > lowest->position && highest - lowest->position < count + slop)
-            return true;
-        if (!gf_work_step(match->work, count) || !seek(match, lowest, lowest->position + 1))
-            return false;
-    }
-}
-
-bool gf_words_are_near(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc)
-{
-    struct gf_match_state *first = children_place(match, clause, doc);
-    struct gf_proximity proximity = clause->all_of.proximity;
-
-    if (!first || !first->next_placed)
-        return true;
-    return proximity.in_order ? are_near_in_order(match, first, proximity.slop)
-                              : are_near_in_any_order(match, first, proximity.slop);
-}
-
-static double least_distance(const struct gf_match *match, struct gf_match_state *a,
-                             struct gf_match_state *b)
-{
-    struct gf_match_state *lower;
-    double least = INFINITY;
-
-    seek(match, a, 0);
-    do {
-        lower = a->position < b->position ? a : b;
-        least = fmin(least, fabs((double)a->position - b->position));
-    } while (least > 1 && seek(match, lower, lower->position + 1));
-    return least;
-}
-
-double gf_words_spread(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc)
-{
-    struct gf_match_state *at = children_place(match, clause, doc);
-    double sum = 0;
-
-    for (; at && at->next_placed; at = at->next_placed) {
-        double distance = least_distance(match, at, at->next_placed);
-
-        sum += distance * distance;
-    }
-    return fmax(1, floor(sqrt(sum)));
+    GF_ASSERT(!clause->field);
+    for (const struct gf_match_terms *it = gf_match_state(match, clause)->terms; it; it = it->next)
+        occurrences_find(match, it, doc, positions);
 }

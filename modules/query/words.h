@@ -21,10 +21,6 @@ static inline bool gf_words_apply(const struct gf_match *match, const struct gf_
 double gf_words_frequency(const struct gf_match *match, const struct gf_clause *clause,
                           uint32_t doc);
 
-/* gf_words_are_near - whether a document has the proximity that an AND asks for. A child is at the
- * position of any of its words. Children without words in the document are left out. */
-bool gf_words_are_near(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc);
-
-/* gf_words_spread - the root of the summed squares of the least distances between neighbouring
- * children, rounded down; at least 1. */
-double gf_words_spread(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc);
+/* gf_words_locate - adds the positions of a TERM of texts to a set. Other kinds have none. */
+void gf_words_locate(const struct gf_match *match, const struct gf_clause *clause, uint32_t doc,
+                     struct gf_subset *positions);

@@ -1,5 +1,6 @@
 /* Text as people type it, in documents and in queries; and synonyms. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "core/text.h"
 #include "modules/index/synonyms.h"
@@ -251,6 +252,78 @@ Test(query_words, a_dump_pauses_even_within_the_groups_of_one_term)
     gf_synonyms_dump(synonyms, &reply, &pace);
     cr_expect_gt(size_at_pause, 2000);
     gf_chain_clear(&dumped);
+}
+
+Test(query_words, a_synonym_is_scored_once)
+{
+    const char *text = "walk stroll on foot 散歩道";
+    char once[256];
+
+    cr_assert_null(update("one,walking,stroll,on foot,散歩道"));
+    (void)snprintf(once, sizeof(once), "%s",
+                   search(text, "walking", "WITHSCORES,LANGUAGE,english"));
+    cr_assert(strstr(once, text));
+    cr_assert_null(update("two,散歩道,stroll,walking,on-foot,the stroll,walk"));
+    cr_expect_str_eq(search(text, "walking", "WITHSCORES,LANGUAGE,english"), once);
+}
+
+Test(query_words, a_run_or_a_synonym_is_one_wide_word)
+{
+    cr_assert_null(update("one,baby,little one,赤ちゃん"));
+    expect_found("x 赤ちゃん y", "x baby y,SLOP,0,INORDER", true);
+    expect_found("x little one y", "y 赤ちゃん x,SLOP,0", true);
+    expect_found("x little y little one", "x baby y,SLOP,0,INORDER", false);
+    expect_found("x 赤ち z z y 赤ちゃん", "x 赤ちゃん y,SLOP,0,INORDER", false);
+    expect_found("x 北京 大学 y", "x \"北京 大学\" y,SLOP,0,INORDER", true);
+    expect_found("東京。京都", "(東京都)=>{$slop:-1;$inorder:false}", false);
+}
+
+/* Of three children, no two of which share a character. */
+static const char *const choices[3][3] = {
+    {"一", "一二", "二二一"}, {"三四", "四", "四三三四"}, {"五六五", "六六", "五六"}};
+
+/* Tries every place for every choice. Positions are bytes, of which a character has three. */
+static int least_slop(const char *text, bool in_order, int child, int low, int high)
+{
+    int least = 1000;
+
+    if (child == 3)
+        return (high - low) / 3;
+    for (int i = 0; i < 3; i++) {
+        const char *word = choices[child][i];
+
+        for (const char *at = text + (in_order ? high : 0); (at = strstr(at, word)); at++) {
+            int start = (int)(at - text), end = start + (int)strlen(word);
+            int slop = least_slop(text, in_order, child + 1, start < low ? start : low,
+                                  end > high ? end : high) -
+                       (end - start) / 3;
+
+            least = slop < least ? slop : least;
+        }
+    }
+    return least;
+}
+
+Test(query_words, alternatives_of_any_width_need_the_least_slop)
+{
+    uint32_t random = 1;
+
+    for (int round = 0; round < 300; round++) {
+        char text[256], query[256], *end = text;
+        int least;
+
+        for (int i = 0; i < 12; i++) {
+            random = random * 1664525 + 1013904223;
+            end = stpcpy(end, random >> 30 ? choices[(random >> 8) % 3][(random >> 16) % 3] : "七");
+        }
+        least = least_slop(text, round % 2, 0, 1000, 0);
+        for (int slop = least > 0 ? least - 1 : 0; slop <= least; slop++) {
+            (void)snprintf(query, sizeof(query),
+                           "(一|一二|二二一) (三四|四|四三三四) (五六五|六六|五六),SLOP,%d%s", slop,
+                           round % 2 ? ",INORDER" : "");
+            expect_found(text, query, slop == least && least < 100);
+        }
+    }
 }
 
 Test(query_words, synonyms_have_limits)
