@@ -293,7 +293,7 @@ bool gf_match_run(struct gf_match *match, struct gf_match_filter filter)
         match->total = gf_match_state(match, root)->estimate;
         return gf_work_ok(match->work);
     }
-    match->is_exact = filter.test != NULL;
+    match->filter = filter;
     gf_hits_prepare(match);
     narrow(match, root, &match->found);
     gf_match_keep(match, &match->found, filter);

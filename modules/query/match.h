@@ -75,7 +75,8 @@ struct gf_match {
     struct gf_subset found;        /* all documents at first; the caller may narrow it */
     const struct gf_clause *range; /* if set, the matches are not `found` but this range */
     uint64_t total;
-    bool is_exact; /* vectors are scanned: hidden documents would shape the walk of a graph */
+    struct gf_match_filter filter; /* of gf_match_run */
+    bool is_exact;                 /* vectors are scanned */
 
     const struct gf_clause **clauses; /* as the query has them, each before its children */
     uint32_t places_count;            /* of `clauses` */

@@ -100,17 +100,33 @@ static struct gf_vectors_hits hits_find(const struct gf_match *match,
     return hits;
 }
 
+/* Hidden documents are nodes of the graph too. A narrow walk often misses a neighbour because of the
+ * nodes around it, so a limited user cannot ask for a narrower one than the field has. */
+static struct gf_vectors_query query_of(const struct gf_match *match,
+                                        const struct gf_clause *clause)
+{
+    uint32_t usual = clause->field->vector.ef_runtime ?: GF_VECTORS_EF_RUNTIME_DEFAULT;
+    struct gf_vectors_query query = clause->vector.query;
+
+    query.exact |= match->is_exact;
+    if (match->filter.test && query.ef_runtime < usual)
+        query.ef_runtime = usual;
+    return query;
+}
+
 void gf_nearest_narrow(struct gf_match *match, const struct gf_clause *clause,
                        struct gf_subset *set)
 {
     const struct gf_vectors *vectors = gf_index_vectors(match->index, clause->field);
-    struct gf_vectors_filter filter = {&set->docs, set->docs.count, candidates_have,
-                                       candidates_from};
-    struct gf_vectors_query query = clause->vector.query;
+    struct gf_vectors_filter filter = {
+        .context = &set->docs, .has = candidates_have, .next = candidates_from};
+    struct gf_vectors_query query = query_of(match, clause);
     struct gf_work *work = match->work;
     struct gf_vectors_hits hits;
 
-    query.exact |= match->is_exact;
+    if (clause != match->tree->nearest) /* whose candidates have passed the filter */
+        gf_match_keep(match, set, match->filter);
+    filter.count = set->docs.count;
     query.filter = gf_match_is_all(match, set) ? NULL : &filter;
     hits = hits_find(match, vectors, query, set->docs.count);
 

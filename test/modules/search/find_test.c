@@ -159,6 +159,36 @@ Test(search_find, a_limited_user_pays_for_each_key_only_once)
     expect_reply("rare", ":1\r\n$5\r\nk2000");
 }
 
+Test(search_find, a_limited_user_walks_the_graph)
+{
+    static const char *const queries[] = {
+        "*=>[KNN 3 @v $v]",
+        "*=>[KNN 3 @v $v EF_RUNTIME 1]",
+        "@v:[VECTOR_RANGE 1 $v]",
+    };
+    char line[128];
+
+    query_fixture_deinit(&fixture);
+    query_fixture_init(&fixture, 1,
+                       "i,SCHEMA,v,VECTOR,HNSW,12,TYPE,INT8,DIM,2,DISTANCE_METRIC,L2,"
+                       "M,8,EF_CONSTRUCTION,16,EF_RUNTIME,10");
+    for (int i = 0; i < 40 * 40; i++) {
+        (void)snprintf(line, sizeof(line), "%c%d,v,%c%c", "kh"[i % 2], i, '0' + i / 40,
+                       '0' + i % 40);
+        query_put(&fixture, line);
+    }
+    fixture.hidden = "h";
+    expect_reply("*", ":800");
+    fixture.budget.steps_left = 1200; /* a scan takes two for each vector */
+    for (size_t i = 0; i < GF_COUNT(queries); i++) {
+        (void)snprintf(line, sizeof(line), "%s,PARAMS,2,v,44,DIALECT,2,NOCONTENT", queries[i]);
+        expect_reply(line, "*4\r\n:3\r\n");
+        expect_reply(line, "k124");
+        expect_reply(line, "k164");
+        expect_reply(line, "k204");
+    }
+}
+
 Test(search_find, a_key_that_goes_after_the_match_is_left_out)
 {
     fill(&fixture, "k", 3);
