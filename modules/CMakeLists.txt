@@ -38,6 +38,7 @@ gf_library(modules
   search/selection.c
   search/selection_match.c
   search/tagvals.c
+  search/unsorted.c
   search/wire.c
 
   query/clause.c

@@ -325,11 +325,8 @@ struct gf_match_walk gf_match_walk(const struct gf_match *match)
 static void walk_fetch(struct gf_match_walk *walk)
 {
     uint32_t count = 0;
-    double number;
 
-    while (count < GF_MATCH_AHEAD &&
-           (walk->match->range ? gf_number_walk_next(&walk->numbers, &number, &walk->ahead[count])
-                               : gf_docset_next(&walk->docs, &walk->ahead[count])))
+    while (count < GF_MATCH_AHEAD && gf_match_skim(walk, &walk->ahead[count]))
         count++;
     for (uint32_t i = 0; i < count; i++)
         gf_index_prefetch(walk->match->index, walk->ahead[i]);

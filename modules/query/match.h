@@ -117,6 +117,15 @@ struct gf_match_walk gf_match_walk(const struct gf_match *match);
 /* gf_match_next - counts a step. Returns false at the end, or if the work has failed. */
 bool gf_match_next(struct gf_match_walk *walk, uint32_t *ret_doc);
 
+/* gf_match_skim - instead of gf_match_next, if the documents are not read. It counts no step. */
+static inline bool gf_match_skim(struct gf_match_walk *walk, uint32_t *ret_doc)
+{
+    double number;
+
+    return walk->match->range ? gf_number_walk_next(&walk->numbers, &number, ret_doc)
+                              : gf_docset_next(&walk->docs, ret_doc);
+}
+
 /* gf_match_bounds - a range outside which no match has its only number in this field. */
 struct gf_number_range gf_match_bounds(const struct gf_match *match, const struct gf_field *field);
 

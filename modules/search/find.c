@@ -1,6 +1,7 @@
 /* FT.SEARCH on the origin: from the answers of the parts to one page of rows. */
 #include "modules/search/find.h"
 
+#include "modules/search/top.h"
 #include "modules/search/wire.h"
 
 #define ROW_SIZE_MIN 2u
@@ -49,25 +50,78 @@ static double rank_after(double last, struct gf_bytes key)
     return rank >= last ? rank : last + 1;
 }
 
-static void part_merge(struct gf_find *find, uint32_t part, struct gf_bytes answer)
+/* The rows in the answer of one part. */
+struct source {
+    struct gf_loader loader;
+    uint64_t left;
+    struct gf_page_row row; /* the last that was read */
+};
+
+static struct source source_open(struct gf_find *find, uint32_t part, struct gf_bytes answer)
 {
-    struct gf_loader loader = gf_search_loader(answer);
-    uint64_t total = gf_load_u64(&loader), count = gf_load_count(&loader, ROW_SIZE_MIN);
-    double rank = 0;
+    struct source source = {.loader = gf_search_loader(answer), .row.part = part};
+    uint64_t total = gf_load_u64(&source.loader);
 
-    if (total > UINT32_MAX || count > total)
-        gf_loader_fail(&loader);
+    source.left = gf_load_count(&source.loader, ROW_SIZE_MIN);
+    if (total > UINT32_MAX || source.left > total)
+        gf_loader_fail(&source.loader);
     find->total += total;
-    for (; count > 0; count--) {
-        struct gf_page_row row = {.part = part};
+    return source;
+}
 
-        if (!row_load(find, &loader, &row))
-            break;
-        if (find->sort == GF_FIND_BY_NOTHING)
-            row.number = rank = rank_after(rank, row.key);
-        gf_page_offer(&find->page, &row);
+static bool source_next(const struct gf_find *find, struct source *source)
+{
+    struct gf_page_row *row = &source->row;
+
+    *row = (struct gf_page_row){.number = row->number, .part = row->part};
+    if (source->left == 0 || !row_load(find, &source->loader, row)) {
+        gf_search_loaded(find->plan.work, &source->loader);
+        return false;
     }
-    gf_search_loaded(find->plan.work, &loader);
+    source->left--;
+    if (find->order == GF_PAGE_UNORDERED)
+        row->number = rank_after(row->number, row->key);
+    return true;
+}
+
+static void parts_offer(struct gf_find *find, const struct gf_bytes *answers)
+{
+    for (uint32_t i = 0; i < find->plan.request.parts_count; i++)
+        for (struct source source = source_open(find, i, answers[i]); source_next(find, &source);)
+            gf_page_offer(&find->page, &source.row);
+}
+
+static bool part_is_later(const void *context, const void *first, const void *second)
+{
+    const struct source *sources = context;
+    const struct gf_page_row *a = &sources[*(const uint32_t *)first].row;
+    const struct gf_page_row *b = &sources[*(const uint32_t *)second].row;
+
+    return a->number != b->number ? a->number > b->number : gf_bytes_compare(a->key, b->key) > 0;
+}
+
+/* Rows that go by rank come in order, so those behind the page are not even read. */
+static void parts_interleave(struct gf_find *find, const struct gf_bytes *answers)
+{
+    uint32_t parts_count = find->plan.request.parts_count, count = 0;
+    struct gf_work *work = find->plan.work;
+    struct source *sources = gf_work_alloc(work, parts_count, sizeof(*sources));
+    uint32_t *parts = gf_work_alloc(work, parts_count, sizeof(*parts));
+    struct gf_top heap = {parts, sizeof(*parts), part_is_later, sources};
+
+    for (uint32_t part = 0; part < parts_count && gf_work_ok(work); part++) {
+        sources[part] = source_open(find, part, answers[part]);
+        if (source_next(find, &sources[part]))
+            gf_top_add(heap, count++, &part);
+    }
+    while (count > 0 && find->page.count < find->page.capacity) {
+        uint32_t part = parts[0];
+
+        gf_page_offer(&find->page, &sources[part].row);
+        if (!source_next(find, &sources[part]))
+            part = parts[--count];
+        gf_top_replace(heap, count, &part);
+    }
 }
 
 static uint64_t rows_count(const struct gf_find *find, const struct gf_bytes *answers)
@@ -122,12 +176,13 @@ static void rows_merge(struct gf_find *find, const struct gf_bytes *answers)
 {
     uint64_t nearest = gf_selection_nearest(find->selection);
     bool reorders = gf_find_reorders_nearest(find);
-    enum gf_page_order order = find->sort == GF_FIND_BY_NOTHING ? GF_PAGE_ASCENDING : find->order;
 
-    find->page = gf_page_of(find->plan.work, reorders ? GF_PAGE_NEAREST : order,
+    find->page = gf_page_of(find->plan.work, reorders ? GF_PAGE_NEAREST : find->order,
                             gf_find_rows_needed(find, rows_count(find, answers)));
-    for (uint32_t i = 0; i < find->plan.request.parts_count; i++)
-        part_merge(find, i, answers[i]);
+    if (find->order == GF_PAGE_UNORDERED)
+        parts_interleave(find, answers);
+    else
+        parts_offer(find, answers);
     if (reorders)
         find->page = page_reorder(find->page, find->order);
     else if (find->order == GF_PAGE_UNORDERED && find->total <= GF_FIND_FEW)

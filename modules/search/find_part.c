@@ -5,10 +5,12 @@
 #include "modules/query/contenders.h"
 #include "modules/query/nearest.h"
 #include "modules/search/find.h"
+#include "modules/search/unsorted.h"
 #include "modules/search/wire.h"
 
 #define EAGER_ROWS_MAX 32u /* loading so many in vain costs about as much as another round */
 #define TRIES_PER_MATCH 4u /* so many numbers in order cost as much as reading that of one match */
+#define RANKS 0x1p52       /* see gf_key_rank */
 
 /* ---- inside the index ---------------------------------------------------------------------- */
 
@@ -97,27 +99,6 @@ static bool page_fill_from_numbers(const struct gf_find *find, const struct gf_m
     return page->count == page->capacity;
 }
 
-/* The same for the order of ranks. The page is sorted afterwards. */
-static bool page_fill_from_ranks(const struct gf_match *match, struct gf_page *page)
-{
-    uint64_t tries = (match->range ? 1 : TRIES_PER_MATCH) * match->total;
-    const struct gf_docset *all = gf_index_all(match->index);
-    struct gf_tree_cursor at = gf_index_by_rank(match->index);
-
-    if (all->count / match->total * page->capacity > tries)
-        return false;
-    for (tries *= 2; page->count < page->capacity; gf_tree_next(&at)) {
-        uint32_t doc = gf_tree_id(at);
-
-        if (tries-- == 0 || !gf_work_step(page->work, 1))
-            return false;
-        if ((!match->range || gf_docset_has(all, doc)) && gf_match_has(match, doc))
-            gf_page_offer(
-                page, &(struct gf_page_row){.doc = doc, .key = gf_index_key(match->index, doc)});
-    }
-    return true;
-}
-
 static void page_fill(const struct gf_find *find, const struct gf_matches *matches,
                       struct gf_page *page)
 {
@@ -126,7 +107,7 @@ static void page_fill(const struct gf_find *find, const struct gf_matches *match
     } else if (find->sort != GF_FIND_BY_NOTHING) {
         if (!page_fill_from_numbers(find, &matches->match, page))
             page_fill_from_matches(find, matches, page);
-    } else if (!page_fill_from_ranks(&matches->match, page)) {
+    } else if (!gf_unsorted_fill(&matches->match, page)) {
         page->order = GF_PAGE_ASCENDING;
         page_fill_from_matches(find, matches, page);
         gf_page_sort(page);
@@ -277,22 +258,34 @@ static bool all_rows_fit(const struct gf_find *find, uint64_t count, uint64_t to
            rivals <= gf_selection_nearest(find->selection);
 }
 
-/* How many of a part's first rows get their contents at once. A wrong guess costs time. */
-static uint64_t eager_count(const struct sender *sender, uint64_t count, uint64_t total)
+/* Ranks are spread evenly, so that of a row tells how many matches of the other parts come before
+ * it, if each has `total` too. The guess allows for two standard deviations. */
+static bool is_likely_shown(const struct gf_find *find, uint64_t place, double rank, uint64_t total)
+{
+    double others = rank / RANKS * (double)total * (find->plan.request.parts_count - 1);
+    double expected = (double)place + others, doubt = 2 * sqrt(others);
+
+    return expected + doubt >= (double)find->offset &&
+           expected - doubt <= (double)(find->offset + find->limit - 1);
+}
+
+/* Whether a row gets its content at once. A wrong guess costs time. */
+static bool loads_eagerly(const struct sender *sender, const struct gf_page *page, uint64_t place,
+                          uint64_t total)
 {
     const struct gf_find *find = sender->find;
     uint32_t parts_count = find->plan.request.parts_count;
-    double share = (double)find->limit / parts_count;
+    bool is_unordered = find->order == GF_PAGE_UNORDERED;
 
-    if (find->order == GF_PAGE_UNORDERED && count > find->offset + find->limit)
-        return 0;
+    if (!find->loads_keys || (is_unordered && page->count > find->offset + find->limit))
+        return false;
     if (sender->host->use && sender->host->evicts_by_use)
-        return all_rows_fit(find, count, total) ? count : 0;
+        return all_rows_fit(find, page->count, total);
     if (find->offset == 0 && total * parts_count <= find->limit)
-        return count;
-    if (find->offset == 0 && find->order == GF_PAGE_UNORDERED && total > GF_FIND_FEW)
-        return (uint64_t)(share + 2 * sqrt(share) + 1); /* two standard deviations more */
-    return count <= EAGER_ROWS_MAX ? count : 0;
+        return true;
+    if (is_unordered && total > GF_FIND_FEW && find->offset <= EAGER_ROWS_MAX)
+        return is_likely_shown(find, place, page->rows[place].number, total);
+    return page->count <= EAGER_ROWS_MAX;
 }
 
 static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
@@ -300,7 +293,6 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     struct gf_find *find = sender->find;
     struct gf_matches matches;
     struct gf_page page;
-    uint64_t loaded_count;
 
     if (!gf_matches_open(&matches, find->selection, sender->host, statistics))
         return false;
@@ -310,11 +302,10 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
     if (find->sort == GF_FIND_BY_LOADED_TEXT)
         page = page_choose_by_loading(sender, page);
 
-    loaded_count = find->loads_keys ? eager_count(sender, page.count, matches.match.total) : 0;
     gf_search_put_u64(&sender->wire, matches.match.total);
     gf_search_put_u64(&sender->wire, page.count);
     for (uint64_t i = 0; i < page.count && gf_work_step(page.work, 1); i++)
-        row_put(sender, &page.rows[i], i < loaded_count);
+        row_put(sender, &page.rows[i], loads_eagerly(sender, &page, i, matches.match.total));
     return gf_work_ok(page.work);
 }
 

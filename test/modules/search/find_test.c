@@ -137,7 +137,7 @@ Test(search_find, a_page_costs_little_however_many_match)
     expect_reply("*,SORTBY,n,LIMIT,500,2", "k501");
     cr_expect(fixture.rounds == 2 && fixture.loads == 2);
     expect_reply("@g:{k0}", ":450");
-    cr_expect(fixture.rounds == 1 && fixture.loads == 3 * 7); /* any part may have the first rows */
+    cr_expect(fixture.rounds == 1 && fixture.loads == 13); /* three in vain, to save a round */
 
     fixture.budget.steps_left = 120;
     expect_reply("-@g:{k0},LIMIT,0,1", ":450");
@@ -145,6 +145,19 @@ Test(search_find, a_page_costs_little_however_many_match)
     expect_reply("@n:[0 700],SORTBY,n,DESC,LIMIT,0,1", "k700");
     expect_reply("red,LIMIT,0,0", ":675");
     expect_reply("red,LIMIT,0,1", "too much work");
+}
+
+Test(search_find, an_unsorted_page_of_sparse_matches_reads_few_keys)
+{
+    char line[64];
+
+    for (int i = 0; i < 3000; i++) {
+        (void)snprintf(line, sizeof(line), "k%d_,g,g%d,n,%d", i, i % 30, i % 30);
+        query_put(&fixture, line);
+    }
+    fixture.budget.steps_left = 150; /* ten of the first 300 match */
+    expect_reply("@g:{g7},NOCONTENT", "*11\r\n:100\r\n");
+    expect_reply("@n:[7 7],NOCONTENT", "*11\r\n:100\r\n");
 }
 
 Test(search_find, a_limited_user_pays_for_each_key_only_once)
