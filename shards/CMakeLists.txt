@@ -12,6 +12,7 @@ gf_library(shards
   services/search/cores.c
   services/search/cursor.c
   services/search/cursor_command.c
+  services/search/cursor_table.c
   services/search/drop_engine.c
   services/search/host.c
   services/search/info_engine.c
