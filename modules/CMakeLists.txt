@@ -25,6 +25,7 @@ gf_library(modules
   aggregate/result.c
   aggregate/scroll.c
   aggregate/scroll_answer.c
+  aggregate/window.c
 
   search/content.c
   search/explain.c
