@@ -3,8 +3,6 @@
 
 #include "modules/search/top.h"
 
-#define SLOT_SIZE (3 * sizeof(struct gf_best_slot)) /* on average, with the outgrown arrays */
-
 bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
                       const struct gf_datum *a, const struct gf_datum *b)
 {
@@ -42,15 +40,14 @@ static struct gf_top top_of(const struct gf_best *best, const struct ranking *ra
     return (struct gf_top){best->slots, sizeof(*best->slots), slot_precedes, ranking};
 }
 
-static bool slot_fill(struct gf_best *best, struct gf_best_slot *slot,
-                      const struct ranking *ranking, const struct gf_datum *row)
+static bool slot_fill(struct gf_best_slot *slot, const struct ranking *ranking,
+                      const struct gf_datum *row)
 {
     size_t size = gf_datums_size(ranking->work, row, ranking->order->width);
 
     if (size > slot->capacity) {
         slot->capacity += size;
         slot->row = gf_work_alloc(ranking->work, slot->capacity, 1);
-        best->size += slot->capacity;
     }
     if (!gf_work_ok(ranking->work))
         return false;
@@ -66,21 +63,7 @@ static bool slot_add(struct gf_best *best, struct gf_work *work)
         return false;
     best->slots = slots;
     best->slots_count++;
-    best->size += SLOT_SIZE;
     return true;
-}
-
-static bool is_full(const struct gf_best *best, const struct gf_best_order *order)
-{
-    return best->count >= order->limit || (order->size_max > 0 && best->size >= order->size_max &&
-                                           best->count == best->slots_count);
-}
-
-bool gf_best_wants(const struct gf_best *best, struct gf_work *work,
-                   const struct gf_best_order *order, const struct gf_datum *row)
-{
-    return !is_full(best, order) ||
-           (best->count > 0 && gf_best_precedes(work, order, row, best->slots[0].row));
 }
 
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
@@ -89,15 +72,15 @@ void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_b
     struct ranking ranking = {work, order};
     struct gf_best_slot slot;
 
-    if (!gf_best_wants(best, work, order, row))
-        return;
-    if (is_full(best, order)) {
+    if (best->count >= order->limit) {
+        if (best->count == 0 || !gf_best_precedes(work, order, row, best->slots[0].row))
+            return;
         slot = best->slots[0];
-        if (slot_fill(best, &slot, &ranking, row))
+        if (slot_fill(&slot, &ranking, row))
             gf_top_replace(top_of(best, &ranking), best->count, &slot);
     } else if (best->count < best->slots_count || slot_add(best, work)) {
         slot = best->slots[best->count];
-        if (slot_fill(best, &slot, &ranking, row))
+        if (slot_fill(&slot, &ranking, row))
             gf_top_add(top_of(best, &ranking), best->count++, &slot);
     }
 }

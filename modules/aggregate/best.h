@@ -13,9 +13,8 @@ struct gf_best_key {
 struct gf_best_order {
     const struct gf_best_key *keys;
     uint32_t keys_count;
-    uint32_t width;    /* of a row */
-    uint64_t limit;    /* rows to keep */
-    uint64_t size_max; /* bytes, beyond which no further row is added; 0: any number */
+    uint32_t width; /* of a row */
+    uint64_t limit; /* rows to keep */
 };
 
 struct gf_best_slot {
@@ -28,17 +27,12 @@ struct gf_best {
     struct gf_best_slot *slots; /* a heap with the worst row at its root, until it is sorted */
     uint64_t count;
     uint64_t slots_count; /* that have memory; at least `count` */
-    uint64_t size;        /* bytes of the work that they take */
 };
 
 bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
                       const struct gf_datum *a, const struct gf_datum *b);
 
-/* gf_best_wants - whether the row is among the first so far. */
-bool gf_best_wants(const struct gf_best *best, struct gf_work *work,
-                   const struct gf_best_order *order, const struct gf_datum *row);
-
-/* gf_best_offer - keeps a copy of the row if it is wanted. */
+/* gf_best_offer - keeps a copy of the row if it is among the first so far. */
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
                    const struct gf_datum *row);
 

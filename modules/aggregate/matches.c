@@ -9,10 +9,7 @@
 
 #define MISSING ((struct gf_datum){.kind = GF_DATUM_MISSING})
 #define WINDOW_SHARES 8u /* of the work's memory */
-#define WINDOW_GROWTH 16u
-
-/* The columns of a window's rows. */
-enum { PLACE, COPY, WINDOW_WIDTH };
+#define WINDOW_GROWTH 8u
 
 /* ---- inside the gate ------------------------------------------------------------------------- */
 
@@ -53,13 +50,18 @@ static void terms_copy(struct gf_search_wire *wire, const struct gf_selection_hi
     gf_datums_put(wire, &list, 1);
 }
 
+static bool places_are_keys(const struct gf_aggregate_matches *matches)
+{
+    return matches->is_ordered && !matches->ranks;
+}
+
 static bool hit_copy(void *context, const struct gf_selection_hit *hit)
 {
     struct gf_aggregate_matches *matches = context;
     const struct gf_layout *layout = &matches->plan->documents;
     struct gf_search_wire wire = {.work = matches->scratch->work, .buf = &matches->copies};
 
-    if (matches->needs_keys)
+    if (matches->needs_keys && !places_are_keys(matches))
         gf_search_put_bytes(&wire, hit->key);
     for (uint32_t i = 0; i < layout->width; i++) {
         if (layout->columns[i].origin == GF_PROPERTY_TERMS) {
@@ -87,19 +89,18 @@ static struct gf_datum place_of(struct gf_aggregate_matches *matches, struct gf_
 static bool hit_offer(void *context, const struct gf_selection_hit *hit)
 {
     struct gf_aggregate_matches *matches = context;
-    struct gf_datum row[WINDOW_WIDTH] = {[PLACE] = place_of(matches, hit->key)};
+    struct gf_datum place = place_of(matches, hit->key);
     struct gf_work *work = matches->scratch->work;
 
-    if (gf_datums_compare(work, &row[PLACE], &matches->place, 1) <= 0) {
+    if (gf_datums_compare(work, &place, &matches->place, 1) <= 0) {
         matches->passed_count++;
-    } else if (gf_best_wants(&matches->window, work, &matches->order, row)) {
+    } else if (gf_window_wants(&matches->window, &place)) {
         hit_copy(matches, hit);
-        row[COPY] = gf_datum_of_text(work, gf_buf_bytes(&matches->copies));
-        gf_best_offer(&matches->window, work, &matches->order, row);
+        gf_window_add(&matches->window, &place, gf_buf_bytes(&matches->copies));
         gf_budget_give(&work->budget, matches->copies.size);
         matches->copies.size = 0;
     }
-    return gf_work_ok(work) && matches->order.limit > 0;
+    return gf_work_ok(work) && matches->window.order.limit > 0;
 }
 
 static bool window_fill(struct gf_aggregate_matches *matches)
@@ -107,28 +108,28 @@ static bool window_fill(struct gf_aggregate_matches *matches)
     gf_scratch_reset(&matches->place_copy);
     if (matches->place.kind == GF_DATUM_TEXT)
         matches->place = gf_scratch_text(&matches->place_copy, gf_datum_text(matches->place));
-    matches->window.count = matches->passed_count = 0;
+    if (matches->window.count > 0)
+        matches->window.order.limit = WINDOW_GROWTH * matches->window.count;
+    gf_window_clear(&matches->window);
+    matches->passed_count = 0;
     if (!gf_selection_visit(matches->plan->selection, matches->host, matches->statistics, hit_offer,
                             matches, &matches->left_count))
         return false;
-    gf_best_sort(&matches->window, matches->scratch->work, &matches->order);
+    gf_window_sort(&matches->window);
     matches->left_count -= matches->passed_count;
     matches->copies_count = matches->window.count;
-    matches->order.limit = WINDOW_GROWTH * matches->window.count;
     return gf_work_ok(matches->scratch->work);
 }
 
 static bool windows_begin(struct gf_aggregate_matches *matches)
 {
-    uint64_t share = matches->scratch->work->budget.bytes_left / WINDOW_SHARES;
+    struct gf_work *work = matches->scratch->work;
 
     matches->is_ordered = matches->needs_keys = true;
-    matches->place_copy.work = matches->scratch->work;
-    matches->order = (struct gf_best_order){
-        .width = WINDOW_WIDTH,
-        .limit = matches->wanted_count,
-        .size_max = share < GF_WINDOW_SIZE_MAX ? share : GF_WINDOW_SIZE_MAX,
-    };
+    matches->place_copy.work = work;
+    matches->window = (struct gf_window){.work = work,
+                                         .order = {.width = 1, .limit = matches->wanted_count},
+                                         .size_max = work->budget.bytes_left / WINDOW_SHARES};
     return window_fill(matches);
 }
 
@@ -136,6 +137,8 @@ void gf_aggregate_matches_deinit(struct gf_aggregate_matches *matches)
 {
     gf_budget_give(&matches->scratch->work->budget, matches->copies.size);
     gf_buf_deinit(&matches->copies);
+    if (matches->window.work)
+        gf_window_clear(&matches->window);
 }
 
 bool gf_aggregate_matches_find(struct gf_aggregate_matches *matches, struct gf_bytes statistics)
@@ -258,7 +261,9 @@ static void row_begin(struct gf_aggregate_matches *matches, struct gf_datum *row
     const struct gf_layout *layout = &matches->plan->documents;
     struct gf_datum key = MISSING;
 
-    if (matches->needs_keys)
+    if (places_are_keys(matches))
+        key = matches->place;
+    else if (matches->needs_keys)
         key = gf_datum_of_text(matches->scratch->work, gf_load_bytes(&matches->loader));
     for (uint32_t i = 0; i < layout->width; i++) {
         if (is_copied(&layout->columns[i]))
@@ -278,11 +283,8 @@ static bool copy_next(struct gf_aggregate_matches *matches)
     if (matches->copies_count == 0 && matches->left_count > 0 && !window_fill(matches))
         return false;
     if (matches->copies_count > 0 && matches->is_ordered) {
-        const struct gf_best *window = &matches->window;
-        const struct gf_datum *row = window->slots[window->count - matches->copies_count].row;
-
-        matches->place = row[PLACE];
-        matches->loader = gf_search_loader(gf_datum_text(row[COPY]));
+        matches->loader = gf_window_next(&matches->window);
+        matches->place = gf_datum_load_head(&matches->loader);
     }
     return matches->copies_count > 0;
 }

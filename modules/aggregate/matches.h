@@ -10,9 +10,7 @@
 
 #include "modules/aggregate/distinct.h"
 #include "modules/aggregate/plan.h"
-
-/* Bytes of a heap that is filled inside the gate. A larger one would keep writes out for long. */
-#define GF_WINDOW_SIZE_MAX (8u << 20)
+#include "modules/aggregate/window.h"
 
 /* The caller sets the first paragraph, and zeroes the rest. */
 struct gf_aggregate_matches {
@@ -33,8 +31,7 @@ struct gf_aggregate_matches {
     struct gf_loader loader;
     uint64_t left_count; /* matches, copied or not, of which no row has been made */
 
-    struct gf_best window;
-    struct gf_best_order order;   /* of the window */
+    struct gf_window window;      /* a row is a place, and its payload is the copy */
     struct gf_datum place;        /* of the last row; missing before the first */
     struct gf_scratch place_copy; /* holds its text while the window is filled again */
     uint64_t passed_count;        /* matches before the window */

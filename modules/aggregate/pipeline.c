@@ -9,7 +9,9 @@
 #include "modules/search/selection_parts.h"
 
 #define FILTERED_COUNT_MIN 1024u /* matches in the first window, if a FILTER may drop some */
+#define SIFT_SAMPLE_RATIO 64u    /* a window with one in so many matches is a fair sample */
 #define SIFT_SHARES 8u           /* of the work's memory */
+#define KEYED_COUNT_MIN 1024u    /* rows that a part always sends with their keys */
 
 /* A stage at work. The origin's plan may have two for a stage: its own part runs, too. */
 struct step {
@@ -173,6 +175,24 @@ static bool step_take(struct pipeline *line, struct step *step, struct gf_datum 
     return false;
 }
 
+static bool goes_by_key(const struct pipeline *line)
+{
+    return !line->split || is_kind(line->split, GF_STAGE_LIMIT);
+}
+
+/* If the keys of the rows do not fit, a scroll takes over. Where there is none, late rows go
+ * without keys, and so the origin takes them part by part. */
+static void row_send(struct pipeline *line, struct gf_datum *row)
+{
+    const struct gf_aggregate_plan *plan = line->plan;
+
+    if (line->sent_count >= KEYED_COUNT_MIN && goes_by_key(line) && !is_incomplete(plan, row) &&
+        (plan->base.request.has_old_parts || plan->output != &plan->documents))
+        row[GF_KEY_PROPERTY] = (struct gf_datum){.kind = GF_DATUM_MISSING};
+    gf_datums_put(line->wire, row, line->plan->documents.width);
+    line->sent_count++;
+}
+
 /* `row` may be NULL if the work has failed. */
 static void row_push(struct pipeline *line, struct step *step, struct gf_datum *row)
 {
@@ -180,12 +200,10 @@ static void row_push(struct pipeline *line, struct step *step, struct gf_datum *
 
     for (; step && goes_on; step = step->next)
         goes_on = step_take(line, step, row) && gf_work_step(line->work, 1);
-    if (goes_on && line->wire) {
-        gf_datums_put(line->wire, row, line->plan->documents.width);
-        line->sent_count++;
-    } else if (goes_on) {
+    if (goes_on && line->wire)
+        row_send(line, row);
+    else if (goes_on)
         gf_aggregate_output(line->plan, row);
-    }
     gf_scratch_reset(&line->scratch);
 }
 
@@ -217,11 +235,6 @@ static void step_finish(struct pipeline *line, struct step *step)
 }
 
 /* ---- a part ---------------------------------------------------------------------------------- */
-
-static bool goes_by_key(const struct pipeline *line)
-{
-    return !line->split || is_kind(line->split, GF_STAGE_LIMIT);
-}
 
 /* Keys break the ties of SORTBY and of FIRST_VALUE. */
 static bool needs_keys(const struct step *split)
@@ -277,14 +290,17 @@ static void matches_sift(struct pipeline *line, const struct gf_aggregate_matche
     gf_aggregate_matches_deinit(&all);
 }
 
-/* Whether a window of full size has ended, and many more would follow for a few rows. */
+/* Whether a large window has ended, and many more matches would be sorted for a few rows. */
 static bool wants_sifting(const struct pipeline *line, const struct gf_aggregate_matches *matches,
                           uint64_t enough)
 {
-    return line->filters && matches->is_ordered && matches->copies_count == 0 &&
-           matches->window.size >= matches->order.size_max &&
-           matches->left_count > matches->window.count && line->sent_count <= enough / 4 &&
-           line->sent_count <= matches->window.count / GF_RARE_RATIO;
+    uint64_t count = matches->window.count;
+    bool is_large =
+        count < matches->window.order.limit || count > matches->left_count / SIFT_SAMPLE_RATIO;
+
+    return line->filters && matches->is_ordered && matches->copies_count == 0 && is_large &&
+           matches->left_count > count && line->sent_count <= enough / 4 &&
+           line->sent_count <= count / GF_RARE_RATIO;
 }
 
 /* Returns how many more rows are known to reach the split, but were not made. */

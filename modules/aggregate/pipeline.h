@@ -10,6 +10,7 @@
  * An answer is the groups or rows, and then a double: how many rows the part has not sent.
  *
  * No order depends on the parts: without SORTBY, documents and groups come by their keys.
+ * row_send has the exception.
  */
 #pragma once
 

@@ -2,14 +2,17 @@
 #include "modules/aggregate/scroll.h"
 
 #include "core/text.h"
-#include "modules/aggregate/matches.h"
 #include "modules/aggregate/merger.h"
 #include "modules/aggregate/pipeline.h"
 #include "modules/aggregate/scroll_parts.h"
 
-#define FIRST_LIST_COUNT 8192u /* few, because many cursors are abandoned early */
-#define LIST_GROWTH 16u
-#define LIST_SHARES 4u /* of the room */
+#define FIRST_LIST_COUNT 4096u    /* few, because many cursors are abandoned early */
+#define FIRST_PORTIONS_COUNT 256u /* the same limit, for small portions */
+#define LIST_GROWTH 8u
+#define LONG_LIST_COUNT                                                                            \
+    65536u                  /* one read pays for a list, so lists grow only to so many keys ... */
+#define LONG_LIST_SHARES 8u /* ... and this part of all matches */
+#define LIST_SHARES 4u      /* of the room */
 #define FETCH_SHARES 16u
 #define FETCH_SIZE_MAX (1u << 20)
 #define RANK_SIZE 128u /* bytes that a part needs for a key of FETCH, beside its text */
@@ -61,8 +64,25 @@ bool gf_scroll_suits(const struct gf_search_plan *base)
 {
     const struct gf_aggregate_plan *plan = (const struct gf_aggregate_plan *)base;
 
-    return plan->output == &plan->documents && limit_of(plan) > plan->cursor.count &&
+    return plan->output == &plan->documents && limit_of(plan) > 0 &&
            gf_selection_nearest(plan->selection) == UINT64_MAX;
+}
+
+/* With SORTBY, a write can make a row come twice. Only a cursor may do that. */
+enum gf_scroll_use gf_scroll_use_of(const struct gf_search_plan *base)
+{
+    const struct gf_aggregate_plan *plan = (const struct gf_aggregate_plan *)base;
+
+    if (base->request.has_old_parts || !gf_scroll_suits(base))
+        return GF_SCROLL_NEVER;
+    if (plan->cursor.is_wanted)
+        return limit_of(plan) > plan->cursor.count ? GF_SCROLL_ALWAYS : GF_SCROLL_IF_LARGE;
+    return plan->page && plan->page->kind == GF_STAGE_SORT ? GF_SCROLL_NEVER : GF_SCROLL_IF_LARGE;
+}
+
+static uint64_t portion_of(const struct gf_aggregate_plan *plan)
+{
+    return plan->cursor.is_wanted ? plan->cursor.count : FIRST_LIST_COUNT;
 }
 
 static struct gf_bytes keys_left(const struct gf_scroll *scroll)
@@ -97,14 +117,18 @@ static void list_ask(struct gf_aggregate_plan *plan, uint64_t room_size,
 {
     struct gf_scroll *scroll = plan->scroll;
     uint32_t parts_count = plan->base.request.parts_count;
-    uint64_t count = 1 + (FIRST_LIST_COUNT + LIST_GROWTH * scroll->listed_count) / parts_count;
+    uint64_t total = scroll->listed_count + scroll->unlisted_count;
+    uint64_t portion = smaller(portion_of(plan), FIRST_LIST_COUNT / FIRST_PORTIONS_COUNT);
+    uint64_t count = smaller(FIRST_PORTIONS_COUNT * portion + LIST_GROWTH * scroll->listed_count,
+                             LONG_LIST_COUNT + total / LONG_LIST_SHARES);
 
     GF_ASSERT(!scroll->has_last_list);
     gf_buf_deinit(&scroll->keys);
     scroll->keys_offset = 0;
+    count = 1 + count / parts_count;
     if (!gf_scroll_defers_filter(plan))
         count = smaller(count, limit_of(plan) - scroll->seen_count);
-    gf_search_put_u64(wire, smaller(1 + room_size / LIST_SHARES / parts_count, GF_WINDOW_SIZE_MAX));
+    gf_search_put_u64(wire, 1 + room_size / LIST_SHARES / parts_count);
     gf_search_put_u64(wire, count);
     gf_search_put_u64(wire, wants_sifting(plan));
     gf_work_append(wire->work, wire->buf, gf_buf_bytes(&scroll->position));
@@ -128,12 +152,13 @@ static bool list_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *an
     struct gf_search_wire keys = {plan->base.work, &scroll->keys};
     bool counts_rows = !gf_scroll_defers_filter(plan);
     uint64_t count_before = scroll->listed_count, sent_count = 0;
+    uint64_t wanted_count = counts_rows ? limit_of(plan) - scroll->seen_count : UINT64_MAX;
 
     gf_merger_init(&merger, answers);
     for (const struct gf_datum *position; (position = gf_merger_next(&merger)); sent_count++) {
         if (position[GF_KEY_PROPERTY].kind != GF_DATUM_TEXT)
             return false;
-        if (gf_merger_has_gap(&merger))
+        if (gf_merger_has_gap(&merger) || sent_count >= wanted_count)
             continue;
         if (counts_rows && scroll->seen_count < offset_of(plan))
             scroll->seen_count++;
@@ -145,7 +170,7 @@ static bool list_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *an
     if (counts_rows && count_before == 0)
         plan->result.total = sent_count + merger.unsent_count;
     scroll->unlisted_count = count_before + sent_count + merger.unsent_count - scroll->listed_count;
-    scroll->has_last_list = !gf_merger_has_gap(&merger);
+    scroll->has_last_list = scroll->unlisted_count == 0;
     return scroll->has_last_list || scroll->listed_count > count_before;
 }
 
@@ -175,7 +200,7 @@ static void fetch_ask(struct gf_aggregate_plan *plan, uint64_t room_size,
 
     scroll->fetch_size = smaller(room_size / FETCH_SHARES, FETCH_SIZE_MAX);
     if (scroll->fetch_count == 0)
-        scroll->fetch_count = plan->cursor.count;
+        scroll->fetch_count = portion_of(plan);
     keys = keys_choose(scroll, wire->work);
     gf_search_put_u64(wire, scroll->fetch_size / plan->base.request.parts_count);
     gf_search_put_u64(wire, scroll->fetch_count);

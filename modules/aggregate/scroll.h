@@ -8,8 +8,8 @@
  *     FETCH        the rows of the next keys of that list
  *
  * A position is a key with its sort values (keyset pagination), so an unchanged document comes
- * exactly once. LIST looks at all matches, but is rare: keys are small, and each list is many times
- * as long as the last, while memory allows.
+ * exactly once. LIST looks at all matches, but is rare: keys are small, and lists grow to a fixed
+ * share of the matches, while memory allows. So their number does not grow with the result.
  */
 #pragma once
 
@@ -40,9 +40,16 @@ size_t gf_scroll_size(const struct gf_scroll *scroll);
 /* gf_scroll_trim - frees rows that have been answered. It may fail the work. */
 void gf_scroll_trim(struct gf_scroll *scroll, struct gf_work *work);
 
-/* gf_scroll_suits - false if the plan's result is better computed at once: it has GROUPBY
- * or KNN, or fits into one portion. */
+/* gf_scroll_suits - false if the plan has GROUPBY or KNN, or asks for no rows. */
 bool gf_scroll_suits(const struct gf_search_plan *base);
+
+enum gf_scroll_use {
+    GF_SCROLL_NEVER,
+    GF_SCROLL_IF_LARGE, /* one reply has all rows: a scroll is slower, but needs less memory */
+    GF_SCROLL_ALWAYS,
+};
+
+enum gf_scroll_use gf_scroll_use_of(const struct gf_search_plan *base);
 
 /* gf_scroll_ask - makes the plan the next step, and appends its question. The plan's
  * `merge` then advances the scroll. A step that has not come so far may be begun again.

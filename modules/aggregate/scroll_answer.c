@@ -81,10 +81,9 @@ static bool list_needs_rows(const struct gf_aggregate_plan *plan)
 
 struct list {
     struct part *part;
-    struct gf_best_order order;
     const struct gf_datum *after; /* the question's position; or NULL */
     struct gf_datum *position;    /* of the current match */
-    struct gf_best first;
+    struct gf_window first;
     uint64_t count; /* of all positions after `after` */
 };
 
@@ -92,10 +91,11 @@ static void position_offer(struct list *list)
 {
     struct gf_work *work = list->part->work;
 
-    if (list->after && !gf_best_precedes(work, &list->order, list->after, list->position))
+    if (list->after && !gf_best_precedes(work, &list->first.order, list->after, list->position))
         return;
     list->count++;
-    gf_best_offer(&list->first, work, &list->order, list->position);
+    if (gf_window_wants(&list->first, list->position))
+        gf_window_add(&list->first, list->position, GF_BYTES(""));
 }
 
 static bool hit_list(void *context, const struct gf_selection_hit *hit)
@@ -105,7 +105,7 @@ static bool hit_list(void *context, const struct gf_selection_hit *hit)
     struct gf_work *work = list->part->work;
 
     list->position[GF_KEY_PROPERTY] = gf_datum_of_text(work, hit->key);
-    for (uint32_t i = 0; i < list->order.keys_count && gf_work_step(work, 1); i++)
+    for (uint32_t i = 0; i < list->first.order.keys_count && gf_work_step(work, 1); i++)
         list->position[1 + i] = gf_aggregate_hit_value(
             work, hit, &plan->documents.columns[plan->page->order.keys[i].column]);
     position_offer(list);
@@ -129,7 +129,7 @@ static void rows_list(struct list *list, uint64_t copies_size_max)
         if (!gf_aggregate_evaluate(plan, plan->stages, row, &part->scratch))
             continue;
         list->position[GF_KEY_PROPERTY] = gf_aggregate_key(plan, row);
-        for (uint32_t i = 0; i < list->order.keys_count && gf_work_step(part->work, 1); i++)
+        for (uint32_t i = 0; i < list->first.order.keys_count && gf_work_step(part->work, 1); i++)
             list->position[1 + i] = row[plan->page->order.keys[i].column];
         position_offer(list);
     }
@@ -139,17 +139,18 @@ static void rows_list(struct list *list, uint64_t copies_size_max)
 static void list_answer(struct part *part)
 {
     struct gf_work *work = part->work;
-    struct list list = {.part = part, .order = gf_scroll_order(part->plan)};
+    struct list list = {.part = part,
+                        .first = {.work = work, .order = gf_scroll_order(part->plan)}};
     uint64_t share = work->budget.bytes_left / LIST_SHARES, total;
     struct gf_scratch after_memory = {.work = work};
     bool sifts;
 
-    list.order.limit = gf_load_u64(&part->rest);
+    list.first.order.limit = gf_load_u64(&part->rest);
     sifts = gf_load_u64(&part->rest) != 0;
-    list.order.size_max = part->size_max < share ? part->size_max : share;
-    list.position = gf_work_alloc(work, list.order.width, sizeof(*list.position));
+    list.first.size_max = part->size_max < share ? part->size_max : share;
+    list.position = gf_work_alloc(work, list.first.order.width, sizeof(*list.position));
     if (gf_loader_left(&part->rest) > 0)
-        list.after = gf_datums_load(&after_memory, &part->rest, list.order.width);
+        list.after = gf_datums_load(&after_memory, &part->rest, list.first.order.width);
     if (!gf_search_loaded(work, &part->rest))
         return;
     if (sifts || list_needs_rows(part->plan))
@@ -157,10 +158,14 @@ static void list_answer(struct part *part)
     else
         gf_selection_visit(part->plan->selection, part->host, part->statistics, hit_list, &list,
                            &total);
-    gf_best_sort(&list.first, work, &list.order);
-    for (uint64_t i = 0; i < list.first.count && gf_work_ok(work); i++)
-        gf_datums_put(&part->wire, list.first.slots[i].row, list.order.width);
+    gf_window_sort(&list.first);
+    for (uint64_t i = 0; i < list.first.count && gf_work_step(work, 1); i++) {
+        struct gf_loader row = gf_window_next(&list.first);
+
+        gf_work_append(work, part->wire.buf, (struct gf_bytes){row.at, gf_loader_left(&row)});
+    }
     gf_search_put_double(&part->wire, (double)(list.count - list.first.count));
+    gf_window_clear(&list.first);
 }
 
 /* ---- FETCH ----------------------------------------------------------------------------------- */

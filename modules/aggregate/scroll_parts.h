@@ -2,7 +2,7 @@
  * that one part may use, and but for STATISTICS a count and:
  *
  *     step    the question                      a row of the answer (merger.h)
- *     LIST    whether to filter; any position   a position; up to `count` of them
+ *     LIST    whether to filter; any position   a position; about `count` of them
  *     FETCH   `count` keys                      a document's row, and the rank of its key
  */
 #pragma once

@@ -7,6 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from cluster_proxy import Proxy                                                   # noqa: E402
 from search_server import COUNT, PATIENT, Case, ask, ask_all, cursors_count, key  # noqa: E402
 from spread_nodes import Spread, share                                            # noqa: E402
 from support.fixture import eventually, run, start_server                         # noqa: E402
@@ -46,6 +47,27 @@ class OneNode(LargeRows):
         self.assertEqual(numbers(ask(self.client, START), *clients), BY_KEY)
         self.assertEqual(numbers(ask(self.client, f"{START} COUNT 9999"), *clients), BY_KEY)
         self.assertEqual(cursors_count(self.client), 0)
+
+    def test_keys_that_only_order_the_rows_need_not_fit(self):
+        ask_all(self.client, *(f"HSET d:{'k' * 1000}{n} n {n} g long" for n in range(100, 500)))
+        line, rows = "FT.AGGREGATE i @g:{long} FILTER @n", [[b"n", b"%d" % n] for n in range(100, 500)]
+        self.check(line, [1, *rows])
+        self.check(f"{line} LIMIT 390 5 WITHCOUNT", [400, *rows[390:395]])
+        self.check(f"{line} LIMIT 0 500 WITHCURSOR", [[1, *rows], 0])
+
+    def test_groups_that_do_not_fit_are_refused_with_the_reason(self):
+        line = "FT.AGGREGATE i * LOAD 1 large GROUPBY 2 @n @large WITHCURSOR COUNT 1"
+        self.assertRegex(ask(self.client, line), b"search-max-memory.*GROUPBY")
+        self.assertEqual(cursors_count(self.client), 0)
+
+    def test_more_cursors_than_a_tick_looks_at(self):
+        self.addCleanup(ask, self.client, "CONFIG SET search-max-cursors 20 search-max-memory 200kb")
+        self.check("CONFIG SET search-max-cursors 999 search-max-memory 9mb", b"OK")
+        line = "FT.AGGREGATE i * INKEYS 2 d:a0 d:b1 WITHCURSOR COUNT 1"
+        replies = ask_all(self.client, *[line] * 300, *[f"{line} MAXIDLE 1"] * 10)
+        self.assertTrue(eventually(lambda: cursors_count(self.client) == 300, 30))
+        self.assertEqual(ask_all(self.client, *(f"FT.CURSOR DEL i {reply[1]}" for reply in replies)),
+                         [b"OK"] * 300 + [b"Cursor does not exist"] * 10)
 
     def test_limits_are_for_each_user(self):
         groups = f"FT.AGGREGATE i * GROUPBY 1 @n APPLY '{'x' * 200}' AS x WITHCURSOR COUNT 1"
@@ -102,6 +124,45 @@ class Scattered(LargeRows):
         self.assertEqual((len(portion[b"results"]), portion[b"total_results"]), (3, COUNT))
         self.check(f"FT.CURSOR DEL i {cursor}", b"OK", own)
         self.check(f"FT.CURSOR READ i {cursor}", b"Cursor not found")
+
+
+class Losses(Case):
+    """Node 1 passes its reads on to node 0, which holds all rows of the cursor."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Spread(*PATIENT, partitions=16, start=False)
+        cls.proxy = cls.enterClassContext(Proxy(cls.cluster))
+        cls.enterClassContext(cls.cluster).start()
+        cls.cluster.wait_settled()
+        cls.node = cls.cluster[0]
+
+    def read_losing(self, text):
+        """Cuts the connection that carries the text. Returns the request and its reply."""
+        def change(flow, data):
+            if text in data:
+                self.proxy.cut([flow])
+            return data
+
+        def has_run():
+            replies.append(ask(other, line))
+            return b"CLUSTERDOWN" not in replies[-1]
+
+        cursor = ask(self.client, "FT.AGGREGATE i * GROUPBY 1 @n APPLY 1 AS marked WITHCURSOR COUNT 1")[1]
+        line, replies, other = f"FT.CURSOR READ i {cursor}", [], self.enterContext(self.cluster[1].client(60))
+        self.proxy.change = change
+        self.assertTrue(eventually(has_run, 60))
+        return line, replies[-1]
+
+    def test_no_row_is_skipped(self):
+        line, reply = self.read_losing(b"marked\r\n$1\r\n1")
+        self.assertIn(b"has not answered", reply)
+        self.assertIn(b"may be lost", ask(self.client, line))
+        self.check(line.replace("READ", "DEL"), b"OK")
+
+        line, reply = self.read_losing(b"\r\nACK\r\n")
+        self.assertEqual(reply[0][1][:2], [b"n", b"1"])
+        self.assertIn(b"may be lost", ask(self.client, line))
 
 
 if __name__ == "__main__":

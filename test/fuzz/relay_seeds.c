@@ -79,6 +79,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES(INDEXED "c FT.AGGREGATE i * WITHCURSOR COUNT 1\nm 0-20\nd FT.SEARCH i *\nx 1\nw 2\n"),
     GF_BYTES(INDEXED
              "0 @cursor READ i 257 COUNT 1\n4 @cursor DEL i 256\nr @cursor *2 *0 :0\n"
+             "0 @cursor ACK i 257\nr @cursor *2 *0 :512\n"
              "c FT.CURSOR READ i 256\nd FT.CURSOR DEL i 512\nc FT.CURSOR READ i 768\nw 1\n"),
     GF_BYTES("r @search *1 :1\nc FT.INFO i\nc MULTI\nc FT.EXPLAIN i x\nc EXEC\n"),
     /* Moves. */

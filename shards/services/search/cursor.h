@@ -1,11 +1,13 @@
 /* The cursors of FT.AGGREGATE. A cursor is a query, and the scroll of its result
  * (modules/aggregate/scroll.h). A result that cannot be streamed is computed at once.
+ * A large query without WITHCURSOR has one too, which gets no id and has a single portion.
  *
  * It belongs to the core that made it, and its id names that node and core. Only its user finds it,
  * and only while that user's rules and the index are unchanged. A request *borrows* it: until the
  * return, only that request's core touches the scroll.
  *
  * Failure: any error of a borrower ends the cursor, so no client takes the rest for the whole.
+ * After a portion for another node, it cannot be read until that node has acknowledged the portion.
  */
 #pragma once
 
@@ -15,11 +17,26 @@
 uint16_t gf_cursor_node(uint64_t id);
 uint16_t gf_cursor_core(uint64_t id);
 
+enum gf_cursor_verb {
+    GF_CURSOR_READ,
+    GF_CURSOR_DEL,
+    GF_CURSOR_ACK, /* the client's node has the last portion */
+};
+
+struct gf_cursor_call {
+    enum gf_cursor_verb verb;
+    struct gf_bytes index;
+    uint64_t id;
+};
+
+/* gf_cursor_unknown_text - the error if the user has no such cursor. */
+const char *gf_cursor_unknown_text(enum gf_cursor_verb verb);
+
 /* On the cursor's core, while the origin waits:
- * gf_cursor_borrow - sets origin->cursor. Returns false if the origin's user has no such cursor.
- * gf_cursor_return - clears it. The cursor is freed unless gf_cursor_reply has given its id. */
-bool gf_cursor_borrow(struct gf_origin *origin, const struct gf_runner *runner,
-                      struct gf_bytes index, uint64_t id);
+ * gf_cursor_serve - does all of DEL and ACK. READ borrows origin->cursor. It may fail the runner.
+ * gf_cursor_return - frees the cursor, unless the origin's reply has its id and is no error. */
+void gf_cursor_serve(struct gf_origin *origin, struct gf_runner *runner,
+                     const struct gf_cursor_call *call);
 void gf_cursor_return(struct gf_origin *origin, const struct gf_worker *worker);
 
 /* The next five run on the origin's fiber. */
@@ -45,6 +62,6 @@ void gf_cursor_reply(struct gf_origin *origin);
 /* gf_cursors_count - of this index, on its core. */
 uint64_t gf_cursors_count(const struct gf_instance *instance);
 
-/* gf_cursors_tick - frees those that have been idle for too long, or cannot be found any more. */
+/* gf_cursors_tick - looks at a few, and frees those that cannot be found any more. */
 void gf_cursors_tick(struct gf_worker *worker);
 void gf_cursors_deinit(struct gf_worker *worker);

@@ -1,9 +1,11 @@
 /* FT.CURSOR. Any core of the cursor's node serves it. Another node passes it on, over a circuit
  * that speaks for the client's user and has its version of RESP:
  *
- *     @cursor READ|DEL index id [COUNT count]
+ *     @cursor READ|DEL|ACK index id [COUNT count]
  *
  * The reply is the client's. The request is never sent twice, because it uses up rows.
+ * ACK follows each portion but the last. The client gets the portion when ACK is answered or lost,
+ * so its next READ cannot overtake that.
  */
 #pragma once
 

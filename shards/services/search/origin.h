@@ -31,6 +31,8 @@ struct gf_origin {
     uint64_t since_ns;
     uint64_t timeout_ms; /* 0: none */
     bool outlives_client;
+    bool may_scroll;  /* its plan allows a scroll */
+    bool is_large;    /* it needs one, for its portions or for lack of memory */
     bool is_complete; /* nothing stops it any more */
     struct gf_reply reply;
     struct gf_chain out;

@@ -15,6 +15,9 @@
 
 #define REST_MIN_NS 1000000u /* between two attempts; it doubles */
 #define REST_MAX_NS 32000000u
+#define NO_STREAM                                                                                  \
+    "ERR the query takes too much memory (search-max-memory): with GROUPBY, KNN or nodes of 0.2, " \
+    "a cursor holds its whole result"
 
 /* Returns whether the plan can reply. */
 static bool rounds_run(struct gf_origin *origin, struct gf_search_nodes *nodes)
@@ -123,24 +126,54 @@ static void attempts_run(struct gf_origin *origin)
     }
 }
 
+static void memory_renew(struct gf_runner *runner)
+{
+    gf_work_deinit(&runner->work);
+    runner->work.budget.bytes_left = runner->size_max;
+}
+
 /* Each step frees its memory, but all of them share the work of one query. */
 void gf_search_portion(struct gf_origin *origin)
 {
-    struct gf_work *work = &origin->runner.work;
-
-    while (gf_work_ok(work) && gf_cursor_lacks_rows(origin)) {
-        gf_work_deinit(work);
-        work->budget.bytes_left = origin->runner.size_max;
+    while (gf_work_ok(&origin->runner.work) && origin->cursor && gf_cursor_lacks_rows(origin)) {
+        memory_renew(&origin->runner);
         attempts_run(origin);
     }
-    gf_cursor_reply(origin);
+    if (origin->cursor)
+        gf_cursor_reply(origin);
+    memory_renew(&origin->runner); /* no limit may fail it once the cursor is on its way back */
+}
+
+/* From another core or node, only the text of an error arrives. */
+static bool lacks_memory(const struct gf_origin *origin)
+{
+    const char *error = gf_work_error(&origin->runner.work);
+
+    return error && strstr(error, "(search-max-memory)");
+}
+
+/* At once, the origin holds the parts' rows with their keys, and the result. A scroll needs little
+ * more than the result. */
+static void large_run(struct gf_origin *origin)
+{
+    if (origin->cursor)
+        gf_cursor_return(origin, origin->conn->worker);
+    gf_work_deinit(&origin->runner.work);
+    gf_runner_renew(&origin->runner);
+    origin->is_large = true;
+    if (origin->may_scroll)
+        attempts_run(origin);
+    else
+        gf_runner_fail(&origin->runner, NO_STREAM);
 }
 
 void gf_search_rounds(struct gf_origin *origin)
 {
     attempts_run(origin);
-    if (!origin->cursor)
-        return;
-    gf_search_portion(origin);
-    gf_cursor_return(origin, origin->conn->worker);
+    if (lacks_memory(origin) && !origin->is_large && (origin->may_scroll || origin->cursor))
+        large_run(origin);
+    if (origin->cursor)
+        gf_search_portion(origin);
+    if (origin->cursor)
+        gf_cursor_return(origin, origin->conn->worker);
 }

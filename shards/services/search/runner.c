@@ -33,7 +33,7 @@ static void memory_check(struct gf_runner *runner)
 {
     const struct gf_searches *searches = runner->task.worker->searches;
     uint64_t left = runner->work.budget.bytes_left;
-    uint64_t size = left < runner->size_max ? runner->size_max - left : 0;
+    uint64_t size = runner->held_size + (left < runner->size_max ? runner->size_max - left : 0);
     bool has_grown = size > runner->counted_size;
 
     size_count(runner, size);

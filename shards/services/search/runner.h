@@ -17,6 +17,7 @@ struct gf_runner {
     const char *(*why_stop)(struct gf_runner *runner); /* an error; or NULL */
     struct gf_work work;
     uint64_t size_max;     /* bytes that the work was given */
+    uint64_t held_size;    /* bytes that the query holds beside its work */
     uint64_t counted_size; /* its share of gf_searches.used_size */
 
     const struct gf_instance *entered; /* whose gate it is inside; or NULL */

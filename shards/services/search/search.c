@@ -15,7 +15,7 @@ void gf_searches_init(struct gf_worker *worker)
 {
     worker->searches = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*worker->searches));
     gf_list_init(&worker->searches->queue);
-    gf_list_init(&worker->searches->cursors);
+    gf_cursor_table_init(&worker->searches->cursors);
     worker->indexes->drop_documents = gf_search_run;
 }
 

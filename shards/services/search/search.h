@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
+#include "shards/services/search/cursor_table.h"
 
 struct gf_conn;
 struct gf_worker;
@@ -14,7 +15,7 @@ struct gf_searches {
     uint32_t running_count; /* queries of this core's clients */
     uint32_t live_count;    /* origins that are not answered yet */
     uint64_t used_size;     /* bytes of all runners, at their last pauses */
-    struct gf_list cursors; /* of cursor.c; owned */
+    struct gf_cursor_table cursors;
 };
 
 /* gf_searches_init - after gf_indexes_init. */

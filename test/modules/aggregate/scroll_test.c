@@ -186,6 +186,50 @@ Test(scroll, small_portions_cost_about_as_much_as_the_whole)
     cr_expect_lt(pauses_count - whole_count, 2 * whole_count);
 }
 
+/* Each list looks at all matches. */
+Test(scroll, a_list_takes_little_more_room_than_its_keys)
+{
+    uint64_t lists_count = 0;
+
+    aggregate_fixture_init(&fixture, 3000);
+    whole_run("* LOAD 1 n");
+    while (!scroll.has_ended) {
+        lists_count += scroll.keys_offset == scroll.keys.size;
+        step_run("* LOAD 1 n", 64000);
+    }
+    expect_same_rows("*");
+    cr_expect_leq(lists_count, 5);
+}
+
+static size_t answer_size;
+
+static void answer_measure(struct query_fixture *unused, struct gf_buf *answer)
+{
+    (void)unused;
+    answer_size = answer->size;
+}
+
+Test(scroll, where_there_is_none_late_rows_go_without_keys)
+{
+    size_t keyed_size;
+
+    aggregate_fixture_init_parts(&fixture, 2400, 2);
+    fixture.damage = answer_measure;
+    whole_run("* LOAD 1 n");
+    keyed_size = answer_size;
+    cr_expect_str_eq(
+        aggregate_run(&fixture, GF_BYTES("* LIMIT 0 2400 GROUPBY 0 REDUCE SUM 1 @n AS x")),
+        "[1 [x 2878800]]");
+    cr_expect_lt(answer_size, keyed_size);
+
+    fixture.has_old_parts = true;
+    whole_run("* LOAD 1 n");
+    cr_expect_lt(answer_size, keyed_size);
+    rows_add(&rows, aggregate_run(&fixture, GF_BYTES("* LOAD 1 n LIMIT 0 2200")));
+    rows_add(&rows, aggregate_run(&fixture, GF_BYTES("* LOAD 1 n LIMIT 2200 200")));
+    expect_same_rows("*");
+}
+
 Test(scroll, a_filter_that_few_pass_does_not_sort_all_matches)
 {
     const char *line = "* FILTER @n%1000==999||@n==998 FILTER @odd+1 LOAD 1 __key";
