@@ -221,6 +221,7 @@ gf_library(shards
   cluster/ownership/ownership.c
   cluster/ownership/pacing.c
   cluster/ownership/parcel.c
+  cluster/ownership/preview.c
   cluster/ownership/reach.c
   cluster/ownership/registrar.c
   cluster/ownership/registrar_requests.c

@@ -103,6 +103,7 @@ static void columns_remove(struct gf_index_change *change, struct fields fields)
 void gf_columns_erase(struct gf_index_change *change)
 {
     columns_remove(change, fields_stored(change));
+    change->index->stored_count -= gf_index_doc_at(change->index, change->doc)->record->digest != 0;
 }
 
 static void old_terms_remove(struct gf_index_change *change, struct fields fresh)
@@ -214,14 +215,13 @@ static void record_replace(struct gf_index_change *change, struct gf_index_recor
     struct gf_index_doc *doc = gf_index_doc_at(index, change->doc);
 
     gf_pace_copy(change->budget->pace, (char *)record, gf_buf_bytes(&index->draft));
+    index->stored_count += doc->record->digest == 0;
     gf_held_free(&index->docs_size, doc->record);
     doc->record = record;
     if (change->keeps_terms)
         return;
     record->frequency_max = (uint32_t)fmin(change->frequency_max, UINT32_MAX);
-    index->total_length -= doc->length;
     doc->length = (uint32_t)fmin(change->length, UINT32_MAX);
-    index->total_length += doc->length;
 }
 
 bool gf_columns_write(struct gf_index_change *change, const struct gf_extract *extract)

@@ -81,6 +81,7 @@ static void docs_deinit(struct gf_index *index, struct gf_pace *pace)
     }
     gf_held_free(held, index->partitions);
     set_free(&index->all, held, pace);
+    set_free(&index->retired, held, pace);
     gf_tree_deinit(&index->keys, held, pace);
     gf_tree_deinit(&index->expiries, held, pace);
 }
@@ -161,7 +162,7 @@ static struct key_probe key_probe(const struct gf_index *index, struct gf_bytes 
     return (struct key_probe){{gf_key_rank(key), doc, key_compare}, index, key};
 }
 
-/* Also finds a failed document. */
+/* Also finds a failed, hidden or retired document. */
 static uint32_t key_find(const struct gf_index *index, struct gf_bytes key)
 {
     struct key_probe probe = key_probe(index, key, 0);
@@ -213,22 +214,30 @@ uint32_t gf_index_pop_due(struct gf_index *index, uint64_t now_ms)
 
 /* ---- removing ------------------------------------------------------------------------------ */
 
+static void doc_unlist(struct gf_index *index, uint32_t doc)
+{
+    struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
+
+    if (gf_docset_has(&index->all, doc))
+        index->total_length -= gf_index_length(index, doc);
+    expiry_set(index, doc, 0);
+    gf_docset_remove(&index->all, doc, &index->docs_size);
+    gf_docset_remove(&members->docs, doc, &index->docs_size);
+    gf_docset_remove(&members->failed, doc, &index->docs_size);
+}
+
 /* The document may be only partly in the index. */
 static void doc_remove(struct gf_index *index, uint32_t doc, struct gf_pace *pace)
 {
     struct gf_budget budget = gf_budget_unlimited(pace);
     struct gf_index_change change = {.index = index, .budget = &budget, .doc = doc};
-    struct gf_index_members *members = &index->partitions[gf_index_partition(index, doc)];
     struct key_probe probe = key_probe(index, gf_index_key(index, doc), doc);
     uint32_t length = gf_index_length(index, doc);
 
     gf_columns_erase(&change);
-    expiry_set(index, doc, 0);
+    doc_unlist(index, doc);
     gf_tree_remove(&index->keys, &probe.pair, &index->docs_size);
-    gf_docset_remove(&index->all, doc, &index->docs_size);
-    gf_docset_remove(&members->docs, doc, &index->docs_size);
-    gf_docset_remove(&members->failed, doc, &index->docs_size);
-    index->total_length -= length;
+    gf_docset_remove(&index->retired, doc, &index->docs_size);
     doc_free(index, doc);
     gf_audiences_note(index, doc, length, pace);
     gf_pace_step(pace, DOC_STEPS);
@@ -240,6 +249,44 @@ void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace
 
     if (doc != GF_NO_DOC)
         doc_remove(index, doc, pace);
+}
+
+static void doc_retire(struct gf_index *index, uint32_t doc, struct gf_pace *pace)
+{
+    if (gf_index_doc_at(index, doc)->record->digest == 0 ||
+        !gf_docset_insert(&index->retired, doc, &index->docs_size)) {
+        doc_remove(index, doc, pace);
+        return;
+    }
+    doc_unlist(index, doc);
+    gf_audiences_note(index, doc, gf_index_length(index, doc), pace);
+    gf_pace_step(pace, DOC_STEPS);
+}
+
+void gf_index_retire(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace)
+{
+    uint32_t doc = key_find(index, key);
+
+    if (doc != GF_NO_DOC)
+        doc_retire(index, doc, pace);
+}
+
+bool gf_index_sweep(struct gf_index *index, struct gf_pace *pace)
+{
+    if (index->retired.count == 0)
+        return false;
+    doc_remove(index, gf_docset_from(&index->retired, 0), pace);
+    return true;
+}
+
+uint32_t gf_index_retired_count(const struct gf_index *index)
+{
+    return index->retired.count;
+}
+
+uint32_t gf_index_stored_count(const struct gf_index *index)
+{
+    return index->stored_count;
 }
 
 bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
@@ -255,7 +302,7 @@ bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_
 
         if (count-- == 0)
             return false;
-        doc_remove(index, gf_docset_from(set, 0), pace);
+        doc_retire(index, gf_docset_from(set, 0), pace);
     }
     return true;
 }
@@ -274,6 +321,37 @@ static bool partitions_reach(struct gf_index *index, uint32_t partition)
     while (index->partitions_count <= partition)
         all[index->partitions_count++] = (struct gf_index_members){0};
     index->partitions = all;
+    return true;
+}
+
+static bool doc_show(struct gf_index *index, uint32_t doc)
+{
+    if (!gf_docset_insert(&index->all, doc, &index->docs_size))
+        return false;
+    index->total_length += gf_index_length(index, doc);
+    return true;
+}
+
+bool gf_index_hide_partition(struct gf_index *index, uint32_t partition)
+{
+    if (!partitions_reach(index, partition))
+        return false;
+    GF_ASSERT(index->partitions[partition].docs.count == 0);
+    index->partitions[partition].is_hidden = true;
+    return true;
+}
+
+bool gf_index_show_partition(struct gf_index *index, uint32_t partition, struct gf_pace *pace)
+{
+    struct gf_docset_walk walk = {.set = &index->partitions[partition].docs};
+
+    GF_ASSERT(index->partitions[partition].is_hidden);
+    index->partitions[partition].is_hidden = false;
+    for (uint32_t doc; gf_docset_next(&walk, &doc); gf_pace_step(pace, 2)) {
+        if (!doc_show(index, doc))
+            return false;
+        gf_audiences_note(index, doc, gf_index_length(index, doc), pace);
+    }
     return true;
 }
 
@@ -316,16 +394,20 @@ static bool doc_fill(struct gf_index_change *change, const struct gf_extract *ex
     struct gf_index *index = change->index;
     struct gf_index_members *members = &index->partitions[gf_index_partition(index, change->doc)];
     uint32_t length = gf_index_length(index, change->doc);
+    bool is_shown = gf_docset_has(&index->all, change->doc);
 
     if (extract->failure || extract->is_rejected)
         return gf_docset_insert(&members->failed, change->doc, &index->docs_size);
     if (!gf_columns_write(change, extract))
         return false;
-    if (gf_index_length(index, change->doc) != length || !gf_docset_has(&index->all, change->doc))
+    if (is_shown)
+        index->total_length += (uint64_t)gf_index_length(index, change->doc) - length;
+    if (gf_index_length(index, change->doc) != length || !is_shown)
         gf_audiences_note(index, change->doc, length, change->budget->pace);
     gf_docset_remove(&members->failed, change->doc, &index->docs_size);
+    gf_docset_remove(&index->retired, change->doc, &index->docs_size);
     return gf_docset_insert(&members->docs, change->doc, &index->docs_size) &&
-           gf_docset_insert(&index->all, change->doc, &index->docs_size);
+           (is_shown || members->is_hidden || doc_show(index, change->doc));
 }
 
 static void failure_count(struct gf_index *index, struct gf_bytes key, const char *why)

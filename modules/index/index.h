@@ -2,8 +2,11 @@
  *
  * A document has a number, which it keeps until it is removed. New ones get the lowest free number.
  * One change runs at a time. While a change is paused, only gf_index_schema,
- * gf_index_add_statistics, gf_index_first_expire_ms, gf_index_backlog and gf_index_tend may be
- * called. Any pace may be NULL.
+ * gf_index_add_statistics, gf_index_first_expire_ms, gf_index_backlog, gf_index_tend and the counts
+ * may be called. Any pace may be NULL.
+ *
+ * Retired documents, and those of hidden partitions, are in the columns but not in gf_index_all.
+ * A query must leave them out.
  */
 #pragma once
 
@@ -32,10 +35,26 @@ bool gf_index_put(struct gf_index *index, struct gf_bytes key, uint32_t partitio
 /* gf_index_remove - the key need not be there. It needs no memory. */
 void gf_index_remove(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace);
 
-/* gf_index_drop_partition - removes up to `count` of its documents. Returns whether none is
+/* gf_index_retire - the same for queries, but it takes no longer for a large document. Its memory
+ * stays until gf_index_sweep, or until the key is put again. */
+void gf_index_retire(struct gf_index *index, struct gf_bytes key, struct gf_pace *pace);
+
+/* gf_index_sweep - frees one retired document. Returns false if there is none. */
+bool gf_index_sweep(struct gf_index *index, struct gf_pace *pace);
+uint32_t gf_index_retired_count(const struct gf_index *index);
+
+/* gf_index_stored_count - the documents in the columns, with the hidden and retired ones. */
+uint32_t gf_index_stored_count(const struct gf_index *index);
+
+/* gf_index_drop_partition - retires up to `count` of its documents. Returns whether none is
  * left. */
 bool gf_index_drop_partition(struct gf_index *index, uint32_t partition, uint32_t count,
                              struct gf_pace *pace);
+
+/* gf_index_hide_partition - one without documents. Queries find none that are put into it, until
+ * gf_index_show_partition. Both return false without memory: drop the partition then. */
+bool gf_index_hide_partition(struct gf_index *index, uint32_t partition);
+bool gf_index_show_partition(struct gf_index *index, uint32_t partition, struct gf_pace *pace);
 
 /* As gf_vectors_backlog and gf_vectors_tend, for all fields. Changes and queries may run while
  * gf_index_tend pauses. */

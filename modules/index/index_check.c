@@ -22,9 +22,10 @@ static uint64_t occurrences_check(const struct gf_index *index,
     return count;
 }
 
-static void terms_check(const struct gf_index *index, const struct gf_index_column *column)
+static void terms_check(const struct gf_index *index, const struct gf_index_column *column,
+                        const struct gf_docset *stored)
 {
-    struct gf_docset_walk walk = {.set = &index->all};
+    struct gf_docset_walk walk = {.set = stored};
     uint64_t pairs_count = 0;
 
     for (uint32_t doc; gf_docset_next(&walk, &doc);)
@@ -54,7 +55,7 @@ static void numbers_check(const struct gf_index *index, const struct gf_index_co
 static void docs_check(const struct gf_index *index)
 {
     struct gf_docset_walk walk = {.set = &index->all};
-    uint64_t length = 0, members_count = 0;
+    uint64_t length = 0, members_count = index->retired.count;
 
     for (uint32_t doc; gf_docset_next(&walk, &doc);) {
         GF_ASSERT(gf_index_find(index, gf_index_key(index, doc)) == doc);
@@ -73,16 +74,22 @@ static void docs_check(const struct gf_index *index)
 void gf_index_check(const struct gf_index *index)
 {
     struct gf_budget budget = gf_budget_unlimited(NULL);
+    struct gf_docset stored = {0};
 
+    gf_docset_unite(&stored, &index->retired, &budget);
+    for (uint32_t i = 0; i < index->partitions_count; i++)
+        gf_docset_unite(&stored, &index->partitions[i].docs, &budget);
+    GF_ASSERT(stored.count == index->stored_count);
     docs_check(index);
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {
         const struct gf_index_column *column = &index->columns[i];
 
-        GF_ASSERT(gf_docset_count_common(&column->having, &index->all, &budget) ==
+        GF_ASSERT(gf_docset_count_common(&column->having, &stored, &budget) ==
                   column->having.count);
         if (gf_field_has_terms(column->field))
-            terms_check(index, column);
+            terms_check(index, column, &stored);
         else
             numbers_check(index, column);
     }
+    gf_docset_deinit(&stored);
 }

@@ -49,18 +49,21 @@ struct gf_index_column {
 struct gf_index_members {
     struct gf_docset docs;
     struct gf_docset failed;
+    bool is_hidden;
 };
 
 struct gf_index {
     const struct gf_schema *schema; /* held */
     uint64_t seed;
-    struct gf_roster docs; /* struct gf_index_doc */
-    struct gf_docset all;  /* without the failed ones */
-    struct gf_tree keys;   /* by gf_key_rank, and then by their bytes */
+    struct gf_roster docs;    /* struct gf_index_doc */
+    struct gf_docset all;     /* without the failed, hidden and retired ones */
+    struct gf_docset retired; /* in the columns and in `keys`, but of no partition */
+    struct gf_tree keys;      /* by gf_key_rank, and then by their bytes */
     struct gf_tree expiries;
     struct gf_index_members *partitions; /* owned */
     uint32_t partitions_count;
-    uint64_t total_length;
+    uint32_t stored_count;               /* documents in the columns */
+    uint64_t total_length;               /* of `all` */
     size_t docs_size;                    /* bytes held by all of the above */
     size_t columns_size;                 /* the same of the columns, without vectors */
     struct gf_index_statistics failures; /* the other figures are 0 */

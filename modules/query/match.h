@@ -142,8 +142,8 @@ static inline bool gf_match_is_leaf(const struct gf_match *match, const struct g
            gf_match_state(match, clause)->estimate > 0;
 }
 
-/* gf_match_is_all - whether a set has every document of the part. */
+/* gf_match_is_all - whether a set has every document in the columns, so none is hidden. */
 static inline bool gf_match_is_all(const struct gf_match *match, const struct gf_subset *set)
 {
-    return set->docs.count == gf_index_all(match->index)->count;
+    return set->docs.count == gf_index_stored_count(match->index);
 }

@@ -37,7 +37,7 @@ static uint64_t length_of(const struct gf_match *match, const struct gf_subset *
     struct gf_docset_walk walk = {.set = &set->docs};
     uint64_t length = 0;
 
-    if (gf_match_is_all(match, set))
+    if (set->docs.count == gf_index_all(match->index)->count)
         return gf_index_total_length(match->index);
     for (uint32_t doc; gf_work_step(match->work, 1) && gf_docset_next(&walk, &doc);)
         length += gf_index_length(match->index, doc);

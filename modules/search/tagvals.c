@@ -41,6 +41,8 @@ static bool tag_put(void *context, const struct gf_term *term)
     struct gf_search_host *host = lister->host;
 
     for (uint32_t doc; gf_work_step(lister->wire.work, 1) && gf_docset_next(&walk, &doc);) {
+        if (!gf_docset_has(gf_index_all(lister->index), doc))
+            continue;
         if (!host->may_read || host->may_read(host, gf_index_key(lister->index, doc))) {
             gf_search_put_bytes(&lister->wire, term->text);
             break;

@@ -156,7 +156,7 @@ class HandOvers(Case):
         eventually(lambda: self.assertEqual(self.count(), 200) or restarts.done(), 200)
         restarts.result()
 
-    def test_the_next_partition_moves_when_the_last_is_indexed(self):
+    def test_a_partition_moves_when_its_target_has_indexed_it(self):
         """A query that does not end keeps all nodes from indexing."""
         cluster = self.enterContext(Spread(*OPTIONS, partitions=16, copies_count=1))
         cluster.wait_settled()
@@ -164,7 +164,8 @@ class HandOvers(Case):
         self.assertTrue(eventually(lambda: self.client.call("FT.CREATE", "i", "SKIPINITIALSCAN", "SCHEMA", "t", "TEXT") == OK, 30))
         for node in cluster.nodes[:2]:
             self.must("HSET", cluster.key_on(node), "t", " ".join(f"w{i}" for i in range(20000)))
-        self.assertEqual(self.count(), 2)
+        self.fill(200)
+        self.assertEqual(self.count(), 202)
         before = share(cluster[2])
         self.must("CONFIG", "SET", "command-slice-elements", 1)
         with cluster[0].client(60) as slow:
@@ -174,8 +175,7 @@ class HandOvers(Case):
                 self.assertTrue(eventually(lambda: self.client.pipeline(
                     [("HINCRBY", key, "t", 1), ("FT.SEARCH", "i", "x", "TIMEOUT", 100)])[1].is_error(), 30))
             self.must("CLUSTER", "DRAIN", cluster[2].name)
-            self.assertTrue(eventually(lambda: share(cluster[2]) < before, 30))
-            self.assertFalse(eventually(lambda: share(cluster[2]) == 0, 0.3))
+            self.assertFalse(eventually(lambda: share(cluster[2]) < before, 0.3))
         self.assertTrue(eventually(lambda: share(cluster[2]) == 0, 60))
         self.assertEqual(self.count("w1"), 2)
 

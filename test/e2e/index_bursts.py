@@ -7,8 +7,58 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from index_backlog import GRAPH, SLOW, figure, writes               # noqa: E402
-from index_upkeep import Case                                       # noqa: E402
+from index_upkeep import OPTIONS, Case                              # noqa: E402
+from spread_nodes import Spread, share                              # noqa: E402
 from support.fixture import eventually, run                         # noqa: E402
+from support.resp import OK                                         # noqa: E402
+
+WORDS = " ".join(f"w{i}" for i in range(50))
+QUERIES = [("FT.SEARCH", "i", query, "NOCONTENT", "WITHSCORES", "PARAMS", 2, "q", bytes(16), "DIALECT", 2)
+           for query in ("*", "w1", "w1|w2*", "-@t:{x}", "@n:[0 9]", "*=>[KNN 3 @v $q]")] + [("FT.TAGVALS", "i", "t")]
+
+
+class Removals(Case):
+    def test_queries_neither_find_nor_wait_for_documents_that_are_not_freed_yet(self):
+        self.start(*SLOW, cores=1)
+        self.must("FT.CREATE", "i", *GRAPH, "text", "TEXT")
+        documents = [(*it, "t", it[1], "text", WORDS) for it in writes(300)]
+        self.client.pipeline([("SELECT", 1), *documents[:5], ("SELECT", 0), *documents[:5]])
+        wanted = self.client.pipeline(QUERIES)
+        records = figure(self.client.call("FT.INFO", "i"), "num_records")
+        keys = [it[1] for it in documents[5:]]
+        for burst in ([("DEL", *keys)], [("MULTI",), *(("PEXPIREAT", key, 1) for key in keys), ("EXEC",)], [("SWAPDB", 0, 1)]):
+            self.must("CONFIG", "SET", "command-slice-elements", 0)
+            self.client.pipeline(documents)
+            self.assertEqual(self.count(), 300)
+            self.must("CONFIG", "SET", "command-slice-elements", 1)
+            described, *found = self.client.pipeline([*burst, ("FT.INFO", "i"), *QUERIES])[len(burst):]
+            self.assertEqual(found, wanted)
+            self.assertGreater(figure(described, "num_records"), records)
+        self.assertTrue(eventually(lambda: figure(self.client.call("FT.INFO", "i"), "num_records") == records, 30))
+
+
+class Previews(Case):
+    def drain(self, **layout):
+        """Each document counts once while it is in two indexes. Some are too large for a preview."""
+        cluster = self.enterContext(Spread(*OPTIONS, partitions=8, **layout))
+        cluster.wait_settled()
+        self.use(cluster[0])
+        self.assertTrue(eventually(lambda: self.client.call("FT.CREATE", "i", "SKIPINITIALSCAN", *GRAPH) == OK, 30))
+        self.client.pipeline([*writes(200), *(("HSET", f"d:{i}", "t", "x" * 140000) for i in range(12))])
+
+        def is_drained():
+            n = self.client.pipeline([("HINCRBY", f"d:{i}", "n", 1) for i in range(20, 40)])[0].value
+            self.assertEqual((self.count("@n:[1 inf]"), self.count(f"@n:[{n} {n}]")), (200, 20))
+            return share(cluster[2]) == 0
+
+        self.must("CLUSTER", "DRAIN", cluster[2].name)
+        self.assertTrue(eventually(is_drained, 40) and is_drained())
+
+    def test_in_a_cache(self):
+        self.drain(cores=(2, 1, 1), copies_count=1)
+
+    def test_with_copies(self):
+        self.drain(cores=(2, 1, 1, 1), copies_count=3)
 
 
 class Graphs(Case):

@@ -101,6 +101,8 @@ static void emptied_check(struct gf_index *index, uint8_t resp)
 
     allocations_left = 0;
     GF_ASSERT(gf_index_drop_partition(index, 0, UINT32_MAX, NULL));
+    while (gf_index_sweep(index, NULL))
+        continue;
     allocations_left = INT64_MAX;
     gf_index_add_statistics(index, &sum);
     GF_ASSERT(sum.figures[GF_INDEX_INVERTED_SIZE] == 0 && sum.figures[GF_INDEX_RECORDS] == 0);

@@ -25,7 +25,8 @@ const struct gf_bytes fuzz_seeds[] = {
              "0 @call 0 2 COPY a b DB 1\n0 @call 0 2 SORT a BY b* STORE b\n5 @ask 3\n"),
     GF_BYTES("0 @lock 1 3 $v 0 #=a\n4 @lock 1 4 $v 0 #=b\n0 @call 0 2 INCR a\n"
              "4 @lock 1 4 $v 1 #=a\n0 @lock 1 3 $v 0 #=b\nc MGET a b\nw 3\nx 0\nw 3\n"),
-    GF_BYTES("c PSUBSCRIBE *\n3 @event __keyevent@0__:set a\n7 @event\n6 @known\n6 @searchable\n3 "
+    GF_BYTES("c PSUBSCRIBE *\n3 @event __keyevent@0__:set a\n7 @event\n6 @known\n6 @searchable\n6 "
+             "@preview 1 2\n3 "
              "PUBLISH news 1\n"),
     GF_BYTES("0 @lock 4 6 $v 4 #\n0 @room\n0 @lock 1 6 $v 4 #=a\nc GET a\n0 @busy 1\n0 @commit 0\n"
              "1 @heritage\n1 @scripts 0 e0e1f9fabfc9d4800c877a703b823ac0578ff8db\n"),

@@ -301,6 +301,15 @@ static void delivery_run(struct gf_worker *worker, struct gf_partition_task *tas
     }
 }
 
+struct gf_preview_keys gf_move_in_preview(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct arrival *arrival = arrival_find(worker, partition);
+
+    if (!arrival)
+        return (struct gf_preview_keys){0};
+    return (struct gf_preview_keys){arrival->databases[0], arrival->fiber != NULL};
+}
+
 void gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move)
 {
     struct arrival *arrival = arrival_find(worker, partition->id);

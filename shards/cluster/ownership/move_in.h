@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
+#include "shards/cluster/ownership/preview.h"
 
 struct gf_conn;
 struct gf_partition;
@@ -29,6 +30,9 @@ enum gf_move_message {
 void gf_move_in_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
 /* The rest runs on the partition's core. */
+
+/* gf_move_in_preview - what the latest move has brought so far. */
+struct gf_preview_keys gf_move_in_preview(const struct gf_worker *worker, uint16_t partition);
 
 /* gf_move_in_adopt - the empty partition gets what this move has brought, if that is complete. */
 void gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move);

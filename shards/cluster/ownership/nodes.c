@@ -13,6 +13,7 @@
 #include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/ownership/move_in.h"
 #include "shards/cluster/ownership/ownership.h"
+#include "shards/cluster/ownership/preview.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
@@ -35,6 +36,8 @@ void gf_nodes_start(struct gf_worker *worker,
     gf_list_init(&nodes->arrivals);
     gf_list_init(&nodes->inherited);
     gf_list_init(&nodes->suspects);
+    nodes->previews = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
+                                                         sizeof(struct gf_preview));
     worker->nodes = nodes;
     worker->directory = gf_directory_create(worker->server->router.partitions_count);
     gf_releases_follow(worker);
@@ -122,6 +125,7 @@ void gf_nodes_stop(struct gf_worker *worker)
     gf_metering_stop(worker);
     gf_move_in_stop(worker);
     gf_directory_destroy(worker->directory);
+    gf_free(GF_MEMORY_OTHER, nodes->previews);
     gf_free(GF_MEMORY_OTHER, nodes);
     worker->directory = NULL;
     worker->nodes = NULL;

@@ -434,7 +434,7 @@ static void pause_advance(struct gf_ownership *ownership)
     enum phase phase = ownership->phases[wish.partition];
 
     if (wish.number != 0 && order->pause.number == 0) {
-        if (!gf_pacing_allows(&ownership->pacing, ownership->worker)) {
+        if (!gf_pacing_allows(&ownership->pacing, ownership->worker, wish.partition)) {
             ownership->awaits_index = true;
             return;
         }

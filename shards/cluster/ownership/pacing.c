@@ -1,4 +1,4 @@
-/* Asks a new owner whether it can search. See pacing.h. */
+/* Asks the last and the next new owner whether they can search. See pacing.h. */
 #include "shards/cluster/ownership/pacing.h"
 
 #include "shards/base/placement/directory.h"
@@ -21,17 +21,24 @@ void gf_pacing_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32
     gf_resp_put_header(&conn->out, ':', atomic_load(&conn->worker->server->searchable_version));
 }
 
-static void question_replied(void *owner, struct gf_bytes reply)
+static void state_advance(struct gf_pacing *pacing)
 {
-    struct gf_pacing *pacing = owner;
     uint64_t now_ns = pacing->worker->core->now_ns, waited_ns = now_ns - pacing->begin_ns;
     uint64_t rest_ns = gf_directory_timeouts_ns(pacing->worker, 1) / REST_PART;
 
-    GF_ASSERT(!pacing->is_answered);
-    pacing->is_answered =
-        !gf_resp_is(reply, ':') || (uint64_t)gf_resp_number(reply) >= pacing->since;
-    if (pacing->is_answered)
-        pacing->end_ns = now_ns + (waited_ns < rest_ns ? waited_ns : rest_ns);
+    GF_ASSERT(pacing->state != GF_PACING_RESTING);
+    if (pacing->state == GF_PACING_SETTLING)
+        pacing->rest_end_ns = now_ns + (waited_ns < rest_ns ? waited_ns : rest_ns);
+    pacing->state++;
+}
+
+static void question_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_pacing *pacing = owner;
+    uint64_t wanted = pacing->state == GF_PACING_SETTLING ? pacing->since : 1;
+
+    if (!gf_resp_is(reply, ':') || (uint64_t)gf_resp_number(reply) >= wanted)
+        state_advance(pacing);
     gf_pacing_deinit(pacing);
 }
 
@@ -39,18 +46,31 @@ static void question_ended(void *owner, bool may_have_run)
 {
     struct gf_pacing *pacing = owner;
 
-    (void)may_have_run; /* it only reads */
+    (void)may_have_run; /* it is not asked again */
     pacing->circuit = NULL;
-    pacing->end_ns = 0;
+    state_advance(pacing);
 }
 
 static void question_ask(struct gf_pacing *pacing, uint16_t node)
 {
     static const struct gf_circuit_hooks hooks = {question_replied, question_ended};
+    struct gf_chain *out;
 
+    if (node == GF_NO_NODE || pacing->worker->directory->map.nodes[node].life == 0) {
+        state_advance(pacing);
+        return;
+    }
     pacing->circuit = gf_circuit_open(gf_relay_to(pacing->worker, node),
                                       &(struct gf_circuit_terms){0}, &hooks, pacing);
-    gf_resp_put_request(gf_circuit_out(pacing->circuit), &GF_BYTES("@searchable"), 1);
+    out = gf_circuit_out(pacing->circuit);
+    if (pacing->state == GF_PACING_SETTLING) {
+        gf_resp_put_request(out, &GF_BYTES("@searchable"), 1);
+        return;
+    }
+    gf_resp_put_header(out, '*', 3);
+    gf_resp_put_word(out, GF_BYTES("@preview"));
+    gf_resp_put_number(out, pacing->partition);
+    gf_resp_put_number(out, pacing->move);
 }
 
 static const struct gf_map_partition *latest_of(const struct gf_cluster_map *map)
@@ -73,31 +93,34 @@ static bool is_needed(const struct gf_worker *worker)
            worker->directory->is_settled && !(view->seats[view->self].status.flags & SICK);
 }
 
-bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker)
+bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker, uint16_t partition)
 {
     const struct gf_cluster_map *map = &worker->directory->map;
-    const struct gf_map_partition *latest = latest_of(map);
+    const struct gf_map_partition *latest = latest_of(map), *next = &map->partitions[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    if (!is_needed(worker) || now_ns < pacing->suspended_until_ns || latest->owner == GF_NO_NODE ||
-        map->nodes[latest->owner].life == 0)
+    if (!is_needed(worker) || now_ns < pacing->suspended_until_ns || next->move == 0)
         return true;
-    if (pacing->since != latest->since) {
+    if (pacing->since != latest->since || pacing->partition != partition ||
+        pacing->move != next->move) {
         gf_pacing_deinit(pacing);
         *pacing = (struct gf_pacing){.worker = worker,
                                      .since = latest->since,
+                                     .move = next->move,
+                                     .partition = partition,
                                      .begin_ns = now_ns,
                                      .end_ns = now_ns +
                                                gf_directory_timeouts_ns(worker, PATIENCE_TIMEOUTS)};
     }
+    if (pacing->state == GF_PACING_RESTING)
+        return now_ns >= pacing->rest_end_ns;
     if (now_ns >= pacing->end_ns) {
-        if (!pacing->is_answered && pacing->end_ns != 0)
-            pacing->suspended_until_ns =
-                pacing->end_ns + gf_directory_timeouts_ns(worker, SUSPENDED_TIMEOUTS);
+        pacing->suspended_until_ns =
+            pacing->end_ns + gf_directory_timeouts_ns(worker, SUSPENDED_TIMEOUTS);
         return true;
     }
-    if (!pacing->is_answered && !pacing->circuit)
-        question_ask(pacing, latest->owner);
+    if (!pacing->circuit)
+        question_ask(pacing, pacing->state == GF_PACING_SETTLING ? latest->owner : next->target);
     return false;
 }
 

@@ -17,6 +17,7 @@ struct gf_nodes {
     struct gf_weighing *weighing;   /* owned */
     struct gf_metering *metering;   /* owned */
     struct gf_list arrivals;        /* of move_in.c; owned */
+    struct gf_preview *previews;    /* by partition; owned */
     struct gf_copies *copies;       /* NULL without logs; owned */
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */

@@ -7,6 +7,7 @@
 #include "shards/cluster/ownership/move_in.h"
 #include "shards/cluster/ownership/nodes.h"
 #include "shards/cluster/ownership/pacing.h"
+#include "shards/cluster/ownership/preview.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/routing/announcement.h"
 #include "shards/cluster/routing/blocked.h"
@@ -69,6 +70,7 @@ static const struct {
     {"@count", gf_events_count},
     {"@known", gf_announcement_answer},
     {"@move", gf_move_in_receive},
+    {"@preview", gf_preview_answer},
     {"@searchable", gf_pacing_answer},
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},

@@ -180,7 +180,7 @@ static uint64_t document_size(const struct gf_index *index)
     gf_index_add_statistics(index, &sum);
     return (sum.figures[GF_INDEX_DOCS_SIZE] + sum.figures[GF_INDEX_INVERTED_SIZE] +
             sum.figures[GF_INDEX_VECTORS_SIZE]) /
-           (sum.figures[GF_INDEX_DOCS] + 1);
+           ((uint64_t)gf_index_stored_count(index) + 1);
 }
 
 static void backlog_measure(struct gf_instance *instance)
@@ -191,6 +191,8 @@ static void backlog_measure(struct gf_instance *instance)
     backlog->changes_count = backlog->takes_changes ? backlog->taken_count : 0;
     backlog->scanned_count = backlog->taken_count - backlog->changes_count;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (instance->marks[i].is_hidden)
+            continue;
         if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
             backlog->changes_count += gf_dict_count(&instance->marks[i].changed);
         backlog->scanned_count += gf_dict_count(&instance->marks[i].pending);
@@ -282,6 +284,7 @@ void gf_backlog_count_vectors(struct gf_instance *instance)
         backlog->written_count = limit;
         hold_look(instance);
     }
+    gf_backlog_weigh_garbage(instance);
     if (now.dead_count > 0 || backlog->debt > 0)
         gf_linker_add(instance);
 }
@@ -310,7 +313,7 @@ static bool garbage_counts(const struct gf_instance *instance)
 
     if (worker->settings.maxmemory == 0 || instance->is_dropped || !instance->index)
         return false;
-    count = gf_index_backlog(instance->index).dead_count;
+    count = gf_index_backlog(instance->index).dead_count + gf_index_retired_count(instance->index);
     if (count < GARBAGE_MIN)
         return false;
     return worker->maxmemory.excess > 0 ||

@@ -24,7 +24,7 @@ static bool is_behind(const struct gf_instance *instance, bool counts_away)
 {
     const struct gf_worker *worker = instance->worker;
 
-    if (!instance->index || instance->is_building ||
+    if (!instance->index || instance->is_building || gf_index_retired_count(instance->index) > 0 ||
         gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core))
         return true;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
@@ -106,7 +106,8 @@ void gf_instance_leave(struct gf_instance *instance)
 {
     GF_ASSERT(instance->readers_count > 0);
     instance->readers_count--;
-    if (!gf_list_empty(&instance->waiting) || instance->is_dropped || instance->backlog.holds)
+    if (!gf_list_empty(&instance->waiting) || instance->is_dropped || instance->backlog.holds ||
+        instance->chores_ns != 0)
         gf_instance_look(instance);
 }
 
@@ -149,8 +150,10 @@ static void pass_done(struct gf_task *writer)
     instance->is_writing = false;
     instance->is_starved =
         instance->result == GF_PASS_STARVED || writer->budget.end == GF_BUDGET_NO_MEMORY;
-    if (writer->budget.end == GF_BUDGET_NO_MEMORY) /* the pass has not run */
+    if (writer->budget.end == GF_BUDGET_NO_MEMORY) { /* the pass has not run */
         instance->passes_count++;
+        instance->chores_ns = 0;
+    }
     if (instance->is_starved ||
         (instance->result == GF_PASS_WHOLE && instance->passes_count > instance->build_pass)) {
         instance->is_building = false;
@@ -160,7 +163,7 @@ static void pass_done(struct gf_task *writer)
     if (instance->is_starved || instance->result == GF_PASS_WHOLE)
         readers_answer(instance, instance->passes_count,
                        instance->is_starved ? GF_INSTANCE_STARVED : GF_INSTANCE_ENTERED);
-    if (!gf_list_empty(&instance->waiting) || instance->is_dropped ||
+    if (!gf_list_empty(&instance->waiting) || instance->is_dropped || instance->chores_ns != 0 ||
         (!instance->is_starved && (instance->result == GF_PASS_UNFINISHED || writer->is_urgent ||
                                    instance->is_building || instance->backlog.holds)))
         gf_instance_look(instance);

@@ -43,6 +43,7 @@ struct gf_instance {
     uint64_t passes_count;      /* that have begun */
     enum gf_pass_result result; /* of the last pass */
     uint64_t build_pass;        /* `passes_count` when marks last began anew */
+    uint64_t chores_ns;         /* when the last pass ran out of time for its chores; or 0 */
     struct gf_backlog backlog;
     uint32_t readers_count;
     uint32_t holders_count; /* with itself, until it is dismantled */
@@ -51,7 +52,7 @@ struct gf_instance {
     bool is_building;       /* since marks began anew, no pass has been whole or starved */
     bool was_built;         /* its first build is over */
     bool skips_scan;        /* SKIPINITIALSCAN has applied to it */
-    bool has_garbage;       /* its dead vectors count in gf_server.garbage_count */
+    bool has_garbage;       /* what it has yet to free counts in gf_server.garbage_count */
     _Atomic bool has_news;  /* a core that has borrowed a partition has marked a key */
     bool is_dropped;
     bool is_dismantled; /* only the schema is left */

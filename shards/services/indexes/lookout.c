@@ -2,6 +2,7 @@
 #include "shards/services/indexes/lookout.h"
 
 #include "modules/keyspace/cursor.h"
+#include "shards/cluster/ownership/preview.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/indexes.h"
@@ -14,6 +15,11 @@
 static struct gf_partition *partition_of(const struct gf_lookout *lookout)
 {
     return lookout->worker->partitions[lookout->worker->owned[lookout->place]];
+}
+
+static struct gf_keyspace *preview_of(const struct gf_lookout *lookout)
+{
+    return gf_preview_keys(lookout->worker, lookout->worker->owned[lookout->place]).keyspace;
 }
 
 static struct gf_coverage_walk covering(const struct gf_lookout *lookout,
@@ -56,7 +62,13 @@ void gf_lookout_deinit(struct gf_lookout *lookout)
 
 bool gf_lookout_is_current(const struct gf_lookout *lookout)
 {
-    return lookout->keyspace && lookout->keyspace == partition_of(lookout)->databases[0];
+    return lookout->keyspace &&
+           lookout->keyspace == (preview_of(lookout) ?: partition_of(lookout)->databases[0]);
+}
+
+bool gf_lookout_is_ahead(const struct gf_lookout *lookout)
+{
+    return lookout->keyspace != partition_of(lookout)->databases[0];
 }
 
 uint32_t gf_lookout_renew(struct gf_lookout *lookout)
@@ -74,7 +86,7 @@ uint32_t gf_lookout_renew(struct gf_lookout *lookout)
     if (!indexes->coverage)
         return 0;
     lookout->coverage = gf_coverage_acquire(indexes->coverage);
-    lookout->keyspace = gf_partition_keyspace(partition_of(lookout), 0);
+    lookout->keyspace = preview_of(lookout) ?: gf_partition_keyspace(partition_of(lookout), 0);
     lookout->observer = lookout->coverage->observer;
     lookout->observer.ended = keyspace_ended;
     gf_observer_attach_sieve(&lookout->observer, lookout->keyspace, lookout, object_changed);

@@ -3,6 +3,9 @@
  * Whatever replaces that keyspace (a flush, SWAPDB, a move, a rebuild) needs no call: the next
  * writer finds another one there, and all indexes begin anew.
  *
+ * During a preview (ownership/preview.h) it observes the keys that are about to be served. They
+ * keep their keyspace in the hand-over, so nothing begins anew then.
+ *
  * Any writer that needs a walk takes it further, for all. An index that comes in the middle of one
  * waits for the next. So does an index that cannot keep up, for the rest of its keys.
  */
@@ -28,8 +31,11 @@ void gf_lookout_deinit(struct gf_lookout *lookout);
 
 /* The rest is called while the partition is on its own core. */
 
-/* gf_lookout_is_current - it observes the keyspace that the partition has now. */
+/* gf_lookout_is_current - it observes the keyspace that the partition has, or is to get. */
 bool gf_lookout_is_current(const struct gf_lookout *lookout);
+
+/* gf_lookout_is_ahead - what it observes is not served. */
+bool gf_lookout_is_ahead(const struct gf_lookout *lookout);
 
 /* gf_lookout_renew - takes the present keyspace and coverage. Returns how many marks have begun. */
 uint32_t gf_lookout_renew(struct gf_lookout *lookout);

@@ -40,12 +40,14 @@ void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct 
                                .is_void = true};
     gf_dict_init(&marks->changed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->deferred, GF_DICT_KEYS, seed);
 }
 
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
 {
     gf_dict_free_paced(&marks->changed, pace);
     gf_dict_free_paced(&marks->pending, pace);
+    gf_dict_free_paced(&marks->deferred, pace);
 }
 
 static bool key_add(struct gf_dict *keys, struct gf_bytes key)
@@ -57,6 +59,11 @@ static bool key_add(struct gf_dict *keys, struct gf_bytes key)
 void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key)
 {
     marks->is_void |= !key_add(&marks->pending, key);
+}
+
+void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key)
+{
+    marks->is_void |= !key_add(&marks->deferred, key);
 }
 
 /* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less
@@ -76,7 +83,8 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
             atomic_store(&marks->instance->has_news, true);
         return;
     }
-    gf_backlog_add(marks->instance);
+    if (!marks->is_hidden)
+        gf_backlog_add(marks->instance);
     if (count == 0)
         gf_instance_look_soon(marks->instance);
 }
@@ -92,6 +100,7 @@ void gf_marks_begin(struct gf_marks *marks)
     marks->cursor = 0;
     marks->has_overflowed = false;
     marks->is_void = false;
+    marks->defers_all = false;
     marks->is_fresh = true;
     gf_instance_begin_build(marks->instance);
 }
@@ -106,7 +115,7 @@ double gf_marks_progress(const struct gf_marks *marks)
     const struct gf_lookout *lookout = marks->lookout;
     bool is_carried = marks->walk == lookout->walk && marks->cursor < lookout->cursor;
 
-    if (marks->is_void || !gf_marks_are_scanning(marks))
+    if (marks->is_void || marks->is_hidden || !gf_marks_are_scanning(marks))
         return !marks->is_void;
     return (double)(is_carried ? lookout->cursor : marks->cursor) /
            (double)(gf_cursor_of(UINT64_MAX) + 1);
@@ -114,7 +123,9 @@ double gf_marks_progress(const struct gf_marks *marks)
 
 bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition)
 {
-    return partition->databases[0] && marks->lookout->keyspace == partition->databases[0] &&
+    bool is_served = partition->databases[0] && marks->lookout->keyspace == partition->databases[0];
+
+    return (marks->is_hidden ? !is_served && gf_lookout_is_current(marks->lookout) : is_served) &&
            !marks->has_overflowed && !marks->is_void && !marks->is_fresh;
 }
 

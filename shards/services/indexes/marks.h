@@ -18,10 +18,13 @@ struct gf_marks {
 
     /* These stay on the instance's core. */
     struct gf_dict pending;      /* scanned, expired, or left out for lack of memory */
+    struct gf_dict deferred;     /* by a preview, until the partition is served */
     const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
     uint64_t stamp;              /* gf_indexes.stamp when the scan began */
     uint64_t walk;               /* of the lookout: it brings the keys ... */
     uint64_t cursor;             /* ... from here on */
+    bool is_hidden;              /* the index hides the partition, because it is a preview */
+    bool defers_all;             /* a document of this preview has kept the core for too long */
     bool is_void;                /* they lack keys, and must begin anew */
     bool is_fresh; /* they have begun anew: the partition's documents must go before others come */
 };
@@ -35,8 +38,9 @@ struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partit
 /* gf_marks_deinit - when the lookout has forgotten them. `pace` may be NULL. */
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 
-/* gf_marks_add_pending - without memory the marks become void. */
+/* Without memory the marks become void. */
 void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key);
+void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key);
 
 /* gf_marks_stamp - the writer reads the key with this hash anew. */
 void gf_marks_stamp(struct gf_marks *marks, uint64_t hash);

@@ -1,7 +1,9 @@
 /* Brings an index up to date with its marks. See pass.h. */
 #include "shards/services/indexes/pass.h"
 
+#include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "shards/cluster/ownership/preview.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/server.h"
 #include "shards/services/indexes/backlog.h"
@@ -18,6 +20,11 @@
 #define KEY_STEPS 8u        /* for a lookup */
 #define EVICTION_NS 200000u /* between two looks at whether eviction has caught up */
 
+#define CHORES_NS_MIN 500000u
+#define CHORES_NS_MAX 50000000u
+#define PREVIEW_SIZE_MAX (128u << 10) /* bytes of a document that are read without a pause */
+#define PREVIEW_STEPS_MAX 8192u
+
 #define NO_ROOM "The document needs more memory than maxmemory leaves"
 
 struct pass {
@@ -27,12 +34,14 @@ struct pass {
     struct gf_extract extract;
     bool is_starved;
     bool has_backlog;
+    uint64_t seed;
 
     /* Of the partition in turn. */
     struct gf_marks *marks;
     struct gf_dict keys;  /* taken from the marks */
     uint32_t steps_count; /* of the last visit, which could not pause */
     bool begins_anew;
+    bool is_preview;
 };
 
 static bool pass_step(struct pass *pass, uint32_t count)
@@ -63,16 +72,38 @@ static bool has_room(struct gf_worker *worker, size_t copied)
             (uint64_t)gf_server_memory(worker->server) <= limit + limit / OVERDRAFT_PART + copied);
 }
 
-/* It may evict, so no key is open. */
+static bool retired_sweep(struct pass *pass)
+{
+    if (!gf_index_sweep(pass->instance->index, &pass->task->pace))
+        return false;
+    gf_backlog_count_vectors(pass->instance);
+    return true;
+}
+
+static bool room_make(struct pass *pass)
+{
+    while (!has_room(pass->task->worker, pass->extract.values.capacity)) {
+        if (!pass_step(pass, KEY_STEPS) || !retired_sweep(pass))
+            return false;
+    }
+    return true;
+}
+
+/* It may evict, so no key is open. Writes free as many documents as they add, or retired ones could
+ * pile up. */
 static bool room_await(struct pass *pass)
 {
     struct gf_worker *worker = pass->task->worker;
 
     if (pass->extract.is_rejected && pass->extract.expire_ms == 0)
         return true; /* the index keeps nothing of it */
-    while (worker->maxmemory.is_waiting && pass_step(pass, 1))
-        gf_task_wait(pass->task, EVICTION_NS);
-    return has_room(worker, pass->extract.values.capacity);
+    if (pass->instance->backlog.takes_changes || worker->settings.maxmemory != 0)
+        (void)retired_sweep(pass);
+    while (worker->maxmemory.is_waiting && pass_step(pass, 1)) {
+        if (!retired_sweep(pass))
+            gf_task_wait(pass->task, EVICTION_NS);
+    }
+    return room_make(pass);
 }
 
 /* While there is garbage, no key is evicted and no write is refused (memory/maxmemory.h). */
@@ -146,7 +177,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
         pass->is_starved = true;
         gf_marks_add_pending(pass->marks, key);
     }
-    gf_index_remove(index, key, pace);
+    gf_index_retire(index, key, pace);
 }
 
 /* ---- one partition --------------------------------------------------------------------------- */
@@ -190,12 +221,15 @@ static void changes_take(void *context, struct gf_partition *partition)
     pass->steps_count = gf_lookout_renew(marks->lookout);
     if (pass->instance->is_dropped)
         return;
-    if (marks->is_void || marks->has_overflowed)
+    pass->is_preview = gf_lookout_is_ahead(marks->lookout);
+    if (marks->is_void || marks->has_overflowed ||
+        (pass->is_preview && !marks->is_hidden && !marks->is_fresh))
         gf_marks_begin(marks);
     pass->begins_anew = marks->is_fresh;
     marks->is_fresh = false;
-    GF_ASSERT(gf_marks_are_valid(marks, partition));
-    keys_take(pass, &marks->changed);
+    GF_ASSERT(pass->is_preview || marks->is_hidden || gf_marks_are_valid(marks, partition));
+    if (!pass->is_preview)
+        keys_take(pass, &marks->changed);
 }
 
 static void partition_forget(struct pass *pass)
@@ -204,14 +238,34 @@ static void partition_forget(struct pass *pass)
     struct gf_pace *pace = &pass->task->pace;
     bool is_empty;
 
-    garbage_count(pass->instance, 1);
+    gf_dict_free_paced(&marks->deferred, pace);
     do {
         is_empty =
             gf_index_drop_partition(pass->instance->index, marks->partition, DROP_DOCUMENTS, pace);
     } while (!is_empty && pass_step(pass, DROP_DOCUMENTS));
     marks->is_void |= !is_empty;
     gf_backlog_count_vectors(pass->instance);
-    garbage_count(pass->instance, -1);
+}
+
+/* Returns whether queries find nothing of the partition. */
+static bool partition_hide(struct pass *pass)
+{
+    struct gf_marks *marks = pass->marks;
+
+    if (!marks->is_hidden && marks_hold(marks)) {
+        marks->is_hidden = gf_index_hide_partition(pass->instance->index, marks->partition);
+        pass->is_starved |= !marks->is_hidden;
+    }
+    return marks->is_hidden;
+}
+
+static void partition_show(struct pass *pass)
+{
+    struct gf_marks *marks = pass->marks;
+
+    marks->is_hidden = false;
+    if (!gf_index_show_partition(pass->instance->index, marks->partition, &pass->task->pace))
+        marks->is_void = true;
 }
 
 static void scan_go_on(void *context, struct gf_partition *partition)
@@ -219,7 +273,7 @@ static void scan_go_on(void *context, struct gf_partition *partition)
     struct pass *pass = context;
     struct gf_marks *marks = pass->marks;
 
-    if (!gf_marks_are_valid(marks, partition))
+    if (!gf_marks_are_valid(marks, partition) || !gf_lookout_is_current(marks->lookout))
         marks->is_void |= !marks->is_fresh;
     else if (gf_marks_are_scanning(marks))
         pass->steps_count = SCAN_KEYS + gf_lookout_walk(marks->lookout, marks, SCAN_KEYS);
@@ -256,14 +310,21 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
         gf_marks_are_done(marks, worker->partitions[marks->partition]))
         return true;
     pass->marks = marks;
-    if (!partition_visit(pass, changes_take) || !marks->taken)
+    pass->is_preview = false;
+    if (!partition_visit(pass, changes_take) || !(marks->taken || pass->is_preview))
         return false;
+    if (pass->begins_anew)
+        partition_forget(pass);
+    if (pass->is_preview)
+        return partition_hide(pass);
+    if (marks->is_hidden)
+        partition_show(pass);
     changes_count = gf_dict_count(&pass->keys);
     pass->has_backlog |= changes_count > BACKLOG_KEYS;
     pass->task->is_urgent |= pass->has_backlog;
-    if (pass->begins_anew)
-        partition_forget(pass);
     keys_index(pass, true);
+    keys_take(pass, &marks->deferred);
+    keys_index(pass, false);
     if (!pass->is_starved)
         partition_scan(pass, SCAN_KEYS_MIN + changes_count);
     if (!pass->is_starved && marks_hold(marks)) {
@@ -272,6 +333,98 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
     }
     return marks_hold(marks) && !gf_marks_are_scanning(marks) &&
            gf_dict_count(&marks->pending) == 0;
+}
+
+/* ---- chores ---------------------------------------------------------------------------------- */
+
+static void pause_skip(struct gf_pace *pace)
+{
+    pace->left = 0;
+}
+
+/* Nothing locks the key, so it is read in one step. Returns false if it is too large for that, or
+ * has a failure, which its owner still counts. */
+static bool preview_read(struct pass *pass, const struct gf_object *object, uint64_t now_ms)
+{
+    struct gf_pace pace = {.left = PREVIEW_STEPS_MAX, .pause = pause_skip};
+    struct gf_budget budget = gf_budget_unlimited(&pace);
+
+    if (pass->marks->defers_all ||
+        (pass->instance->schema->is_json && gf_object_bytes(object).size > PREVIEW_SIZE_MAX))
+        return false;
+    budget.bytes_left = PREVIEW_SIZE_MAX;
+    gf_index_filter_read(&pass->filter, &pass->extract, object, now_ms, &budget);
+    pass->marks->defers_all = pace.left == 0;
+    gf_allowance_begin(&pass->instance->allowance, &pass->task->pace);
+    gf_pace_step(&pass->task->pace, PREVIEW_STEPS_MAX - pace.left);
+    return gf_budget_is_open(&budget) && !pass->extract.failure;
+}
+
+static void preview_index(struct pass *pass, struct gf_bytes key)
+{
+    struct gf_worker *worker = pass->task->worker;
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    const struct gf_object *object =
+        gf_keyspace_peek(pass->marks->lookout->keyspace, hash, key, now_ms);
+
+    (void)gf_dict_remove(&pass->marks->changed, key);
+    (void)gf_dict_remove(&pass->marks->pending, key);
+    (void)gf_dict_remove(&pass->marks->deferred, key);
+    if (object && gf_schema_takes(pass->instance->schema, object)) {
+        if (preview_read(pass, object, now_ms) && room_await(pass) && document_put(pass, key))
+            return;
+        gf_marks_add_deferred(pass->marks, key);
+    }
+    gf_index_retire(pass->instance->index, key, &pass->task->pace);
+}
+
+/* One key, or one stretch of the walk. Returns false if it can do nothing now. */
+static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
+{
+    const struct gf_worker *worker = pass->task->worker;
+    const struct gf_dict *keys =
+        gf_dict_count(&marks->pending) > 0 ? &marks->pending : &marks->changed;
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_dict_entry entry;
+    struct gf_buf key = {0};
+
+    if (!marks->is_hidden || gf_locks_is_away(&worker->locks, marks->partition) ||
+        !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
+        gf_preview_keys(worker, marks->partition).is_busy)
+        return false;
+    if (keys == &marks->changed && gf_marks_are_scanning(marks))
+        return pass_step(pass, SCAN_KEYS + gf_lookout_walk(marks->lookout, marks, SCAN_KEYS));
+    if (gf_dict_count(keys) == 0)
+        return false;
+    gf_dict_random(keys, &pass->seed, &entry);
+    gf_buf_add(&key, gf_packed_text(&entry.key, text));
+    pass->marks = marks;
+    preview_index(pass, key.size > 0 ? gf_buf_bytes(&key) : GF_BYTES(""));
+    gf_buf_deinit(&key);
+    gf_backlog_count_vectors(pass->instance);
+    return true;
+}
+
+/* They get as much time as others have had since they were put off, so they end under any load. */
+static void chores_run(struct pass *pass, uint64_t put_off_ns)
+{
+    struct gf_instance *instance = pass->instance;
+    struct gf_worker *worker = instance->worker;
+    uint64_t now_ns = gf_core_clock_ns(worker->core);
+    uint64_t owed_ns = put_off_ns != 0 ? now_ns - put_off_ns : 0;
+    uint64_t end_ns = now_ns + CHORES_NS_MIN + (owed_ns < CHORES_NS_MAX ? owed_ns : CHORES_NS_MAX);
+    uint32_t place = worker->layout.splits_keys ? 0 : worker->owned_count;
+
+    instance->backlog.takes_changes = false;
+    while (now_ns < end_ns) {
+        while (place < worker->owned_count && !preview_go_on(pass, &instance->marks[place]))
+            place++;
+        if ((!retired_sweep(pass) && place == worker->owned_count) || !pass_step(pass, KEY_STEPS))
+            return;
+        now_ns = gf_core_clock_ns(worker->core);
+    }
+    instance->chores_ns = now_ns;
 }
 
 /* ---- all partitions -------------------------------------------------------------------------- */
@@ -295,19 +448,23 @@ static void expired_mark(struct pass *pass)
 enum gf_pass_result gf_pass_run(struct gf_instance *instance)
 {
     struct gf_worker *worker = instance->worker;
-    struct pass pass = {.instance = instance,
-                        .task = &instance->writer,
-                        .is_starved = instance->is_starved && !has_room(worker, 0)};
+    struct pass pass = {
+        .instance = instance, .task = &instance->writer, .seed = instance->passes_count};
+    uint64_t put_off_ns = instance->chores_ns;
     bool is_whole = true;
 
+    instance->chores_ns = 0;
     if (!instance->index)
         instance->index = gf_index_create(instance->schema, worker->server->hash_seed);
     if (!instance->index || !gf_index_filter_init(&pass.filter, instance->schema, &pass.task->pace))
         return GF_PASS_STARVED;
+    pass.is_starved = instance->is_starved && !room_make(&pass);
     gf_allowance_look(&instance->allowance, worker);
     expired_mark(&pass);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         is_whole &= partition_index(&pass, &instance->marks[i]);
+    if (is_whole || pass.is_starved || gf_list_empty(&instance->waiting))
+        chores_run(&pass, put_off_ns);
     gf_backlog_end(instance);
     gf_extract_deinit(&pass.extract);
     gf_index_filter_deinit(&pass.filter);

@@ -1,6 +1,9 @@
 /* One pass of an instance's writer: it indexes what has expired, then the marked keys of each
  * partition, and a further stretch of each scan. So deletions free memory during a long scan, too.
  *
+ * It ends with a short time for chores, whose end no reader needs: it frees retired documents, and
+ * indexes previews (lookout.h).
+ *
  * Without memory a pass only removes documents. The keys that it leaves out stay pending.
  */
 #pragma once

@@ -2,10 +2,14 @@
 #include "shards/services/indexes/readiness.h"
 
 #include "shards/base/placement/directory.h"
+#include "shards/cluster/ownership/preview.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/indexes/lookout.h"
+#include "shards/services/indexes/marks.h"
 #include "shards/worker.h"
+
+#define FEW_MARKS 64u /* that a preview may lag behind */
 
 bool gf_readiness_is_loading(const struct gf_worker *worker)
 {
@@ -53,8 +57,34 @@ void gf_readiness_look(struct gf_worker *worker)
     indexes->is_unready = is_unready;
 }
 
+/* Begins or continues a preview. Returns whether it has nearly caught up. */
+static bool preview_look(struct gf_worker *worker, uint32_t place)
+{
+    uint16_t id = worker->owned[place];
+    bool is_indexed = true;
+
+    if (!gf_preview_keys(worker, id).keyspace)
+        return true;
+    if (gf_locks_is_away(&worker->locks, id))
+        return false;
+    (void)gf_lookout_renew(&worker->indexes->lookouts[place]);
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+        const struct gf_marks *marks = &it->marks[place];
+
+        if (it->is_starved ||
+            (gf_marks_are_valid(marks, worker->partitions[id]) && !gf_marks_are_scanning(marks) &&
+             gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) <= FEW_MARKS))
+            continue;
+        is_indexed = false;
+        gf_instance_look_soon(it);
+    }
+    return is_indexed;
+}
+
 bool gf_readiness_is_indexing(struct gf_worker *worker)
 {
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        gf_preview_report(worker, worker->owned[i], preview_look(worker, i));
     worker->indexes->awaits_partitions = !worker->directory->is_settled;
     gf_readiness_look(worker);
     return is_rebuilding(worker);

@@ -16,5 +16,6 @@ bool gf_readiness_is_loading(const struct gf_worker *worker);
 /* gf_readiness_look - updates this core's part of gf_server.indexing_cores. */
 void gf_readiness_look(struct gf_worker *worker);
 
-/* gf_readiness_is_indexing - gf_request_hooks.is_indexing. It also starts that work. */
+/* gf_readiness_is_indexing - gf_request_hooks.is_indexing. It also starts that work, and
+ * reports on previews. */
 bool gf_readiness_is_indexing(struct gf_worker *worker);

@@ -199,8 +199,30 @@ Test(index_model, random_changes)
         while (!gf_index_drop_partition(f.index, partition, 20, NULL))
             gf_index_check(f.index);
     }
+    while (gf_index_sweep(f.index, NULL))
+        continue;
     cr_expect_eq(fixture_figure(&f, GF_INDEX_INVERTED_SIZE), 0);
     cr_expect_lt(fixture_figure(&f, GF_INDEX_DOCS_SIZE), 256);
+    fixture_deinit(&f);
+}
+
+Test(index_model, hidden_and_retired_documents_count_for_nothing)
+{
+    fixture_init(&f, "i SCHEMA t TEXT");
+    cr_assert(gf_index_hide_partition(f.index, 2));
+    fixture_set(&f, "k", "t", "one,two");
+    fixture_set(&f, "kk", "t", "one,two,three");
+    gf_index_retire(f.index, GF_BYTES("k"), NULL);
+    gf_index_check(f.index);
+    cr_expect_eq(gf_index_stored_count(f.index), 2);
+    cr_expect_eq(gf_index_all(f.index)->count, 0);
+
+    cr_assert(gf_index_show_partition(f.index, 2, NULL));
+    cr_expect_eq(gf_index_total_length(f.index), 3);
+    fixture_set(&f, "k", "t", "four");
+    cr_expect_eq(gf_index_total_length(f.index), 4);
+    cr_expect_not(gf_index_sweep(f.index, NULL));
+    gf_index_retire(f.index, GF_BYTES("kk"), NULL);
     fixture_deinit(&f);
 }
 

@@ -1,0 +1,32 @@
+/* Lets the target of a move index the partition before it serves it.
+ *
+ * The owner's first question (pacing.h) begins a preview. It ends when the node serves the
+ * partition, or when the move is called off. The indexes look for previews in each round.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+
+struct gf_conn;
+struct gf_worker;
+
+struct gf_preview {
+    uint64_t move; /* that the last question was about; or 0 */
+    bool is_indexed;
+};
+
+/* Database 0 of a copy, or of what a move has brought. Nothing locks it: read it in one step. */
+struct gf_preview_keys {
+    struct gf_keyspace *keyspace; /* NULL: there is no preview, or no key */
+    bool is_busy;                 /* a change is half done */
+};
+
+/* gf_preview_answer - "@preview partition move", on any core: 1 once it is indexed, or 0. */
+void gf_preview_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+/* The rest runs on the partition's core. gf_preview_keys - in any layout. */
+struct gf_preview_keys gf_preview_keys(const struct gf_worker *worker, uint16_t partition);
+void gf_preview_report(struct gf_worker *worker, uint16_t partition, bool is_indexed);
