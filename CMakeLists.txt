@@ -59,6 +59,13 @@ function(gf_link_plainly)
   set_property(TARGET ${ARGN} APPEND PROPERTY LINK_OPTIONS ${GF_PLAIN_LINK})
 endfunction()
 
+# gf_always_optimise(<source>...) - also in the debug build, whose tests spend much time there.
+function(gf_always_optimise)
+  if(GF_VERIFY AND NOT GF_SYSTEM_ALLOC)
+    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -O2)
+  endif()
+endfunction()
+
 # The architecture, in one table: a folder may use these folders and no others.
 set(GF_USES_core)
 set(GF_USES_protocol core)

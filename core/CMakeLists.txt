@@ -13,6 +13,7 @@ target_sources(gf_core PRIVATE
 )
 # These use thread-local variables, and their callers may change threads (visit.h).
 set_source_files_properties(alloc.c here.c log.c reserve.c PROPERTIES COMPILE_OPTIONS -fno-lto)
+gf_always_optimise(bytes.c option.c)
 find_library(URING_LIBRARY uring REQUIRED)
 target_link_libraries(gf_core PRIVATE ${URING_LIBRARY})
 find_package(OpenSSL 3.0 REQUIRED GLOBAL)

@@ -379,3 +379,4 @@ target_link_libraries(gf_modules PRIVATE ${STEMMER_LIBRARY} ${UTF8PROC_LIBRARY})
 
 # It has a thread-local variable, and its callers may change threads (core/visit.h).
 set_source_files_properties(keyspace/disposal.c PROPERTIES COMPILE_OPTIONS -fno-lto)
+gf_always_optimise(registry.c registry_check.c)

@@ -13,6 +13,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_input.c driver_sim_task.c tls.c rights.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
+gf_always_optimise(world.c)
 
 add_library(sim_main OBJECT main.c)
 target_link_libraries(sim_main PUBLIC sim_world)

@@ -2,6 +2,7 @@ add_library(sim_spread_world OBJECT verbs.c order.c users.c pushes.c health.c co
             course.c episodes.c losses.c trials.c successions.c deals.c limits.c outdated.c
             census.c deadlines.c update.c stragglers.c founders.c placement.c voters.c)
 target_link_libraries(sim_spread_world PUBLIC sim_world)
+gf_always_optimise(order.c)
 
 add_executable(sim_spread)
 target_link_libraries(sim_spread PRIVATE sim_spread_world sim_nodes sim_world)
