@@ -24,6 +24,9 @@ target_link_libraries(gf_core PUBLIC Threads::Threads PRIVATE m)
 # xxHash is used as a header only; core/hash.h is inlined by every folder.
 find_path(XXHASH_INCLUDE xxhash.h REQUIRED)
 target_include_directories(gf_core SYSTEM PUBLIC ${XXHASH_INCLUDE})
+if(GF_VERIFY)
+  set_source_files_properties(hash_paced.c PROPERTIES COMPILE_OPTIONS "-O3;-UXXH_NO_INLINE_HINTS")
+endif()
 
 if(GF_SYSTEM_ALLOC)
   target_compile_definitions(gf_core PRIVATE GF_SYSTEM_ALLOC)

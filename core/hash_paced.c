@@ -6,6 +6,13 @@
 
 #define PIECE_SIZE 16384u
 
+#ifdef GF_VERIFY_ENABLED
+uint64_t gf_hash64(const void *data, size_t size, uint64_t seed)
+{
+    return XXH3_64bits_withSeed(data, size, seed);
+}
+#endif
+
 uint64_t gf_hash64_paced(struct gf_pace *pace, struct gf_bytes bytes)
 {
     XXH3_state_t state;
