@@ -54,7 +54,7 @@ tool_test(format_takes_changes debug test/tools/format_test.py)
 tool_test(docs_are_fresh quick tools/docs --check --program $<TARGET_FILE:pages>)
 tool_test(docs_finds_stale_pages debug test/tools/docs_test.py $<TARGET_FILE:pages>)
 tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 100001
-          ^parser_fuzz ^settings_fuzz NEEDS parser_fuzz settings_fuzz)
+          ^parser_fuzz ^json_fuzz NEEDS parser_fuzz json_fuzz)
 tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
           NEEDS gofish rdb_import rdb_export inspect cluster compare backup)
