@@ -45,7 +45,7 @@ endif()
 
 # The tests are over a hundred programs, and mold links them in a fraction of the time.
 find_program(GF_MOLD mold)
-if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCHES sanitize)
+if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCHES "thread|fuzzer")
   add_link_options(-fuse-ld=mold)
 endif()
 
