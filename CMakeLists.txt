@@ -49,6 +49,11 @@ if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCH
   add_link_options(-fuse-ld=mold)
 endif()
 
+# UndefinedBehaviorSanitizer's tables are megabytes of pointers, which each start would relocate.
+if(CMAKE_BUILD_TYPE STREQUAL Debug AND CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=address,undefined")
+  string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
+endif()
+
 # gf_link_plainly(<program>...) - without link-time optimisation, which takes minutes for each program
 # that holds most of the server. gcc's objects carry plain code as well for that.
 if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
