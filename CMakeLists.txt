@@ -71,6 +71,27 @@ function(gf_always_optimise)
   endif()
 endfunction()
 
+# gf_precompile_worker(<target>) - parses shards/worker.h once for the files that include it anyway;
+# tools/tidy still compiles each header alone. Not with a launcher: ccache would keep none of them.
+set(CMAKE_PCH_PROLOGUE "") # as a system header, it would silence warnings in its macros
+function(gf_precompile_worker target)
+  if(NOT GF_TESTS OR CMAKE_C_COMPILER_LAUNCHER OR NOT CMAKE_C_COMPILER_ID STREQUAL GNU)
+    return()
+  endif()
+  target_precompile_headers(${target} PRIVATE [["shards/worker.h"]])
+  target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source IN LISTS sources)
+    set(includes)
+    if(NOT IS_ABSOLUTE ${source}) # the others are generated later
+      file(STRINGS ${source} includes REGEX "^#include \"shards/(worker|server)\\.h")
+    endif()
+    if(NOT includes)
+      set_property(SOURCE ${source} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+    endif()
+  endforeach()
+endfunction()
+
 # The architecture, in one table: a folder may use these folders and no others.
 set(GF_USES_core)
 set(GF_USES_protocol core)

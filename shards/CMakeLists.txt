@@ -585,6 +585,7 @@ add_custom_command(OUTPUT page.c DEPENDS admin/console/embed.cmake ${page_files}
                    COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=page.c
                            -P ${CMAKE_CURRENT_SOURCE_DIR}/admin/console/embed.cmake)
 target_sources(gf_shards PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page.c)
+gf_precompile_worker(gf_shards)
 
 set(build_source ${CMAKE_CURRENT_BINARY_DIR}/build.c)
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
