@@ -100,8 +100,8 @@ static struct gf_vectors_hits hits_find(const struct gf_match *match,
     return hits;
 }
 
-/* Hidden documents are nodes of the graph too. A narrow walk often misses a neighbour because of the
- * nodes around it, so a limited user cannot ask for a narrower one than the field has. */
+/* Hidden documents are nodes of the graph too. A narrow walk often misses a neighbour because of
+ * the nodes around it, so a limited user cannot ask for a narrower one than the field has. */
 static struct gf_vectors_query query_of(const struct gf_match *match,
                                         const struct gf_clause *clause)
 {

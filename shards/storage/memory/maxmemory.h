@@ -45,7 +45,7 @@ struct gf_maxmemory {
                                 stacks, what the allocator keeps; at the last look               */
     int64_t outside_before;   /* ... at the last look that found no garbage */
     int64_t outside_low;      /* ... at least, since the allocator was last purged */
-    int64_t visited_peak;     /* bytes of the other cores' data, since gf_reclaim_visited purged */
+    int64_t visited_peak;     /* bytes of data outside of slabs, since gf_reclaim_visited purged */
     uint64_t measured_ns;     /* when `outside` was measured; 0: it is due */
     uint64_t limit;           /* the maxmemory that was last applied */
     int64_t excess;           /* bytes over the limit that writes need not make room for */
