@@ -145,6 +145,7 @@ e2e_part(tls             300 tsan -k follow_their_keys -k killed_in -k stops_dur
 e2e_once(index_backlog   300 full)
 e2e_part(index_backlog   300 asan Imports Builds)
 e2e_once(index_bursts    300 full)
+e2e_part(index_bursts    300 asan Removals Previews)
 e2e_once(index_upkeep    300 full)
 e2e_part(index_upkeep    300 asan Definitions Keys Memory Clusters.test_moves_in_a_cache)
 e2e_once(users           300 release --cores 2)
