@@ -114,11 +114,3 @@ uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition
 
     return node->has_core_ports ? gf_directory_owners(directory, node->cores)[partition] : 0;
 }
-
-void gf_directory_limit_scan(const struct gf_worker *worker, struct gf_partition_space *space)
-{
-    for (uint32_t i = 1; worker->directory && i < space->given_count; i++) {
-        if (worker->directory->states[space->given[i]] != GF_PARTITION_SERVED)
-            space->given_count = i;
-    }
-}

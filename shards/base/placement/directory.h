@@ -11,7 +11,6 @@
 
 #include "shards/base/placement/cluster_map.h"
 
-struct gf_partition_space;
 struct gf_router;
 struct gf_worker;
 
@@ -83,7 +82,3 @@ const uint16_t *gf_directory_owners(struct gf_directory *directory, uint16_t cor
 
 /* gf_directory_core_of - behind which of its owner's ports for cluster clients a partition is. */
 uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition);
-
-/* gf_directory_limit_scan - ends the partitions that one step of SCAN walks before the first that
- * this node does not serve. The first one stays in any case. It does nothing on other nodes. */
-void gf_directory_limit_scan(const struct gf_worker *worker, struct gf_partition_space *space);

@@ -18,6 +18,14 @@ enum gf_partition_state gf_local_state(const struct gf_worker *worker, uint32_t 
     return worker->directory ? worker->directory->states[partition] : GF_PARTITION_SERVED;
 }
 
+void gf_local_limit_scan(const struct gf_worker *worker, struct gf_partition_space *space)
+{
+    for (uint32_t i = 1; i < space->given_count; i++) {
+        if (gf_local_state(worker, space->given[i]) != GF_PARTITION_SERVED)
+            space->given_count = i;
+    }
+}
+
 const struct gf_cluster_map *gf_local_map(const struct gf_worker *worker)
 {
     static const struct gf_cluster_map none = {0};

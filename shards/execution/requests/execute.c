@@ -10,7 +10,7 @@
 #include "modules/registry.h"
 #include "modules/strict.h"
 #include "modules/trait.h"
-#include "shards/base/placement/directory.h"
+#include "shards/base/placement/local_map.h"
 #include "shards/base/stats/stats.h"
 #include "shards/base/stats/timing.h"
 #include "shards/base/stats/usage.h"
@@ -312,7 +312,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         gf_worker_space_from(worker, run->partition, &rest);
         rest.one_core = run->one_core;
         if (!run->one_core)
-            gf_directory_limit_scan(worker, &rest);
+            gf_local_limit_scan(worker, &rest);
         x.space = &rest.space;
     }
     if (GF_UNLIKELY(worker->record.on))

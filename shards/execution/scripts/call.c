@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "modules/row.h"
 #include "modules/trait.h"
-#include "shards/base/placement/directory.h"
+#include "shards/base/placement/local_map.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/plan.h"
@@ -134,7 +134,7 @@ static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *ca
     view.space.given = router->order + place;
     view.space.given_count = router->partitions_count - place;
     if (call->command->flags & GF_CURSOR)
-        gf_directory_limit_scan(hold->worker, &view.space);
+        gf_local_limit_scan(hold->worker, &view.space);
     command_run(batch, call, &first, &view.space.space);
     gf_late_view_close(&view);
     return GF_TXN_GO;
