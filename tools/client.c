@@ -407,6 +407,19 @@ void client_wait(struct client *client, bool is_quiet)
     }
 }
 
+void client_no_touch(struct client *client, bool is_quiet)
+{
+    struct gf_chain request = {0};
+    struct client_element answer;
+
+    gf_chain_append(&request, GF_BYTES("*3\r\n$6\r\nCLIENT\r\n$8\r\nNO-TOUCH\r\n$2\r\nON\r\n"));
+    client_send(client, &request);
+    answer = client_read(client);
+    if (answer.type == '-' && begins_with(answer.text, "NOPERM") && !is_quiet)
+        fprintf(stderr, "%s: the user lacks +client|no-touch, so each key will count as used\n",
+                program_invocation_short_name);
+}
+
 void client_close(struct client *client)
 {
     client_tls_close(client);

@@ -71,6 +71,11 @@ void client_close(struct client *client);
 /* client_wait - until the server has read its own data. Says so once, if it has to wait. */
 void client_wait(struct client *client, bool is_quiet);
 
+/* client_no_touch - its reads no longer count as uses of keys, by which a cache evicts.
+ * A refusal is no failure: Redis before 7.2 lacks the command. A user who lacks the right is told.
+ */
+void client_no_touch(struct client *client, bool is_quiet);
+
 /* client_send - all that the chain holds; it is empty then. What arrives meanwhile is kept, so that
  * neither side waits for the other. */
 void client_send(struct client *client, struct gf_chain *requests);

@@ -143,8 +143,10 @@ void side_open(struct side *side, bool is_quiet)
     node_close(&seed);
     if (side->nodes_count == 0)
         (void)node_add(side, &address);
-    for (uint32_t i = 0; i < side->nodes_count; i++)
+    for (uint32_t i = 0; i < side->nodes_count; i++) {
         node_open(&side->nodes[i], side->options, is_quiet);
+        client_no_touch(&side->nodes[i].client, is_quiet || i > 0);
+    }
 }
 
 void side_close(struct side *side)

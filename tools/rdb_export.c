@@ -440,6 +440,7 @@ int main(int argc, char **argv)
     progress_start(&export.progress, export.quiet);
     client_open(&export.client, &export.server);
     client_wait(&export.client, export.quiet);
+    client_no_touch(&export.client, export.quiet);
     gf_rdb_requests_init(&export.requests, NULL);
     rdb_file_open(&export.file, export.path, export.version);
     old_dump_init(&export.old);

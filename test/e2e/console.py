@@ -183,6 +183,14 @@ class OneNode(BrowserCase):
                       "expires in 2 h" if kind == "string" else "no expiry")
         self.check_looks("keys")
 
+    def test_a_look_is_no_use_of_a_key(self):
+        self.call("SET", "cold", "cod")
+        self.call("RESTORE", "cold", 0, self.call("DUMP", "cold").value, "REPLACE", "IDLETIME", 7200)
+        self.open(self.port, "keys")
+        self.click("#key-list", "cold")
+        self.sees("#key pre", "cod")
+        self.assertGreater(resp.plain(self.call("OBJECT", "IDLETIME", "cold")), 3600)
+
     def test_documents_and_bloom_filters(self):
         self.call("JSON.SET", "document", "$", '{"fish":"魚"}')
         self.call("BF.MADD", "filter", "a", "b")

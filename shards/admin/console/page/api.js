@@ -48,7 +48,7 @@ async function binaryCall(words, db) {
   return (await repliesOf(await post(`./${name}?${rest.map(word => `${word}&`).join('')}`)))[0];
 }
 
-// The replies to commands that may run in any order.
+// The replies to commands. Those with binary words run last, each in a session of its own.
 export async function pipeline(commands, db = 0) {
   const select = db === 0 ? [] : [['SELECT', db]];
   if (db !== 0) await call(...select); // after a refused SELECT, the commands would run in database 0
@@ -68,6 +68,9 @@ export function valueOf(reply) {
 export const inPairs = list => list.flatMap((item, i) => i % 2 ? [] : [[item, list[i + 1]]]);
 
 export const call = async (words, db) => valueOf((await pipeline([words], db))[0]);
+
+// A read that is no use of its key, unless the key is binary or the user may not send NO-TOUCH.
+export const peek = async (words, db) => valueOf((await pipeline([['CLIENT', 'NO-TOUCH', 'ON'], words], db))[1]);
 
 // A user without a password gets in with any. With neither, the browser's certificate may choose the user.
 export function signIn(user, password) {

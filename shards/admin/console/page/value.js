@@ -1,5 +1,5 @@
 // One key and its value, a page at a time.
-import { call, inPairs, pipeline, valueOf } from './api.js';
+import { inPairs, peek, pipeline, valueOf } from './api.js';
 import { readable } from './bytes.js';
 import { badge, cell, element, note, pager, panel, table } from './dom.js';
 import { plural, seconds, size } from './format.js';
@@ -99,7 +99,7 @@ export function typeBadge(type) {
 }
 
 async function content(db, key, type, at) {
-  const ask = (command, ...words) => call([...command.split(' '), key, ...words], db);
+  const ask = (command, ...words) => peek([...command.split(' '), key, ...words], db);
   if (type.content) return type.content(ask, at, next => showValue(db, key, next));
   const length = await ask(type.length);
   const [page, next] = await type.read(ask, at, length);
