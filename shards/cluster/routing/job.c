@@ -35,6 +35,8 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
 
     if (!gf_spread_job_runs_here(command))
         request->passed_ns = conn->worker->core->now_ns;
+    if (command->flags & GF_NO_TOUCH)
+        request->no_touch = true; /* the copies that it fetches from other nodes are no uses */
     gf_request_keep_words(request, words, count);
     gf_request_retire(conn->worker, request);
     gf_list_push_back(&conn->requests, &request->link);
