@@ -340,8 +340,10 @@ gf_library(modules
   keyspace/disposal.c
   keyspace/dump.c
   keyspace/evict.c
+  keyspace/ghosts.c
   keyspace/heap.c
   keyspace/keyspace.c
+  keyspace/merit.c
   keyspace/object.c
   keyspace/observer.c
   keyspace/payload.c

@@ -10,6 +10,7 @@
 #include "core/hash.h"
 #include "modules/keys/digest.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/uses.h"
 #include "modules/place.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
@@ -122,7 +123,8 @@ static void debug_object(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_NO_KEY);
         return;
     }
-    uint64_t idle_s = gf_object_idle_ms(object, x->now_ms) / 1000;
+    uint64_t idle_s =
+        gf_object_unused_ms(gf_keyspace_context_of(place.keyspace), object, x->now_ms) / 1000;
     size_t size = (object->flags & GF_OBJECT_POINTER) != 0 ? 0 : gf_object_bytes(object).size;
 
     snprintf(text, sizeof(text),

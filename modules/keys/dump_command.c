@@ -3,6 +3,7 @@
 #include "core/reserve.h"
 #include "modules/keys/rdb_dump.h"
 #include "modules/keys/rdb_restore.h"
+#include "modules/keyspace/merit.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/rewind.h"
@@ -136,14 +137,22 @@ static void restore_nothing(struct gf_exec *x, const struct restore *restore)
 static void restore_access(const struct gf_exec *x, const struct restore *restore,
                            struct gf_object *object)
 {
-    bool lfu = gf_keyspace_context_of(restore->place.keyspace)->lfu;
+    const struct gf_keyspace_context *context = gf_keyspace_context_of(restore->place.keyspace);
+    uint64_t idle_s = (uint64_t)restore->idle_s;
+    uint64_t idle_ms = idle_s < UINT32_MAX ? idle_s * 1000 : UINT64_MAX;
 
-    if (lfu && restore->frequency != NOT_GIVEN)
-        gf_object_set_frequency(object, (uint8_t)restore->frequency, x->now_ms);
-    if (!lfu && restore->idle_s != NOT_GIVEN) {
-        uint64_t idle_s = (uint64_t)restore->idle_s;
-
-        gf_object_set_idle_ms(object, idle_s < UINT32_MAX ? idle_s * 1000 : UINT64_MAX, x->now_ms);
+    if (restore->frequency != NOT_GIVEN) {
+        if (gf_merit_is_counted(context))
+            gf_merit_store(object, (struct gf_merit){.uses = (uint8_t)restore->frequency},
+                           x->now_ms);
+        else if (context->lfu)
+            gf_object_set_frequency(object, (uint8_t)restore->frequency, x->now_ms);
+    }
+    if (restore->idle_s != NOT_GIVEN) {
+        if (gf_merit_is_counted(context))
+            gf_merit_store(object, (struct gf_merit){.idle_ms = idle_ms}, x->now_ms);
+        else if (!context->lfu)
+            gf_object_set_idle_ms(object, idle_ms, x->now_ms);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/uses.h"
 #include "modules/module.h"
 #include "modules/place.h"
 #include "modules/registry.h"
@@ -63,10 +64,13 @@ static void object_idletime(struct gf_exec *x)
 
     if (object == NULL)
         return;
-    if (gf_keyspace_context_of(place.keyspace)->lfu)
+
+    const struct gf_keyspace_context *context = gf_keyspace_context_of(place.keyspace);
+
+    if (context->lfu && !context->hits)
         gf_reply_error(x->reply, GF_MSG_LFU_SELECTED);
     else
-        gf_reply_int(x->reply, (int64_t)(gf_object_idle_ms(object, x->now_ms) / 1000));
+        gf_reply_int(x->reply, (int64_t)(gf_object_unused_ms(context, object, x->now_ms) / 1000));
 }
 
 static void object_freq(struct gf_exec *x)

@@ -12,6 +12,8 @@
  * be used again at once to stay, and what becomes popular late would never get in.
  *
  *    bits 0-7   counter          bits 8-27   ticks (20 bits: comes round after 12 days)
+ *
+ * Hits: see merit.h.
  */
 #include <endian.h>
 #include <string.h>
@@ -19,6 +21,7 @@
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/event_class.h"
+#include "modules/keyspace/merit.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/uses.h"
 
@@ -28,6 +31,7 @@
 #define LFU_TICK_BITS (GF_OBJECT_ACCESS_BITS - 8)
 #define LFU_TICK_MASK ((1u << LFU_TICK_BITS) - 1)
 #define MS_PER_MINUTE 60000u
+#define MEAN_KEYS 256u    /* evicted keys in the moving mean of idle times */
 #define SAMPLE_TRIES 8u   /* random buckets looked at for each that is used, when many are empty */
 #define SAMPLE_DRAWS 128u /* for one such bucket, in a table that is mostly holes */
 
@@ -74,15 +78,6 @@ static void lfu_store(struct gf_object *object, uint32_t counter, uint64_t now_m
     object->access = (lfu_ticks(now_ms) << 8 | counter) & GF_ACCESS_MASK;
 }
 
-void gf_object_access_init(const struct gf_keyspace_context *context, struct gf_object *object,
-                           uint64_t now_ms)
-{
-    if (context->lfu)
-        lfu_store(object, LFU_INIT, now_ms);
-    else
-        object->access = lru_ticks(now_ms) & GF_ACCESS_MASK;
-}
-
 /* The chance of an increment is 1 / (uses above the initial counter * log factor + 1). Returns
  * whether there was one. */
 static bool lfu_count(struct gf_keyspace *keyspace, struct gf_object *object, uint64_t now_ms)
@@ -96,9 +91,17 @@ static bool lfu_count(struct gf_keyspace *keyspace, struct gf_object *object, ui
     return grows;
 }
 
+static uint32_t note_counter(const struct gf_keyspace_context *context,
+                             const struct gf_object *object, uint64_t now_ms)
+{
+    if (gf_merit_is_counted(context))
+        return LFU_INIT + gf_merit_of(object, now_ms).uses;
+    return context->lfu ? object->access & LFU_COUNTER_MAX : 0;
+}
+
 /* Not inlined: most uses are not noted, and would save registers for it. */
 static __attribute__((noinline)) void use_note(struct gf_keyspace *keyspace,
-                                               const struct gf_object *object)
+                                               const struct gf_object *object, uint64_t now_ms)
 {
     char note[GF_USE_SIZE];
     uint64_t hash;
@@ -107,7 +110,7 @@ static __attribute__((noinline)) void use_note(struct gf_keyspace *keyspace,
         return;
     hash = htole64(gf_table_hash(&keyspace->table, object));
     memcpy(note, &hash, sizeof(hash));
-    note[sizeof(hash)] = (char)(keyspace->context->lfu ? object->access & LFU_COUNTER_MAX : 0);
+    note[sizeof(hash)] = (char)note_counter(keyspace->context, object, now_ms);
     gf_buf_add(&keyspace->uses, (struct gf_bytes){.data = note, .size = sizeof(note)});
 }
 
@@ -118,17 +121,50 @@ static bool is_first_use(const struct gf_keyspace *keyspace, uint32_t age, uint3
     return age > (now_ms >> shift) - (keyspace->uses_since_ms >> shift);
 }
 
+/* Not inlined, like hits_count: the other policies would save registers for it. */
+static __attribute__((noinline)) void hits_init(struct gf_keyspace *keyspace, uint64_t hash,
+                                                struct gf_object *object, uint64_t now_ms)
+{
+    if (gf_merit_begin(keyspace, hash, object, now_ms))
+        use_note(keyspace, object, now_ms); /* a follower has no ghosts */
+}
+
+void gf_object_access_init(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
+                           uint64_t now_ms)
+{
+    if (!keyspace->context->lfu)
+        object->access = lru_ticks(now_ms) & GF_ACCESS_MASK;
+    else if (keyspace->context->hits)
+        hits_init(keyspace, hash, object, now_ms);
+    else
+        lfu_store(object, LFU_INIT, now_ms);
+}
+
+static __attribute__((noinline)) void hits_count(struct gf_keyspace *keyspace,
+                                                 struct gf_object *object, uint64_t now_ms)
+{
+    struct gf_merit merit = gf_merit_of(object, now_ms);
+
+    if (gf_merit_touch(keyspace, object, merit, now_ms) ||
+        is_first_use(keyspace, lru_ticks(merit.idle_ms), GF_ACCESS_TICK_SHIFT, now_ms))
+        use_note(keyspace, object, now_ms);
+}
+
 void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *object, uint64_t now_ms)
 {
     uint32_t age;
 
     if (keyspace->context->untouched || keyspace->context->lrm)
         return;
+    if (gf_merit_is_counted(keyspace->context)) {
+        hits_count(keyspace, object, now_ms);
+        return;
+    }
     if (keyspace->context->lfu) {
         age = lfu_age(object, now_ms);
         if (lfu_count(keyspace, object, now_ms) ||
             is_first_use(keyspace, age, LFU_TICK_SHIFT, now_ms))
-            use_note(keyspace, object);
+            use_note(keyspace, object, now_ms);
         return;
     }
     age = (lru_ticks(now_ms) - object->access) & GF_ACCESS_MASK;
@@ -136,7 +172,7 @@ void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *obje
         return; /* a hot key's line stays clean */
     object->access = lru_ticks(now_ms) & GF_ACCESS_MASK;
     if (is_first_use(keyspace, age, GF_ACCESS_TICK_SHIFT, now_ms))
-        use_note(keyspace, object);
+        use_note(keyspace, object, now_ms);
 }
 
 struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since_ms)
@@ -146,6 +182,15 @@ struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since
     keyspace->uses = (struct gf_buf){0};
     keyspace->uses_since_ms = since_ms;
     return notes;
+}
+
+static void hits_apply(const struct gf_keyspace *keyspace, struct gf_object *object,
+                       uint32_t counter, uint64_t now_ms)
+{
+    if (counter >= LFU_INIT)
+        gf_merit_store(object, (struct gf_merit){.uses = counter - LFU_INIT}, now_ms);
+    else /* the other node has another policy */
+        (void)gf_merit_touch(keyspace, object, gf_merit_of(object, now_ms), now_ms);
 }
 
 void gf_keyspace_apply_use(struct gf_keyspace *keyspace, const char note[GF_USE_SIZE],
@@ -162,6 +207,8 @@ void gf_keyspace_apply_use(struct gf_keyspace *keyspace, const char note[GF_USE_
     object = gf_bucket_object(place.bucket, place.slot);
     if (!keyspace->context->lfu)
         gf_object_set_idle_ms(object, 0, now_ms);
+    else if (keyspace->context->hits)
+        hits_apply(keyspace, object, counter, now_ms);
     else if (counter > 0)
         lfu_store(object, counter, now_ms);
     else
@@ -178,6 +225,8 @@ uint64_t gf_object_idle_ms(const struct gf_object *object, uint64_t now_ms)
 void gf_object_access_rewind(const struct gf_keyspace_context *context, struct gf_object *object,
                              uint64_t then_ms, uint64_t now_ms)
 {
+    if (gf_merit_is_counted(context))
+        return; /* its field can tell the future */
     if (context->lfu && lfu_age(object, then_ms) > lfu_age(object, now_ms))
         lfu_store(object, object->access & LFU_COUNTER_MAX, then_ms);
     if (!context->lfu && gf_object_idle_ms(object, then_ms) > gf_object_idle_ms(object, now_ms))
@@ -187,6 +236,8 @@ void gf_object_access_rewind(const struct gf_keyspace_context *context, struct g
 uint8_t gf_object_frequency(const struct gf_keyspace_context *context,
                             const struct gf_object *object, uint64_t now_ms)
 {
+    if (gf_merit_is_counted(context))
+        return (uint8_t)gf_merit_of(object, now_ms).uses;
     return (uint8_t)lfu_decayed(context, object, now_ms);
 }
 
@@ -206,10 +257,43 @@ void gf_object_set_frequency(struct gf_object *object, uint8_t frequency, uint64
     lfu_store(object, frequency, now_ms);
 }
 
+uint64_t gf_object_unused_ms(const struct gf_keyspace_context *context,
+                             const struct gf_object *object, uint64_t now_ms)
+{
+    if (gf_merit_is_counted(context))
+        return gf_merit_of(object, now_ms).idle_ms;
+    return context->lfu ? (uint64_t)lfu_age(object, now_ms) << LFU_TICK_SHIFT
+                        : gf_object_idle_ms(object, now_ms);
+}
+
+uint64_t gf_object_use(const struct gf_keyspace_context *context, const struct gf_object *object,
+                       uint64_t now_ms)
+{
+    if (gf_merit_is_counted(context)) {
+        struct gf_merit merit = gf_merit_of(object, now_ms);
+
+        return merit.idle_ms + merit.uses;
+    }
+    return context->lfu ? lfu_decayed(context, object, now_ms) : gf_object_idle_ms(object, now_ms);
+}
+
+void gf_object_set_use(const struct gf_keyspace_context *context, struct gf_object *object,
+                       uint64_t use, uint64_t now_ms)
+{
+    uint32_t uses = (uint32_t)(use % (1u << GF_ACCESS_TICK_SHIFT));
+
+    if (gf_merit_is_counted(context))
+        gf_merit_store(object, (struct gf_merit){.uses = uses, .idle_ms = use - uses}, now_ms);
+    else if (context->lfu)
+        lfu_store(object, (uint8_t)use, now_ms);
+    else
+        gf_object_set_idle_ms(object, use, now_ms);
+}
+
 static bool policy_is_volatile(enum gf_eviction_policy policy)
 {
     return policy == GF_VOLATILE_LRU || policy == GF_VOLATILE_LFU || policy == GF_VOLATILE_RANDOM ||
-           policy == GF_VOLATILE_TTL || policy == GF_VOLATILE_LRM;
+           policy == GF_VOLATILE_TTL || policy == GF_VOLATILE_LRM || policy == GF_VOLATILE_HITS;
 }
 
 static bool may_evict(enum gf_eviction_policy policy, const struct gf_object *object)
@@ -242,6 +326,9 @@ static uint64_t object_score(const struct gf_keyspace *keyspace, enum gf_evictio
     case GF_ALLKEYS_LFU:
     case GF_VOLATILE_LFU:
         return lfu_score(keyspace->context, object, now_ms);
+    case GF_ALLKEYS_HITS:
+    case GF_VOLATILE_HITS:
+        return gf_merit_score(object, now_ms);
     case GF_VOLATILE_TTL:
         return UINT64_MAX - gf_object_expire_ms(object);
     case GF_NOEVICTION:
@@ -302,11 +389,25 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
     return sampled;
 }
 
+static void eviction_note(struct gf_keyspace *keyspace, uint64_t hash,
+                          const struct gf_object *object, uint64_t now_ms)
+{
+    struct gf_evicted *evicted = &keyspace->heap->evicted;
+    /* One more, or a run of zeroes would make the mean denormal, and slow. */
+    double idle_ms = (double)(gf_object_unused_ms(keyspace->context, object, now_ms) + 1);
+
+    evicted->idle_count += evicted->idle_count < MEAN_KEYS;
+    evicted->idle_ms += (idle_ms - evicted->idle_ms) / evicted->idle_count;
+    if (gf_merit_is_counted(keyspace->context))
+        gf_merit_bury(keyspace, hash, object, now_ms);
+}
+
 size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                          const struct gf_victim *victim, uint64_t now_ms)
 {
     struct gf_table_place place;
     const struct gf_object *object;
+    uint64_t score;
 
     GF_ASSERT(victim->keyspace == keyspace);
     if (!gf_table_find_hash(&keyspace->table, victim->hash, &place))
@@ -314,8 +415,10 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
     object = gf_bucket_object(place.bucket, place.slot);
     if (!may_evict(policy, object))
         return 0;
-    if (object_score(keyspace, policy, object, now_ms) < victim->score)
+    score = object_score(keyspace, policy, object, now_ms);
+    if (gf_eviction_is_hits(policy) ? gf_merit_was_used(victim, score) : score < victim->score)
         return 0;
+    eviction_note(keyspace, victim->hash, object, now_ms);
     gf_keyspace_going(keyspace, object, GF_EVENT_EVICTED);
     return gf_keyspace_drop(keyspace, victim->hash, &place);
 }

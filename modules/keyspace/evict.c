@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/random.h"
+#include "modules/keyspace/merit.h"
 #include "modules/keyspace/keyspace_parts.h"
 
 #define EVICTIONS_PER_MOVE 8u /* evictions for each page that may be emptied */
@@ -26,12 +27,14 @@ uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keys
     case GF_ALLKEYS_LRU:
     case GF_ALLKEYS_LRM:
     case GF_ALLKEYS_LFU:
+    case GF_ALLKEYS_HITS:
     case GF_ALLKEYS_RANDOM:
         return gf_keyspace_count(keyspace) - keyspace->unevictable_counts[0] -
                keyspace->unevictable_counts[1];
     case GF_VOLATILE_LRU:
     case GF_VOLATILE_LRM:
     case GF_VOLATILE_LFU:
+    case GF_VOLATILE_HITS:
     case GF_VOLATILE_RANDOM:
     case GF_VOLATILE_TTL:
         return gf_keyspace_volatile_count(keyspace) - keyspace->unevictable_counts[1];
@@ -139,8 +142,11 @@ static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *
         return;
     count = gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted);
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_used(source, index, &victims[i]))
-            pool_add(evictor, &victims[i], index);
+        if (is_used(source, index, &victims[i]))
+            continue;
+        if (gf_eviction_is_hits(evictor->policy))
+            gf_merit_weigh(&victims[i], now_ms);
+        pool_add(evictor, &victims[i], index);
     }
 }
 

@@ -33,6 +33,18 @@ struct gf_type;
 /* The keyspaces that may hold `key`: the index-th, NULL behind the last. */
 typedef struct gf_keyspace *gf_heap_route(void *context, struct gf_bytes key, uint32_t index);
 
+/* About the keys that were evicted from a heap's keyspaces. Only its own core evicts; the atomic
+ * fields are also used by cores that have borrowed a keyspace. */
+struct gf_evicted {
+    double idle_ms;      /* their moving mean ... */
+    uint32_t idle_count; /* ... over about so many */
+    /* Under the policies of merit.h: */
+    _Atomic uint32_t period_shift;   /* accesses within 2^this ticks are one use */
+    uint64_t unused_count;           /* keys that had no uses */
+    _Atomic uint64_t returned_count; /* ghosts that were found */
+    size_t ghosts_debt;              /* bytes of ghosts that evictions have yet to pay for */
+};
+
 struct gf_heap {
     struct gf_slab slab;
     struct gf_list keyspaces; /* gf_keyspace.heap_link; whose objects are in the slab; changed
@@ -50,6 +62,7 @@ struct gf_heap {
     bool shares_strings; /* replies may point at long strings (sharing.h) */
     uint32_t observers_count;
     const struct gf_observer *observers[GF_HEAP_OBSERVERS_MAX]; /* of all its keyspaces */
+    struct gf_evicted evicted;
 };
 
 /* gf_heap_create - a heap without objects.

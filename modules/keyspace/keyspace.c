@@ -48,6 +48,7 @@ void gf_keyspace_destroy(struct gf_keyspace *keyspace)
     gf_keyspace_end_observers(keyspace);
     gf_table_deinit(&keyspace->table);
     gf_buf_deinit(&keyspace->uses);
+    gf_ghosts_deinit(&keyspace->ghosts);
     gf_slab_enter(&keyspace->heap->slab);
     gf_list_remove(&keyspace->heap_link);
     gf_slab_leave(&keyspace->heap->slab);
@@ -186,7 +187,7 @@ static struct gf_object *put_new(struct gf_keyspace *keyspace, uint64_t hash,
 
     if (!object)
         return NULL;
-    gf_object_access_init(keyspace->context, object, now_ms);
+    gf_object_access_init(keyspace, hash, object, now_ms);
     account_add(keyspace, object, GF_HEED_NEW);
     gf_table_insert(&keyspace->table, hash, object);
     return object;
@@ -263,7 +264,7 @@ static struct gf_object *draft_put(struct gf_keyspace *keyspace, uint64_t hash,
     draft->key = gf_object_key(old);
     object = object_change(keyspace, &place, draft);
     if (object && GF_UNLIKELY(gf_access_is_slow(keyspace->context)) && keyspace->context->lrm)
-        gf_object_access_init(keyspace->context, object, now_ms);
+        gf_object_access_init(keyspace, hash, object, now_ms);
     else if (object)
         gf_object_access_touch(keyspace, object, now_ms);
     return object;
@@ -337,7 +338,7 @@ void gf_keyspace_install(struct gf_keyspace *keyspace, uint64_t hash, struct gf_
         object_swap(keyspace, &place, old, object, GF_HEED_NEW);
         gf_object_access_touch(keyspace, object, now_ms);
     } else {
-        gf_object_access_init(keyspace->context, object, now_ms);
+        gf_object_access_init(keyspace, hash, object, now_ms);
         account_add(keyspace, object, GF_HEED_NEW);
         gf_table_insert(&keyspace->table, hash, object);
     }

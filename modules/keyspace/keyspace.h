@@ -31,12 +31,13 @@ struct gf_type;
 struct gf_keyspace_context {
     const struct gf_type *const *types; /* GF_TYPE_IDS entries by id, NULL = none (registry's) */
     uint64_t hash_seed;      /* of the whole node (later: cluster); fixed when data is created */
-    bool lfu;                /* access counts instead of access times (maxmemory-policy *-lfu) */
+    bool lfu;                /* accesses are counted (maxmemory-policy *-lfu and *-hits) */
     bool untouched;          /* accesses leave no trace; while a CLIENT NO-TOUCH command runs */
     bool lrm;                /* only changes count as accesses (maxmemory-policy *-lrm) */
     bool notes_uses;         /* the server may ask for the keys that were used */
     uint32_t lfu_log_factor; /* lfu-log-factor */
     uint32_t lfu_decay_min;  /* lfu-decay-time, minutes */
+    bool hits;               /* only with `lfu`: the policy is *-hits */
     /* Called before an object goes by itself; GF_EVENT_EXPIRED or GF_EVENT_EVICTED. Must not touch
      * keyspaces. NULL: nobody listens. */
     void (*gone)(const struct gf_keyspace_context *context, const struct gf_keyspace *keyspace,
@@ -228,7 +229,7 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
 uint64_t gf_object_idle_ms(const struct gf_object *object, uint64_t now_ms);
 uint8_t gf_object_frequency(const struct gf_keyspace_context *context,
                             const struct gf_object *object, uint64_t now_ms);
-/* For RESTORE and tests. context->lfu decides which of the two has an effect. */
+/* For RESTORE and tests. The second is for *-lfu, the first for the other policies. */
 void gf_object_set_idle_ms(struct gf_object *object, uint64_t idle_ms, uint64_t now_ms);
 void gf_object_set_frequency(struct gf_object *object, uint8_t frequency, uint64_t now_ms);
 

@@ -5,6 +5,7 @@
 #include "core/buf.h"
 #include "core/list.h"
 #include "modules/keyspace/catch_up.h"
+#include "modules/keyspace/ghosts.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/table.h"
@@ -35,6 +36,8 @@ struct gf_keyspace {
     uint8_t heeds[UINT8_MAX + 1];           /* enum gf_heed, by gf_object_form */
     uint64_t unevictable_counts[2];         /* objects without an expiry, and with one */
     uint64_t rewinds_count;                 /* rewind.h */
+    struct gf_ghosts ghosts;
+    uint32_t upkeep_line; /* where gf_merit_upkeep last looked */
 };
 
 /* gf_object_is_unevictable - a tree of revisions has made promises, such as locks. */
@@ -101,7 +104,7 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
 
 /* gf_object_access_init, gf_object_access_touch - a new object's, a used one's access field;
  * gf_object_access_count - the slow half of it: counted, noted, or not to be touched at all. */
-void gf_object_access_init(const struct gf_keyspace_context *context, struct gf_object *object,
+void gf_object_access_init(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
                            uint64_t now_ms);
 void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *object,
                             uint64_t now_ms);

@@ -133,7 +133,7 @@ def _reset_closes(pair):
 
 def _lrm_policies(pair):
     return _set_error(pair, b"noeviction") \
-        and pair.left.value == re.sub(rb"\w+-lrm, ", b"", pair.right.value)
+        and pair.left.value == re.sub(rb"\w+-lrm, |, \w+-hits", b"", pair.right.value)
 
 
 def _loglevel_info(pair):
@@ -443,7 +443,7 @@ ACCEPTED = [
     Accepted("empty-node", "a block that trimming has emptied is freed", _empty_node, ends=True),
     Accepted("pfcount-reads", "PFCOUNT only reads: it leaves no count in the value, nor another "
              "encoding", _pfcount_reads),
-    Accepted("lrm-policies", "the list of policies has those of Redis 8.8", _lrm_policies),
+    Accepted("lrm-policies", "the list of policies has those of Redis 8.8, and ours", _lrm_policies),
     Accepted("loglevel-info", "loglevel info is another name of verbose", _loglevel_info),
 ]
 

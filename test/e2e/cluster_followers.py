@@ -132,6 +132,9 @@ class Followers(unittest.TestCase):
     def test_the_next_leader_knows_frequent_keys(self):
         self.check_hot_keys_stay("allkeys-lfu", "FREQ", 0)
 
+    def test_the_next_leader_knows_keys_with_hits(self):
+        self.check_hot_keys_stay("allkeys-hits", "IDLETIME", 9000)
+
     def test_the_leader_tells_how_a_key_is_used(self):
         self.start()
         self.write(("RESTORE", "key", 0, ask(self.leader, "DUMP", "first"), "IDLETIME", 9000))

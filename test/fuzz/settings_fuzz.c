@@ -26,6 +26,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("fclient-output-buffer-limit \"normal 0 0 0 pubsub 32mb 8mb 60\"\n"),
     GF_BYTES("fbind 127.0.0.1 ::1\nappendonly no\nslowlog-log-slower-than -1\npartitions 256\n"),
     GF_BYTES("frequirepass \"\"\"\nrequirepass a\"b\\\t\x01\nPORT 1\nmax_clients 5\n"),
+    GF_BYTES("fmaxmemory-policy allkeys-hits\nmaxmemory-spared-databases 0 15 1023\n"),
     GF_BYTES("fnonsense 5\n"),
     GF_BYTES("fport 99999999999999999999999\n"),
     GF_BYTES("fsave 900 1\n"),

@@ -140,6 +140,7 @@ static void try_parcels(struct gf_bytes input)
     place.keyspace = fixture.keyspaces[0][0];
     place.now_ms = fixture.now_ms;
     fixture.context.lfu = input.size % 2;
+    fixture.context.hits = input.size % 4 == 3;
     while (gf_parcel_load(&loader, EXEC_DATABASES, &parcel)) {
         (void)gf_parcel_store(&parcel, &place, NULL);
         gf_keyspace_check(place.keyspace);

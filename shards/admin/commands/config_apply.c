@@ -68,8 +68,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     worker->attention &= ~(uint32_t)GF_ATTENTION_TIMING;
     if (slow_us >= 0 && slow_us < 1000)
         worker->attention |= GF_ATTENTION_TIMING;
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        gf_eviction_set_access(settings, &worker->partitions[worker->owned[i]]->context);
+    gf_eviction_apply_settings(worker);
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);

@@ -159,6 +159,21 @@ static bool sets_search_option(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool sets_cache_option(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i + 1 < count; i += 2) {
+        const struct gf_option *row = gf_settings_find(words[i]);
+
+        if (row && row->offset == offsetof(struct gf_settings, maxmemory_spared_databases))
+            return true;
+        if (row && row->offset == offsetof(struct gf_settings, maxmemory_policy) &&
+            (gf_bytes_is(words[i + 1], "allkeys-hits") ||
+             gf_bytes_is(words[i + 1], "volatile-hits")))
+            return true;
+    }
+    return false;
+}
+
 static bool is_chinese(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i + 1 < count; i++) {
@@ -193,6 +208,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
     {.name = "config|set", .version = 3, .applies = sets_search_option},
+    {.name = "config|set", .version = 3, .applies = sets_cache_option},
     {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},

@@ -162,6 +162,7 @@ bool gf_settings_takes_words(struct gf_bytes name)
     static const char *const lists[] = {
         "bind",
         "client-output-buffer-limit",
+        "maxmemory-spared-databases",
         "oom-score-adj-values",
         "rdma-bind",
         "rename-command",

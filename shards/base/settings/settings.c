@@ -87,7 +87,7 @@ static const struct gf_option_value gf_endpoint_values[] = {
     {.name = NULL},
 };
 
-/* In the order in which Redis lists them. */
+/* In the order in which Redis lists them; then go-fish's own. */
 static const struct gf_option_value gf_policy_values[] = {
     {.name = "volatile-lru", .value = GF_VOLATILE_LRU},
     {.name = "volatile-lfu", .value = GF_VOLATILE_LFU},
@@ -99,6 +99,8 @@ static const struct gf_option_value gf_policy_values[] = {
     {.name = "allkeys-random", .value = GF_ALLKEYS_RANDOM},
     {.name = "allkeys-lrm", .value = GF_ALLKEYS_LRM},
     {.name = "noeviction", .value = GF_NOEVICTION},
+    {.name = "volatile-hits", .value = GF_VOLATILE_HITS},
+    {.name = "allkeys-hits", .value = GF_ALLKEYS_HITS},
     {.name = NULL},
 };
 
@@ -294,8 +296,28 @@ static bool is_apart(uint64_t port, const struct gf_settings *settings, uint64_t
            (gf_settings_main_port(settings) != 0 && port != settings->port && port != other);
 }
 
+bool gf_settings_spared(const struct gf_settings *settings, struct gf_database_set *ret_set)
+{
+    const char *text = settings->maxmemory_spared_databases;
+    struct gf_database_set set = {0};
+
+    for (text += strspn(text, " "); *text != '\0'; text += strspn(text, " ")) {
+        struct gf_bytes word = {.data = text, .size = strcspn(text, " ")};
+        uint64_t db;
+
+        if (!gf_bytes_parse_u64(word, &db) || db >= GF_DATABASES_MAX)
+            return false;
+        set.bits[db / 64] |= UINT64_C(1) << db % 64;
+        set.has_any |= db < settings->databases;
+        text += word.size;
+    }
+    *ret_set = set;
+    return true;
+}
+
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
+    struct gf_database_set spared;
     uint32_t notify_flags;
     uint32_t slot_metrics;
 
@@ -335,6 +357,12 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
     }
     if (!gf_notify_parse(settings->notify_keyspace_events, &notify_flags)) {
         snprintf(ret_why, why_size, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+        return GF_EINVAL;
+    }
+    if (!gf_settings_spared(settings, &spared)) {
+        snprintf(ret_why, why_size,
+                 "maxmemory-spared-databases: must be numbers from 0 to %d, separated by spaces",
+                 GF_DATABASES_MAX - 1);
         return GF_EINVAL;
     }
     return check_durability(settings, ret_why, why_size);

@@ -48,6 +48,8 @@ enum gf_certificate_user {
 };
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
 
+#define GF_DATABASES_MAX 1024
+
 struct gf_settings {
 #define GF_FIELD(name, type, def, min, max, when, doc) gf_option_ctype_##type name;
     GF_CORE_OPTIONS(GF_FIELD)
@@ -155,6 +157,15 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
 
 /* gf_settings_clients_size - maxmemory-clients in bytes; 0: there is no limit. */
 uint64_t gf_settings_clients_size(const struct gf_settings *settings);
+
+struct gf_database_set {
+    uint64_t bits[GF_DATABASES_MAX / 64];
+    bool has_any;
+};
+
+/* gf_settings_spared - parses maxmemory-spared-databases. false: a word is no database's number.
+ * Numbers beyond `databases` are allowed, since a cluster may overrule that option. */
+bool gf_settings_spared(const struct gf_settings *settings, struct gf_database_set *ret_set);
 
 /* gf_settings_check - what no single row can say. Returns GF_OK, or GF_EINVAL and ret_why: at least
  * 160 bytes. */

@@ -143,6 +143,10 @@ static void reset_gauges(struct gf_worker *worker)
     stats->longest_room_wait_ns = 0;
     worker->heap->freed_count = 0;
     worker->heap->moved_count = 0;
+    worker->heap->evicted.idle_ms = 0;
+    worker->heap->evicted.idle_count = 0;
+    worker->heap->evicted.unused_count = 0;
+    atomic_store(&worker->heap->evicted.returned_count, 0);
     stats->over_limit = (struct gf_stopwatch){0};
     stats->defrag = (struct gf_stopwatch){0};
     stats->stale_share = 0;

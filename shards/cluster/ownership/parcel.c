@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/uses.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
 
@@ -47,8 +48,7 @@ static void rest_save(struct gf_saver *saver, const struct gf_parcel_place *plac
     const struct gf_keyspace_context *context = gf_keyspace_context_of(place->keyspace);
 
     gf_save_u64(saver, gf_object_expire_ms(object));
-    gf_save_u64(saver, context->lfu ? gf_object_frequency(context, object, place->now_ms)
-                                    : gf_object_idle_ms(object, place->now_ms));
+    gf_save_u64(saver, gf_object_use(context, object, place->now_ms));
     gf_save_u64(saver, gf_chain_size(bytes));
     gf_chain_seal(bytes);
     for (const struct gf_chunk *chunk = bytes->first; chunk; chunk = chunk->next)
@@ -130,10 +130,8 @@ bool gf_parcel_store(const struct gf_parcel *parcel, const struct gf_parcel_plac
     (void)gf_keyspace_made(place->keyspace, hash, place->now_ms); /* no command has made it */
     if (!object)
         gf_value_deinit(value, context);
-    else if (context->lfu)
-        gf_object_set_frequency(object, (uint8_t)parcel->use, place->now_ms);
     else
-        gf_object_set_idle_ms(object, parcel->use, place->now_ms);
+        gf_object_set_use(context, object, parcel->use, place->now_ms);
     return object != NULL;
 }
 

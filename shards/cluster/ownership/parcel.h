@@ -25,7 +25,7 @@ struct gf_parcel {
     uint32_t db;
     struct gf_bytes key;
     uint64_t expire_ms;
-    uint64_t use;  /* a frequency, or idle milliseconds, by maxmemory-policy */
+    uint64_t use;  /* for gf_object_set_use */
     bool is_first; /* of the pieces */
     bool is_last;
     struct gf_bytes bytes;

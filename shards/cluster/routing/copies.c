@@ -335,6 +335,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
         .context = {.types = gf_registry_types(worker->plugins->registry),
                     .hash_seed = worker->server->hash_seed,
                     .lfu = real->lfu,
+                    .hits = real->hits,
                     .lfu_log_factor = real->lfu_log_factor,
                     .lfu_decay_min = real->lfu_decay_min},
         .databases = (struct gf_keyspace **)gf_alloc_zero(

@@ -10,6 +10,7 @@
 #include "shards/execution/scripts/batch.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 enum kind {
@@ -170,7 +171,7 @@ static bool may_lose_keys(const struct gf_undo *undo, const struct gf_call *call
 
     return !worker->layout.has_copies && worker->settings.maxmemory != 0 &&
            worker->maxmemory.evictor.policy != GF_NOEVICTION && gf_command_is_sum(call->command) &&
-           (call->command->key_flags & GF_KEY_RM);
+           (call->command->key_flags & GF_KEY_RM) && !gf_eviction_spares(worker, call->db);
 }
 
 void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call)

@@ -143,12 +143,6 @@ static void key_use(struct gf_search_host *callbacks)
         (void)gf_keyspace_find(keyspace, key->hash, key->key, key->now_ms);
 }
 
-static bool evicts_by_use(enum gf_eviction_policy policy)
-{
-    return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LRU ||
-           policy == GF_VOLATILE_LFU;
-}
-
 static void key_close(struct gf_search_host *callbacks)
 {
     gf_task_close(&host_of(callbacks)->runner->task);
@@ -259,7 +253,7 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
                  .open = key_open,
                  .close = key_close,
                  .use = order->no_touch ? NULL : key_use,
-                 .evicts_by_use = evicts_by_use(worker->maxmemory.evictor.policy),
+                 .evicts_by_use = gf_eviction_is_by_use(worker->maxmemory.evictor.policy),
                  .may_have_changed = key_may_have_changed},
         .runner = runner,
         .instance = gf_indexes_find(worker, order->words[1]),

@@ -19,9 +19,7 @@ static bool is_wanted(const struct gf_worker *worker)
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
     return gf_record_is_replicated(&worker->record) &&
-           gf_view_has_version(&worker->view, FIRST_VERSION) &&
-           (policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LRU ||
-            policy == GF_VOLATILE_LFU);
+           gf_view_has_version(&worker->view, FIRST_VERSION) && gf_eviction_is_by_use(policy);
 }
 
 static bool log_takes_notes(const struct gf_worker *worker)

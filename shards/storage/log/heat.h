@@ -1,6 +1,6 @@
 /* Tells followers which keys are in use, so that the next leader does not evict those.
  *
- * Reads leave nothing in the log. So under an LRU or LFU policy, the keyspaces of a leader note the
+ * Reads leave nothing in the log. So under LRU, LFU or hits, the keyspaces of a leader note the
  * first use of each key in a period (modules/keyspace/uses.h). Every tick logs the notes as USED
  * steps. Nothing waits for them, and they are dropped when the disk is short.
  *

@@ -19,7 +19,7 @@ struct gf_retrieved {
     struct gf_bytes key;   /* one of gf_retrieval.keys */
     struct gf_value value; /* as from gf_keyspace_take; owned */
     uint64_t expire_ms;
-    uint64_t use; /* a frequency, or idle milliseconds, by maxmemory-policy */
+    uint64_t use; /* for gf_object_set_use */
 };
 
 /* The caller zeroes it, and sets the first five fields. */

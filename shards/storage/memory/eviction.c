@@ -4,12 +4,14 @@
 
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
+#include "modules/keyspace/merit.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
 #define STUCK_TICKS_MAX 10
+#define UPKEEP_TICKS 10 /* a second */
 #define STEP_TRIES 64   /* candidates of one step, about 0.1 ms */
 #define STEP_SIZE 16384 /* bytes of one step at most: then pages are looked for */
 #define STEP_SLACK 4096 /* bytes more than needed, so that not every write evicts */
@@ -18,8 +20,15 @@ bool gf_eviction_takes_all(const struct gf_worker *worker)
 {
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
+    if (worker->maxmemory.spared.has_any)
+        return false;
     return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM ||
-           policy == GF_ALLKEYS_LRM;
+           policy == GF_ALLKEYS_LRM || policy == GF_ALLKEYS_HITS;
+}
+
+bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db)
+{
+    return worker->maxmemory.spared.bits[db / 64] >> db % 64 & 1;
 }
 
 void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
@@ -54,9 +63,11 @@ static struct gf_keyspace *evict_at(void *context, uint32_t index)
 
     if (gf_shortage_spares(worker, id) || !gf_locks_let_tidy(&worker->locks, id))
         return NULL;
+    if (db >= 2 * used || gf_eviction_spares(worker, db < used ? db : db - used))
+        return NULL;
     if (db < used)
         return worker->partitions[id]->databases[db];
-    return included_of(worker, id) && db - used < used ? included_of(worker, id)[db - used] : NULL;
+    return included_of(worker, id) ? included_of(worker, id)[db - used] : NULL;
 }
 
 static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
@@ -73,7 +84,7 @@ static uint64_t keys_count(const struct gf_worker *worker, struct gf_keyspace *c
     uint64_t count = 0;
 
     for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
-        if (!databases[db])
+        if (!databases[db] || gf_eviction_spares(worker, db))
             continue;
         count += gf_evictor_count(&worker->maxmemory.evictor, databases[db]);
         if (db >= *used)
@@ -108,10 +119,35 @@ static bool has_keys(const struct gf_worker *worker)
     return atomic_load_explicit(&worker->maxmemory.keys, memory_order_relaxed) > 0;
 }
 
+static void partition_upkeep(const struct gf_partition *partition, uint64_t now_ms)
+{
+    for (uint32_t db = 0; partition && db < partition->databases_count; db++) {
+        if (partition->databases[db])
+            gf_merit_upkeep(partition->databases[db], now_ms);
+    }
+}
+
+/* A share of the partitions, and the copies that this core follows in their place. */
+static void partitions_upkeep(struct gf_worker *worker)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    uint32_t first = worker->maxmemory.upkeep_ticks++ % UPKEEP_TICKS;
+
+    for (uint32_t i = first; i < worker->owned_count; i += UPKEEP_TICKS) {
+        uint16_t id = worker->owned[i];
+
+        if (!gf_locks_let_tidy(&worker->locks, id))
+            continue;
+        partition_upkeep(worker->partitions[id], now_ms);
+        partition_upkeep(worker->memory_hooks->followed(worker, id), now_ms);
+    }
+}
+
 void gf_eviction_tick(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
 
+    partitions_upkeep(worker);
     if (worker->settings.maxmemory == 0)
         return;
     gf_eviction_count(worker);
@@ -177,8 +213,16 @@ void gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspa
 {
     enum gf_eviction_policy policy = (enum gf_eviction_policy)settings->maxmemory_policy;
 
-    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
+    context->hits = gf_eviction_is_hits(policy);
+    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU || context->hits;
     context->lrm = gf_eviction_is_lrm(policy);
     context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
     context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
+}
+
+void gf_eviction_apply_settings(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        gf_eviction_set_access(&worker->settings, &worker->partitions[worker->owned[i]]->context);
+    (void)gf_settings_spared(&worker->settings, &worker->maxmemory.spared); /* it was checked */
 }

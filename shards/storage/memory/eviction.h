@@ -19,8 +19,11 @@ struct gf_worker;
 void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
                          struct gf_keyspace *const *databases);
 
-/* gf_eviction_takes_all - the policy is one of allkeys-*. */
+/* gf_eviction_takes_all - the policy is one of allkeys-*, and no database is spared. */
 bool gf_eviction_takes_all(const struct gf_worker *worker);
+
+/* gf_eviction_spares - maxmemory-spared-databases names it. */
+bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db);
 
 /* gf_eviction_count - count this core's keys that the policy may evict, locked ones included, and
  * publish the number in gf_maxmemory.keys. */
@@ -39,3 +42,5 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size);
 /* gf_eviction_set_access - makes a partition note accesses as the policy needs them. */
 void gf_eviction_set_access(const struct gf_settings *settings,
                             struct gf_keyspace_context *context);
+
+void gf_eviction_apply_settings(struct gf_worker *worker);

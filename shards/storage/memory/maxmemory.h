@@ -30,6 +30,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/evict.h"
+#include "shards/base/settings/settings.h"
 #include "shards/storage/memory/overflow.h"
 
 struct gf_server;
@@ -37,9 +38,11 @@ struct gf_worker;
 
 struct gf_maxmemory {
     struct gf_evictor evictor;
+    struct gf_database_set spared;
     uint32_t databases_used;  /* one more than the highest; at the last tick                     */
     _Atomic int64_t keys;     /* that may be evicted; at the last tick, less those that were     */
     _Atomic uint32_t retired; /* big values that this core has yet to free */
+    uint32_t upkeep_ticks;    /* says whose turn it is for gf_merit_upkeep */
     uint32_t flushed_index;   /* into gf_worker.owned: where flushed keyspaces were last found */
     int64_t outside;          /* bytes resident that neither accounts nor pages know of: code,
                                 stacks, what the allocator keeps; at the last look               */

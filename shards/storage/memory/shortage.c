@@ -93,7 +93,8 @@ static void partition_count(struct gf_worker *worker, uint16_t id)
         if (!partition->databases[db])
             continue;
         it->keys += gf_keyspace_count(partition->databases[db]);
-        it->evictable += gf_evictor_count(&worker->maxmemory.evictor, partition->databases[db]);
+        if (!gf_eviction_spares(worker, db))
+            it->evictable += gf_evictor_count(&worker->maxmemory.evictor, partition->databases[db]);
     }
 }
 

@@ -10,6 +10,9 @@
 
 #include "core/random.h"
 #include "modules/keyspace/heap.h"
+#include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/merit.h"
+#include "modules/keyspace/uses.h"
 
 #define SEED UINT64_C(0xfeed)
 #define KEYS 20000u
@@ -177,6 +180,8 @@ static void cache_open(struct cache *cache, enum gf_eviction_policy policy)
                                    .lfu_decay_min = 1},
                        .source = {.at = cache_at, .context = cache, .count = KEYSPACES},
                        .seed = 9};
+    cache->context.hits = gf_eviction_is_hits(policy);
+    cache->context.lfu |= cache->context.hits;
     cache->context.heap = gf_heap_create(NULL);
     for (uint32_t i = 0; i < KEYSPACES; i++)
         cache->keyspaces[i] = gf_keyspace_create(&cache->context);
@@ -412,4 +417,146 @@ Test(evict, keys_that_are_spared_do_not_count_as_evicted)
     cr_assert_eq(cache.evictor.evictions, 1);
     cr_assert_gt(cache.evictor.tries, 1);
     cache_close(&cache);
+}
+
+#define START_MS (UINT64_C(1) << 40)
+#define DAY_MS UINT64_C(86400000)
+
+static struct gf_object *cache_peek(struct cache *cache, uint32_t number)
+{
+    char text[16];
+    struct gf_bytes key = number_key(number, text);
+
+    return gf_keyspace_peek(cache_of(cache, number), gf_keyspace_hash(SEED, key), key, 0);
+}
+
+static struct gf_merit cache_merit(struct cache *cache, uint32_t number, uint64_t now_ms)
+{
+    return gf_merit_of(cache_peek(cache, number), now_ms);
+}
+
+/* Half of 2,000 keys are hot. Then 6,000 new ones come, once each. */
+static uint32_t hot_keys_after_scan(enum gf_eviction_policy policy)
+{
+    uint64_t now_ms = START_MS;
+    struct cache cache;
+    uint32_t left = 0;
+
+    cache_open(&cache, policy);
+    for (uint32_t i = 0; i < 2000; i++)
+        cache_put(&cache, i, 2 * START_MS, now_ms += 2);
+    for (uint32_t i = 0; i < 4000; i++)
+        (void)cache_hit(&cache, i % 1000, now_ms += 2);
+    for (uint32_t i = 2000; i < 8000; i++) {
+        cr_assert_gt(cache_evict(&cache, now_ms), 0);
+        cache_put(&cache, i, 2 * START_MS, now_ms += 2);
+    }
+    for (uint32_t i = 0; i < 1000; i++)
+        left += cache_peek(&cache, i) != NULL;
+    cache_close(&cache);
+    return left;
+}
+
+Test(evict, a_scan_does_not_flush_the_hot_keys_under_hits)
+{
+    cr_expect_geq(hot_keys_after_scan(GF_ALLKEYS_HITS), 950);
+    cr_expect_geq(hot_keys_after_scan(GF_VOLATILE_HITS), 950);
+    cr_expect_lt(hot_keys_after_scan(GF_ALLKEYS_LRU), 50);
+}
+
+Test(evict, a_key_returns_with_half_of_its_uses_and_a_burst_adds_one)
+{
+    uint64_t now_ms = START_MS;
+    struct cache cache;
+
+    cache_open(&cache, GF_ALLKEYS_HITS);
+    for (uint32_t i = 0; i < 10; i++)
+        cache_put(&cache, 1, 0, now_ms += 64);
+    cr_expect_eq(cache_merit(&cache, 1, now_ms).uses, 7);
+    cr_assert_gt(cache_evict(&cache, now_ms += 1 << 16), 0); /* so a period is 8 s */
+    cache_put(&cache, 1, 0, now_ms);
+    cr_expect_eq(cache_merit(&cache, 1, now_ms).uses, 4);
+    cr_expect_eq(atomic_load(&cache.context.heap->evicted.returned_count), 1);
+    cr_expect_eq(cache.context.heap->evicted.unused_count, 0);
+    for (uint32_t i = 0; i < 100; i++)
+        (void)cache_hit(&cache, 1, now_ms += 100);
+    cr_expect_eq(cache_merit(&cache, 1, now_ms).uses, 5);
+    cache.context.hits = false;
+    gf_merit_upkeep(cache_of(&cache, 1), now_ms);
+    cr_expect_null(cache_of(&cache, 1)->ghosts.rows);
+    cache_close(&cache);
+}
+
+Test(evict, volatile_hits_spares_a_used_victim_though_its_score_has_grown)
+{
+    struct gf_victim victim;
+    struct cache cache;
+
+    cache_open(&cache, GF_VOLATILE_HITS);
+    cache_put(&cache, 0, 0, START_MS - DAY_MS);
+    cache_put(&cache, KEYSPACES, 2 * START_MS, START_MS);
+    cr_assert(gf_evictor_next(&cache.evictor, &cache.source, &cache.seed, START_MS, &victim));
+    (void)cache_hit(&cache, KEYSPACES, START_MS + 100);
+    cr_expect_eq(gf_keyspace_evict(victim.keyspace, GF_VOLATILE_HITS, &victim, START_MS + DAY_MS),
+                 0);
+    cr_expect_gt(cache_evict(&cache, START_MS + DAY_MS), 0);
+    cr_expect_not_null(cache_peek(&cache, 0));
+    cache_close(&cache);
+}
+
+Test(evict, the_time_of_hits_does_not_come_round)
+{
+    struct cache cache;
+
+    cache_open(&cache, GF_ALLKEYS_HITS);
+    cache_put(&cache, 1, 0, START_MS);
+    cr_expect_eq(gf_object_use(&cache.context, cache_peek(&cache, 1), START_MS - DAY_MS), 0);
+    for (uint64_t day = 13; day < 60; day++) {
+        uint64_t now_ms = START_MS + day * DAY_MS;
+
+        for (uint32_t i = 0; i < gf_table_lines(&cache_of(&cache, 1)->table); i++)
+            gf_merit_upkeep(cache_of(&cache, 1), now_ms);
+        cr_assert_eq(cache_merit(&cache, 1, now_ms).idle_ms / DAY_MS, 12);
+        cr_assert_eq(cache_merit(&cache, 1, now_ms).uses, 0);
+    }
+    cache_close(&cache);
+}
+
+Test(evict, a_follower_learns_the_uses_of_a_returned_key)
+{
+    struct cache leader, follower;
+    struct gf_buf notes;
+
+    cache_open(&leader, GF_ALLKEYS_HITS);
+    cache_open(&follower, GF_ALLKEYS_HITS);
+    (void)gf_keyspace_take_uses(cache_of(&leader, 1), START_MS);
+    cache_put(&leader, 1, 0, START_MS);
+    cr_assert_gt(cache_evict(&leader, START_MS), 0);
+    cache_put(&leader, 1, 0, START_MS);
+    cache_put(&follower, 1, 0, START_MS);
+    (void)cache_hit(&leader, 1, START_MS + 100);
+    notes = gf_keyspace_take_uses(cache_of(&leader, 1), 0);
+    cr_assert_eq(notes.size, (size_t)2 * GF_USE_SIZE);
+    for (size_t i = 0; i < 2; i++) {
+        gf_keyspace_apply_use(cache_of(&follower, 1), notes.data + i * GF_USE_SIZE, START_MS);
+        cr_expect_eq(cache_merit(&follower, 1, START_MS).uses, i + 1);
+    }
+    gf_buf_deinit(&notes);
+    cache_close(&leader);
+    cache_close(&follower);
+}
+
+Test(evict, the_idle_time_of_evicted_keys_is_known_under_every_policy)
+{
+    for (enum gf_eviction_policy policy = GF_ALLKEYS_LRU; policy <= GF_VOLATILE_HITS; policy++) {
+        struct cache cache;
+
+        cache_open(&cache, policy);
+        for (uint64_t idle_ms = 10240; idle_ms <= 30720; idle_ms += 10240) {
+            cache_put(&cache, 1, 2 * START_MS, START_MS);
+            cr_assert_gt(cache_evict(&cache, START_MS + idle_ms), 0);
+        }
+        cr_expect_float_eq(cache.context.heap->evicted.idle_ms, 20480, 2);
+        cache_close(&cache);
+    }
 }

@@ -82,12 +82,25 @@ function showLoad(info) {
       meter(it.usec / total, 'blue'), count(it.calls), microseconds(it.usec_per_call)])));
 }
 
+function evictionFacts(info) {
+  if (!Number(info.evicted_keys)) return {};
+  const idle = { 'Idle when evicted': seconds(info.evicted_idle_seconds) };
+  if (!info.maxmemory_policy.endsWith('-hits')) return idle;
+  const saved = Math.min(info.evicted_keys_returned, info.keyspace_misses); // a key can return without a miss
+  return {
+    ...idle,
+    'Evicted unused': percent(info.evicted_unused_keys / info.evicted_keys),
+    'Twice the memory': `would save about ${count(saved)} of ${count(info.keyspace_misses)} misses`,
+  };
+}
+
 function showFacts(info) {
   const facts = {
     Version: `${info.gofish_version}, ${info.io_driver}`,
     Uptime: seconds(info.uptime_in_seconds),
     Keys: count(sum(info.rows(/db\d+/), 'keys')),
     'Expired / evicted': `${count(info.expired_keys)} / ${count(info.evicted_keys)}`,
+    ...evictionFacts(info),
     Durability: info.durability,
     'Log on disk': size(info.aof_current_size),
     'Last backup': lastBackup(info),

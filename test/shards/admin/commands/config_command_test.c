@@ -47,7 +47,8 @@ Test(config_command, set_is_all_or_nothing)
     ask(&first, "CONFIG SET timeout 77 maxmemory-policy bogus\r\n",
         "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - argument(s) "
         "must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, "
-        "volatile-lrm, allkeys-lru, allkeys-lfu, allkeys-random, allkeys-lrm, noeviction\r\n");
+        "volatile-lrm, allkeys-lru, allkeys-lfu, allkeys-random, allkeys-lrm, noeviction, "
+        "volatile-hits, allkeys-hits\r\n");
     cr_expect_eq(node_worker(&node, 0)->settings.timeout, 0);
     cr_expect_eq(node_worker(&node, 1)->settings.timeout, 0);
 }
@@ -258,5 +259,14 @@ Test(config_command, lrm_and_commandlog_wait_for_version_2)
         cr_expect_eq(is_held_back(version, "commandlog-reply-larger-than", "1"), version == 1);
         cr_expect_not(is_held_back(version, "maxmemory-policy", "allkeys-lru"));
         cr_expect_not(is_held_back(version, "commandlog-execution-slower-than", "1"));
+    }
+}
+
+Test(config_command, hits_and_spared_databases_wait_for_version_3)
+{
+    for (uint8_t version = 2; version <= 3; version++) {
+        cr_expect_eq(is_held_back(version, "maxmemory-policy", "ALLKEYS-HITS"), version == 2);
+        cr_expect_eq(is_held_back(version, "maxmemory_policy", "volatile-hits"), version == 2);
+        cr_expect_eq(is_held_back(version, "maxmemory-spared-databases", "1"), version == 2);
     }
 }
