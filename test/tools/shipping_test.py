@@ -67,6 +67,13 @@ class Chart(Case):
             self.render(CHART, "image=gofish:0.1.0,tls.secretName=tls")
         self.assertIn("set a newer image", failure.exception.stderr)
 
+    def test_a_cache_evicts_by_hits_if_its_image_can_and_no_policy_is_given(self):
+        for values, policies in (("", ["allkeys-hits"]), (",copies=3", []), (",image=gofish:0.2.0", []),
+                                 (",image=gofish:0.20.0", ["allkeys-hits"]), (",cachePolicy=null", []),
+                                 (",options.maxmemory-policy=noeviction", ["noeviction"])):
+            text = self.render(CHART, "spread=true" + values)
+            self.assertEqual(re.findall(r"--maxmemory-policy=(.*)", text), policies, values)
+
     def test_backup_and_restore_get_the_token_of_the_service_account(self):
         text = self.render(CHART, "backup.to=s3://a,restore.from=s3://b,backup.roleArn=r,backup.env.AWS_REGION=x")
         self.assertIn("kind: ServiceAccount\nmetadata:\n  name: shop-backup", text)

@@ -103,6 +103,7 @@ spec:
             - --cluster-leaders=spread
             - --cluster-copies=1
             - --durability=none
+            - --maxmemory-policy=allkeys-hits
             - --sigterm-keeps-majority=yes
             - --cores=1
             - --maxmemory=768mb

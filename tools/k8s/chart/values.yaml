@@ -10,6 +10,10 @@ spread: false
 # It cannot change either.
 copies: 1
 
+# How a new cache evicts, unless `options` has a maxmemory-policy. It needs release 0.3.
+# A cache that was installed without a policy stays so.
+cachePolicy: allkeys-hits
+
 # 3 or 5: the pods of a database, or the founders with `spread`. It cannot change either.
 size: 3
 

@@ -25,12 +25,20 @@
 {{- if and $converts (ne $copies $size) }}
   {{- fail "restore.from with spread needs copies equal to size, or restore.live" }}
 {{- end }}
+{{- $policy := .Values.cachePolicy }}
+{{- $isBefore3 := regexMatch `:v?0\.[12]([^0-9/:][^/:]*)?$` (.Values.image | splitList "@" | first) }}
+{{- if or $isBefore3 (hasKey (.Values.options | default dict) "maxmemory-policy") }}
+  {{- $policy = "" }}
+{{- end }}
 {{- $least := max $size $copies }}
 {{- $replicas := $least }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
   {{- $args := (first .spec.template.spec.containers).args }}
   {{- if not (has (printf "--cluster-size=%d" $size) $args) }}
     {{- fail "the size of a cluster cannot change" }}
+  {{- end }}
+  {{- if not (contains "--maxmemory-policy=" (join " " $args)) }}
+    {{- $policy = "" }}
   {{- end }}
   {{- $wasSpread := has "--cluster-leaders=spread" $args }}
   {{- if and $converts $wasSpread }}
@@ -166,6 +174,9 @@ spec:
             - --cluster-copies={{ $copies }}
             {{- if $cache }}
             - --durability=none
+            {{- with $policy }}
+            - --maxmemory-policy={{ . }}
+            {{- end }}
             {{- else }}
             - --cluster-zone=$(ZONE)
             {{- end }}
