@@ -340,6 +340,7 @@ gf_library(modules
   keyspace/disposal.c
   keyspace/dump.c
   keyspace/evict.c
+  keyspace/expired.c
   keyspace/ghosts.c
   keyspace/heap.c
   keyspace/keyspace.c
@@ -350,6 +351,7 @@ gf_library(modules
   keyspace/pieces.c
   keyspace/purge.c
   keyspace/table.c
+  keyspace/table_directory.c
   keyspace/table_size.c
   keyspace/table_walk.c
   keyspace/type.c

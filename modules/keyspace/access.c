@@ -21,8 +21,9 @@
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/event_class.h"
-#include "modules/keyspace/merit.h"
+#include "modules/keyspace/expired.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/merit.h"
 #include "modules/keyspace/uses.h"
 
 #define LFU_INIT 5u /* a new key's counter: not the first to go */
@@ -316,6 +317,8 @@ static uint64_t lfu_score(const struct gf_keyspace_context *context, const struc
 static uint64_t object_score(const struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                              const struct gf_object *object, uint64_t now_ms)
 {
+    if (gf_object_is_over(object, now_ms))
+        return GF_SCORE_EXPIRED;
     switch (policy) {
     case GF_ALLKEYS_LRU:
     case GF_ALLKEYS_LRM:

@@ -7,8 +7,9 @@
 #include <string.h>
 
 #include "core/random.h"
-#include "modules/keyspace/merit.h"
+#include "modules/keyspace/expired.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/merit.h"
 
 #define EVICTIONS_PER_MOVE 8u /* evictions for each page that may be emptied */
 #define FILL_TRIES 64u        /* samples of buckets that may all be empty before giving up */
@@ -171,6 +172,19 @@ bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *s
     return false;
 }
 
+/* Removes the victim that gf_evictor_next has just taken from the pool. Returns its bytes, or 0. */
+static size_t victim_remove(const struct gf_evictor *evictor, const struct gf_evict_source *source,
+                            const struct gf_victim *victim, uint64_t now_ms)
+{
+    const struct gf_evict_candidate *taken = &evictor->pool[evictor->pool_count];
+    size_t size = 0;
+
+    GF_ASSERT(taken->victim.hash == victim->hash);
+    if (victim->score == GF_SCORE_EXPIRED && source->expire)
+        size = source->expire(source->context, taken->index, victim);
+    return size > 0 ? size : gf_keyspace_evict(victim->keyspace, evictor->policy, victim, now_ms);
+}
+
 size_t gf_evictor_run(struct gf_evictor *evictor, const struct gf_evict_source *source,
                       const struct gf_evict_goal *goal)
 {
@@ -184,7 +198,7 @@ size_t gf_evictor_run(struct gf_evictor *evictor, const struct gf_evict_source *
         if (!gf_evictor_next(evictor, source, &seed, goal->now_ms, &victim))
             break;
         evictor->tries++;
-        size = gf_keyspace_evict(victim.keyspace, evictor->policy, &victim, goal->now_ms);
+        size = victim_remove(evictor, source, &victim, goal->now_ms);
         if (size == 0)
             continue; /* spared: it was used meanwhile, or is gone */
         freed += size;

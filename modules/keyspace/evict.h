@@ -26,6 +26,8 @@ struct gf_evict_source {
     struct gf_keyspace *(*at)(void *context, uint32_t index);
     /* Whether a command uses the key with this hash there: it stays. NULL: none does. */
     bool (*is_used)(void *context, uint32_t index, uint64_t hash);
+    /* Removes a key as expired, and returns its bytes. With 0, or NULL, the key is evicted. */
+    size_t (*expire)(void *context, uint32_t index, const struct gf_victim *victim);
     void *context;
     uint32_t count; /* indexes are 0 .. count - 1 */
 };
@@ -40,7 +42,7 @@ struct gf_evictor {
     uint32_t samples;   /* keys to look at for each one evicted; whole buckets are */
     uint64_t count_max; /* about the number of keys of the largest keyspace */
     uint32_t tries;     /* candidates tried, ever; wraps */
-    uint32_t evictions; /* those of them that went; wraps */
+    uint32_t evictions; /* those of them that went, also as expired; wraps */
     uint32_t pool_count;
     struct gf_evict_candidate pool[GF_EVICT_POOL_SIZE]; /* by score, the best last */
 };
@@ -50,7 +52,7 @@ struct gf_evict_goal {
     size_t size;     /* bytes to free */
     uint32_t budget; /* candidates to try at most; one costs 0.2 to 0.5 us */
     uint64_t now_ms;
-    uint64_t seed;   /* a fresh one for every call */
+    uint64_t seed; /* a fresh one for every call */
 };
 
 /* gf_evictor_init - also when the policy or the number of samples has changed. */

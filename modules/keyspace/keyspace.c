@@ -14,6 +14,7 @@
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/prepared.h"
 #include "modules/keyspace/sharing.h"
+#include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/type.h"
 
 #define FREE_AT_ONCE_MAX 64u        /* elements; larger structures are freed in slices */
@@ -168,6 +169,14 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
 
 /* Storing. */
 
+/* The searches for expired data learn of an object that has changed. */
+static inline void place_note(struct gf_keyspace *keyspace, const struct gf_table_place *place,
+                              const struct gf_object *object)
+{
+    if (gf_object_is_volatile(object))
+        gf_half_note(&keyspace->table.half[place->half], place->index, object);
+}
+
 /* Another object with the same key: into the bucket with it, away with the old one. */
 static inline __attribute__((always_inline)) void
 object_swap(struct gf_keyspace *keyspace, const struct gf_table_place *place, struct gf_object *old,
@@ -177,6 +186,7 @@ object_swap(struct gf_keyspace *keyspace, const struct gf_table_place *place, st
     account_remove(keyspace, old);
     account_add(keyspace, object, heed);
     gf_table_replace(place, object);
+    place_note(keyspace, place, object);
     gf_keyspace_object_free(keyspace, old);
 }
 
@@ -207,7 +217,7 @@ static bool object_overwrite(struct gf_keyspace *keyspace, const struct gf_table
     is_done = gf_object_overwrite(object, draft);
     account_add(keyspace, object, GF_HEED_NEW);
     if (is_done)
-        gf_table_replace(place, object); /* the bucket learns of an expiry */
+        place_note(keyspace, place, object);
     return is_done;
 }
 
@@ -500,7 +510,7 @@ void gf_keyspace_set_encoding(struct gf_keyspace *keyspace, uint64_t hash, struc
     if (gf_object_goes(object) && !went) {
         struct gf_table_place place = place_of(keyspace, hash, object);
 
-        gf_table_replace(&place, object); /* the bucket learns of it */
+        place_note(keyspace, &place, object);
     }
 }
 
@@ -511,9 +521,15 @@ struct gf_object *gf_keyspace_set_expire(struct gf_keyspace *keyspace, uint64_t 
     struct gf_object *moved;
 
     if (expire_ms != 0 && object->flags & GF_OBJECT_EXPIRE) {
+        bool is_earlier = expire_ms < gf_object_expire_ms(object);
+
         account_remove(keyspace, object);
         memcpy(object + 1, &expire_ms, sizeof(expire_ms));
         account_add(keyspace, object, GF_HEED_KNOWN);
+        if (is_earlier) {
+            place = place_of(keyspace, hash, object);
+            place_note(keyspace, &place, object);
+        }
         return object;
     }
     if (expire_ms == gf_object_expire_ms(object))
@@ -523,6 +539,7 @@ struct gf_object *gf_keyspace_set_expire(struct gf_keyspace *keyspace, uint64_t 
     moved = gf_object_with_expire(&keyspace->heap->slab, object, expire_ms);
     account_add(keyspace, moved, GF_HEED_KNOWN);
     gf_table_replace(&place, moved);
+    place_note(keyspace, &place, moved);
     return moved;
 }
 

@@ -186,8 +186,8 @@ struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed
 
 /* Background work, bounded: */
 
-/* gf_keyspace_expire_slice - remove expired objects; looks at no more than `budget` buckets.
- * Returns how many were removed. Goes round the table; cheap when nothing is volatile. */
+/* gf_keyspace_expire_slice - remove expired objects; looks at about `budget` buckets, on average
+ * over the calls. Returns how many were removed. Cheap when nothing has expired. */
 uint32_t gf_keyspace_expire_slice(struct gf_keyspace *keyspace, uint32_t budget, uint64_t now_ms);
 
 /* gf_keyspace_purge_slice - remove parts of values that have had their time (gf_type.purge), and

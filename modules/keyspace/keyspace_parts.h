@@ -23,8 +23,8 @@ struct gf_keyspace {
     uint64_t made_ms;                              /* when; 0 = asked for already */
     uint64_t freed_ms;                             /* see freed.h */
     bool made_over_expired;
-    uint32_t expire_line; /* where the next expiry slice goes on */
-    uint32_t purge_line;  /* the next purge slice */
+    uint32_t expire_debt; /* buckets that expiry slices have read beyond their budgets */
+    uint32_t purge_line;  /* where the next purge slice goes on */
     uint32_t clear_line;  /* and the next clear slice */
     bool heap_owned;
     const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */

@@ -1,15 +1,16 @@
 /* Freeing the expired parts of values, such as fields of hashes. Commands have already stopped
  * seeing them.
  *
- * A slice goes on where the last one ended, round the table. Each value gets a small share of it,
- * then it is the next one's turn: a hash with millions of fields to remove does not keep the others
- * waiting, nor the core.
+ * A slice goes on where the last one ended, round the segments that hold such values. Each value
+ * gets a small share of it, then it is the next one's turn: a hash with millions of fields to
+ * remove does not keep the others waiting, nor the core.
  */
 #include "core/assert.h"
 #include "modules/keyspace/event_class.h"
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/observer.h"
+#include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/type.h"
 
 #define PURGE_SHARE 16u /* steps for one value in one slice */
@@ -106,21 +107,33 @@ static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
         (void)value_purge(slice, &entries[i]);
 }
 
+/* Purges the next bucket, or skips some segments. Returns how many lines that were. */
+static uint32_t slice_advance(struct slice *slice)
+{
+    struct gf_keyspace *keyspace = slice->keyspace;
+    struct gf_bucket *bucket;
+    uint32_t skipped;
+
+    if (keyspace->purge_line >= gf_table_lines(&keyspace->table))
+        keyspace->purge_line = 0;
+    skipped = gf_table_skip_to_going(&keyspace->table, keyspace->purge_line);
+    keyspace->purge_line += skipped;
+    if (skipped > 0)
+        return skipped;
+    bucket = gf_table_line(&keyspace->table, keyspace->purge_line++);
+    if (bucket && (bucket->meta & GF_BUCKET_VOLATILE) != 0)
+        bucket_purge(slice, bucket);
+    return 1;
+}
+
 bool gf_keyspace_purge_slice(struct gf_keyspace *keyspace, uint32_t budget, uint64_t now_ms)
 {
     struct slice slice = {.keyspace = keyspace, .now_ms = now_ms};
-    uint32_t lines = gf_table_lines(&keyspace->table);
+    int64_t left = gf_table_lines(&keyspace->table);
 
-    if (budget > lines)
-        budget = lines;
-    for (; budget > 0 && slice.steps < PURGE_STEPS && keyspace->going_count > 0; budget--) {
-        struct gf_bucket *bucket;
-
-        if (keyspace->purge_line >= gf_table_lines(&keyspace->table))
-            keyspace->purge_line = 0;
-        bucket = gf_table_line(&keyspace->table, keyspace->purge_line++);
-        if (bucket && (bucket->meta & GF_BUCKET_VOLATILE) != 0)
-            bucket_purge(&slice, bucket);
+    while (budget > 0 && left > 0 && slice.steps < PURGE_STEPS && keyspace->going_count > 0) {
+        left -= slice_advance(&slice);
+        budget--;
     }
     return slice.more || slice.steps >= PURGE_STEPS;
 }

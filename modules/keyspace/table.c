@@ -10,6 +10,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/pages.h"
+#include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/table_parts.h"
 
 #define WRITES_PER_STEP 4u
@@ -60,25 +61,6 @@ static void segment_give(const struct gf_table *table, struct gf_bucket *segment
     gf_pages_give(table->pages, segment);
 }
 
-/* Room in the directory for `count` segments. */
-static void directory_reserve(struct gf_table_half *half, size_t count)
-{
-    size_t used = half->allocated / GF_SEGMENT_BUCKETS;
-    size_t wanted = (half->buckets + GF_TABLE_SLACK) / GF_SEGMENT_BUCKETS;
-    struct gf_bucket **segments;
-
-    if (half->allocated > 0 && gf_alloc_size(half->segments) >= count * sizeof(*segments))
-        return;
-    if (wanted < count)
-        wanted = count;
-    segments = gf_alloc_zero(GF_MEMORY_DATA, wanted * sizeof(*segments));
-    if (half->allocated > 0) {
-        memcpy(segments, half->segments, used * sizeof(*segments));
-        gf_free(GF_MEMORY_DATA, half->segments);
-    }
-    half->segments = segments;
-}
-
 /* A small table's only segment, a little longer than before. */
 static void half_extend_small(struct gf_table_half *half)
 {
@@ -95,7 +77,7 @@ static void half_extend_small(struct gf_table_half *half)
         memcpy(segment, half->segments[0], half->allocated * sizeof(*segment));
         gf_free(GF_MEMORY_DATA, half->segments[0]);
     } else {
-        half->segments = gf_alloc_zero(GF_MEMORY_DATA, sizeof(*half->segments));
+        gf_half_reserve_directory(half, 1, 1);
     }
     half->segments[0] = segment;
     half->allocated = allocated;
@@ -108,7 +90,9 @@ static void half_extend(struct gf_table_half *half, uint32_t index)
         if (index < half->allocated)
             return;
     }
-    directory_reserve(half, index / GF_SEGMENT_BUCKETS + 1);
+    /* With a spare segment, for objects that pass the last bucket. */
+    gf_half_reserve_directory(half, index / GF_SEGMENT_BUCKETS + 1,
+                              (half->buckets + GF_TABLE_SLACK) / GF_SEGMENT_BUCKETS + 1);
     for (; index >= half->allocated; half->allocated += GF_SEGMENT_BUCKETS)
         half->segments[half->allocated / GF_SEGMENT_BUCKETS] = empty_segments[0];
 }
@@ -153,7 +137,7 @@ static void half_free(const struct gf_table *table, struct gf_table_half *half)
         return;
     for (uint32_t number = 0; number < half_segments(half); number++)
         half_free_segment(table, half, number);
-    gf_free(GF_MEMORY_DATA, half->segments);
+    gf_half_free_directory(half);
 }
 
 void gf_table_init(struct gf_table *table, struct gf_pages *pages, uint64_t hash_seed)
@@ -177,8 +161,6 @@ static void slot_set(struct gf_bucket *bucket, uint32_t slot, const struct gf_ob
 
     GF_ASSERT(bits >> 48 == 0);
     memcpy(bucket->pointers + 6 * (size_t)slot, &bits, 6);
-    if (object->flags & GF_OBJECT_EXPIRE || gf_object_goes(object))
-        bucket->meta |= GF_BUCKET_VOLATILE;
 }
 
 static void bucket_unpass(struct gf_bucket *bucket)
@@ -219,8 +201,11 @@ __attribute__((always_inline)) static inline uint32_t half_insert(const struct g
         if (GF_UNLIKELY(gf_half_is_hole(half, index)))
             half_fill_hole(table, half, index);
         bucket = gf_half_bucket(half, index);
-        if (bucket_put(bucket, hash, object))
+        if (bucket_put(bucket, hash, object)) {
+            if (gf_object_is_volatile(object))
+                gf_half_note(half, index, object);
             return crowded;
+        }
         if (GF_LIKELY(gf_bucket_passed(bucket) < GF_BUCKET_PASSED))
             bucket->meta++;
         else if (crowded == NOT_CROWDED)

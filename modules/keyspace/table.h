@@ -210,7 +210,7 @@ struct gf_object *gf_table_find_hash(const struct gf_table *table, uint64_t hash
 /* gf_table_insert - an object whose key is not in the table. Then moves the frontier, if any. */
 void gf_table_insert(struct gf_table *table, uint64_t hash, struct gf_object *object);
 
-/* gf_table_replace - another object with the same key takes the place. */
+/* gf_table_replace - another object with the same key takes the place. Notes no new expiry. */
 void gf_table_replace(const struct gf_table_place *place, struct gf_object *object);
 
 /* gf_table_remove - the place is empty then. Then moves the frontier, if any. */

@@ -1,7 +1,7 @@
 /* Operations on a whole table: iterating over buckets or in hash order, measuring its memory,
  * checking its invariants. */
-#include "core/alloc.h"
 #include "core/pages.h"
+#include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/table_parts.h"
 
 #define GATHER_HOLES_MAX 64u /* passed in one call */
@@ -96,7 +96,7 @@ uint32_t gf_table_gather(const struct gf_table *table, uint64_t hash,
 
 static size_t half_memory(const struct gf_table_half *half)
 {
-    size_t size = half->allocated > 0 ? gf_alloc_size(half->segments) : 0;
+    size_t size = gf_half_directory_size(half);
 
     if (half->allocated < GF_SEGMENT_BUCKETS)
         return size + half->allocated * sizeof(struct gf_bucket);
@@ -134,10 +134,11 @@ static uint64_t half_check(const struct gf_table *table, uint32_t which)
             GF_ASSERT(found);
             GF_ASSERT(place.bucket == bucket);
             GF_ASSERT(place.slot == slot);
-            GF_ASSERT(!(object->flags & GF_OBJECT_EXPIRE) || bucket->meta & GF_BUCKET_VOLATILE);
+            gf_half_check_noted(half, index, object);
             count++;
         }
     }
+    gf_half_check_directory(half);
     return count;
 }
 

@@ -1,9 +1,7 @@
-/* Everything that goes through many keys of a keyspace: scans, random keys, expiry, clearing. */
+/* Everything that goes through many keys of a keyspace: scans, random keys, clearing. */
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
-#include "modules/keyspace/event_class.h"
-#include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -145,68 +143,6 @@ struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed
             hash = gf_random_next(&seed);
     }
     return count ? live[gf_random_next(&seed) % count] : NULL;
-}
-
-/* Is any object's time over? Where none has an expiry at all, the bucket forgets that one had. */
-static bool bucket_has_expired(struct gf_bucket *bucket, uint64_t now_ms)
-{
-    bool any_expires = false;
-
-    for (uint32_t used = gf_bucket_used(bucket); used; used &= used - 1) {
-        const struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used));
-
-        if (gf_object_is_over(object, now_ms))
-            return true;
-        any_expires =
-            any_expires || gf_object_goes(object) || (object->flags & GF_OBJECT_EXPIRE) != 0;
-    }
-    if (!any_expires)
-        bucket->meta &= (uint8_t)~GF_BUCKET_VOLATILE;
-    return false;
-}
-
-/* Removing moves the frontier, which may free the bucket: collect first, then remove. */
-static uint32_t bucket_remove_expired(struct gf_keyspace *keyspace, struct gf_bucket *bucket,
-                                      uint64_t now_ms)
-{
-    struct gf_table_entry expired[GF_BUCKET_SLOTS];
-    uint32_t count = 0;
-
-    for (uint32_t used = gf_bucket_used(bucket); used; used &= used - 1) {
-        struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used));
-
-        if (gf_object_is_over(object, now_ms))
-            expired[count++] = (struct gf_table_entry){
-                .hash = gf_table_hash(&keyspace->table, object), .object = object};
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        gf_keyspace_going(keyspace, expired[i].object, GF_EVENT_EXPIRED);
-        gf_keyspace_remove(keyspace, expired[i].hash, expired[i].object);
-    }
-    return count;
-}
-
-uint32_t gf_keyspace_expire_slice(struct gf_keyspace *keyspace, uint32_t budget, uint64_t now_ms)
-{
-    uint32_t lines = gf_table_lines(&keyspace->table);
-    uint32_t removed = 0;
-
-    if (budget > lines)
-        budget = lines;
-    for (; budget > 0 && keyspace->volatile_count > 0; budget--) {
-        struct gf_bucket *bucket;
-
-        if (keyspace->expire_line >= gf_table_lines(&keyspace->table))
-            keyspace->expire_line = 0;
-        bucket = gf_table_line(&keyspace->table, keyspace->expire_line++);
-        if (!bucket || !(bucket->meta & GF_BUCKET_VOLATILE))
-            continue;
-        if (bucket_has_expired(bucket, now_ms))
-            removed += bucket_remove_expired(keyspace, bucket, now_ms);
-    }
-    if (removed > 0)
-        gf_keyspace_note_freed(keyspace, now_ms);
-    return removed;
 }
 
 /* Out of use means: the table need not be kept in order, only emptied. */
