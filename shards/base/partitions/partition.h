@@ -39,6 +39,7 @@ struct gf_partition {
     uint64_t tracked_items;           /* their readers                                  */
     struct gf_move_notes *move_notes; /* while it moves to another node; or NULL; borrowed */
     uint64_t evictable;               /* keys, as its own core last counted them */
+    uint64_t expiry_rests_until_ns;   /* see gf_expiry_slice */
     _Atomic uint32_t *node_garbage;   /* counted with those of all partitions; borrowed */
     struct gf_strict strict;
 };

@@ -28,13 +28,6 @@ static struct gf_partition *partition_next(struct gf_worker *worker)
     return gf_locks_let_tidy(&worker->locks, id) ? worker->partitions[id] : NULL;
 }
 
-/* The keys of a partition that is not served may have gone to another node, which announces their
- * expiry. */
-static bool may_expire(const struct gf_worker *worker, const struct gf_partition *partition)
-{
-    return !worker->background->expire_paused && worker->homes[partition->id] == worker->core->id;
-}
-
 /* Its expiry goes only as far as its leader's has. */
 static bool followed_work(struct gf_worker *worker, uint16_t id)
 {
@@ -58,6 +51,7 @@ static void background_work_done(struct gf_op *op, int result)
     (void)result; /* always GF_OK */
     if (worker->memory_hooks->is_replaying(worker))
         return;
+    background->between_commands_ms = gf_core_now_ms(worker->core);
     /* A core that serves early must not evict its keys for those that others still read. */
     if (!paused && !gf_loading_is_on(worker)) {
         pressed = gf_shortage_evict(worker, end_ns);
@@ -72,7 +66,8 @@ static void background_work_done(struct gf_op *op, int result)
         background->missed |= !partition;
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
-            more |= !paused && may_expire(worker, partition) && gf_expiry_slice(worker, partition);
+            more |=
+                gf_expiry_is_active(worker, partition->id) && gf_expiry_slice(worker, partition);
             more |= followed_work(worker, partition->id);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
@@ -124,6 +119,7 @@ static bool anything_volatile(const struct gf_worker *worker)
 
 void gf_background_tick(struct gf_worker *worker)
 {
+    worker->background->between_commands_ms = gf_core_now_ms(worker->core);
     if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||
         gf_reclaim_is_pending(worker->server) || gf_extent_settle())
         gf_background_poke(worker);

@@ -26,6 +26,11 @@ struct gf_background {
     uint64_t expire_paused;        /* DEBUG SET-ACTIVE-EXPIRE 0 */
     uint64_t writes_wait_until_ns; /* for the indexes to catch up (indexes/backlog.h) */
     struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
+
+    /* For gf_expiry_reclaim. */
+    uint64_t between_commands_ms; /* the Unix time of the last slice or tick */
+    uint64_t reclaim_rests_until_ns;
+    uint32_t next_reclaimed; /* modulo owned_count, an index into worker->owned */
 };
 
 struct gf_background *gf_background_create(struct gf_worker *worker);

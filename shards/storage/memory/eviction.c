@@ -7,6 +7,7 @@
 #include "modules/keyspace/merit.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
+#include "shards/storage/memory/expiry.h"
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
@@ -75,6 +76,16 @@ static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
     const struct gf_worker *worker = context;
 
     return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
+}
+
+/* An included key is not the partition's yet, so its expiry is not this core's to tell. */
+static size_t evict_expire(void *context, uint32_t index, const struct gf_victim *victim)
+{
+    struct gf_worker *worker = context;
+
+    if (index >= own_count(worker))
+        return 0;
+    return gf_expiry_reclaim_key(worker, worker->owned[index % worker->owned_count], victim);
 }
 
 /* Raises `used` beyond the highest of these databases. */
@@ -170,6 +181,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
     struct gf_evict_source source = {
         .at = evict_at,
         .is_used = gf_locks_idle(&worker->locks) ? NULL : evict_is_used,
+        .expire = evict_expire,
         .context = worker,
         .count = own_count(worker) * (worker->background->included ? 2 : 1),
     };
@@ -189,6 +201,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
 
 bool gf_eviction_step(struct gf_worker *worker, int64_t size)
 {
+    uint64_t expired = worker->counters.keys_expired;
     uint32_t count;
 
     /* What goes while the log is read is missed by its commands, and written down by nobody. */
@@ -202,7 +215,7 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
     worker->maxmemory.is_stuck = count == 0;
     if (count > 0)
         worker->maxmemory.stuck_ticks = 0;
-    worker->counters.keys_evicted += count;
+    worker->counters.keys_evicted += count - (worker->counters.keys_expired - expired);
     atomic_fetch_sub_explicit(&worker->maxmemory.keys, count, memory_order_relaxed);
     if (count == 0 || !has_keys(worker))
         gf_eviction_count(worker);

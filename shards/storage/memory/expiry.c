@@ -4,13 +4,19 @@
 #include "core/core.h"
 #include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/expired.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
-#define SLICE_BUCKETS 256u /* looked at in one database and slice */
-#define BUCKETS_PER_KEY 4u /* a search goes on while it finds a key in so many */
+#define SLICE_BUCKETS 256u       /* looked at in one database and slice */
+#define SLICE_KEYS 256u          /* removed in it */
+#define SLICE_SIZE (1u << 20)    /* bytes of those */
+#define BUCKETS_PER_KEY 4u       /* a search pays while it finds a key in so many ... */
+#define SIZE_PER_BUCKET 64       /* ... or frees so many bytes for each */
+#define RECLAIM_PARTITIONS 256u  /* looked at in one step */
+#define RECLAIM_REST_NS 2000000u /* after a step that did not pay, which takes about 50 us */
 #define ANNOUNCE_TICKS 10u
 #define REPLAY_BUCKETS_MIN 8u
 #define REPLAY_BUCKET_SIZE 256u /* bytes of the log that take about as long as a bucket */
@@ -27,13 +33,29 @@ bool gf_expiry_has_any(const struct gf_partition *partition)
     return false;
 }
 
-/* How many keys with an expiry one slice meets, on average. */
-static double keys_per_slice(const struct gf_keyspace *keyspace)
-{
-    uint32_t lines = gf_table_lines(gf_keyspace_table(keyspace));
-    double count = (double)gf_keyspace_volatile_count(keyspace);
+/* A search through one or more partitions. */
+struct search {
+    struct gf_worker *worker;
+    uint64_t limit_ms;      /* nothing goes that expires later */
+    uint64_t buckets;       /* read for keys */
+    uint64_t purge_buckets; /* read for fields, at most */
+    uint64_t removed;       /* keys */
+    int64_t size;           /* bytes freed */
+    bool has_found;         /* a key or a field */
+    bool has_large;         /* a value has more expired fields, or is freed in slices */
+};
 
-    return lines > SLICE_BUCKETS ? count * SLICE_BUCKETS / lines : count;
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The keys of a partition that is not served may have gone to another node, which announces their
+ * expiry. */
+bool gf_expiry_is_active(const struct gf_worker *worker, uint16_t partition)
+{
+    return !(worker->attention & GF_ATTENTION_PAUSE) && !worker->background->expire_paused &&
+           worker->homes[partition] == worker->core->id;
 }
 
 /* No command that is under way, or yet to be applied, sees a time before this one. */
@@ -45,42 +67,161 @@ static uint64_t safe_time_ms(const struct gf_worker *worker, uint16_t id)
     return limit_ms < until_ms ? limit_ms : until_ms;
 }
 
-static bool partition_search(struct gf_worker *worker, struct gf_partition *partition)
+static void keys_search(struct search *search, struct gf_keyspace *keyspace, uint64_t until_ms)
 {
-    uint64_t until_ms = safe_time_ms(worker, partition->id);
-    uint64_t fields_before = worker->counters.fields_expired;
-    /* A command that pauses may be in the middle of a hash. */
-    bool purges = worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id);
-    uint32_t removed = 0;
-    bool more = false;
+    static const struct gf_expired_work limit = {
+        .buckets = SLICE_BUCKETS, .removed = SLICE_KEYS, .size = SLICE_SIZE};
+    struct gf_worker *worker = search->worker;
+    uint64_t count = gf_keyspace_volatile_count(keyspace);
+    struct gf_expired_work work = gf_keyspace_remove_expired(keyspace, until_ms, &limit);
 
-    for (uint32_t db = 0; db < partition->databases_count; db++) {
-        struct gf_keyspace *keyspace = partition->databases[db];
-
-        if (!keyspace)
-            continue;
-        worker->stats.expiry_checked += keys_per_slice(keyspace);
-        removed += gf_keyspace_expire_slice(keyspace, SLICE_BUCKETS, until_ms);
-        more |= purges && gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
-    }
-    worker->counters.keys_expired += removed;
-    worker->stats.expiry_removed += removed;
-    if (removed > 0 || worker->counters.fields_expired != fields_before)
-        worker->memory_hooks->expired(worker, partition->id, until_ms);
-    return more || removed > SLICE_BUCKETS / BUCKETS_PER_KEY;
+    search->buckets += work.buckets;
+    search->removed += work.removed;
+    worker->counters.keys_expired += work.removed;
+    worker->stats.expiry_removed += work.removed;
+    /* Once no segment is due, the search knows about all keys. */
+    worker->stats.expiry_checked +=
+        (double)(gf_keyspace_may_have_expired(keyspace, until_ms) ? work.checked : count);
 }
 
+static void fields_search(struct search *search, struct gf_keyspace *keyspace, uint64_t until_ms)
+{
+    if (gf_keyspace_going_count(keyspace) == 0)
+        return;
+    search->purge_buckets += lesser(gf_table_lines(gf_keyspace_table(keyspace)), SLICE_BUCKETS);
+    search->has_large |= gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
+}
+
+static void partition_search(struct search *search, struct gf_partition *partition)
+{
+    struct gf_worker *worker = search->worker;
+    const _Atomic int64_t *data = &worker->core->memory.bytes[GF_MEMORY_DATA];
+    int64_t size_before = atomic_load_explicit(data, memory_order_relaxed);
+    uint64_t count_before = worker->counters.keys_expired + worker->counters.fields_expired;
+    uint64_t until_ms = lesser(safe_time_ms(worker, partition->id), search->limit_ms);
+    /* A command that pauses may be in the middle of a hash. */
+    bool purges = search->purge_buckets < SLICE_BUCKETS &&
+                  (worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id));
+
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        if (!partition->databases[db])
+            continue;
+        keys_search(search, partition->databases[db], until_ms);
+        if (purges)
+            fields_search(search, partition->databases[db], until_ms);
+    }
+    if (worker->counters.keys_expired + worker->counters.fields_expired == count_before)
+        return;
+    search->has_found = true;
+    search->has_large |= gf_heap_has_retired(worker->heap);
+    search->size += size_before - atomic_load_explicit(data, memory_order_relaxed);
+    worker->memory_hooks->expired(worker, partition->id, until_ms);
+}
+
+/* What the search has freed is worth reading so many buckets. */
+static bool search_pays(const struct search *search, uint64_t buckets)
+{
+    return search->has_large || search->removed * BUCKETS_PER_KEY > buckets ||
+           search->size > (int64_t)buckets * SIZE_PER_BUCKET;
+}
+
+/* Where all keys have an expiry, most segments are due for the sake of a key or two. Such a
+ * partition rests, however often other work brings the round back to it. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
 {
+    struct search search = {.worker = worker, .limit_ms = UINT64_MAX};
     uint64_t begin_ns;
-    bool more;
 
-    if (!gf_expiry_has_any(partition) || worker->memory_hooks->keeps_expired(worker))
+    if (worker->core->now_ns < partition->expiry_rests_until_ns || !gf_expiry_has_any(partition) ||
+        worker->memory_hooks->keeps_expired(worker))
         return false;
     begin_ns = gf_core_clock_ns(worker->core);
-    more = partition_search(worker, partition);
+    partition_search(&search, partition);
     worker->counters.expiry_ns += gf_core_clock_ns(worker->core) - begin_ns;
-    return more;
+    if (search_pays(&search, SLICE_BUCKETS))
+        return true;
+    if (search.buckets >= SLICE_BUCKETS)
+        partition->expiry_rests_until_ns = begin_ns + GF_BACKGROUND_TICK_NS;
+    return false;
+}
+
+static bool may_reclaim(const struct gf_worker *worker)
+{
+    return !worker->memory_hooks->is_replaying(worker) &&
+           !worker->memory_hooks->keeps_expired(worker);
+}
+
+/* The served or the followed form of a partition, if its data may expire now; or NULL. */
+static struct gf_partition *searchable_find(const struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *partition;
+
+    if (!gf_locks_let_tidy(&worker->locks, id))
+        return NULL;
+    partition = worker->memory_hooks->followed(worker, id);
+    if (!partition && gf_expiry_is_active(worker, id))
+        partition = worker->partitions[id];
+    return partition && gf_expiry_has_any(partition) ? partition : NULL;
+}
+
+/* Goes round the partitions until it has found something, or has done the work of a slice. */
+static void core_search(struct search *search)
+{
+    struct gf_worker *worker = search->worker;
+    uint32_t *next = &worker->background->next_reclaimed;
+    uint64_t left = lesser(worker->owned_count, RECLAIM_PARTITIONS);
+    uint64_t begin_ns = 0;
+
+    for (; left > 0 && !search->has_found && search->buckets < SLICE_BUCKETS; left--) {
+        struct gf_partition *partition =
+            searchable_find(worker, worker->owned[(*next)++ % worker->owned_count]);
+
+        if (!partition)
+            continue;
+        if (begin_ns == 0)
+            begin_ns = gf_core_clock_ns(worker->core);
+        partition_search(search, partition);
+    }
+    /* Fields are searched in the first partitions only, so the next round begins elsewhere. */
+    *next += left == 0;
+    if (begin_ns != 0)
+        worker->counters.expiry_ns += gf_core_clock_ns(worker->core) - begin_ns;
+}
+
+bool gf_expiry_reclaim(struct gf_worker *worker)
+{
+    struct gf_background *background = worker->background;
+    struct search search = {.worker = worker, .limit_ms = background->between_commands_ms};
+    bool goes_on;
+
+    if (worker->core->now_ns < background->reclaim_rests_until_ns || !may_reclaim(worker))
+        return false;
+    core_search(&search);
+    /* Where the other choice is to refuse writes, every key is worth its search. */
+    goes_on = worker->maxmemory.evictor.policy == GF_NOEVICTION
+                  ? search.has_found
+                  : search_pays(&search, search.buckets + search.purge_buckets);
+    if (!goes_on)
+        background->reclaim_rests_until_ns = worker->core->now_ns + RECLAIM_REST_NS;
+    return search.has_found;
+}
+
+size_t gf_expiry_reclaim_key(struct gf_worker *worker, uint16_t partition,
+                             const struct gf_victim *victim)
+{
+    uint64_t until_ms;
+    size_t size;
+
+    GF_ASSERT(gf_locks_let_tidy(&worker->locks, partition));
+    if (!may_reclaim(worker) || !gf_expiry_is_active(worker, partition))
+        return 0;
+    until_ms = lesser(safe_time_ms(worker, partition), worker->background->between_commands_ms);
+    size = gf_keyspace_remove_if_expired(victim->keyspace, victim->hash, until_ms);
+    if (size > 0) {
+        worker->counters.keys_expired++;
+        worker->memory_hooks->expired(worker, partition, until_ms);
+    }
+    return size;
 }
 
 /* A number that changes whenever expired data may have left this core's partitions. What a command

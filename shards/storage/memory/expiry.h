@@ -15,20 +15,39 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "core/bytes.h"
 
 struct gf_pace;
 struct gf_partition;
+struct gf_victim;
 struct gf_worker;
 
 /* gf_expiry_has_any - some key or field of the partition has an expiry. */
 bool gf_expiry_has_any(const struct gf_partition *partition);
 
+/* gf_expiry_is_active - the partition is at home here, and no pause keeps its expired data. */
+bool gf_expiry_is_active(const struct gf_worker *worker, uint16_t partition);
+
 /* gf_expiry_slice - removes some of what has expired in a partition that is here
  * (gf_locks_let_tidy). Returns whether there is more to do. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
+
+/* gf_expiry_reclaim - memory is short: one slice, in whichever partition of this core has expired
+ * data. After a slice that has freed too little for its work, it rests for a moment.
+ *
+ * Called by  the background, or a command that needs room. That command may have read the clock
+ *            and hold no lock, so only what had expired by gf_background.between_commands_ms goes
+ * Returns    whether it has removed anything
+ */
+bool gf_expiry_reclaim(struct gf_worker *worker);
+
+/* gf_expiry_reclaim_key - the same for one key that eviction has sampled. Returns its bytes; 0 if
+ * it has not expired, or cannot go as expired now. */
+size_t gf_expiry_reclaim_key(struct gf_worker *worker, uint16_t partition,
+                             const struct gf_victim *victim);
 
 /* gf_expiry_announce - at each tick. A leader that may have dropped expired data logs EXPIRED for
  * all its partitions, once a second. */

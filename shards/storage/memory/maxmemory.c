@@ -415,7 +415,7 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
 static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urgent)
 {
     worker->maxmemory.has_reclaimed = false;
-    if (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
+    if (gf_reclaim_step(worker))
         return PROGRESS_MADE;
     if (worker->maxmemory.has_garbage) {
         (void)gf_pressure_ask(worker);

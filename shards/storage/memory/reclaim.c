@@ -3,6 +3,7 @@
 
 #include "core/extent.h"
 #include "shards/server.h"
+#include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
 #define RETIRED_BUDGET 16         /* elements */
@@ -67,6 +68,11 @@ bool gf_reclaim_pages(struct gf_worker *worker)
 {
     return gf_extent_settle() || gf_heap_work_slice(worker->heap, SPARSE_BUDGET) ||
            gf_pages_trim(worker->server->pages);
+}
+
+bool gf_reclaim_step(struct gf_worker *worker)
+{
+    return gf_reclaim_garbage(worker) || gf_reclaim_pages(worker) || gf_expiry_reclaim(worker);
 }
 
 /* The allocator reuses such blocks by itself, but only as long as this thread goes on allocating.

@@ -23,3 +23,6 @@ void gf_reclaim_visited(struct gf_worker *worker);
 /* gf_reclaim_pages - give free pages and extents back to the system, or empty a sparse page;
  * objects may move. false: there is nothing worth it. */
 bool gf_reclaim_pages(struct gf_worker *worker);
+
+/* gf_reclaim_step - garbage, else pages, else expired data. false: only eviction is left. */
+bool gf_reclaim_step(struct gf_worker *worker);

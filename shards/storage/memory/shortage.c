@@ -6,6 +6,7 @@
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
+#include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
 #define LOOK_MS 10u /* between two looks, at least */
@@ -259,8 +260,10 @@ bool gf_shortage_evict(struct gf_worker *worker, uint64_t end_ns)
     gf_eviction_count(worker);
     do {
         int64_t before = atomic_load_explicit(data, memory_order_relaxed);
+        bool has_freed =
+            gf_expiry_reclaim(worker) || gf_maxmemory_evict(worker, shortage->owed_size);
 
-        if (!gf_maxmemory_evict(worker, shortage->owed_size) || gf_heap_has_retired(worker->heap))
+        if (!has_freed || gf_heap_has_retired(worker->heap))
             shortage->owed_size = 0;
         else
             shortage->owed_size -= before - atomic_load_explicit(data, memory_order_relaxed);

@@ -131,6 +131,47 @@ Test(maxmemory, a_deleted_value_goes_before_any_key)
     cr_assert_eq(evicted(), 0);
 }
 
+/* A write finds core 0 over the limit, with a megabyte that no round has found yet. */
+static void write_beside_expired(enum gf_eviction_policy policy, const char *make, const char *made)
+{
+    struct gf_worker *worker = node_worker(&node, 0);
+
+    set_keys("old", 20);
+    worker->background->expire_paused = 1;
+    for (uint32_t i = 0; i < 20; i++) {
+        char key[16];
+
+        node_key(&node, 0, i, key);
+        node_client_format(&client, "EVAL \"return redis.call(%s, ('x'):rep(50000))\" 1 %s\r\n",
+                           make, key);
+        node_client_expect(&client, made);
+    }
+    pass_ticks(3);
+    worker->background->expire_paused = 0;
+    worker->settings.maxmemory_policy = policy;
+    leave_room(-MIB / 4);
+    cr_expect(gf_maxmemory_admits(node_enter(&node, 0), 1));
+    while (gf_maxmemory_make_room_ahead(worker, UINT64_MAX))
+        continue;
+    cr_expect_eq(evicted(), 0);
+    cr_expect_leq((uint64_t)gf_server_memory(&node.server), worker->settings.maxmemory);
+}
+
+Test(maxmemory, expired_keys_go_before_live_ones)
+{
+    write_beside_expired(GF_ALLKEYS_LRU, "'PSETEX', KEYS[1], 1", "+OK\r\n");
+}
+
+Test(maxmemory, expired_keys_go_before_a_write_is_refused)
+{
+    write_beside_expired(GF_NOEVICTION, "'PSETEX', KEYS[1], 1", "+OK\r\n");
+}
+
+Test(maxmemory, expired_fields_go_before_live_keys)
+{
+    write_beside_expired(GF_ALLKEYS_LRU, "'HSETEX', KEYS[1], 'PX', 1, 'FIELDS', 1, 'f'", ":1\r\n");
+}
+
 Test(maxmemory, the_last_value_of_a_core_is_freed)
 {
     int64_t before = gf_server_memory(&node.server);
