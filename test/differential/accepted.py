@@ -132,7 +132,7 @@ def _reset_closes(pair):
 
 
 def _lrm_policies(pair):
-    return _set_error(pair, b"noeviction") \
+    return _set_error(pair, b"noeviction", b"allkeys-hits") \
         and pair.left.value == re.sub(rb"\w+-lrm, |, \w+-hits", b"", pair.right.value)
 
 
