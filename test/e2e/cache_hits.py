@@ -45,7 +45,7 @@ class OneNode(unittest.TestCase):
             self.client.call("GET", "key")
 
     def test_a_large_structure_goes_before_older_small_keys(self):
-        self.start(*HITS, "--cores", 1)
+        self.start(*HITS, "--cores", 1, "--partitions", 1, "--maxmemory-samples", 64)   # so that scores decide, not chance
         ask(self.client, [("RPUSH", "list", *[VALUE] * 50), ("SET", "string", VALUE)])
         large, small = ask(self.client, [("DUMP", "list"), ("DUMP", "string")])
         for key in range(100):
