@@ -1,5 +1,5 @@
 /* Blocks that a visitor has allocated, and that their owner frees. A cache would evict keys for the
- * pages that stay. A sanitizer has an allocator of its own. */
+ * pages that stay. */
 #include "shards/storage/memory/reclaim.h"
 
 #include <criterion/criterion.h>
@@ -9,7 +9,6 @@
 #include "core/pages.h"
 #include "support/pair_fixture.h"
 
-#if !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
 #define BLOCKS_COUNT 32000
 #define BLOCK_SIZE 1000
 #define PAGES_COUNT (BLOCKS_COUNT * 1024 / GF_PAGE_SIZE)
@@ -66,6 +65,18 @@ static void owner_free(size_t spared_every)
     cr_assert_eq(pthread_join(thread, NULL), 0);
 }
 
+Test(reclaim, each_purge_needs_a_loss_of_its_own)
+{
+    const int64_t *peak = &node_worker(&node, 0)->maxmemory.visited_peak;
+
+    cr_expect_gt(*peak, BLOCKS_COUNT * BLOCK_SIZE / 2);
+    owner_free(0);
+    (void)visitor_tick();
+    cr_expect_lt(*peak, BLOCKS_COUNT * BLOCK_SIZE / 16);
+}
+
+/* A sanitizer has an allocator of its own. */
+#if !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
 Test(reclaim, new_keys_do_not_hide_what_was_freed)
 {
     static void *pages[PAGES_COUNT];
