@@ -76,6 +76,7 @@ gf_library(modules
   index/schema_field.c
   index/schema_reader.c
   index/sections.c
+  index/spellings.c
   index/statistics.c
   index/stop_words.c
   index/synonyms.c

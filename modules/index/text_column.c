@@ -4,6 +4,8 @@
 
 #include <math.h>
 
+#include "modules/index/spellings.h"
+
 #define VALUES_GAP 100u /* positions from one value of an array to the next */
 #define POSITION_MAX ((uint32_t)INT32_MAX)
 #define STEMMED_SIZE_MIN 4u /* as in Redis */
@@ -100,16 +102,30 @@ static void stem_add(struct gf_index_change *change, struct gf_index_column *col
     }
 }
 
+struct destination {
+    struct gf_index_change *change;
+    struct gf_index_column *column;
+};
+
+static void spelling_add(void *context, struct gf_bytes term)
+{
+    const struct destination *to = context;
+    bool has_stem = term.size >= STEMMED_SIZE_MIN && !(to->column->field->flags & GF_FIELD_NOSTEM);
+    uint32_t id;
+
+    if (term_add(to->change, to->column, term, &id) && has_stem)
+        stem_add(to->change, to->column, term, gf_terms_at(&to->column->terms, id));
+}
+
 static void word_add(struct gf_index_change *change, struct gf_index_column *column,
                      struct gf_bytes word)
 {
-    bool has_stem = word.size >= STEMMED_SIZE_MIN && !(column->field->flags & GF_FIELD_NOSTEM);
-    uint32_t id;
+    struct destination to = {change, column};
 
     position_advance(change, 1);
     change->length += repeats_of(column->field);
-    if (term_add(change, column, word, &id) && has_stem)
-        stem_add(change, column, word, gf_terms_at(&column->terms, id));
+    spelling_add(&to, word);
+    gf_spellings_visit(word, change->budget, spelling_add, &to);
 }
 
 static void words_add(struct gf_index_change *change, struct gf_index_column *column,

@@ -1,6 +1,7 @@
 /* The terms that a text of the query looks for: words, stems, pairs of characters and synonyms. */
 #include "core/hash.h"
 #include "core/text.h"
+#include "modules/index/spellings.h"
 #include "modules/index/stop_words.h"
 #include "modules/index/synonyms.h"
 #include "modules/query/syntax.h"
@@ -55,6 +56,18 @@ struct gf_clause *gf_syntax_affix(struct gf_clause *clause, struct gf_syntax_aff
 
 /* ---- terms and stems ----------------------------------------------------------------------- */
 
+/* The index has each word also in its blurred form, so that finds all its spellings. */
+static struct gf_bytes blurred(struct gf_syntax *s, struct gf_bytes term)
+{
+    char *room;
+
+    if (!gf_syntax_has_unicode(s, term) || term.data[0] == GF_STEM_MARK)
+        return term;
+    gf_work_step(s->work, term.size / FOLDED_PER_STEP);
+    room = gf_work_alloc(s->work, term.size, 1);
+    return room ? gf_term_blur(term, room) : term;
+}
+
 static struct gf_clause *term_create(struct gf_syntax *s, struct gf_bytes term)
 {
     struct gf_clause *clause = gf_clause_create(s->tree, GF_CLAUSE_TERM);
@@ -63,7 +76,7 @@ static struct gf_clause *term_create(struct gf_syntax *s, struct gf_bytes term)
         return NULL;
     if (s->scope.field)
         (void)gf_syntax_field_of(s, GF_FIELD_TEXT); /* only checks */
-    clause->term.pattern.text = term;
+    clause->term.pattern.text = blurred(s, term);
     clause->term.texts = s->scope.texts;
     s->tree->is_ranked = true;
     return clause;
@@ -120,7 +133,9 @@ static struct gf_clause *stemmed_create(struct gf_syntax *s, struct gf_bytes wor
         return clause;
     clause = stem_add(s, clause, stem, texts);
     stem = gf_text_skip(stem, 1);
-    return gf_bytes_equal(stem, word) ? clause : stem_add(s, clause, stem, texts);
+    if (gf_bytes_equal(blurred(s, stem), blurred(s, word)))
+        return clause;
+    return stem_add(s, clause, stem, texts);
 }
 
 /* ---- phrases and runs ---------------------------------------------------------------------- */

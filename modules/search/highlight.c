@@ -2,6 +2,7 @@
 #include "modules/search/highlight.h"
 
 #include "core/text.h"
+#include "modules/index/spellings.h"
 
 #define FRAGMENTS_DEFAULT 3u
 #define FRAGMENT_WORDS_DEFAULT 20u
@@ -142,23 +143,34 @@ static uint32_t hit_length(const struct reader *reader, const struct gf_clause *
     return most;
 }
 
+static void spelling_try(void *context, struct gf_bytes term)
+{
+    struct reader *reader = context;
+    const struct gf_query_tree *tree = &reader->highlight->selection->tree;
+    char room[GF_STEM_SIZE_MAX];
+    struct gf_bytes stem = gf_stem(&reader->highlight->stemmer, tree->options.language, term,
+                                   reader->words.budget, room);
+    uint32_t length;
+
+    reader->words.term = term;
+    length = hit_length(reader, tree->root, stem);
+    reader->hit_left = length > reader->hit_left ? length : reader->hit_left;
+}
+
 static bool word_next(struct reader *reader)
 {
-    const struct gf_query_tree *tree = &reader->highlight->selection->tree;
-    uint32_t left = reader->hit_left > 0 ? reader->hit_left - 1 : 0, length;
-    char room[GF_TERM_SIZE_MAX], stem_room[GF_STEM_SIZE_MAX];
+    uint32_t left = reader->hit_left > 0 ? reader->hit_left - 1 : 0;
     struct gf_word_reader *words = &reader->words;
-    struct gf_bytes stem;
+    char room[GF_TERM_SIZE_MAX];
 
     reader->gap = words->rest;
     if (!gf_next_word(words, room))
         return false;
     reader->gap.size = (size_t)(words->source.data - reader->gap.data);
-    stem = gf_stem(&reader->highlight->stemmer, tree->options.language, words->term, words->budget,
-                   stem_room);
-    length = hit_length(reader, tree->root, stem);
-    reader->begins_hit = length > 0 && left == 0;
-    reader->hit_left = length > left ? length : left;
+    reader->hit_left = left;
+    spelling_try(reader, words->term);
+    gf_spellings_visit(words->term, words->budget, spelling_try, reader);
+    reader->begins_hit = reader->hit_left > 0 && left == 0;
     return gf_work_ok(reader->work);
 }
 

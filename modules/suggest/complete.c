@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "core/text.h"
-#include "modules/index/tokens.h"
+#include "modules/index/spellings.h"
 
 #define EXACT_WEIGHT 2147483648.0f
 #define TYPO_FACTOR 0.1353352832366127 /* e^-2 */
@@ -310,7 +310,7 @@ void gf_suggestions_complete(const struct gf_suggestions *dictionary,
                              struct gf_rows *found)
 {
     char room[GF_TERM_SIZE_MAX];
-    struct gf_bytes prefix = gf_term_fold(query->prefix, room);
+    struct gf_bytes prefix = gf_term_fold_blurred(query->prefix, room);
     struct search search = {.dictionary = dictionary,
                             .budget = budget,
                             .prefix = prefix,

@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "core/alloc.h"
-#include "modules/index/tokens.h"
+#include "modules/index/spellings.h"
 
 #define DELTA 3u /* a subtree may weigh so many times its sibling */
 #define GAMMA 2u /* an inner grandchild of so many times the outer one needs two rotations */
@@ -55,7 +55,7 @@ const struct gf_suggestion *gf_suggestions_at(const struct gf_suggestions *dicti
 uint32_t gf_suggestions_rank(const struct gf_suggestions *dictionary, struct gf_bytes text)
 {
     char room[GF_TERM_SIZE_MAX];
-    struct probe probe = {text, gf_term_fold(text, room)};
+    struct probe probe = {text, gf_term_fold_blurred(text, room)};
     uint32_t rank = 0;
 
     for (const struct gf_suggestion *node = dictionary->root; node;) {
@@ -211,7 +211,7 @@ static bool subtree_put(struct gf_suggestions *dictionary, struct gf_suggestion 
 bool gf_suggestions_put(struct gf_suggestions *dictionary, const struct gf_rdb_element *content)
 {
     char room[GF_TERM_SIZE_MAX];
-    struct probe probe = {content->text, gf_term_fold(content->text, room)};
+    struct probe probe = {content->text, gf_term_fold_blurred(content->text, room)};
 
     GF_ASSERT(gf_trie_text_fits(content->text));
     GF_ASSERT(content->value.size <= GF_TRIE_PAYLOAD_SIZE_MAX);
@@ -261,7 +261,7 @@ bool gf_suggestions_remove(struct gf_suggestions *dictionary, struct gf_bytes te
 
     return gf_trie_text_fits(text) &&
            subtree_remove(dictionary, &dictionary->root,
-                          &(struct probe){text, gf_term_fold(text, room)});
+                          &(struct probe){text, gf_term_fold_blurred(text, room)});
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */

@@ -78,6 +78,25 @@ Test(query_words, each_spelling_finds_the_other)
         {"שָׁלוֹם", "שלום"},
         {"🇪🇸🇩🇪", "🇩🇪 🇪🇸"},
         {"FÜR dich", "dich"},
+        {"ทำงาน", "ท\u0e4d\u0e32งาน"},
+        {"น้ำตก", "น\u0e4d\u0e49\u0e32ตก"},
+        {"น\u0e33\u0e49ตก", "น\u0e49\u0e4d\u0e32ตก"},
+        {"ນ້ຳຕົກ", "ນ\u0ecd\u0ec9\u0eb2ຕົກ"},
+        {"แมว", "\u0e40\u0e40มว"},
+        {"ที่", "ท\u0e48\u0e35"},
+        {"ໝາກ", "\u0eab\u0ea1າກ"},
+        {"Işık", "ışık IŞIK"},
+        {"Hoà thủy uỷ", "hòa thuỷ ủy"},
+        {"ΑΘΗΝΑ", "Αθήνα"},
+        {"București", "Bucureşti"},
+        {"Пётр Москва\u0301", "петр москва"},
+        {"أحمد", "احمد"},
+        {"محمد\ufdfa", "\ufdfa محمد"},
+        {"\u06a9\u06ccف", "\u0643\u064aف"},
+        {"۱۴۰۳ २५", "1403 ٢٥"},
+        {"അവ\u0d7b", "അവ\u0d28\u0d4d\u200d"},
+        {"Oʻzbek", "o'zbek"},
+        {"ինչո՞ւ", "ինչու"},
         {"𝐁old", "bold"},
         {"x≠y", "x=\u0338y"},
         {"\xff\xc3—x", "x \xff\xc3"},
@@ -101,6 +120,8 @@ Test(query_words, tags_fold_less_than_words)
     expect_found("x^\u00a0Cafe\u0301\u3000", "@g:{CAFÉ} @c:{Café} @c:{Café\u00a0}", true);
     expect_found("Café", "@c:{Cafe\u0301*} -@c:{café} -@g:{cafe}", true);
     expect_found("\ufeffO’Neil\u00a0Ｊr", "@g:{o\\'neil jr} -@c:{O\\'Neil Jr}", true);
+    expect_found("O’Neil", "@g:{o\\’neil} @c:{O\\’Neil}", true);
+    expect_found("น\u0e4d\u0e49\u0e32", "@g:{น้ำ} @c:{น้ำ} @g:{น้*} น้*", true);
     expect_found("Oʼer…", "@g:{o\\'er...}", true);
     expect_found("Maße^m²^東京都", "@g:{masse|m2|東京}", false);
 }
@@ -123,6 +144,20 @@ Test(query_words, each_part_of_a_run_is_found)
     expect_found("北京大学 2024年", "\"京大学 2024\"", true);
     expect_found("北京大学 2024年", "\"北京大 2024\"", false);
     expect_found("ไปกรุงเทพ", "กรุง กร*", true);
+}
+
+Test(query_words, a_korean_word_is_found_by_its_parts_and_stays_one_word)
+{
+    const char *text = "서울에서 iPhones를 부산대학교의 집으로";
+
+    expect_found(text, "서울 iphone 대학교 부산대학교 집 \u1109\u1165\u110b\u116e\u11af", true);
+    expect_found(text, "\"대학교 집\" 서울,VERBATIM", true);
+    expect_found(text, "서울에서 서* 서울에* *에서 *산대* %서울애서%", true);
+    expect_found(text, "서울에서 집으로,SLOP,2,INORDER", true);
+    expect_found(text, "서울 집,SLOP,1", false);
+    expect_found(text, "서울역 | 울산 | phone | 의 | \"집 대학교\"", false);
+    expect_found("하하하하", "하하", true);
+    expect_marked(text, "서울 iphone w'집?로'", "[서울에서] [iPhones를] 부산대학교의 [집으로]");
 }
 
 Test(query_words, the_characters_of_a_run_are_no_slop)
