@@ -151,6 +151,7 @@ gf_library(shards
   services/indexes/marks.c
   services/indexes/pass.c
   services/indexes/readiness.c
+  services/indexes/synonyms_line.c
   services/indexes/task.c
 
   services/outbound/bridge.c

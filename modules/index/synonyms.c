@@ -1,14 +1,20 @@
 /* A list of synonyms, the table that finds its terms, and changes to it. */
 #include "modules/index/synonyms.h"
 
+#include <ctype.h>
+
 #include "core/alloc.h"
 #include "core/hash.h"
-#include "modules/index/tokens.h"
+#include "core/text.h"
+#include "modules/index/spellings.h"
 #include "protocol/reply.h"
 
 #define SLOTS_PER_WORD 2u
+#define FOUND_PER_STEP 16u /* bytes */
 #define BAD_SIZE "ERR a synonym, and the name of its group, has 1 to 128 bytes"
-#define GROUP_FULL "ERR a group has at most 256 synonyms"
+#define TYPED_SIZE_MAX                                                                             \
+    (3 * (size_t)GF_SYNONYM_SIZE_MAX) /* of a term in wide or decomposed letters */
+#define SLICE_SIZE 256u               /* bytes of terms that are folded in one go */
 
 _Static_assert(GF_SYNONYMS_WORDS_MAX <= UINT16_MAX, "a place has 16 bits");
 
@@ -19,15 +25,26 @@ static enum gf_character_kind first_kind(struct gf_bytes text)
     return gf_character_kind(gf_next_character(&text));
 }
 
+/* The ASCII that ends a word in a document. */
+static size_t breaks_count(struct gf_bytes text)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < text.size && i < GF_TERM_SIZE_MAX; i++)
+        count += text.data[i] == ' ' || ispunct((uint8_t)text.data[i]);
+    return count;
+}
+
 /* A query splits the term again. So a word is only put in lower case if its folded form would be
- * split otherwise: ½ gains a slash, and № becomes letters that join the next word. */
+ * split otherwise: ½ gains a slash, ⑴ brackets, and № becomes letters that join the next word. */
 static struct gf_bytes word_spell(const struct gf_word_reader *word, char room[GF_TERM_SIZE_MAX])
 {
     struct gf_word_reader again = {.rest = word->term, .budget = word->budget, .keeps_ascii = true};
     struct gf_bytes source = word->source;
 
     if (gf_bytes_equal(source, word->term) ||
-        (first_kind(source) == first_kind(word->term) && gf_next_word(&again, room) &&
+        (first_kind(source) == first_kind(word->term) &&
+         breaks_count(source) == breaks_count(word->term) && gf_next_word(&again, room) &&
          gf_bytes_equal(again.term, word->term)))
         return word->term;
     return gf_fold_some(&source, room);
@@ -48,6 +65,17 @@ static size_t term_append(char term[GF_SYNONYM_ROOM_SIZE], size_t size, struct g
     return size;
 }
 
+/* A backslash does nothing to typographic marks, so it must not escape the ASCII in their place.
+ * Returns the size without it. */
+static size_t escape_drop(const char *term, size_t size)
+{
+    size_t count = 0;
+
+    while (count < size && term[size - 1 - count] == '\\')
+        count++;
+    return size < GF_SYNONYM_ROOM_SIZE ? size - count % 2 : size;
+}
+
 struct gf_bytes gf_synonym_term(struct gf_bytes text, struct gf_budget *budget,
                                 char room[GF_SYNONYM_ROOM_SIZE])
 {
@@ -60,10 +88,12 @@ struct gf_bytes gf_synonym_term(struct gf_bytes text, struct gf_budget *budget,
         struct gf_bytes between = {gap, gap ? (size_t)(reader.source.data - gap) : 0};
 
         if (between.size > 0)
-            size = term_append(room, size, gap_spell(between, spelling));
+            size = term_append(room, escape_drop(room, size), gap_spell(between, spelling));
         size = term_append(room, size, word_spell(&reader, spelling));
         gap = reader.pair.size > 0 ? NULL : reader.rest.data;
     }
+    if (size > GF_SYNONYM_SIZE_MAX && text.size <= GF_SYNONYM_SIZE_MAX) /* it grew by folding */
+        size = term_append(room, 0, gf_fold_some(&text, spelling));
     if (size > GF_SYNONYM_SIZE_MAX)
         return GF_BYTES("");
     return (struct gf_bytes){room, size - (size > 0 && room[size - 1] == ' ')};
@@ -71,63 +101,79 @@ struct gf_bytes gf_synonym_term(struct gf_bytes text, struct gf_budget *budget,
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
-/* That of the term, or else a free one. */
-static uint16_t *slot_find(const struct gf_synonyms *synonyms, struct gf_bytes term)
+static struct gf_bytes key_of(struct gf_bytes term, char room[GF_SYNONYM_ROOM_SIZE])
 {
-    uint32_t count = SLOTS_PER_WORD * synonyms->words_count;
-    uint32_t at = (uint32_t)gf_hash64(term.data, term.size, 0) % count;
+    return gf_term_blur(gf_text_head(term, GF_SYNONYM_ROOM_SIZE), room);
+}
 
-    while (synonyms->slots[at] != 0 && !gf_bytes_equal(synonyms->words[synonyms->slots[at]], term))
-        at = (at + 1) % count;
-    return &synonyms->slots[at];
+/* That of the term, or else a free one. */
+static uint16_t *slot_find(const struct gf_synonyms *synonyms, struct gf_bytes term,
+                           uint16_t *ret_hash)
+{
+    char room[GF_SYNONYM_ROOM_SIZE], other[GF_SYNONYM_ROOM_SIZE];
+    struct gf_bytes key = key_of(term, room);
+    uint64_t hash = gf_hash64(key.data, key.size, 0);
+    uint32_t count = SLOTS_PER_WORD * synonyms->words_max;
+
+    *ret_hash = (uint16_t)(hash >> 32);
+    for (uint32_t at = (uint32_t)hash % count;; at = (at + 1) % count) {
+        uint16_t *slot = &synonyms->slots[at];
+
+        if (*slot == 0 || gf_bytes_equal(synonyms->words[*slot], term) ||
+            (synonyms->terms[*slot].hash == *ret_hash &&
+             gf_bytes_equal(key_of(synonyms->words[*slot], other), key)))
+            return slot;
+    }
 }
 
 uint32_t gf_synonyms_find(const struct gf_synonyms *synonyms, struct gf_bytes term)
 {
-    return synonyms ? *slot_find(synonyms, term) : 0;
+    uint16_t hash;
+
+    return synonyms ? *slot_find(synonyms, term, &hash) : 0;
 }
 
-static void terms_link(struct gf_synonyms *synonyms)
+static void term_link(struct gf_synonyms *synonyms, uint16_t at)
 {
-    for (uint32_t at = 0, group = 0; at < synonyms->words_count; at++) {
-        synonyms->terms[at] = (struct gf_synonym){.group = (uint16_t)group};
-        if (synonyms->words[at].size == 0)
-            group = at + 1;
-    }
-    for (uint32_t at = synonyms->words_count; at-- > 0;) {
-        uint16_t *slot;
+    struct gf_synonym *terms = synonyms->terms;
+    uint16_t *first = slot_find(synonyms, synonyms->words[at], &terms[at].hash);
 
-        if (synonyms->words[at].size == 0 || synonyms->terms[at].group == at)
-            continue;
-        slot = slot_find(synonyms, synonyms->words[at]);
-        synonyms->terms_count += *slot == 0;
-        synonyms->terms[at].next = *slot;
-        *slot = (uint16_t)at;
-    }
+    synonyms->terms_count += *first == 0;
+    if (*first == 0)
+        *first = at;
+    else
+        terms[terms[*first].last].next = at;
+    terms[*first].last = at;
 }
 
-struct gf_synonyms *gf_synonyms_create(const struct gf_bytes *words, uint32_t count)
+void gf_synonyms_add(struct gf_synonyms *synonyms, struct gf_bytes word)
 {
-    size_t slots_size = (size_t)count * SLOTS_PER_WORD * sizeof(uint16_t);
-    size_t size = count * (sizeof(*words) + sizeof(struct gf_synonym)) + slots_size;
-    struct gf_synonyms *synonyms;
-    char *text;
+    uint16_t at = (uint16_t)synonyms->words_count++;
+    bool is_name = at == 0 || synonyms->words[at - 1].size == 0;
 
-    if (count == 0 || count > GF_SYNONYMS_WORDS_MAX || words[count - 1].size > 0)
-        return NULL;
-    for (uint32_t i = 0; i < count; i++)
-        size += words[i].size;
-    synonyms = gf_alloc(GF_MEMORY_OTHER, sizeof(*synonyms) + size);
-    *synonyms = (struct gf_synonyms){.holders_count = 1, .words_count = count};
-    synonyms->terms = (struct gf_synonym *)(synonyms->words + count);
-    synonyms->slots = memset(synonyms->terms + count, 0, slots_size);
-    text = (char *)synonyms->slots + slots_size;
-    for (uint32_t i = 0; i < count; i++) {
-        gf_pace_copy(NULL, text, words[i]);
-        synonyms->words[i] = (struct gf_bytes){text, words[i].size};
-        text += words[i].size;
-    }
-    terms_link(synonyms);
+    GF_ASSERT(at < synonyms->words_max && word.size <= synonyms->room_size);
+    word.data = memmove(synonyms->room, word.data, word.size);
+    synonyms->room += word.size;
+    synonyms->room_size -= word.size;
+    synonyms->words[at] = word;
+    synonyms->terms[at] =
+        (struct gf_synonym){.group = is_name ? at : synonyms->terms[at - 1].group};
+    if (!is_name && word.size > 0)
+        term_link(synonyms, at);
+}
+
+struct gf_synonyms *gf_synonyms_create(uint32_t words_max, size_t room_size)
+{
+    size_t slots_size = (size_t)words_max * SLOTS_PER_WORD * sizeof(uint16_t);
+    size_t size = words_max * (sizeof(struct gf_bytes) + sizeof(struct gf_synonym)) + slots_size;
+    struct gf_synonyms *synonyms = gf_alloc(GF_MEMORY_OTHER, sizeof(*synonyms) + size + room_size);
+
+    GF_ASSERT(words_max > 0 && words_max <= GF_SYNONYMS_WORDS_MAX);
+    *synonyms =
+        (struct gf_synonyms){.holders_count = 1, .words_max = words_max, .room_size = room_size};
+    synonyms->terms = (struct gf_synonym *)(synonyms->words + words_max);
+    synonyms->slots = memset(synonyms->terms + words_max, 0, slots_size);
+    synonyms->room = (char *)synonyms->slots + slots_size;
     return synonyms;
 }
 
@@ -144,103 +190,62 @@ void gf_synonyms_release(struct gf_synonyms *synonyms)
         gf_free(GF_MEMORY_OTHER, synonyms);
 }
 
-void gf_synonyms_replace(struct gf_synonyms **held, const struct gf_bytes *words, uint32_t count)
-{
-    bool is_same = *held && (*held)->words_count == count;
-
-    for (uint32_t i = 0; i < count && is_same; i++)
-        is_same = gf_bytes_equal((*held)->words[i], words[i]);
-    if (is_same)
-        return;
-    gf_synonyms_release(*held);
-    *held = gf_synonyms_create(words, count);
-}
-
 /* ---- FT.SYNUPDATE -------------------------------------------------------------------------- */
-
-/* The words of the next list. */
-struct draft {
-    char texts[GF_SYNONYMS_GROUP_MAX][GF_SYNONYM_SIZE_MAX]; /* of new terms */
-    uint32_t first;                                         /* term of the group that grows */
-    uint32_t count;
-    struct gf_bytes words[];
-};
 
 static bool has_good_size(struct gf_bytes word)
 {
     return word.size > 0 && word.size <= GF_SYNONYM_SIZE_MAX;
 }
 
-/* Copies the old words up to the last term of the group, which may be new. Returns the place of
- * the next old group. */
-static uint32_t draft_open(struct draft *draft, const struct gf_synonyms *old, struct gf_bytes name)
+static const char *group_open(struct gf_synonyms_update *update)
 {
-    uint32_t at = 0;
+    const struct gf_bytes *words = update->words;
+    uint32_t first = update->count > 1 && gf_bytes_is(words[1], "SKIPINITIALSCAN") ? 2 : 1;
 
-    for (; old && at < old->words_count; at++) {
-        uint32_t group = old->terms[at].group;
-
-        if (old->words[at].size == 0 && gf_bytes_equal(old->words[group], name)) {
-            draft->first = group + 1;
-            return at + 1;
-        }
-        draft->words[draft->count++] = old->words[at];
-    }
-    draft->words[draft->count++] = name;
-    draft->first = draft->count;
-    return at;
+    GF_ASSERT(update->count > 0);
+    update->words += first;
+    update->count -= first;
+    if (update->count == 0)
+        return "ERR FT.SYNUPDATE needs at least one term";
+    if (update->count > GF_SYNONYMS_GROUP_MAX)
+        return GF_SYNONYMS_GROUP_FULL;
+    if (!has_good_size(words[0]))
+        return BAD_SIZE;
+    update->group =
+        gf_synonyms_create(update->count + 2, (size_t)(update->count + 1) * GF_SYNONYM_SIZE_MAX);
+    gf_synonyms_add(update->group, words[0]);
+    return NULL;
 }
 
-static const char *draft_add(struct draft *draft, struct gf_bytes word)
+static const char *group_add(struct gf_synonyms *group, struct gf_bytes word)
 {
     struct gf_budget budget = {.steps_left = UINT64_MAX};
     char room[GF_TAG_ROOM_SIZE];
-    struct gf_bytes term = has_good_size(word) ? gf_synonym_term(word, &budget, room) : word;
-    uint32_t terms_count = draft->count - draft->first;
+    struct gf_bytes term =
+        word.size <= TYPED_SIZE_MAX ? gf_synonym_term(word, &budget, room) : word;
 
     if (term.size == 0 && has_good_size(word)) /* such as a lone arrow, which Redis accepts */
         term = gf_tag_term(word, false, &budget, room);
     if (!has_good_size(term))
         return BAD_SIZE;
-    for (uint32_t at = draft->first; at < draft->count; at++)
-        if (gf_bytes_equal(draft->words[at], term))
-            return NULL;
-    if (terms_count >= GF_SYNONYMS_GROUP_MAX)
-        return GROUP_FULL;
-    term.data = memcpy(draft->texts[terms_count], term.data, term.size);
-    draft->words[draft->count++] = term;
+    if (gf_synonyms_find(group, term) == 0)
+        gf_synonyms_add(group, term);
     return NULL;
 }
 
-const char *gf_synonyms_update(const struct gf_synonyms *old, const struct gf_bytes *words,
-                               uint32_t count, struct gf_synonyms **ret_synonyms)
+bool gf_synonyms_update_step(struct gf_synonyms_update *update)
 {
-    uint32_t first = count > 1 && gf_bytes_is(words[1], "SKIPINITIALSCAN") ? 2 : 1;
-    uint32_t old_count = old ? old->words_count : 0, rest;
-    const char *error = NULL;
-    struct draft *draft;
-
-    GF_ASSERT(count > 0);
-    if (count == first)
-        return "ERR FT.SYNUPDATE needs at least one term";
-    if (count - first > GF_SYNONYMS_GROUP_MAX)
-        return GROUP_FULL;
-    if (!has_good_size(words[0]))
-        return BAD_SIZE;
-    draft = gf_alloc(GF_MEMORY_OTHER, sizeof(*draft) + (old_count + count + 1) * sizeof(*words));
-    draft->count = 0;
-    rest = draft_open(draft, old, words[0]);
-    for (uint32_t i = first; i < count && !error; i++)
-        error = draft_add(draft, words[i]);
-    draft->words[draft->count++] = GF_BYTES("");
-    while (rest < old_count)
-        draft->words[draft->count++] = old->words[rest++];
-    if (draft->count > GF_SYNONYMS_WORDS_MAX)
-        error = "ERR an index has at most 16384 synonyms, less two for each group";
-    if (!error)
-        *ret_synonyms = gf_synonyms_create(draft->words, draft->count);
-    gf_free(GF_MEMORY_OTHER, draft);
-    return error;
+    if (!update->group)
+        update->error = group_open(update);
+    for (size_t size = 0; !update->error && update->count > 0; update->count--) {
+        if (size >= SLICE_SIZE)
+            return true;
+        size += update->words->size;
+        update->error = group_add(update->group, *update->words++);
+    }
+    if (!update->error)
+        gf_synonyms_add(update->group, GF_BYTES(""));
+    return false;
 }
 
 /* ---- FT.SYNDUMP ---------------------------------------------------------------------------- */
@@ -267,6 +272,6 @@ void gf_synonyms_dump(const struct gf_synonyms *synonyms, struct gf_reply *reply
     for (uint32_t at = 1; synonyms && at < synonyms->words_count; at++) {
         if (gf_synonyms_find(synonyms, synonyms->words[at]) == at)
             term_dump(synonyms, at, reply, pace);
-        gf_pace_step(pace, 1);
+        gf_pace_step(pace, 1 + (uint32_t)(synonyms->words[at].size / FOUND_PER_STEP));
     }
 }

@@ -30,6 +30,12 @@ class Everywhere:
     def total(self, query):
         return ask(self.other, f"FT.SEARCH {query}")[0]
 
+    def test_a_large_group_keeps_its_turn_in_a_pipeline(self):
+        terms = [f"synonym{n}" for n in range(255)]
+        self.must("FT.SYNUPDATE i g " + " ".join(terms), "FT.SYNUPDATE i g baby")
+        self.assertEqual(ask(self.other, "FT.SYNDUMP i")[::2], [term.encode() for term in terms] + [b"baby"])
+        self.assertEqual(self.total("i synonym254"), COUNT)
+
     def test_synonyms_last_as_long_as_their_index(self):
         self.assertEqual(self.total("i child"), 0)
         self.must("FT.ALIASADD a i", "FT.SYNUPDATE i one Boy", "FT.SYNUPDATE a two child baby",

@@ -77,24 +77,25 @@ static void budget_try(struct gf_bytes input, struct gf_bytes whole, uint64_t st
               gf_bytes_equal(gf_buf_bytes(&fixture.reply), whole));
 }
 
-/* The same words as those of FT.SYNUPDATE, twice: the second time adds nothing. */
+/* The same words as those of FT.SYNUPDATE: each term is listed once, and found. */
 static void synonyms_try(struct gf_bytes input)
 {
-    struct gf_synonyms *once, *twice;
     struct gf_bytes words[16];
-    uint32_t count = 0;
+    struct gf_synonyms_update update = {.words = words};
 
-    while (input.size > 0 && count < GF_COUNT(words))
-        words[count++] = gf_text_cut(&input, ',');
-    if (count == 0 || gf_synonyms_update(NULL, words, count, &once))
-        return;
-    GF_ASSERT(!gf_synonyms_update(once, words, count, &twice));
-    GF_ASSERT(twice->words_count == once->terms_count + 2);
-    fixture.synonyms = twice;
-    query_run(&fixture, &gf_search_engine, twice->words[1]);
-    fixture.synonyms = NULL;
-    gf_synonyms_release(once);
-    gf_synonyms_release(twice);
+    while (input.size > 0 && update.count < GF_COUNT(words))
+        words[update.count++] = gf_text_cut(&input, ',');
+    while (update.count > 0 && gf_synonyms_update_step(&update))
+        continue;
+    if (update.group && !update.error) {
+        GF_ASSERT(update.group->words_count == update.group->terms_count + 2);
+        for (uint32_t at = 1; at <= update.group->terms_count; at++)
+            GF_ASSERT(gf_synonyms_find(update.group, update.group->words[at]) == at);
+        fixture.synonyms = update.group;
+        query_run(&fixture, &gf_search_engine, update.group->words[1]);
+        fixture.synonyms = NULL;
+    }
+    gf_synonyms_release(update.group);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

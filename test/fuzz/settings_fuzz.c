@@ -15,6 +15,7 @@
 #include "core/text.h"
 #include "shards/base/settings/settings.h"
 #include "shards/services/indexes/definition.h"
+#include "shards/services/indexes/synonyms_line.h"
 
 #define INPUT_MAX 4096
 #define WORDS_MAX 64
@@ -163,12 +164,32 @@ static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes
     gf_free(GF_MEMORY_OTHER, text_twice);
 }
 
+/* The line as it is decoded in place has the same words, and it can be extended. */
+static void assert_synonyms_read(const struct gf_definition *it)
+{
+    struct gf_synonyms *synonyms = gf_synonyms_line_acquire(NULL, it->line);
+    struct gf_synonyms_update update = {.words = it->words + 1, .count = it->words_count / 2};
+    struct gf_buf text = {0};
+
+    gf_synonyms_line_read(synonyms, NULL);
+    for (uint32_t i = 0; synonyms && i < synonyms->words_count; i++)
+        GF_ASSERT(gf_bytes_equal(synonyms->words[i], it->words[i + 1]));
+    while (gf_synonyms_update_step(&update))
+        continue;
+    if (!update.error && !gf_synonyms_line_add(&text, it->line, it->words[0], update.group))
+        GF_ASSERT(text.size >= it->line.size);
+    gf_buf_deinit(&text);
+    gf_synonyms_release(update.group);
+    gf_synonyms_release(synonyms);
+}
+
 static void assert_definitions_rewritten(struct gf_bytes rest)
 {
     for (struct gf_definition it = {0}, again = {0}; gf_definition_next(&rest, &it);) {
         struct gf_buf text = {0};
         struct gf_bytes line;
 
+        assert_synonyms_read(&it);
         gf_definition_write(&text, GF_DEFINITION_INDEX, it.words, it.words_count);
         line = gf_buf_bytes(&text);
         GF_ASSERT(gf_definition_next(&line, &again) && again.words_count == it.words_count);

@@ -3,7 +3,6 @@
  * Each change is an edit of the setting `search-indexes` (shared_state.h).
  */
 #include "core/text.h"
-#include "modules/index/synonyms.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
@@ -11,6 +10,7 @@
 #include "shards/execution/requests/words.h"
 #include "shards/services/indexes/edit.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/synonyms_line.h"
 #include "shards/services/search/origin.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/admin/commands/shared_state.h"
@@ -23,6 +23,13 @@ struct indexes_change {
     void (*run)(struct gf_indexes_edit *edit);
     struct gf_indexes_edit edit;
 };
+
+static bool change_prepare(struct gf_shared_edit *shared)
+{
+    struct indexes_change *it = gf_container(shared, struct indexes_change, shared);
+
+    return it->edit.synonyms.words && gf_synonyms_update_step(&it->edit.synonyms);
+}
 
 static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *shared)
 {
@@ -72,6 +79,7 @@ static void change_deinit(struct gf_fanout_command *fanout)
     struct indexes_change *it = gf_container(fanout, struct indexes_change, shared.fanout);
 
     gf_buf_deinit(&it->edit.setting);
+    gf_synonyms_release(it->edit.synonyms.group);
     gf_shared_edit_deinit(&it->shared);
 }
 
@@ -79,6 +87,7 @@ static const struct gf_shared_edit_kind change_kind = {
     .fanout = {.size = sizeof(struct indexes_change),
                .answer = change_answer,
                .deinit = change_deinit},
+    .prepare = change_prepare,
     .decide = change_decide,
     .apply_settings = gf_indexes_apply_settings,
 };
@@ -114,6 +123,9 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
     it = gf_container(shared, struct indexes_change, shared);
     it->run = run;
     it->edit = edit_of(x, shared->words);
+    if (run == gf_indexes_edit_add_synonyms)
+        it->edit.synonyms = (struct gf_synonyms_update){.words = it->edit.words + 1,
+                                                        .count = it->edit.words_count - 1};
     gf_shared_edit_start(shared);
 }
 
@@ -207,6 +219,7 @@ static void synonyms_dump(struct gf_origin *origin)
         return;
     }
     synonyms = gf_synonyms_acquire(gf_indexes_find_synonyms(edit.worker, edit.words[0]));
+    gf_synonyms_line_read(synonyms, origin->runner.work.budget.pace);
     gf_synonyms_dump(synonyms, &origin->reply, origin->runner.work.budget.pace);
     gf_synonyms_release(synonyms);
 }

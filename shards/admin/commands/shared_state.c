@@ -10,10 +10,12 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
+#include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
+#define NEXT_TURN_NS 1u
 
 /* ---- for the map ----------------------------------------------------------------------------- */
 
@@ -190,11 +192,29 @@ struct gf_shared_edit *gf_shared_edit_create(struct gf_exec *x,
     return edit;
 }
 
+static void edit_prepare(struct gf_timer *timer)
+{
+    struct gf_shared_edit *edit = gf_container(timer, struct gf_shared_edit, fanout.rest);
+    struct gf_worker *home = edit->fanout.worker;
+
+    if (edit->kind->prepare && edit->kind->prepare(edit)) {
+        gf_timer_start(home->core, timer, NEXT_TURN_NS);
+        return;
+    }
+    home->catalog->changes_live--;
+    gf_change_start(home, &edit->change);
+}
+
 void gf_shared_edit_start(struct gf_shared_edit *edit)
 {
-    edit->change =
-        (struct gf_change){.decide = edit_decide, .apply = edit_apply, .done = edit_done};
-    gf_change_start_for(&edit->fanout, &edit->change);
+    edit->change = (struct gf_change){.decide = edit_decide,
+                                      .apply = edit_apply,
+                                      .done = edit_done,
+                                      .scope = edit->fanout.worker->catalog->scope};
+    gf_fanout_command_hold(&edit->fanout);
+    edit->fanout.worker->catalog->changes_live++; /* so a shutdown waits for the slices, too */
+    edit->fanout.rest.fired = edit_prepare;
+    edit_prepare(&edit->fanout.rest);
 }
 
 void gf_shared_edit_deinit(struct gf_shared_edit *edit)

@@ -54,6 +54,8 @@ struct gf_shared_edit;
 
 struct gf_shared_edit_kind {
     struct gf_fanout_command_kind fanout; /* its `deinit` calls gf_shared_edit_deinit */
+    /* At home: a slice of the work that needs no setting. Returns whether more is left. Or NULL. */
+    bool (*prepare)(struct gf_shared_edit *edit);
     /* On the keeper: calls gf_shared_propose for each new value. Returns whether the answer is a
      * promise, which must wait until all earlier edits are committed too. */
     bool (*decide)(struct gf_worker *keeper, struct gf_shared_edit *edit);

@@ -22,7 +22,7 @@ static size_t byte_write(char to[ESCAPE_SIZE], uint8_t byte)
     return ESCAPE_SIZE;
 }
 
-static void word_write(struct gf_buf *text, struct gf_bytes word)
+void gf_definition_write_word(struct gf_buf *text, struct gf_bytes word)
 {
     char piece[128];
     size_t size = 0;
@@ -43,11 +43,11 @@ void gf_definition_write(struct gf_buf *text, const char *kind, const struct gf_
 {
     gf_buf_add_text(text, kind);
     for (uint32_t i = 0; i < count; i++)
-        word_write(text, words[i]);
+        gf_definition_write_word(text, words[i]);
     gf_buf_add_text(text, ";");
 }
 
-static struct gf_bytes word_read(struct gf_bytes text, char *to)
+struct gf_bytes gf_definition_read_word(struct gf_bytes text, char *to)
 {
     size_t size = 0;
 
@@ -79,7 +79,7 @@ static void line_read(struct gf_definition *definition, struct gf_bytes line)
     definition->words_count = count;
     to = (char *)(definition->words + count);
     for (uint32_t i = 0; i < count; i++) {
-        definition->words[i] = word_read(gf_text_cut(&line, ' '), to);
+        definition->words[i] = gf_definition_read_word(gf_text_cut(&line, ' '), to);
         to += definition->words[i].size;
     }
 }

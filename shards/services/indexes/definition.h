@@ -30,3 +30,9 @@ bool gf_definition_next(struct gf_bytes *rest, struct gf_definition *definition)
 /* gf_definition_write - appends a line. */
 void gf_definition_write(struct gf_buf *text, const char *kind, const struct gf_bytes *words,
                          uint32_t count);
+
+/* gf_definition_write_word - appends a space and a word. */
+void gf_definition_write_word(struct gf_buf *text, struct gf_bytes word);
+
+/* gf_definition_read_word - decodes at most `text.size` bytes. `to` may overlap from below. */
+struct gf_bytes gf_definition_read_word(struct gf_bytes text, char *to);

@@ -4,15 +4,16 @@
 #include <stdio.h>
 
 #include "modules/aggregate/index_filter.h"
-#include "modules/index/synonyms.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/synonyms_line.h"
 #include "shards/worker.h"
 
 /* At each change, each core reads the whole setting in one go. */
 #define SETTING_SIZE_MAX (1u << 20)
 #define NAMES_MAX 2048u
+#define TOO_MANY "ERR there can be 2048 indexes and aliases, defined in 1 MB"
 
 void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error)
 {
@@ -51,7 +52,7 @@ bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit)
 }
 
 /* Writes the setting with a new line for the name words[0], and without its old one of that
- * kind. Indexes come first. Synonyms keep their place, so that the log gets a short splice.
+ * kind. Indexes come first.
  *
  * kind       NULL: without any line for that name, and without its aliases
  */
@@ -59,7 +60,6 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
                         const struct gf_bytes *words, uint32_t count)
 {
     struct gf_bytes rest = gf_bytes_of(edit->worker->settings.search_indexes);
-    bool puts_synonyms = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_SYNONYMS);
     bool is_written = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_INDEX);
     struct gf_definition it = {.wants_names_only = true};
     uint32_t others_count = 0;
@@ -71,21 +71,18 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
         bool is_synonyms = gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS);
         bool is_its_alias =
             gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) && gf_bytes_equal(it.words[1], words[0]);
-        bool goes = kind ? has_name && is_synonyms == puts_synonyms : has_name || is_its_alias;
+        bool goes = kind ? has_name && !is_synonyms : has_name || is_its_alias;
 
         if (!goes) {
             gf_buf_add(&edit->setting, it.line);
             gf_buf_add_text(&edit->setting, ";");
             others_count += !has_name && !is_synonyms;
-        } else if (puts_synonyms && !is_written) {
-            gf_definition_write(&edit->setting, kind, words, count);
-            is_written = true;
         }
     }
     if (kind && !is_written)
         gf_definition_write(&edit->setting, kind, words, count);
     if (kind && (others_count >= NAMES_MAX || edit->setting.size > SETTING_SIZE_MAX))
-        gf_indexes_edit_fail(edit, "ERR there can be 2048 indexes and aliases, defined in 1 MB");
+        gf_indexes_edit_fail(edit, TOO_MANY);
 }
 
 /* ---- indexes --------------------------------------------------------------------------------- */
@@ -183,31 +180,16 @@ void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit)
 
 /* ---- synonyms -------------------------------------------------------------------------------- */
 
-static void synonyms_put(struct gf_indexes_edit *edit, struct gf_bytes name,
-                         const struct gf_synonyms *synonyms)
-{
-    uint32_t count = synonyms->words_count;
-    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, (1 + count) * sizeof(*words));
-
-    words[0] = name;
-    memcpy(words + 1, synonyms->words, count * sizeof(*words));
-    setting_put(edit, GF_DEFINITION_SYNONYMS, words, 1 + count);
-    gf_free(GF_MEMORY_OTHER, words);
-}
-
 void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit)
 {
+    struct gf_bytes old = gf_bytes_of(edit->worker->settings.search_indexes);
     const struct gf_schema *schema = schema_find(edit);
-    struct gf_synonyms *synonyms = NULL;
-    const char *error;
+    const char *error = edit->synonyms.error;
 
     if (!schema)
         return;
-    error = gf_synonyms_update(gf_indexes_find_synonyms(edit->worker, schema->name),
-                               edit->words + 1, edit->words_count - 1, &synonyms);
-    if (error)
-        gf_indexes_edit_fail(edit, error);
-    else
-        synonyms_put(edit, schema->name, synonyms);
-    gf_synonyms_release(synonyms);
+    if (!error)
+        error = gf_synonyms_line_add(&edit->setting, old, schema->name, edit->synonyms.group);
+    if (error || edit->setting.size > SETTING_SIZE_MAX)
+        gf_indexes_edit_fail(edit, error ? error : TOO_MANY);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "modules/index/schema.h"
+#include "modules/index/synonyms.h"
 
 struct gf_command;
 struct gf_worker;
@@ -12,9 +13,10 @@ struct gf_indexes_edit {
     const struct gf_command *command;
     const struct gf_bytes *words; /* of the request, behind the command's name */
     uint32_t words_count;
-    struct gf_buf setting;            /* out, unless there is an error; owned */
-    char error[GF_SCHEMA_ERROR_SIZE]; /* out: the whole reply; or empty */
-    bool is_denied;                   /* out: the error is that the index has keys of others */
+    struct gf_synonyms_update synonyms; /* of FT.SYNUPDATE: read to its end before the edit */
+    struct gf_buf setting;              /* out, unless there is an error; owned */
+    char error[GF_SCHEMA_ERROR_SIZE];   /* out: the whole reply; or empty */
+    bool is_denied;                     /* out: the error is that the index has keys of others */
 };
 
 void gf_indexes_edit_create(struct gf_indexes_edit *edit);

@@ -6,13 +6,13 @@
 #include "core/hash.h"
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
-#include "modules/index/synonyms.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/lookout.h"
 #include "shards/services/indexes/marks.h"
 #include "shards/services/indexes/readiness.h"
+#include "shards/services/indexes/synonyms_line.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
@@ -169,10 +169,10 @@ static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
         struct gf_index_name *known = name_find(&names, it.words[0]);
         struct gf_instance *instance;
 
-        if (known && !known->synonyms && gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS)) {
-            known->synonyms = gf_synonyms_acquire(gf_indexes_find_synonyms(worker, it.words[0]));
-            gf_synonyms_replace(&known->synonyms, it.words + 1, it.words_count - 1);
-        }
+        it.wants_names_only = gf_synonyms_line_is_next(rest);
+        if (known && !known->synonyms && gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS))
+            known->synonyms =
+                gf_synonyms_line_acquire(gf_indexes_find_synonyms(worker, it.words[0]), it.line);
         if (known)
             continue;
         instance = gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) ? names_find(&names, it.words[1])

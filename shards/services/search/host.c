@@ -5,10 +5,10 @@
 
 #include "modules/aggregate/index_filter.h"
 #include "modules/index/statistics.h"
-#include "modules/index/synonyms.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/services/indexes/synonyms_line.h"
 #include "shards/services/indexes/marks.h"
 #include "shards/services/search/layout.h"
 
@@ -221,8 +221,10 @@ struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_s
                                         .has_old_parts = gf_host_has_old_parts(worker),
                                         .dialect = order->dialect,
                                         .parts_count = order->parts_count};
-    struct gf_search_plan *plan = order->engine->parse(&runner->work, &request);
+    struct gf_search_plan *plan;
 
+    gf_synonyms_line_read(synonyms, runner->work.budget.pace);
+    plan = order->engine->parse(&runner->work, &request);
     gf_synonyms_release(synonyms);
     return plan;
 }

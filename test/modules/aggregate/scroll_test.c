@@ -278,9 +278,11 @@ Test(scroll, new_synonyms_of_its_words_end_an_order_by_score)
 {
     const struct gf_bytes group[] = {GF_BYTES("g"), GF_BYTES("word1"), GF_BYTES("common"),
                                      GF_BYTES("")};
-    struct gf_synonyms *synonyms = gf_synonyms_create(group, GF_COUNT(group));
+    struct gf_synonyms *synonyms = gf_synonyms_create(GF_COUNT(group), 64);
     char line[128];
 
+    for (size_t i = 0; i < GF_COUNT(group); i++)
+        gf_synonyms_add(synonyms, group[i]);
     aggregate_fixture_init(&fixture, 40);
     for (int word = 0; word < 2; word++) {
         snprintf(line, sizeof(line), "word%d ADDSCORES SORTBY 1 @__score WITHCURSOR COUNT 2", word);

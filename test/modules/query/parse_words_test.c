@@ -220,24 +220,24 @@ Test(query_words, old_parts_get_the_statistics_that_they_expect)
 static const char *update(const char *text)
 {
     struct gf_bytes words[8], rest = gf_bytes_of(text);
-    struct gf_synonyms *old = synonyms;
-    uint32_t count = 0;
-    const char *error;
+    struct gf_synonyms_update it = {.words = words};
 
     while (rest.size > 0)
-        words[count++] = gf_text_cut(&rest, ',');
-    error = gf_synonyms_update(old, words, count, &synonyms);
-    if (!error)
-        gf_synonyms_release(old);
-    fixture.synonyms = synonyms;
-    return error;
+        words[it.count++] = gf_text_cut(&rest, ',');
+    while (gf_synonyms_update_step(&it))
+        continue;
+    if (!synonyms)
+        fixture.synonyms = synonyms = gf_synonyms_create(256, 4096);
+    for (uint32_t at = 0; !it.error && at < it.group->words_count; at++)
+        gf_synonyms_add(synonyms, it.group->words[at]);
+    gf_synonyms_release(it.group);
+    return it.error;
 }
 
 Test(query_words, a_word_finds_the_terms_of_its_groups)
 {
-    cr_assert_null(update("one,Boy,child"));
+    cr_assert_null(update("one,SKIPINITIALSCAN,Boy,child,lad,BOY"));
     cr_assert_null(update("two,child,baby,little one,赤ちゃん"));
-    cr_assert_null(update("one,SKIPINITIALSCAN,lad,BOY"));
     expect_found("lad", "boy CHILD,EXPANDER,SYNONYM", true);
     expect_found("baby", "child 赤ちゃん little\\ one", true);
     expect_found("baby", "boy | two | \"child\" | child*", false);
@@ -249,10 +249,21 @@ Test(query_words, a_word_finds_the_terms_of_its_groups)
 Test(query_words, a_synonym_is_split_as_a_document_is)
 {
     static const char *const cases[][2] = {
-        {"Acme™", "acme"},    {"zeta", "Zeta™"},  {"“Big®  Co”", "big®co"},
-        {"o'neil", "O’Neil"}, {"Wi‑Fi", "wi–fi"}, {"น้ำ\u200bดื่ม", "น้ำดื่ม"},
-        {"½", "½"},           {"№5", "№5"},       {"20℃", "20℃"},
+        {"Acme™", "acme"},
+        {"zeta", "Zeta™"},
+        {"“Big®  Co”", "big®co"},
+        {"o'neil", "O’Neil"},
+        {"Wi‑Fi", "wi–fi"},
+        {"น้ำ\u200bดื่ม", "น้ำดื่ม"},
+        {"½", "½"},
+        {"№5", "№5"},
+        {"20℃", "20℃"},
         {"ｶﾞｲﾄﾞ", "ガイド"},
+        {"\ufdfa", "\ufdfa"},
+        {"x⑴", "X⑴"},
+        {"l\\’eau", "l’eau"},
+        {"up–down", "up\\–down"},
+        {"ışık", "IŞIK"},
     };
 
     for (size_t i = 0; i < GF_COUNT(cases); i++) {
@@ -277,12 +288,11 @@ static void slice_check(struct gf_pace *pace)
 Test(query_words, a_dump_pauses_even_within_the_groups_of_one_term)
 {
     struct gf_pace pace = {.left = 10, .pause = slice_check};
-    struct gf_bytes words[900];
     struct gf_reply reply;
 
-    for (uint32_t i = 0; i < GF_COUNT(words); i++)
-        words[i] = gf_bytes_of(i % 3 == 2 ? "" : "x");
-    synonyms = gf_synonyms_create(words, GF_COUNT(words));
+    synonyms = gf_synonyms_create(900, 900);
+    for (uint32_t i = 0; i < synonyms->words_max; i++)
+        gf_synonyms_add(synonyms, gf_bytes_of(i % 3 == 2 ? "" : "x"));
     gf_reply_init(&reply, &dumped, 2);
     gf_synonyms_dump(synonyms, &reply, &pace);
     cr_expect_gt(size_at_pause, 2000);
@@ -361,19 +371,37 @@ Test(query_words, alternatives_of_any_width_need_the_least_slop)
     }
 }
 
-Test(query_words, synonyms_have_limits)
+Test(query_words, synonyms_are_not_empty)
 {
-    static struct gf_bytes full[GF_SYNONYMS_WORDS_MAX];
-
     cr_expect(update("g,SKIPINITIALSCAN") && update(",x") && update("g,,x") && update("g,\u00ad"));
-    for (uint32_t i = 0; i <= GF_SYNONYMS_GROUP_MAX; i++) {
-        line.size = 0;
-        gf_text_format(&line, "g,w0,w%u%c", i, 0);
-        cr_assert_eq(update(line.data) != NULL, i == GF_SYNONYMS_GROUP_MAX);
+}
+
+Test(query_words, a_synonym_may_pass_the_limit_in_one_of_its_forms)
+{
+    static const char *const pieces[] = {"x\u095b", "Ａ\u1112\u1161\u11ab"};
+
+    for (size_t i = 0; i < GF_COUNT(pieces); i++) {
+        char words[512], *term = stpcpy(words, "g,other,"), *end = term;
+
+        for (int count = 0; count < 30; count++)
+            end = stpcpy(end, pieces[i]);
+        cr_assert_null(update(words));
+        expect_found(term, "other", true);
+        expect_found("other", term, true);
     }
-    for (uint32_t i = 0; i < GF_COUNT(full); i++)
-        full[i] = gf_bytes_of(i % 4 == 3 ? "" : "x");
-    gf_synonyms_replace(&synonyms, full, GF_COUNT(full));
-    cr_expect(strstr(update("x,y"), "16384"));
-    cr_expect_null(gf_synonyms_create(full, 3));
+}
+
+Test(query_words, many_synonyms_are_folded_in_slices)
+{
+    struct gf_bytes words[1 + GF_SYNONYMS_GROUP_MAX];
+    struct gf_synonyms_update it = {.words = words, .count = GF_COUNT(words)};
+    uint32_t slices_count = 1;
+
+    for (size_t i = 0; i < GF_COUNT(words); i++)
+        words[i] = GF_BYTES("достопримечательность");
+    while (gf_synonyms_update_step(&it))
+        slices_count++;
+    synonyms = it.group;
+    cr_expect(!it.error && synonyms->terms_count == 1);
+    cr_expect_geq(slices_count, 32);
 }
