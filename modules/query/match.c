@@ -82,8 +82,10 @@ void gf_match_deinit(struct gf_match *match)
             gf_subset_deinit(&terms->ids, work);
         gf_pace_step(work->budget.pace, 1);
     }
-    for (uint32_t i = 0; match->distances && i < match->tree->distances_count; i++)
+    for (uint32_t i = 0; match->distances && i < match->tree->distances_count; i++) {
+        gf_budget_give(&work->budget, match->distances[i].count * match->distances[i].size);
         gf_rows_deinit(&match->distances[i], work->budget.pace);
+    }
 }
 
 /* ---- one document at a time ---------------------------------------------------------------- */
