@@ -18,6 +18,7 @@ gf_library(modules
   aggregate/index_filter.c
   aggregate/matches.c
   aggregate/merger.c
+  aggregate/passes.c
   aggregate/pipeline.c
   aggregate/plan_bind.c
   aggregate/plan_parse.c
@@ -25,6 +26,7 @@ gf_library(modules
   aggregate/result.c
   aggregate/scroll.c
   aggregate/scroll_answer.c
+  aggregate/tranche.c
   aggregate/window.c
 
   search/content.c

@@ -22,6 +22,14 @@ bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
     return descends ? sign > 0 : sign < 0;
 }
 
+bool gf_best_range_has(struct gf_work *work, const struct gf_best_range *range,
+                       const struct gf_datum *row)
+{
+    return (!range->last || !gf_best_precedes(work, &range->order, range->last, row)) &&
+           (!range->after || gf_best_precedes(work, &range->order, range->after, row)) &&
+           gf_work_ok(work);
+}
+
 struct ranking {
     struct gf_work *work;
     const struct gf_best_order *order;

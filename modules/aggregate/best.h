@@ -32,6 +32,16 @@ struct gf_best {
 bool gf_best_precedes(struct gf_work *work, const struct gf_best_order *order,
                       const struct gf_datum *a, const struct gf_datum *b);
 
+/* The rows that follow `after`, up to and with `last`. NULL leaves that side open. */
+struct gf_best_range {
+    struct gf_best_order order;
+    const struct gf_datum *after, *last;
+};
+
+/* gf_best_range_has - false also if the work has failed. */
+bool gf_best_range_has(struct gf_work *work, const struct gf_best_range *range,
+                       const struct gf_datum *row);
+
 /* gf_best_offer - keeps a copy of the row if it is among the first so far. */
 void gf_best_offer(struct gf_best *best, struct gf_work *work, const struct gf_best_order *order,
                    const struct gf_datum *row);

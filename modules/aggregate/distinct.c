@@ -52,7 +52,8 @@ struct gf_distinct_entry *gf_distinct_add(struct gf_distinct *set, struct gf_wor
 
 /* Merge sort: takes `count` entries off the list at `rest`, and returns them as a sorted list. */
 static struct gf_distinct_entry *entries_sort(struct gf_distinct_entry **rest, uint64_t count,
-                                              struct gf_work *work, uint32_t width)
+                                              struct gf_work *work,
+                                              const struct gf_best_order *order)
 {
     struct gf_distinct_entry *first = *rest, **end = &first, *halves[2];
 
@@ -61,10 +62,10 @@ static struct gf_distinct_entry *entries_sort(struct gf_distinct_entry **rest, u
         first->next = NULL;
         return first;
     }
-    halves[0] = entries_sort(rest, count / 2, work, width);
-    halves[1] = entries_sort(rest, count - count / 2, work, width);
+    halves[0] = entries_sort(rest, count / 2, work, order);
+    halves[1] = entries_sort(rest, count - count / 2, work, order);
     while (halves[0] && halves[1] && gf_work_ok(work)) {
-        bool side = gf_datums_compare(work, halves[0]->row, halves[1]->row, width) > 0;
+        bool side = gf_best_precedes(work, order, halves[1]->row, halves[0]->row);
 
         *end = halves[side];
         end = &halves[side]->next;
@@ -74,10 +75,11 @@ static struct gf_distinct_entry *entries_sort(struct gf_distinct_entry **rest, u
     return first;
 }
 
-void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work, uint32_t width)
+void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work,
+                      const struct gf_best_order *order)
 {
     struct gf_distinct_entry *rest = set->first;
 
     if (rest)
-        set->first = entries_sort(&rest, set->count, work, width);
+        set->first = entries_sort(&rest, set->count, work, order);
 }

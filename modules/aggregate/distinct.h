@@ -1,7 +1,7 @@
 /* A set of rows in the memory of a work: the groups of GROUPBY, or the values of a reducer. */
 #pragma once
 
-#include "modules/aggregate/datum.h"
+#include "modules/aggregate/best.h"
 
 struct gf_distinct_entry {
     struct gf_distinct_entry *next;     /* in the order of arrival */
@@ -31,4 +31,5 @@ struct gf_distinct_entry *gf_distinct_add(struct gf_distinct *set, struct gf_wor
                                           const struct gf_datum *row, uint32_t width);
 
 /* gf_distinct_sort - links the entries in the order of their rows. None may be added afterwards. */
-void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work, uint32_t width);
+void gf_distinct_sort(struct gf_distinct *set, struct gf_work *work,
+                      const struct gf_best_order *order);

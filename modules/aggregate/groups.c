@@ -45,12 +45,14 @@ void gf_groups_add(struct gf_groups *groups, const struct gf_datum *row, struct 
 {
     const struct gf_grouping *grouping = groups->grouping;
     struct gf_datum *keys = gf_scratch_alloc(groups->scratch, grouping->keys_count * sizeof(*keys));
-    const struct gf_distinct_entry *group;
+    struct gf_work *work = groups->scratch->work;
     uint64_t combination = 0;
 
-    while (keys && keys_choose(grouping, row, combination++, keys) &&
-           (group = group_of(groups, keys))) {
-        for (uint32_t i = 0; i < grouping->clauses_count; i++) {
+    while (keys && keys_choose(grouping, row, combination++, keys) && gf_work_ok(work)) {
+        bool is_wanted = !groups->range || gf_best_range_has(work, groups->range, keys);
+        const struct gf_distinct_entry *group = is_wanted ? group_of(groups, keys) : NULL;
+
+        for (uint32_t i = 0; group && i < grouping->clauses_count; i++) {
             struct gf_reduction reduction = reduction_of(groups, group, i);
 
             reduction.position = position;
@@ -60,20 +62,25 @@ void gf_groups_add(struct gf_groups *groups, const struct gf_datum *row, struct 
 }
 
 /* A group begins with its number of keys, so that even one without keys and reducers has bytes. */
-void gf_groups_put(struct gf_groups *groups, struct gf_search_wire *wire)
+void gf_groups_put_one(struct gf_groups *groups, const struct gf_distinct_entry *group,
+                       struct gf_search_wire *wire)
 {
     const struct gf_grouping *grouping = groups->grouping;
 
-    for (const struct gf_distinct_entry *group = groups->set.first;
-         group && gf_work_step(wire->work, grouping->clauses_count); group = group->next) {
-        gf_search_put_u64(wire, grouping->keys_count);
-        gf_datums_put(wire, group->row, grouping->keys_count);
-        for (uint32_t i = 0; i < grouping->clauses_count; i++) {
-            struct gf_reduction reduction = reduction_of(groups, group, i);
+    gf_search_put_u64(wire, grouping->keys_count);
+    gf_datums_put(wire, group->row, grouping->keys_count);
+    for (uint32_t i = 0; i < grouping->clauses_count && gf_work_step(wire->work, 1); i++) {
+        struct gf_reduction reduction = reduction_of(groups, group, i);
 
-            reduction.reducer->type->state->put(&reduction, wire);
-        }
+        reduction.reducer->type->state->put(&reduction, wire);
     }
+}
+
+void gf_groups_put(struct gf_groups *groups, struct gf_search_wire *wire)
+{
+    for (const struct gf_distinct_entry *group = groups->set.first; group && gf_work_ok(wire->work);
+         group = group->next)
+        gf_groups_put_one(groups, group, wire);
 }
 
 void gf_groups_merge(struct gf_groups *groups, struct gf_loader *loader)

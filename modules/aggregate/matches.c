@@ -292,12 +292,17 @@ static bool copy_next(struct gf_aggregate_matches *matches)
 struct gf_datum *gf_aggregate_matches_next(struct gf_aggregate_matches *matches)
 {
     uint32_t width = matches->plan->documents.width;
-    struct gf_datum *row;
 
-    gf_scratch_reset(matches->scratch);
-    row = gf_scratch_alloc(matches->scratch, width * sizeof(*row));
-    while (row && gf_work_step(matches->scratch->work, 1 + width / 4) && copy_next(matches)) {
+    while (gf_work_step(matches->scratch->work, 1 + width / 4) && copy_next(matches)) {
+        struct gf_datum *row;
+
+        gf_scratch_reset(matches->scratch);
+        row = gf_scratch_alloc(matches->scratch, width * sizeof(*row));
+        if (!row)
+            break;
         row_begin(matches, row);
+        if (matches->range && !gf_best_range_has(matches->scratch->work, matches->range, row))
+            continue;
         if (!matches->opens || row_load(matches, row))
             return row;
     }

@@ -23,6 +23,8 @@ struct gf_aggregate_matches {
     uint64_t wanted_count;     /* ordered: matches in the first window; 0 only counts them */
     struct gf_distinct *ranks; /* ordered: all keys that can match, ranked by `count`; or NULL */
     uint64_t copies_size_max;  /* larger matches become ordered, for the windows; 0: no limit */
+    /* Of the wanted rows, by columns that are not loaded; or NULL: */
+    const struct gf_best_range *range;
 
     struct gf_bytes statistics;
     bool opens;           /* some column comes from the document */

@@ -222,8 +222,10 @@ static void step_finish(struct pipeline *line, struct step *step)
     if (line->wire) {
         gf_groups_put(&step->groups, line->wire);
     } else {
+        struct gf_best_order by_keys = {.width = step->stage->grouping.keys_count};
+
         if (step == line->split && !is_sorted_later(line, step))
-            gf_distinct_sort(&step->groups.set, line->work, step->stage->grouping.keys_count);
+            gf_distinct_sort(&step->groups.set, line->work, &by_keys);
         for (const struct gf_distinct_entry *group = step->groups.set.first;
              group && gf_work_ok(line->work); group = group->next)
             row_push(line, step->next, gf_groups_row(&step->groups, group));

@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "modules/aggregate/merger.h"
+#include "modules/aggregate/passes.h"
 #include "modules/aggregate/pipeline.h"
 #include "modules/aggregate/scroll_parts.h"
 
@@ -28,12 +29,14 @@ void gf_scroll_deinit(struct gf_scroll *scroll)
     gf_buf_deinit(&scroll->statistics);
     gf_buf_deinit(&scroll->keys);
     gf_buf_deinit(&scroll->position);
+    gf_passes_destroy(scroll->passes);
+    scroll->passes = NULL;
 }
 
 size_t gf_scroll_size(const struct gf_scroll *scroll)
 {
     return scroll->result.rows.size + scroll->statistics.size + scroll->keys.size +
-           scroll->position.size;
+           scroll->position.size + gf_passes_size(scroll->passes);
 }
 
 /* It waits until they are half of all, so that no more is copied than freed. */
@@ -64,8 +67,7 @@ bool gf_scroll_suits(const struct gf_search_plan *base)
 {
     const struct gf_aggregate_plan *plan = (const struct gf_aggregate_plan *)base;
 
-    return plan->output == &plan->documents && limit_of(plan) > 0 &&
-           gf_selection_nearest(plan->selection) == UINT64_MAX;
+    return gf_passes_needed(plan) ? gf_passes_suit(plan) : limit_of(plan) > 0;
 }
 
 /* With SORTBY, a write can make a row come twice. Only a cursor may do that. */
@@ -75,6 +77,8 @@ enum gf_scroll_use gf_scroll_use_of(const struct gf_search_plan *base)
 
     if (base->request.has_old_parts || !gf_scroll_suits(base))
         return GF_SCROLL_NEVER;
+    if (gf_passes_needed(plan))
+        return plan->cursor.is_wanted ? GF_SCROLL_IF_LARGE : GF_SCROLL_NEVER;
     if (plan->cursor.is_wanted)
         return limit_of(plan) > plan->cursor.count ? GF_SCROLL_ALWAYS : GF_SCROLL_IF_LARGE;
     return plan->page && plan->page->kind == GF_STAGE_SORT ? GF_SCROLL_NEVER : GF_SCROLL_IF_LARGE;
@@ -95,6 +99,8 @@ static enum gf_scroll_step step_of(const struct gf_aggregate_plan *plan)
 {
     if (plan->scroll->statistics.size == 0 && gf_selection_needs_statistics(plan->selection))
         return GF_SCROLL_STATISTICS;
+    if (gf_passes_needed(plan))
+        return gf_passes_are_draining(plan->scroll->passes) ? GF_SCROLL_DRAIN : GF_SCROLL_COLLECT;
     return keys_left(plan->scroll).size > 0 ? GF_SCROLL_FETCH : GF_SCROLL_LIST;
 }
 
@@ -192,13 +198,11 @@ static struct gf_bytes keys_choose(struct gf_scroll *scroll, struct gf_work *wor
     return gf_text_head(keys, keys.size - gf_loader_left(&loader));
 }
 
-static void fetch_ask(struct gf_aggregate_plan *plan, uint64_t room_size,
-                      struct gf_search_wire *wire)
+static void fetch_ask(struct gf_aggregate_plan *plan, struct gf_search_wire *wire)
 {
     struct gf_scroll *scroll = plan->scroll;
     struct gf_bytes keys;
 
-    scroll->fetch_size = smaller(room_size / FETCH_SHARES, FETCH_SIZE_MAX);
     if (scroll->fetch_count == 0)
         scroll->fetch_count = portion_of(plan);
     keys = keys_choose(scroll, wire->work);
@@ -262,6 +266,7 @@ void gf_scroll_ask(struct gf_scroll *scroll, struct gf_search_plan *base, uint64
 
     GF_ASSERT(!scroll->has_ended && gf_scroll_suits(base));
     plan->scroll = scroll;
+    scroll->fetch_size = smaller(room_size / FETCH_SHARES, FETCH_SIZE_MAX);
     base->keeps_statistics = true;
     gf_work_append(base->work, question, GF_SCROLL_MARK);
     gf_search_put_u64(&wire, step_of(plan));
@@ -269,9 +274,9 @@ void gf_scroll_ask(struct gf_scroll *scroll, struct gf_search_plan *base, uint64
     if (step_of(plan) == GF_SCROLL_LIST)
         list_ask(plan, room_size, &wire);
     else if (step_of(plan) == GF_SCROLL_FETCH)
-        fetch_ask(plan, room_size, &wire);
-    else
-        gf_search_put_u64(&wire, 0);
+        fetch_ask(plan, &wire);
+    else if (step_of(plan) != GF_SCROLL_STATISTICS)
+        gf_passes_ask(plan, room_size, &wire);
 }
 
 bool gf_scroll_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answers)
@@ -281,10 +286,13 @@ bool gf_scroll_merge(struct gf_aggregate_plan *plan, const struct gf_bytes *answ
     if (step_of(plan) == GF_SCROLL_STATISTICS)
         return gf_selection_sum(plan->selection, answers, &scroll->statistics);
     plan->result = scroll->result;
-    if (!(step_of(plan) == GF_SCROLL_LIST ? list_merge : fetch_merge)(plan, answers))
+    if (gf_passes_needed(plan))
+        scroll->has_ended = gf_passes_merge(plan, answers);
+    else if (!(step_of(plan) == GF_SCROLL_LIST ? list_merge : fetch_merge)(plan, answers))
         gf_work_fail(plan->base.work, "ERR a node sent a malformed part of the cursor");
-    scroll->has_ended = scroll->seen_count >= limit_of(plan) ||
-                        (scroll->has_last_list && keys_left(scroll).size == 0);
+    else
+        scroll->has_ended = scroll->seen_count >= limit_of(plan) ||
+                            (scroll->has_last_list && keys_left(scroll).size == 0);
     gf_aggregate_conclude(plan, scroll->has_ended);
     scroll->result = gf_aggregate_take(&plan->base);
     return gf_work_ok(plan->base.work);

@@ -10,6 +10,8 @@
  * A position is a key with its sort values (keyset pagination), so an unchanged document comes
  * exactly once. LIST looks at all matches, but is rare: keys are small, and lists grow to a fixed
  * share of the matches, while memory allows. So their number does not grow with the result.
+ *
+ * With GROUPBY or KNN, the steps of passes.h take the place of LIST and FETCH.
  */
 #pragma once
 
@@ -30,6 +32,9 @@ struct gf_scroll {
     uint64_t seen_count;     /* rows that have arrived at LIMIT */
     uint64_t fetch_count;    /* keys of the next FETCH, or of the one under way */
     uint64_t fetch_size;     /* bytes of rows after which that ends early */
+
+    struct gf_passes *passes; /* owned; or NULL */
+    uint64_t seed;            /* of RANDOM_SAMPLE; the caller may set it at the beginning */
 };
 
 void gf_scroll_deinit(struct gf_scroll *scroll);
@@ -40,12 +45,12 @@ size_t gf_scroll_size(const struct gf_scroll *scroll);
 /* gf_scroll_trim - frees rows that have been answered. It may fail the work. */
 void gf_scroll_trim(struct gf_scroll *scroll, struct gf_work *work);
 
-/* gf_scroll_suits - false if the plan has GROUPBY or KNN, or asks for no rows. */
+/* gf_scroll_suits - false if the plan has too many stages, or only counts matches. */
 bool gf_scroll_suits(const struct gf_search_plan *base);
 
 enum gf_scroll_use {
     GF_SCROLL_NEVER,
-    GF_SCROLL_IF_LARGE, /* one reply has all rows: a scroll is slower, but needs less memory */
+    GF_SCROLL_IF_LARGE, /* a scroll is slower, but needs less memory */
     GF_SCROLL_ALWAYS,
 };
 

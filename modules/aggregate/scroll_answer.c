@@ -1,5 +1,6 @@
 /* A part's answer in one step of a scroll. See scroll_parts.h. */
 #include "modules/aggregate/matches.h"
+#include "modules/aggregate/passes.h"
 #include "modules/aggregate/pipeline.h"
 #include "modules/aggregate/scroll.h"
 #include "modules/aggregate/scroll_parts.h"
@@ -222,7 +223,8 @@ static bool has_lost_order(const struct part *part)
     struct gf_loader loader = gf_search_loader(part->statistics);
     int64_t count = tree->unsent_count;
 
-    if (part->statistics.size == 0 || sort_keys_count(part->plan) == 0)
+    if (part->statistics.size == 0 ||
+        (sort_keys_count(part->plan) == 0 && !gf_passes_needed(part->plan)))
         return false;
     for (; gf_loader_ok(&loader) && gf_loader_left(&loader) > 0 && gf_work_step(part->work, 1);
          count++)
@@ -241,11 +243,14 @@ bool gf_scroll_answer(struct gf_aggregate_plan *plan, struct gf_search_host *hos
                         .wire = {work, answer},
                         .rest = gf_search_loader(question)};
     uint64_t step = gf_load_u64(&part.rest);
+    bool lists = step == GF_SCROLL_LIST || step == GF_SCROLL_FETCH;
 
     plan->base.keeps_statistics = true;
     part.statistics = gf_load_bytes(&part.rest);
-    part.size_max = gf_load_u64(&part.rest);
-    if (step > GF_SCROLL_FETCH || !gf_scroll_suits(&plan->base))
+    if (lists)
+        part.size_max = gf_load_u64(&part.rest);
+    if (step > GF_SCROLL_DRAIN || !gf_scroll_suits(&plan->base) ||
+        (step != GF_SCROLL_STATISTICS && lists == gf_passes_needed(plan)))
         gf_loader_fail(&part.rest);
     else if (step == GF_SCROLL_STATISTICS)
         gf_selection_count(plan->selection, host, answer);
@@ -253,7 +258,9 @@ bool gf_scroll_answer(struct gf_aggregate_plan *plan, struct gf_search_host *hos
         gf_work_fail(work, "ERR the synonyms of the cursor have changed; begin the query again");
     else if (step == GF_SCROLL_LIST)
         list_answer(&part);
-    else
+    else if (step == GF_SCROLL_FETCH)
         fetch_answer(&part);
+    else if (step == GF_SCROLL_COLLECT)
+        gf_passes_answer(plan, host, part.statistics, &part.rest, answer);
     return gf_search_loaded(work, &part.rest);
 }

@@ -1,5 +1,5 @@
-/* What the two ends of a scroll share. A question is the mark, the step, the statistics, the bytes
- * that one part may use, and but for STATISTICS a count and:
+/* What the two ends of a scroll share. A question is the mark, the step and the statistics. For
+ * COLLECT, passes.c has the rest. LIST and FETCH add the bytes that one part may use, a count and:
  *
  *     step    the question                      a row of the answer (merger.h)
  *     LIST    whether to filter; any position   a position; about `count` of them
@@ -12,7 +12,13 @@
 /* A padded zero, with which no statistics begin. Nodes know it from cluster version 3 on. */
 #define GF_SCROLL_MARK GF_BYTES("\x80\x00")
 
-enum gf_scroll_step { GF_SCROLL_STATISTICS, GF_SCROLL_LIST, GF_SCROLL_FETCH };
+enum gf_scroll_step {
+    GF_SCROLL_STATISTICS,
+    GF_SCROLL_LIST,
+    GF_SCROLL_FETCH,
+    GF_SCROLL_COLLECT,
+    GF_SCROLL_DRAIN,
+};
 
 /* gf_scroll_order - that of positions: rows of a key and its sort values. */
 struct gf_best_order gf_scroll_order(const struct gf_aggregate_plan *plan);

@@ -11,10 +11,12 @@ from cluster_proxy import Proxy                                                 
 from search_server import COUNT, PATIENT, Case, ask, ask_all, cursors_count, key  # noqa: E402
 from spread_nodes import Spread, share                                            # noqa: E402
 from support.fixture import eventually, run, start_server                         # noqa: E402
+from support.resp import plain                                                    # noqa: E402
 
 SMALL = (*PATIENT, "--search-max-memory", "200kb")
 START = "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 3"
 SORTED = f"FT.AGGREGATE i * LOAD * SORTBY 2 @n DESC MAX {COUNT} WITHCURSOR COUNT 3"
+GROUPS = "FT.AGGREGATE i * LOAD 1 large GROUPBY 2 @n @large"
 BY_KEY = sorted(range(COUNT), key=key)
 
 
@@ -55,10 +57,23 @@ class OneNode(LargeRows):
         self.check(f"{line} LIMIT 390 5 WITHCOUNT", [400, *rows[390:395]])
         self.check(f"{line} LIMIT 0 500 WITHCURSOR", [[1, *rows], 0])
 
-    def test_groups_that_do_not_fit_are_refused_with_the_reason(self):
-        line = "FT.AGGREGATE i * LOAD 1 large GROUPBY 2 @n @large WITHCURSOR COUNT 1"
-        self.assertRegex(ask(self.client, line), b"search-max-memory.*GROUPBY")
+    def test_groups_are_larger_than_a_query_may_be(self):
+        self.assertIn(b"too much memory", ask(self.client, GROUPS))
+        self.assertEqual(numbers(ask(self.client, f"{GROUPS} WITHCURSOR"), self.client), list(range(COUNT)))
+        self.assertRegex(ask(self.client, f"{GROUPS}{' GROUPBY 1 @n' * 32} WITHCURSOR"), b"memory.*stages")
         self.assertEqual(cursors_count(self.client), 0)
+
+    def test_the_nearest_are_larger_than_a_query_may_be(self):
+        ask_all(self.client, "FT.DROPINDEX i", "FLUSHALL")
+        self.check("FT.CREATE i SCHEMA n NUMERIC at VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2", b"OK")
+        ask_all(self.client, *(f"HSET {key(n)} n {n} at {n % 100:02} large {'x' * 2000}" for n in range(COUNT)))
+        nearest = sorted(BY_KEY, key=lambda n: (n // 10 % 10) ** 2 + (n % 10) ** 2)[:-5]
+        start = ("FT.AGGREGATE", "i", f"*=>[KNN {COUNT - 5} @at $q AS d]")
+        for stages, expected in (("", nearest), ("SORTBY 1 @d LIMIT 3 999", nearest[3:]),
+                                 ("SORTBY 1 @n MAX 999", sorted(nearest))):
+            words = (*start, *f"LOAD * {stages} PARAMS 2 q 00 DIALECT 2".split())
+            self.assertIn(b"too much memory", plain(self.client.call(*words)))
+            self.assertEqual(numbers(plain(self.client.call(*words, "WITHCURSOR")), self.client), expected)
 
     def test_more_cursors_than_a_tick_looks_at(self):
         self.addCleanup(ask, self.client, "CONFIG SET search-max-cursors 20 search-max-memory 200kb")
@@ -103,12 +118,13 @@ class Scattered(LargeRows):
         self.assertTrue(eventually(lambda: isinstance(ask(self.client, START), list), 30))
 
     def test_any_node_continues_after_partitions_have_moved(self):
-        by_key, by_number = ask_all(self.client, START, SORTED)
+        by_key, by_number, groups = ask_all(self.client, START, SORTED, f"{GROUPS} WITHCURSOR COUNT 3")
         added = self.cluster.add()
         self.assertTrue(eventually(lambda: share(added) >= 3 and self.cluster.is_settled(), 120))
         clients = [self.enterContext(node.client(60)) for node in self.cluster]
         self.assertEqual(numbers(by_key, *clients), BY_KEY)
         self.assertEqual(numbers(by_number, *clients), list(reversed(range(COUNT))))
+        self.assertEqual(numbers(groups, *clients), list(range(COUNT)))
 
     def test_another_node_serves_only_its_user(self):
         cursor = ask(self.client, START)[1]

@@ -223,6 +223,7 @@ static void cursor_begin(struct gf_origin *origin)
             wish.idle_max_ms > 0 && wish.idle_max_ms < IDLE_MAX_MS ? wish.idle_max_ms : IDLE_MAX_MS,
         .is_scrolled = is_scrolled,
         .is_wanted = wish.is_wanted,
+        .scroll.seed = origin->since_ns,
         .portion_count = wish.count,
     };
     cursor_lend(cursor, origin, &origin->runner);

@@ -16,8 +16,8 @@
 #define REST_MIN_NS 1000000u /* between two attempts; it doubles */
 #define REST_MAX_NS 32000000u
 #define NO_STREAM                                                                                  \
-    "ERR the query takes too much memory (search-max-memory): with GROUPBY, KNN or nodes of 0.2, " \
-    "a cursor holds its whole result"
+    "ERR the query takes too much memory (search-max-memory): with nodes of 0.2 or too many "      \
+    "stages, a cursor holds its whole result"
 
 /* Returns whether the plan can reply. */
 static bool rounds_run(struct gf_origin *origin, struct gf_search_nodes *nodes)

@@ -162,6 +162,56 @@ Test(scroll, a_result_may_exceed_the_memory_of_a_query)
     }
 }
 
+Test(scroll, passes_give_the_whole_result_while_documents_move)
+{
+    static const char *const grouped[] = {
+        "* GROUPBY 2 @odd @g REDUCE SUM 1 n REDUCE FIRST_VALUE 1 n WITHCOUNT",
+        "* APPLY split(@w,'o') AS l GROUPBY 2 @l @odd REDUCE QUANTILE 2 n 0.5 LIMIT 3 20 WITHCOUNT",
+        "* GROUPBY 2 @g @odd SORTBY 2 @odd DESC MAX 99",
+        "* GROUPBY 1 @n REDUCE MAX 1 odd AS x FILTER @n>2 SORTBY 2 @x DESC LIMIT 2 15 FILTER @n<19",
+        "* GROUPBY 1 @n APPLY @n%2 AS n SORTBY 1 @n MAX 99",
+        "* GROUPBY 1 @n APPLY @n%11 AS m GROUPBY 1 @m REDUCE FIRST_VALUE 1 n REDUCE COUNT 0",
+        "* SORTBY 2 @n DESC LIMIT 2 17 GROUPBY 1 @g REDUCE FIRST_VALUE 1 n AS x SORTBY 1 @x",
+        "* LIMIT 3 15 GROUPBY 0 REDUCE SUM 1 n",
+        "word1|common ADDSCORES GROUPBY 2 @__score @n",
+        "* GROUPBY 1 @n LIMIT 0 0",
+        "* GROUPBY 0",
+        "nothing GROUPBY 1 @n",
+    };
+
+    aggregate_fixture_init(&fixture, 24);
+    for (size_t i = 0; i < 2 * GF_COUNT(grouped); i++) {
+        uint64_t total = whole_run(grouped[i / 2]), last_total = 0;
+
+        for (uint32_t step = 0; !scroll.has_ended; step++) {
+            if (step % 16 == 2)
+                parts_change(1 + step % 3, 24);
+            last_total = step_run(grouped[i / 2], i % 2 ? 600 : 1 << 20);
+        }
+        expect_same_rows(grouped[i / 2]);
+        cr_expect_eq(last_total, total, "%s", grouped[i / 2]);
+    }
+}
+
+Test(scroll, groups_may_exceed_the_memory_of_a_query)
+{
+    const char *line = "* GROUPBY 1 @n REDUCE TOLIST 1 w REDUCE AVG 1 n SORTBY 2 @n DESC MAX 9999";
+    enum { COUNT = 1000, SIZE = 100000 };
+    uint64_t loads = 0;
+
+    aggregate_fixture_init_parts(&fixture, COUNT, 2);
+    whole_run(line);
+    fixture.budget.bytes_left = SIZE;
+    cr_expect(strstr(aggregate_run(&fixture, gf_bytes_of(line)), "too much memory"));
+    while (!scroll.has_ended) {
+        step_run(line, SIZE);
+        loads += fixture.loads;
+        cr_assert_lt(gf_scroll_size(&scroll), SIZE / 3);
+    }
+    expect_same_rows(line);
+    cr_expect_lt(loads, 30 * COUNT);
+}
+
 static uint64_t pauses_count;
 
 static void pause_count(struct gf_pace *pace)
@@ -272,6 +322,20 @@ Test(scroll, a_part_keeps_only_its_answer)
     engine.answer = answer_weigh;
     aggregate_fixture_init_parts(&fixture, 400, 1);
     cr_expect_eq(*query_run(&fixture, &engine, GF_BYTES("* LOAD *")), '*');
+}
+
+/* Each window matches the query again. */
+Test(scroll, a_match_gives_back_the_memory_of_its_distances)
+{
+    struct gf_bytes line = GF_BYTES("*=>[KNN 1 @v $q],PARAMS,2,q,aa,DIALECT,2");
+    struct gf_search_engine engine = gf_aggregate_engine;
+
+    engine.answer = answer_weigh;
+    query_fixture_init(&fixture, 1, "i,SCHEMA,v,VECTOR,FLAT,6,TYPE,UINT8,DIM,2,DISTANCE_METRIC,L2");
+    fixture.separator = ',';
+    query_put(&fixture, "k,v,ac");
+    cr_expect_str_eq(aggregate_format(&fixture, query_run(&fixture, &engine, line)),
+                     "[1 [__v_score 4]]");
 }
 
 Test(scroll, new_synonyms_of_its_words_end_an_order_by_score)
