@@ -445,6 +445,7 @@ gf_library(shards
   execution/clients/access_file.c
   execution/clients/auth.c
   execution/clients/baseline_file.c
+  execution/clients/bulk.c
   execution/clients/client_memory.c
   execution/clients/cluster.c
   execution/clients/conn.c

@@ -132,6 +132,8 @@ struct gf_server {
     _Atomic uint32_t index_holds[GF_INDEX_HOLDS];       /* ... instances that hold back writers */
     _Atomic uint64_t index_released_ns[GF_INDEX_HOLDS]; /* when the last of them let go */
 
+    _Atomic uint64_t bulk_slots[GF_BULK_SLOTS]; /* of clients/bulk.h */
+
     _Atomic uint32_t indexing_cores;     /* that cannot search yet what they have loaded */
     _Atomic uint64_t searchable_version; /* of the last map whose partitions here are indexed */
 };

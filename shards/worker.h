@@ -36,6 +36,7 @@
 #include "shards/base/users/denials.h"
 #include "shards/base/users/table.h"
 #include "shards/execution/clients/access.h"
+#include "shards/execution/clients/bulk.h"
 #include "shards/execution/clients/client_memory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/listener.h"
@@ -195,6 +196,8 @@ struct gf_worker {
     struct gf_pubsub *pubsub;      /* subscriptions, and messages for them */
     struct gf_catalog *catalog;    /* scripts, functions and the interpreter */
     struct gf_scripts *scripts;    /* EVAL and FCALL under way */
+
+    struct gf_bulk bulk;
 
     /* Of indexes/ and search/; both owned. */
     struct gf_indexes *indexes;

@@ -145,6 +145,8 @@ e2e_once(tls             300 release --cores 2 NEEDS cluster rdb_import rdb_expo
 e2e_part(tls             300 tsan -k follow_their_keys -k killed_in -k stops_during -k new_files)
 e2e_once(index_backlog   300 full)
 e2e_part(index_backlog   300 asan Imports Builds)
+e2e_once(index_bulk      300 full)
+e2e_part(index_bulk      300 asan -k no_deleted -k a_drop)
 e2e_once(index_bursts    300 full)
 e2e_part(index_bursts    300 asan Removals Previews)
 e2e_once(index_upkeep    300 full)

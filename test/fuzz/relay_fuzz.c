@@ -108,6 +108,7 @@ static const char *const odd_words[] = {
     "@lock",
     "@prepare",
     "@commit",
+    "@indexed",
 };
 
 static const char *const odd_replies[] = {

@@ -165,6 +165,38 @@ static void step_send(struct gf_party *party, const char *name, bool flag)
     gf_resp_put_request(gf_party_request(party), words, GF_COUNT(words));
 }
 
+/* A job with keys of its own cannot wait for an index, which may need those keys. */
+static void outcome_send(const struct gf_coordinator *c, struct gf_party *party, bool commits)
+{
+    struct gf_bytes words[] = {gf_bytes_of(commits ? "@commit" : "@abort"),
+                               gf_bytes_of(c->has_written ? "1" : "0"), GF_BYTES("1")};
+
+    gf_resp_put_request(gf_party_request(party), words, commits && !c->own ? 3 : 2);
+}
+
+static void outcomes_await(struct gf_coordinator *c)
+{
+    (void)gf_round_await(&c->round, 0);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        party->has_bulk |= gf_bytes_equal(gf_buf_bytes(&party->replies), GF_BYTES("+BULK\r\n"));
+    }
+}
+
+/* All locks are free by now, so no move needs to wait for the request either. */
+static void bulk_await(struct gf_coordinator *c)
+{
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        if (c->round.parties[i]->has_bulk)
+            step_send(c->round.parties[i], "@indexed", false);
+    }
+    if (c->round.unanswered_count == 0)
+        return;
+    gf_request_retire(c->batch->hold.worker, c->batch->job->request);
+    (void)gf_round_await(&c->round, 0);
+}
+
 static void participants_abort(struct gf_coordinator *c, bool with_token)
 {
     for (uint32_t i = 0; i < c->round.count; i++) {
@@ -241,9 +273,9 @@ static struct tally participants_commit(struct gf_coordinator *c, bool here, boo
 
         party->is_asked = party->has_begun && (party->life == own_life ? here : elsewhere);
         if (party->is_asked)
-            step_send(party, party->is_token ? "@abort" : "@commit", c->has_written);
+            outcome_send(c, party, !party->is_token);
     }
-    (void)gf_round_await(&c->round, 0);
+    outcomes_await(c);
     for (uint32_t i = 0; i < c->round.count; i++) {
         struct gf_party *party = c->round.parties[i];
 
@@ -355,10 +387,10 @@ static bool commit_logged(struct gf_coordinator *c)
         if (!is_known)
             gf_party_close(party);
         else if (party->has_begun)
-            step_send(party, party->is_asked ? "@commit" : "@abort", true);
+            outcome_send(c, party, party->is_asked);
         party->has_begun = false;
     }
-    (void)gf_round_await(&c->round, 0);
+    outcomes_await(c);
     while (hold->txn.is_prepared && gf_cut_holds(hold->worker))
         gf_hold_yield(hold, GF_CUT_LOOK_NS);
     if (is_known || !c->own ||
@@ -444,6 +476,8 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
         batch->job->is_in_doubt = true;
         gf_chain_cut(&request->reply);
     }
+    if (verdict == GF_TXN_GO && is_known)
+        bulk_await(c);
     gf_undo_deinit(&c->own_undo);
     gf_round_deinit(&c->round);
     gf_touched_deinit(&c->keys);

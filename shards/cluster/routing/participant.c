@@ -266,6 +266,17 @@ static bool prepare_step(struct gf_node_participant *p)
     return is_good;
 }
 
+/* Without the third word of @commit, the coordinator will not wait for a bulk write. */
+static struct gf_bytes commit_answer(const struct gf_node_participant *p)
+{
+    struct gf_server *server = p->batch->hold.worker->server;
+    uint64_t client = p->batch->job->request->client;
+
+    if (p->words_count < 3)
+        gf_bulk_set(server, client, GF_BULK_FORCED);
+    return gf_bytes_of(gf_bulk_is_pending(server, client) ? "+BULK\r\n" : "+OK\r\n");
+}
+
 /* Writes are confirmed before the first @commit leaves, so that no participant can refuse.
  * Returns false: it has writes for the log that are not prepared. */
 static bool commit_step(struct gf_node_participant *p)
@@ -281,7 +292,7 @@ static bool commit_step(struct gf_node_participant *p)
         gf_logged_confirm(hold);
     else if (has_written && !has_logs(p))
         p->conn->remote->committed = p->id;
-    gf_chain_append(&p->answer, is_valid ? GF_BYTES("+OK\r\n") : GF_BYTES("@0\r\n"));
+    gf_chain_append(&p->answer, is_valid ? commit_answer(p) : GF_BYTES("@0\r\n"));
     return true;
 }
 
@@ -360,6 +371,7 @@ static void step_answer(struct gf_hold *hold)
     }
     if (p->state & DECIDED)
         conn_leave(p);
+    gf_bulk_set(conn->worker->server, conn->session.id, GF_BULK_OPEN);
     gf_chain_splice(&conn->out, &p->answer);
     gf_conn_flush_later(conn);
     if (p->words)
@@ -529,6 +541,18 @@ void gf_node_participant_time(struct gf_conn *conn, const struct gf_bytes *words
         state_change(p, LOCKING, RUNNING);
     else
         gf_served_refuse(conn);
+}
+
+void gf_node_participant_indexed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    (void)words;
+    (void)count;
+    if (conn->remote && conn->remote->participant) {
+        gf_served_refuse(conn);
+        return;
+    }
+    gf_bulk_set(conn->worker->server, conn->session.id, GF_BULK_HELD);
+    gf_spread_answer(conn, GF_BYTES("+OK\r\n"));
 }
 
 void gf_node_participant_leave(struct gf_remote *remote)

@@ -43,3 +43,7 @@ void gf_node_participant_leave(struct gf_remote *remote);
 
 /* gf_node_participants_fence - those of this transaction on this core take no step any more. */
 void gf_node_participants_fence(struct gf_worker *worker, uint64_t id);
+
+/* gf_node_participant_indexed - @indexed, after the participant has ended. */
+void gf_node_participant_indexed(struct gf_conn *conn, const struct gf_bytes *words,
+                                 uint32_t count);

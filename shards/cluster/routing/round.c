@@ -185,6 +185,7 @@ bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
         round->parties[i]->replies.size = round->parties[i]->taken = 0;
         gf_chain_clear(&round->parties[i]->dropped);
     }
+    gf_bulk_set(round->hold->worker->server, round->terms.client, GF_BULK_OPEN);
     round->is_late = false;
     if (patience_ns > 0)
         gf_timer_start(core, &round->patience, patience_ns);
@@ -239,6 +240,9 @@ void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
 {
     const struct gf_request *request = batch->job->request;
 
+    /* GF_BULK_OPEN would let such a connection acknowledge an earlier bulk write. */
+    if (batch->job->conn && batch->job->conn->session.is_circuit)
+        gf_bulk_set(batch->hold.worker->server, request->client, GF_BULK_FORCED);
     *round = (struct gf_round_of_nodes){
         .hold = &batch->hold,
         .terms = {.client = request->client,

@@ -57,6 +57,7 @@ static const struct {
     {"@lock", gf_node_participant_step},
     {"@time", gf_node_participant_time},
     {"@commit", gf_node_participant_step},
+    {"@indexed", gf_node_participant_indexed},
     {"@prepare", gf_node_participant_step},
     {"@abort", gf_node_participant_step},
     {"@check", gf_node_participant_step},

@@ -8,6 +8,7 @@
  *
  * Corked: later requests of the same pipeline are still on other cores. `out` waits for their
  * answers, for at most CORK_NS. That halves the sends and the client's wake-ups.
+ * The reply to a bulk write (bulk.h) is corked again and again, until it may leave.
  *
  * Failure: after a failed send, nothing more is sent. The connection closes when the requests that
  * it has received have run.
@@ -170,13 +171,18 @@ void gf_conn_uncork(struct gf_conn *conn)
         gf_list_remove(&conn->cork_link);
 }
 
+static bool awaits_answers(const struct gf_conn *conn)
+{
+    return conn->requests_count > 0 && !conn->uncorked && !conn->blocked &&
+           conn->state == GF_CONN_OPEN && gf_chain_size(&conn->out) <= CORK_SIZE_MAX;
+}
+
 /* Leaves `out` where it is until the answers behind it are back, or it is time. */
 static bool conn_cork(struct gf_conn *conn)
 {
     struct gf_worker *worker = conn->worker;
 
-    if (conn->requests_count == 0 || conn->uncorked || conn->blocked ||
-        conn->state != GF_CONN_OPEN || gf_chain_size(&conn->out) > CORK_SIZE_MAX)
+    if (!awaits_answers(conn) && !gf_bulk_holds(conn))
         return false;
     if (!gf_link_is_free(&conn->cork_link))
         return true;

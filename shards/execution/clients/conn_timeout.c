@@ -28,7 +28,7 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
 static bool may_time_out(const struct gf_conn *conn)
 {
     return !conn->held && conn->requests_count == 0 && !conn->session.from_peer &&
-           !conn->session.is_internal &&
+           !conn->session.is_internal && gf_link_is_free(&conn->cork_link) &&
            !(gf_client_state(conn) & (GF_STATE_MONITORS | GF_STATE_SUBSCRIBED));
 }
 

@@ -338,7 +338,10 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
 void gf_run_command(struct gf_worker *worker, struct gf_run *run)
 {
     worker->embargo.cause = run->staged;
+    if (GF_UNLIKELY(worker->settings.search_indexes[0]) && (run->command->flags & GF_WRITE))
+        gf_bulk_weigh(&worker->bulk, run);
     run_command(worker, run);
+    worker->bulk.client = 0;
     worker->embargo.cause = NULL;
 }
 

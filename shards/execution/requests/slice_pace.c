@@ -33,11 +33,14 @@ static const void *cause_of(const struct gf_run *run)
 void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns)
 {
     struct gf_worker *worker = slice->worker;
+    uint64_t bulk_client = worker->bulk.client;
 
     if (slice->inner->no_touch)
         gf_run_set_untouched(worker, slice->inner, false);
     worker->embargo.cause = NULL;
+    worker->bulk.client = 0;
     slice->yield(slice, rest_ns);
+    worker->bulk.client = bulk_client;
     worker->embargo.cause = cause_of(slice->inner);
     if (slice->inner->no_touch)
         gf_run_set_untouched(worker, slice->inner, true);

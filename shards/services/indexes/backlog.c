@@ -123,6 +123,8 @@ static bool is_held_by(const struct gf_conn *conn, const struct gf_instance *ins
     uint64_t place = instance->id % GF_INDEX_HOLDS;
     uint64_t released_ns = atomic_load(&server->index_released_ns[place]);
 
+    if (gf_bulk_is_pending(server, conn->session.id))
+        return true;
     if (atomic_load(&server->index_holds[place]) > 0)
         return conn->indexed_write_ns != 0 && conn->indexed_write_ns >= released_ns &&
                conn->worker->core->now_ns < conn->indexed_write_ns + PATIENCE_NS;
@@ -194,7 +196,9 @@ static void backlog_measure(struct gf_instance *instance)
         if (instance->marks[i].is_hidden)
             continue;
         if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
-            backlog->changes_count += gf_dict_count(&instance->marks[i].changed);
+            backlog->changes_count += gf_dict_count(&instance->marks[i].changed) +
+                                      gf_dict_count(&instance->marks[i].bulk);
+        backlog->changes_count += gf_dict_count(&instance->marks[i].postponed);
         backlog->scanned_count += gf_dict_count(&instance->marks[i].pending);
     }
     backlog->document_size = document_size(instance->index);

@@ -8,8 +8,9 @@
 #include "shards/services/indexes/pass.h"
 #include "shards/worker.h"
 
-#define DELAY_NS 1000000u /* all writes to a key within this time are indexed as one */
-#define PROGRESS_MAX 0.99 /* of a build whose walks are over */
+#define DELAY_NS 1000000u    /* all writes to a key within this time are indexed as one */
+#define ALERT_NS 1000000000u /* after a bulk write */
+#define PROGRESS_MAX 0.99    /* of a build whose walks are over */
 
 struct reader {
     struct gf_link link; /* gf_instance.waiting */
@@ -135,6 +136,12 @@ static void writer_resumed(struct gf_task *writer)
         (void)gf_budget_close(&writer->budget, GF_BUDGET_CANCELLED);
 }
 
+/* Only the tick would find the marks of a borrowing core: too late for a series of bulk writes. */
+static bool is_alert(const struct gf_instance *instance)
+{
+    return instance->bulk_ns != 0 && instance->worker->core->now_ns < instance->bulk_ns + ALERT_NS;
+}
+
 static void pass_main(struct gf_task *writer)
 {
     struct gf_instance *instance = instance_of(writer);
@@ -163,6 +170,8 @@ static void pass_done(struct gf_task *writer)
     if (instance->is_starved || instance->result == GF_PASS_WHOLE)
         readers_answer(instance, instance->passes_count,
                        instance->is_starved ? GF_INSTANCE_STARVED : GF_INSTANCE_ENTERED);
+    if (is_alert(instance))
+        gf_instance_look_soon(instance);
     if (!gf_list_empty(&instance->waiting) || instance->is_dropped || instance->chores_ns != 0 ||
         (!instance->is_starved && (instance->result == GF_PASS_UNFINISHED || writer->is_urgent ||
                                    instance->is_building || instance->backlog.holds)))
@@ -231,10 +240,9 @@ static void delay_fired(struct gf_timer *timer)
 {
     struct gf_instance *instance = gf_container(timer, struct gf_instance, delay);
 
-    if (is_busy(instance))
+    if (is_busy(instance) || is_alert(instance))
         gf_instance_look_soon(instance);
-    else
-        gf_instance_look(instance);
+    gf_instance_look(instance);
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */

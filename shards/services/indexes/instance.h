@@ -44,6 +44,7 @@ struct gf_instance {
     enum gf_pass_result result; /* of the last pass */
     uint64_t build_pass;        /* `passes_count` when marks last began anew */
     uint64_t chores_ns;         /* when the last pass ran out of time for its chores; or 0 */
+    uint64_t bulk_ns;           /* when a pass last met a bulk write; or 0 */
     struct gf_backlog backlog;
     uint32_t readers_count;
     uint32_t holders_count; /* with itself, until it is dismantled */
@@ -77,7 +78,8 @@ struct gf_instance *gf_instance_acquire(struct gf_instance *instance);
 void gf_instance_release(struct gf_instance *instance);
 
 /* gf_instance_enter - on the fiber of a task that holds the instance. Waits until the index has all
- * writes and expiries from before this call. It then stays as it is until gf_instance_leave.
+ * writes and expiries from before this call, except for bulk writes whose replies are held. It then
+ * stays as it is until gf_instance_leave.
  *
  * takes_starved  enter also if documents are missing for lack of memory; `is_starved` then tells
  */

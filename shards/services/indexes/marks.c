@@ -39,13 +39,18 @@ void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct 
                                .partition = instance->worker->owned[lookout->place],
                                .is_void = true};
     gf_dict_init(&marks->changed, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->bulk, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->postponed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->deferred, GF_DICT_KEYS, seed);
 }
 
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
 {
+    gf_bulk_leave(marks->instance->worker->server, &marks->bulk_slots);
     gf_dict_free_paced(&marks->changed, pace);
+    gf_dict_free_paced(&marks->bulk, pace);
+    gf_dict_free_paced(&marks->postponed, pace);
     gf_dict_free_paced(&marks->pending, pace);
     gf_dict_free_paced(&marks->deferred, pace);
 }
@@ -66,17 +71,32 @@ void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key)
     marks->is_void |= !key_add(&marks->deferred, key);
 }
 
-/* Marks of deleted keys could grow without end. Once they are the majority, a new scan is less
- * work. The marks that a borrowing core makes are found by the owner's tick. */
+void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key)
+{
+    marks->is_void |= !key_add(&marks->postponed, key);
+}
+
+static bool bulk_join(struct gf_marks *marks)
+{
+    const struct gf_worker *here = gf_worker_of(gf_core_here());
+
+    return here->bulk.client != 0 &&
+           gf_bulk_join(here->server, here->bulk.client, &marks->bulk_slots);
+}
+
+/* Marks of keys that come and go could grow without end. Once they are the majority, a new scan is
+ * less work. The marks that a borrowing core makes are found by the owner's tick. */
 void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
 {
-    uint64_t count = gf_dict_count(&marks->changed);
+    struct gf_dict *keys = bulk_join(marks) ? &marks->bulk : &marks->changed;
+    uint64_t count = gf_dict_count(keys);
 
     if (marks->has_overflowed)
         return;
-    marks->has_overflowed = count > 2 * gf_keyspace_count(marks->lookout->keyspace) + SPARE_MARKS ||
-                            !key_add(&marks->changed, key);
-    if (gf_dict_count(&marks->changed) == count)
+    marks->has_overflowed =
+        count > marks->keys_count + 2 * gf_keyspace_count(marks->lookout->keyspace) + SPARE_MARKS ||
+        !key_add(keys, key);
+    if (gf_dict_count(keys) == count)
         return;
     if (gf_core_here() != marks->instance->worker->core) {
         if (count == 0)
@@ -132,6 +152,7 @@ bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition 
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition)
 {
     return gf_marks_are_valid(marks, partition) && !gf_marks_are_scanning(marks) &&
+           marks->bulk_slots == 0 &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
 }
 
@@ -148,5 +169,6 @@ bool gf_marks_may_have_seen(const struct gf_marks *marks, struct gf_bytes key, u
     return marks->stamp > stamp ||
            marks->instance->worker->indexes->stamps[hash % STAMPS_COUNT] > stamp ||
            gf_dict_find(&marks->changed, key, NULL) || gf_dict_find(&marks->pending, key, NULL) ||
+           gf_dict_find(&marks->bulk, key, NULL) || gf_dict_find(&marks->postponed, key, NULL) ||
            (marks->taken && gf_dict_find(marks->taken, key, NULL));
 }

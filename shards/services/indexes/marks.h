@@ -13,11 +13,15 @@ struct gf_marks {
     uint16_t partition;
 
     /* These go with the partition when it is lent. */
-    bool has_overflowed;    /* `changed` lacks keys */
+    bool has_overflowed;    /* these two lack keys */
     struct gf_dict changed; /* by writes */
+    struct gf_dict bulk;    /* by bulk writes (clients/bulk.h) ... */
+    uint64_t bulk_slots;    /* ... whose replies wait for these keys, and for `postponed` */
+    uint64_t keys_count;    /* of the keyspace, when a pass last took the changes */
 
     /* These stay on the instance's core. */
     struct gf_dict pending;      /* scanned, expired, or left out for lack of memory */
+    struct gf_dict postponed;    /* from `bulk`: indexed between queries */
     struct gf_dict deferred;     /* by a preview, until the partition is served */
     const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
     uint64_t stamp;              /* gf_indexes.stamp when the scan began */
@@ -40,6 +44,7 @@ void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 
 /* Without memory the marks become void. */
 void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key);
+void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key);
 void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key);
 
 /* gf_marks_stamp - the writer reads the key with this hash anew. */

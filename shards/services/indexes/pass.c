@@ -14,6 +14,7 @@
 
 #define SCAN_KEYS 64u       /* in one visit of a partition */
 #define SCAN_KEYS_MIN 256u  /* of one partition in one pass */
+#define POSTPONED_KEYS 256u /* of one pass at least, unless a query waits */
 #define DROP_DOCUMENTS 64u  /* between two looks at the budget */
 #define BACKLOG_KEYS 64u    /* more marks in one partition: the writer falls behind */
 #define OVERDRAFT_PART 32u  /* of maxmemory */
@@ -34,6 +35,7 @@ struct pass {
     struct gf_extract extract;
     bool is_starved;
     bool has_backlog;
+    bool has_postponed;
     uint64_t seed;
 
     /* Of the partition in turn. */
@@ -42,7 +44,11 @@ struct pass {
     uint32_t steps_count; /* of the last visit, which could not pause */
     bool begins_anew;
     bool is_preview;
+    bool has_bulk;
+    bool may_postpone;
 };
+
+typedef void key_handler(struct pass *pass, struct gf_bytes key);
 
 static bool pass_step(struct pass *pass, uint32_t count)
 {
@@ -142,8 +148,8 @@ static bool document_put(struct pass *pass, struct gf_bytes key)
            gf_index_put(instance->index, key, partition, &pass->extract, &unlimited);
 }
 
-/* Returns whether the key is a document. Then it has been read, unless the pass is starved. */
-static bool key_read(struct pass *pass, struct gf_bytes name)
+/* Returns whether the key is a document. `extracts`: its fields are read, too. */
+static bool key_read(struct pass *pass, struct gf_bytes name, bool extracts)
 {
     const struct gf_schema *schema = pass->instance->schema;
     struct gf_task_key key = {.key = name,
@@ -158,7 +164,7 @@ static bool key_read(struct pass *pass, struct gf_bytes name)
     gf_marks_stamp(pass->marks, key.hash);
     pass->marks->is_void |= key.keyspace != pass->marks->lookout->keyspace;
     is_document = key.object && gf_schema_takes(schema, key.object);
-    if (is_document && !pass->is_starved)
+    if (is_document && extracts)
         document_read(pass, &key);
     gf_task_close(pass->task);
     return is_document;
@@ -168,16 +174,46 @@ static void key_index(struct pass *pass, struct gf_bytes key)
 {
     struct gf_index *index = pass->instance->index;
     struct gf_pace *pace = &pass->task->pace;
+    bool is_document;
 
     gf_backlog_note(pass->instance);
     (void)gf_dict_remove(&pass->marks->pending, key);
-    if (key_read(pass, key)) {
+    is_document = key_read(pass, key, !pass->is_starved);
+    (void)gf_dict_remove(&pass->marks->postponed, key); /* only now it has its stamp */
+    if (is_document) {
         if (!pass->is_starved && room_await(pass) && document_put(pass, key))
             return;
         pass->is_starved = true;
         gf_marks_add_pending(pass->marks, key);
     }
     gf_index_retire(index, key, pace);
+}
+
+static void key_postpone(struct pass *pass, struct gf_bytes name)
+{
+    struct gf_index *index = pass->instance->index;
+
+    gf_backlog_note(pass->instance);
+    if (gf_index_find(index, name) == GF_NO_DOC || key_read(pass, name, false))
+        gf_marks_add_postponed(pass->marks, name);
+    else
+        gf_index_retire(index, name, &pass->task->pace);
+}
+
+/* `handle` gets a copy of any of the keys, so it may remove it. */
+static void key_pick(struct pass *pass, const struct gf_dict *keys, key_handler *handle)
+{
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_dict_entry entry;
+    struct gf_buf copy = {0};
+    struct gf_bytes key;
+
+    gf_dict_random(keys, &pass->seed, &entry);
+    gf_buf_add(&copy, gf_packed_text(&entry.key, text));
+    key = copy.size > 0 ? gf_buf_bytes(&copy) : GF_BYTES("");
+    handle(pass, key);
+    gf_buf_deinit(&copy);
+    gf_backlog_count_vectors(pass->instance);
 }
 
 /* ---- one partition --------------------------------------------------------------------------- */
@@ -189,7 +225,7 @@ static void keys_take(struct pass *pass, struct gf_dict *keys)
     gf_dict_init(keys, GF_DICT_KEYS, keys->hash_seed);
 }
 
-static void keys_index(struct pass *pass, bool are_changes)
+static void keys_handle(struct pass *pass, key_handler *handle, bool are_changes)
 {
     struct gf_instance *instance = pass->instance;
     char text[GF_PACKED_TEXT_MAX];
@@ -205,7 +241,7 @@ static void keys_index(struct pass *pass, bool are_changes)
         if (!marks_hold(pass->marks))
             break;
         instance->backlog.taken_count--;
-        key_index(pass, gf_packed_text(&entry.key, text));
+        handle(pass, gf_packed_text(&entry.key, text));
         gf_backlog_count_vectors(instance);
     }
     instance->backlog.taken_count = 0;
@@ -227,6 +263,10 @@ static void changes_take(void *context, struct gf_partition *partition)
         gf_marks_begin(marks);
     pass->begins_anew = marks->is_fresh;
     marks->is_fresh = false;
+    marks->keys_count = gf_keyspace_count(marks->lookout->keyspace);
+    if (gf_dict_count(&marks->bulk) + gf_dict_count(&marks->postponed) == 0)
+        gf_bulk_leave(pass->task->worker->server, &marks->bulk_slots);
+    pass->has_bulk = marks->bulk_slots != 0;
     GF_ASSERT(pass->is_preview || marks->is_hidden || gf_marks_are_valid(marks, partition));
     if (!pass->is_preview)
         keys_take(pass, &marks->changed);
@@ -299,6 +339,45 @@ static void partition_scan(struct pass *pass, uint64_t count)
         seen += SCAN_KEYS;
 }
 
+static void bulk_take(void *context, struct gf_partition *partition)
+{
+    struct pass *pass = context;
+
+    (void)partition;
+    pass->may_postpone =
+        !pass->is_starved && !pass->instance->is_starved &&
+        !gf_bulk_is_any_forced(pass->task->worker->server, pass->marks->bulk_slots);
+    keys_take(pass, &pass->marks->bulk);
+}
+
+static void key_skip(struct pass *pass, struct gf_bytes key)
+{
+    (void)pass;
+    (void)key;
+}
+
+/* Returns false if the pass is to end. A preview has another keyspace than the one written to. */
+static bool bulk_sort(struct pass *pass)
+{
+    key_handler *handle = pass->is_preview ? key_skip : key_index;
+
+    if (!pass->has_bulk)
+        return true;
+    if (!partition_visit(pass, bulk_take))
+        return false;
+    pass->instance->bulk_ns = pass->task->worker->core->now_ns;
+    pass->task->is_urgent = pass->has_backlog = true;
+    if (pass->may_postpone && !pass->is_preview) {
+        pass->has_postponed = true;
+        keys_handle(pass, key_postpone, true);
+        return true;
+    }
+    keys_handle(pass, handle, true);
+    keys_take(pass, &pass->marks->postponed);
+    keys_handle(pass, handle, true);
+    return true;
+}
+
 /* A scan gets as many keys as the writes, so it ends in a storm of them, too. Returns whether the
  * index has all that the partition had before. */
 static bool partition_index(struct pass *pass, struct gf_marks *marks)
@@ -316,20 +395,22 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
     if (pass->begins_anew)
         partition_forget(pass);
     if (pass->is_preview)
-        return partition_hide(pass);
+        return bulk_sort(pass) && partition_hide(pass);
     if (marks->is_hidden)
         partition_show(pass);
     changes_count = gf_dict_count(&pass->keys);
     pass->has_backlog |= changes_count > BACKLOG_KEYS;
     pass->task->is_urgent |= pass->has_backlog;
-    keys_index(pass, true);
+    keys_handle(pass, key_index, true);
+    if (!bulk_sort(pass))
+        return false;
     keys_take(pass, &marks->deferred);
-    keys_index(pass, false);
+    keys_handle(pass, key_index, false);
     if (!pass->is_starved)
         partition_scan(pass, SCAN_KEYS_MIN + changes_count);
     if (!pass->is_starved && marks_hold(marks)) {
         keys_take(pass, &marks->pending);
-        keys_index(pass, false);
+        keys_handle(pass, key_index, false);
     }
     return marks_hold(marks) && !gf_marks_are_scanning(marks) &&
            gf_dict_count(&marks->pending) == 0;
@@ -360,9 +441,11 @@ static bool preview_read(struct pass *pass, const struct gf_object *object, uint
     return gf_budget_is_open(&budget) && !pass->extract.failure;
 }
 
+/* The overdraft of has_room is left to the partitions that are served. */
 static void preview_index(struct pass *pass, struct gf_bytes key)
 {
     struct gf_worker *worker = pass->task->worker;
+    bool fits = (worker->attention & GF_ATTENTION_PAUSE) || gf_worker_has_room(worker, 0);
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
     uint64_t now_ms = gf_core_now_ms(worker->core);
     const struct gf_object *object =
@@ -372,7 +455,8 @@ static void preview_index(struct pass *pass, struct gf_bytes key)
     (void)gf_dict_remove(&pass->marks->pending, key);
     (void)gf_dict_remove(&pass->marks->deferred, key);
     if (object && gf_schema_takes(pass->instance->schema, object)) {
-        if (preview_read(pass, object, now_ms) && room_await(pass) && document_put(pass, key))
+        if (fits && preview_read(pass, object, now_ms) && room_await(pass) &&
+            document_put(pass, key))
             return;
         gf_marks_add_deferred(pass->marks, key);
     }
@@ -385,9 +469,6 @@ static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
     const struct gf_worker *worker = pass->task->worker;
     const struct gf_dict *keys =
         gf_dict_count(&marks->pending) > 0 ? &marks->pending : &marks->changed;
-    char text[GF_PACKED_TEXT_MAX];
-    struct gf_dict_entry entry;
-    struct gf_buf key = {0};
 
     if (!marks->is_hidden || gf_locks_is_away(&worker->locks, marks->partition) ||
         !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
@@ -397,23 +478,45 @@ static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
         return pass_step(pass, SCAN_KEYS + gf_lookout_walk(marks->lookout, marks, SCAN_KEYS));
     if (gf_dict_count(keys) == 0)
         return false;
-    gf_dict_random(keys, &pass->seed, &entry);
-    gf_buf_add(&key, gf_packed_text(&entry.key, text));
     pass->marks = marks;
-    preview_index(pass, key.size > 0 ? gf_buf_bytes(&key) : GF_BYTES(""));
-    gf_buf_deinit(&key);
-    gf_backlog_count_vectors(pass->instance);
+    key_pick(pass, keys, preview_index);
     return true;
 }
 
 /* They get as much time as others have had since they were put off, so they end under any load. */
+static uint64_t chores_end_ns(uint64_t now_ns, uint64_t put_off_ns)
+{
+    uint64_t owed_ns = put_off_ns != 0 ? now_ns - put_off_ns : 0;
+
+    return now_ns + CHORES_NS_MIN + (owed_ns < CHORES_NS_MAX ? owed_ns : CHORES_NS_MAX);
+}
+
+static void postponed_index(struct pass *pass, uint64_t put_off_ns)
+{
+    struct gf_instance *instance = pass->instance;
+    struct gf_core *core = instance->worker->core;
+    uint64_t end_ns = chores_end_ns(gf_core_clock_ns(core), put_off_ns);
+    uint32_t count = 0;
+
+    instance->backlog.takes_changes = true;
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
+        pass->marks = &instance->marks[i];
+        while (gf_dict_count(&pass->marks->postponed) > 0 && pass_step(pass, KEY_STEPS) &&
+               marks_hold(pass->marks)) {
+            key_pick(pass, &pass->marks->postponed, key_index);
+            if ((++count >= POSTPONED_KEYS || !gf_list_empty(&instance->waiting)) &&
+                gf_core_clock_ns(core) >= end_ns)
+                return;
+        }
+    }
+}
+
 static void chores_run(struct pass *pass, uint64_t put_off_ns)
 {
     struct gf_instance *instance = pass->instance;
     struct gf_worker *worker = instance->worker;
     uint64_t now_ns = gf_core_clock_ns(worker->core);
-    uint64_t owed_ns = put_off_ns != 0 ? now_ns - put_off_ns : 0;
-    uint64_t end_ns = now_ns + CHORES_NS_MIN + (owed_ns < CHORES_NS_MAX ? owed_ns : CHORES_NS_MAX);
+    uint64_t end_ns = chores_end_ns(now_ns, put_off_ns);
     uint32_t place = worker->layout.splits_keys ? 0 : worker->owned_count;
 
     instance->backlog.takes_changes = false;
@@ -460,11 +563,15 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
         return GF_PASS_STARVED;
     pass.is_starved = instance->is_starved && !room_make(&pass);
     gf_allowance_look(&instance->allowance, worker);
+    if (put_off_ns != 0)
+        postponed_index(&pass, put_off_ns);
     expired_mark(&pass);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         is_whole &= partition_index(&pass, &instance->marks[i]);
     if (is_whole || pass.is_starved || gf_list_empty(&instance->waiting))
         chores_run(&pass, put_off_ns);
+    if (pass.has_postponed)
+        instance->chores_ns = gf_core_clock_ns(worker->core);
     gf_backlog_end(instance);
     gf_extract_deinit(&pass.extract);
     gf_index_filter_deinit(&pass.filter);

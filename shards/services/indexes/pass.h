@@ -1,6 +1,9 @@
 /* One pass of an instance's writer: it indexes what has expired, then the marked keys of each
  * partition, and a further stretch of each scan. So deletions free memory during a long scan, too.
  *
+ * Of a bulk write (clients/bulk.h) it takes only the deletions at once. The other keys are
+ * postponed, and each later pass begins with some of them. Until then they keep their old entries.
+ *
  * It ends with a short time for chores, whose end no reader needs: it frees retired documents, and
  * indexes previews (lookout.h).
  *

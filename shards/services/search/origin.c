@@ -55,10 +55,27 @@ static void order_answer(struct gf_search_cores *cores, struct gf_runner *runner
     gf_host_answer(runner, &origin->order, runner == &origin->runner ? origin->plan : NULL, answer);
 }
 
+/* The client's own bulk write comes first. That wait is the write's, so it has no timeout. */
+static void bulk_await(struct gf_origin *origin)
+{
+    const struct gf_worker *worker = origin->conn->worker;
+    uint64_t timeout_ms = origin->timeout_ms;
+
+    if (!origin->held || !gf_bulk_is_pending(worker->server, origin->conn->session.id))
+        return;
+    origin->timeout_ms = 0;
+    while (gf_runner_wait(&origin->runner) &&
+           gf_bulk_is_pending(worker->server, origin->conn->session.id))
+        continue;
+    origin->timeout_ms = timeout_ms;
+    origin->since_ns = worker->core->now_ns;
+}
+
 static void origin_main(struct gf_task *task)
 {
     struct gf_origin *origin = gf_container(task, struct gf_origin, runner.task);
 
+    bulk_await(origin);
     origin->main(origin);
     origin->is_complete = true;
     gf_search_cores_clear(&origin->cores);
