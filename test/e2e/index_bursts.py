@@ -61,6 +61,37 @@ class Previews(Case):
         self.drain(cores=(2, 1, 1, 1), copies_count=3)
 
 
+class FullTargets(Case):
+    def drain(self, policy):
+        """The keys of one partition fit on any other node, but their index does not."""
+        cluster = self.enterContext(Spread(*OPTIONS, "--maxmemory-policy", policy, partitions=8, copies_count=1, start=False))
+        for node in cluster.nodes:
+            node.options = [*node.options, "--maxmemory", "1gb" if node is cluster[2] else "64mb"]
+        cluster.start()
+        cluster.wait_settled()
+        self.use(cluster[0])
+        fields = " ".join(f"v AS v{i} VECTOR FLAT 6 TYPE FLOAT32 DIM 1024 DISTANCE_METRIC L2" for i in range(12))
+        self.assertTrue(eventually(lambda: self.client.call("FT.CREATE", "i", "SCHEMA", *fields.split()) == OK, 30))
+        tag = cluster.key_on(cluster[2])
+        self.client.pipeline([("HSET", f"{{{tag}}}{i}", "v", b"%04d" % i * 1024) for i in range(1500)])
+        self.assertEqual(self.count(), 1500)
+        self.must("CLUSTER", "DRAIN", cluster[2].name)
+        return cluster
+
+    def test_a_partition_stays_if_its_index_does_not_fit(self):
+        cluster = self.drain("noeviction")
+        self.assertTrue(eventually(lambda: self.count() and "its target has no memory" in cluster[2].log(), 40))
+        self.assertEqual(self.count(), 1500)
+        for node in cluster.nodes[:2]:
+            self.use(node)
+            self.assertLess(self.info("used_memory_peak"), 65 << 20)
+
+    def test_a_cache_evicts_for_it(self):
+        cluster = self.drain("allkeys-lru")
+        self.assertTrue(eventually(lambda: self.count() == self.must("DBSIZE") and share(cluster[2]) == 0, 40))
+        self.assertIn(self.count(), range(1, 1500))
+
+
 class Graphs(Case):
     def test_writers_owe_nothing_for_the_vectors_of_a_build(self):
         self.start("--search-max-unlinked", 300, *SLOW, cores=1)

@@ -226,6 +226,14 @@ static void records_store(void *context)
 
 /* ---- on the partition's core ----------------------------------------------------------------- */
 
+/* By its last message, a move has also taken the memory of its part of the indexes (preview.h). If
+ * that did not fit, the hand-over would make all queries of the cluster fail. */
+static bool ends_preview(const struct gf_worker *worker, const struct delivery *delivery)
+{
+    return delivery->kind == GF_MOVE_END && worker->settings.search_indexes[0] &&
+           gf_preview_keys(worker, delivery->partition).keyspace;
+}
+
 /* Returns false: the delivery is refused, or waits like a write while memory is being freed. */
 static bool room_find(struct gf_worker *worker, struct delivery *delivery)
 {
@@ -233,7 +241,7 @@ static bool room_find(struct gf_worker *worker, struct delivery *delivery)
     bool is_full = limit != 0 && worker->settings.maxmemory_policy == GF_NOEVICTION &&
                    gf_maxmemory_free_size(worker) < delivery->size + limit / SPARED_PART;
 
-    if (delivery->size == 0)
+    if (delivery->size == 0 && !ends_preview(worker, delivery))
         return true;
     if (worker->shutdown.since_ms != 0)
         delivery->answer = OUTDATED;
