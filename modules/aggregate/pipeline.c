@@ -224,7 +224,7 @@ static void step_finish(struct pipeline *line, struct step *step)
     } else {
         struct gf_best_order by_keys = {.width = step->stage->grouping.keys_count};
 
-        if (step == line->split && !is_sorted_later(line, step))
+        if (!is_sorted_later(line, step))
             gf_distinct_sort(&step->groups.set, line->work, &by_keys);
         for (const struct gf_distinct_entry *group = step->groups.set.first;
              group && gf_work_ok(line->work); group = group->next)

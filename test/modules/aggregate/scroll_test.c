@@ -172,6 +172,8 @@ Test(scroll, passes_give_the_whole_result_while_documents_move)
         "* GROUPBY 1 @n APPLY @n%2 AS n SORTBY 1 @n MAX 99",
         "* GROUPBY 1 @n APPLY @n%11 AS m GROUPBY 1 @m REDUCE FIRST_VALUE 1 n REDUCE COUNT 0",
         "* SORTBY 2 @n DESC LIMIT 2 17 GROUPBY 1 @g REDUCE FIRST_VALUE 1 n AS x SORTBY 1 @x",
+        "* SORTBY 2 @n DESC MAX 9 GROUPBY 1 @n LIMIT 0 3 WITHCOUNT",
+        "* GROUPBY 1 @n APPLY 9-@n%5 AS m GROUPBY 1 @m",
         "* LIMIT 3 15 GROUPBY 0 REDUCE SUM 1 n",
         "word1|common ADDSCORES GROUPBY 2 @__score @n",
         "* GROUPBY 1 @n LIMIT 0 0",
