@@ -4,7 +4,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/base/partitions/message.h"
-#include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
 #include "shards/storage/log/hooks.h"
@@ -21,15 +20,6 @@ void gf_change_start(struct gf_worker *home, struct gf_change *change)
         gf_change_arrive(home, change);
     else
         gf_outbox_post(home, &change->outgoing);
-}
-
-void gf_change_start_for(struct gf_fanout_command *command, struct gf_change *change)
-{
-    struct gf_worker *home = command->worker;
-
-    change->scope = home->catalog->scope;
-    gf_fanout_command_hold(command);
-    gf_change_start(home, change);
 }
 
 void gf_change_arrive(struct gf_worker *keeper, struct gf_change *change)

@@ -16,7 +16,6 @@
 #include "shards/base/partitions/outbox.h"
 #include "shards/storage/log/fanout.h"
 
-struct gf_fanout_command;
 struct gf_staged_entry;
 
 /* What the changes of a transaction leave to its commit (scripts/changes.h). */
@@ -42,9 +41,6 @@ struct gf_change {
 
 void gf_change_start(struct gf_worker *home, struct gf_change *change);
 void gf_change_spread(struct gf_worker *keeper, struct gf_change *change);
-
-/* gf_change_start_for - holds the running command, and starts its change in its scope. */
-void gf_change_start_for(struct gf_fanout_command *command, struct gf_change *change);
 
 /* The handlers of its message. */
 void gf_change_arrive(struct gf_worker *keeper, struct gf_change *change);
