@@ -7,6 +7,13 @@
 
 #define STALLED_CONNS_PER_TICK 1000 /* connections looked at in one tick */
 
+/* The reply to a bulk write is so for long. Between two corks, it waits for its flush. */
+static bool is_corked(const struct gf_conn *conn)
+{
+    return !gf_link_is_free(&conn->cork_link) ||
+           (conn->uncorked && !conn->sending && gf_op_is_deferred(&conn->flush));
+}
+
 /* Whether an unfinished request, or the last answers before a close, made no progress. */
 static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
 {
@@ -15,7 +22,7 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
     if (conn->state == GF_CONN_DRAINING) {
         size_t size = gf_conn_output_size(conn);
 
-        if (size != conn->draining_size)
+        if (size != conn->draining_size || is_corked(conn))
             conn->in_since_ns = now_ns;
         conn->draining_size = size;
     } else if (conn->held || conn->in.size == 0) {
@@ -28,7 +35,7 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
 static bool may_time_out(const struct gf_conn *conn)
 {
     return !conn->held && conn->requests_count == 0 && !conn->session.from_peer &&
-           !conn->session.is_internal && gf_link_is_free(&conn->cork_link) &&
+           !conn->session.is_internal && !is_corked(conn) &&
            !(gf_client_state(conn) & (GF_STATE_MONITORS | GF_STATE_SUBSCRIBED));
 }
 

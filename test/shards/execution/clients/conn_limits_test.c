@@ -215,6 +215,32 @@ Test(conn_limits, idle_time_is_not_the_wall_clocks)
     node_client_close(&client);
 }
 
+Test(conn_limits, no_timeout_ends_the_wait_for_a_bulk_write)
+{
+    struct gf_worker *worker = node_worker(&node, 0);
+    struct node_client client;
+    uint64_t slots = 0;
+
+    node_client_open(&client, &node, 0);
+    cr_assert(gf_bulk_join(worker->server, client.conn->session.id, &slots));
+    node_client_send(&client, "QUIT\r\n");
+    while (gf_link_is_free(&client.conn->cork_link))
+        node_turn_all(&node, 1);
+    worker->settings.timeout = worker->settings.client_request_timeout = 1;
+    for (uint32_t i = 0; i < 3; i++) {
+        client.conn->session.active_ms = gf_conn_turn_ms(worker) - 2000;
+        client.conn->in_since_ns = worker->core->now_ns - 2 * SECOND_NS;
+        tick(0);
+        cr_assert_eq(client.conn->state, GF_CONN_DRAINING);
+        gf_conn_uncork_fired(&worker->cork_timer);
+    }
+    worker->settings.timeout = worker->settings.client_request_timeout = 0;
+    gf_bulk_leave(worker->server, &slots);
+    node_client_expect(&client, "+OK\r\n");
+    node_client_expect_end(&client);
+    node_client_close(&client);
+}
+
 Test(conn_limits, of_the_query_buffer)
 {
     static const char piece[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
