@@ -141,7 +141,8 @@ static const struct gf_library_hooks library_hooks = {
 static void (*const conn_leave[])(struct gf_conn *conn) = {
     gf_spread_conn_leave,
     gf_gate_leave,
-    gf_throttle_leave, gf_bulk_close,
+    gf_throttle_leave,
+    gf_bulk_close,
     gf_waiters_leave,
     gf_pipeline_leave,
     gf_transaction_end,

@@ -2,11 +2,15 @@
 """The reply to a bulk write waits for the index, and the queries of other clients do not."""
 
 import os
+import socket
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from cluster_proxy import Proxy                                     # noqa: E402
+from index_backlog import figure                                    # noqa: E402
 from index_upkeep import OPTIONS, Case, Cluster                     # noqa: E402
 from spread_nodes import Spread                                     # noqa: E402
 from support.fixture import eventually, run                         # noqa: E402
@@ -82,8 +86,7 @@ class Bulk(Case):
         writer = self.enterContext(self.server.client(60))
         for words in [*transaction(2)[:-1], ("DEL", *KEYS[:100]), ("EXEC",)]:
             writer.send(*words)
-        while self.must("EXISTS", KEYS[0]):
-            pass
+        self.assertTrue(eventually(lambda: not self.must("EXISTS", KEYS[0]), 30, pause=0))
         self.assertEqual(self.count(), COUNT - 100)
         self.assertEqual(self.must("FT.SEARCH", "i", "@n:[1 1]")[1:], [])
 
@@ -91,7 +94,31 @@ class Bulk(Case):
         self.start()
         self.define([self.server])
         with self.server.client(60) as writer:
-            self.assertEqual(writer.pipeline([*mset(1), ("FT.DROPINDEX", "i")]), [OK, OK])
+            for words in (("SWAPDB", 0, 1), ("FT.ALTER", "i", "SCHEMA", "ADD", "$.m", "TAG"), ("FT.DROPINDEX", "i")):
+                self.assertEqual(writer.pipeline([*mset(1), words]), [OK, OK])
+            self.must("FLUSHALL")
+            self.define([self.server])
+            self.assertEqual(writer.pipeline([*mset(1), ("FLUSHALL",)]), [OK, OK])
+
+    def test_lack_of_memory_lets_the_reply_go(self):
+        self.start()
+        self.define([self.server])
+        self.assertEqual(self.client.pipeline([*mset(1), ("CONFIG", "SET", "maxmemory", 1)]), [OK, OK])
+        self.must("CONFIG", "SET", "maxmemory", 0)
+        self.assertEqual(self.count(), COUNT)
+
+    def test_deleting_most_keys_of_a_partition_does_not_rebuild_it(self):
+        """A rebuild would count the failure of the bad document again."""
+        keys = [f"d:{{0}}{i}" for i in range(4200)]
+        self.start(cores=1)
+        self.client.pipeline([("HSET", "d:{0}bad", "n", "x"), *(("HSET", key, "n", 1) for key in keys)])
+        self.create()
+        self.assertEqual(self.count(), len(keys))
+        self.must("CONFIG", "SET", "command-slice-elements", 0)
+        before = figure(self.client.call("FT.INFO", "i"), "hash_indexing_failures")
+        self.must("DEL", *keys)
+        self.assertEqual(self.count(), 0)
+        self.assertEqual(figure(self.client.call("FT.INFO", "i"), "hash_indexing_failures"), before)
 
     def test_through_a_follower(self):
         cluster = self.enterContext(Cluster(*OPTIONS, "--partitions", 8, "--durability", "sync", cores=(1, 2, 1)))
@@ -110,6 +137,37 @@ class Bulk(Case):
 
     def test_spread_with_copies(self):
         self.spread(3)
+
+    def test_a_participant_does_not_know_that_its_connection_is_lost(self):
+        cluster = Spread(*OPTIONS, partitions=8, copies_count=3, start=False)
+        proxy = self.enterContext(Proxy(cluster))
+        self.enterContext(cluster).start()
+        cluster.wait_settled()
+        self.define(cluster.nodes)
+        tag = cluster.key_on(cluster[0])
+        keys = [cluster.key_on(cluster[1]), *(f"d:{{{tag}}}{i}" for i in range(COUNT))]
+        writer, lost, is_over = self.enterContext(cluster[1].client(60)), [], threading.Event()
+
+        def change(flow, data):
+            if b"+BULK" in data and not lost:
+                lost.append(flow.sink)
+                flow.sink.shutdown(socket.SHUT_WR)
+            return b"" if flow.sink in lost else data
+
+        def cut_later(flows, cut=proxy.cut):
+            if any(flow.source in lost or flow.sink in lost for flow in flows):
+                is_over.wait()
+            cut(flows)
+
+        def has_lost():
+            self.n += 1
+            reply = writer.pipeline(transaction(self.n, keys))[-1]
+            self.assertEqual(self.count(f"@n:[{self.n} {self.n}]"), COUNT, reply)
+            return lost
+
+        self.addCleanup(is_over.set)
+        proxy.change, proxy.cut = change, cut_later
+        self.assertTrue(eventually(has_lost, 30))
 
 
 if __name__ == "__main__":

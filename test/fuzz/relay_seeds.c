@@ -18,7 +18,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES(VALUES "4 @lock 1 9 $v 2 #=a\n4 @get 0 a\n4 @lock 1 9 $v 0 #=b\n"
                     "4 @put #1,0,a,0,5,&b #4,rename_to,8,\n4 @put #0,1,b #\n4 @abort 0\n"),
     GF_BYTES("4 @lock 0 9 $v 1 #=b\n0 @lock 5 7 $v 1 #=a,=b,=c\n0 @call 0 2 DEL a\n"
-             "0 @call 0 2 DEL b\n0 @commit 1 1\n0 @indexed\n"),
+             "0 @call 0 2 DEL b\n0 @commit 1 1\n0 @indexed 0\n0 @indexed 1\n"),
     GF_BYTES("1 @lock 3 5 $v 1 #\n0 @lock 2 5 $v 0 #\n0 @call 0 3 SWAPDB 0 1\n"
              "0 @call 0 2 SCAN 0\n0 @call 1 2 FLUSHALL\n0 @call 0 2 SET a 1\nf 0 5\nw 9\n"),
     GF_BYTES("2 WATCH a b\n0 @lock 1 3 $v 1 #=a,=b\n0 @watched 2\n0 @call 0 2 BLPOP a b 0\n"

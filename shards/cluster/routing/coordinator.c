@@ -16,7 +16,8 @@
 #include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
-#define BUSY_NS 10000000u /* between two times that participants hear it */
+#define BUSY_NS 10000000u  /* between two times that participants hear it */
+#define RETRY_NS 10000000u /* between two attempts to reach the node of a lost participant */
 #define RESTARTS_MAX 256u
 #define LOSSES_MAX 8u /* of participants that had their locks; then it does not begin again */
 
@@ -172,6 +173,8 @@ static void outcome_send(const struct gf_coordinator *c, struct gf_party *party,
                                gf_bytes_of(c->has_written ? "1" : "0"), GF_BYTES("1")};
 
     gf_resp_put_request(gf_party_request(party), words, commits && !c->own ? 3 : 2);
+    party->has_bulk =
+        commits && c->has_written && c->batch->hold.worker->settings.search_indexes[0];
 }
 
 static void outcomes_await(struct gf_coordinator *c)
@@ -180,21 +183,71 @@ static void outcomes_await(struct gf_coordinator *c)
     for (uint32_t i = 0; i < c->round.count; i++) {
         struct gf_party *party = c->round.parties[i];
 
-        party->has_bulk |= gf_bytes_equal(gf_buf_bytes(&party->replies), GF_BYTES("+BULK\r\n"));
+        if (party->replies.size > 0)
+            party->has_bulk = gf_bytes_equal(gf_buf_bytes(&party->replies), GF_BYTES("+BULK\r\n"));
     }
 }
 
-/* All locks are free by now, so no move needs to wait for the request either. */
-static void bulk_await(struct gf_coordinator *c)
+/* The outcome of the job's own parts belongs behind a backup's cut. */
+static void cut_await(struct gf_hold *hold)
+{
+    while (hold->txn.is_prepared && gf_cut_holds(hold->worker))
+        gf_hold_yield(hold, GF_CUT_LOOK_NS);
+}
+
+/* The next owner of a partition indexes all of it before it answers a query. */
+static bool bulk_is_left(struct gf_coordinator *c)
+{
+    const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
+    bool is_left = false;
+
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        party->has_bulk = party->has_bulk &&
+                          gf_cluster_map_find_life(map, party->life) == party->node &&
+                          gf_cluster_map_owned(map, party->node) > 0;
+        is_left |= party->has_bulk;
+    }
+    return is_left;
+}
+
+/* A node may not know yet that its circuit is lost, so a new one tells it to make queries wait.
+ * Any answer will do: a node of 0.2 does not know the step, and its queries always wait. */
+static void bulk_ask(struct gf_coordinator *c)
 {
     for (uint32_t i = 0; i < c->round.count; i++) {
-        if (c->round.parties[i]->has_bulk)
-            step_send(c->round.parties[i], "@indexed", false);
+        struct gf_party *party = c->round.parties[i];
+        bool is_lost = !party->circuit;
+
+        if (party->has_bulk && is_lost)
+            gf_party_open(party);
+        if (party->has_bulk)
+            step_send(party, "@indexed", is_lost);
     }
-    if (c->round.unanswered_count == 0)
-        return;
-    gf_request_retire(c->batch->hold.worker, c->batch->job->request);
-    (void)gf_round_await(&c->round, 0);
+    outcomes_await(c);
+}
+
+/* Returns false: a query may still miss the write, so it must not be acknowledged.
+ * The participants' locks are free by now, so no move needs to wait for them. */
+static bool bulk_await(struct gf_coordinator *c)
+{
+    struct gf_hold *hold = &c->batch->hold;
+    uint64_t lost_ns = 0;
+
+    while (bulk_is_left(c)) {
+        if (lost_ns != 0 &&
+            (gf_directory_is_overdue(hold->worker, lost_ns) || gf_spread_is_down(hold->worker)))
+            return false;
+        if (!c->own)
+            gf_request_retire(hold->worker, c->batch->job->request);
+        bulk_ask(c);
+        lost_ns = lost_ns != 0 ? lost_ns : hold->worker->core->now_ns;
+        if (bulk_is_left(c))
+            gf_hold_yield(hold, RETRY_NS);
+        cut_await(hold);
+    }
+    return true;
 }
 
 static void participants_abort(struct gf_coordinator *c, bool with_token)
@@ -391,8 +444,7 @@ static bool commit_logged(struct gf_coordinator *c)
         party->has_begun = false;
     }
     outcomes_await(c);
-    while (hold->txn.is_prepared && gf_cut_holds(hold->worker))
-        gf_hold_yield(hold, GF_CUT_LOOK_NS);
+    cut_await(hold);
     if (is_known || !c->own ||
         (hold->txn.is_prepared ? gf_logged_resolve(hold) : !gf_txn_has_changes(&hold->txn)))
         return is_known;
@@ -472,12 +524,10 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
         gf_logged_drop_messages(&batch->hold, is_known);
     if (!is_known && !has_logs)
         batch->hold.worker->spread->dropped_count += gf_undo_delete(&c->own_undo) > 0;
-    if (!is_known) {
+    if (!is_known || (verdict == GF_TXN_GO && !bulk_await(c))) {
         batch->job->is_in_doubt = true;
         gf_chain_cut(&request->reply);
     }
-    if (verdict == GF_TXN_GO && is_known)
-        bulk_await(c);
     gf_undo_deinit(&c->own_undo);
     gf_round_deinit(&c->round);
     gf_touched_deinit(&c->keys);

@@ -545,13 +545,13 @@ void gf_node_participant_time(struct gf_conn *conn, const struct gf_bytes *words
 
 void gf_node_participant_indexed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
-    (void)words;
-    (void)count;
+    bool is_forced = count > 1 && gf_bytes_is(words[1], "1");
+
     if (conn->remote && conn->remote->participant) {
         gf_served_refuse(conn);
         return;
     }
-    gf_bulk_set(conn->worker->server, conn->session.id, GF_BULK_HELD);
+    gf_bulk_set(conn->worker->server, conn->session.id, is_forced ? GF_BULK_FORCED : GF_BULK_HELD);
     gf_spread_answer(conn, GF_BYTES("+OK\r\n"));
 }
 

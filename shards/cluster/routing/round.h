@@ -26,7 +26,7 @@ struct gf_party {
     bool has_time;     /* ... and needs no @time any more */
     bool is_confirmed; /* it has answered since the last lock of the transaction was granted */
     bool is_token;
-    bool has_bulk;          /* it has answered @commit with "+BULK" */
+    bool has_bulk;          /* its answer to @commit is "+BULK", or may have been */
     struct gf_chain wanted; /* keys that it is to lock */
     bool is_asked;          /* ... and has been asked for */
 };

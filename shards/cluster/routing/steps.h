@@ -15,7 +15,8 @@
  *   @prepare partitions                 with copies: how many parts it has committed (logged.h)
  *   @commit has_written                "+OK"; the participant ends
  *   @commit has_written 1              the same, but "+BULK" asks the coordinator for @indexed
- *   @indexed                           "+OK", once the client's bulk write is (clients/bulk.h)
+ *   @indexed 0                         "+OK", once the client's bulk write is (clients/bulk.h)
+ *   @indexed 1                         "+OK" at once; queries wait for that write from now on
  *   @abort                             "+OK"; it undoes its writes, and ends
  *
  * A participant answers a bounce if its node does not serve the keys now, or has lost its lease.

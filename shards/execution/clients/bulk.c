@@ -117,7 +117,7 @@ bool gf_bulk_holds(const struct gf_conn *conn)
     return false;
 }
 
-/* A coordinator that has lost a prepared participant acknowledges the write without it. */
+/* A participant that has lost its coordinator needs circuits to find the outcome. */
 void gf_bulk_close(struct gf_conn *conn)
 {
     if (conn->session.is_circuit)
