@@ -138,6 +138,7 @@ struct gf_driver_ops {
      * file_open      flags: enum gf_file_flag. A handle, or GF_ENOENT, GF_EEXIST, GF_EACCES,
      *                GF_EREADONLY, GF_EMFILE, GF_ENOSPACE, GF_EIO
      * file_size      bytes
+     * file_read_now  file_read_at without `done`, on any core; a last resort
      * file_close     nothing may be in flight
      * file_allocate  the first `size` bytes have their place on the disk; contents are not promised
      * file_rename    takes the place of `to`, if that is there
@@ -150,6 +151,7 @@ struct gf_driver_ops {
     int (*file_size)(struct gf_driver *driver, int handle, uint64_t *ret_size);
     int (*file_allocate)(struct gf_driver *driver, int handle, uint64_t size);
     void (*file_read_at)(struct gf_driver *driver, int handle, struct gf_file_op *op);
+    int (*file_read_now)(struct gf_driver *driver, int handle, struct gf_file_op *op);
     void (*file_write_at)(struct gf_driver *driver, int handle, struct gf_file_op *op);
     void (*file_remove_start)(struct gf_driver *driver, struct gf_remove_op *op);
     void (*file_close)(struct gf_driver *driver, int handle);

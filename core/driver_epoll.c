@@ -540,6 +540,7 @@ static const struct gf_driver_ops epoll_ops = {
     .file_size = gf_posix_file_size,
     .file_allocate = gf_posix_file_allocate,
     .file_read_at = epoll_file_read_at,
+    .file_read_now = gf_posix_file_read_now,
     .file_write_at = epoll_file_write_at,
     .file_remove_start = epoll_file_remove_start,
     .file_close = gf_posix_file_close,

@@ -191,6 +191,7 @@ int gf_posix_file_replace(struct gf_driver *driver, const char *path, struct gf_
 int gf_posix_file_open(struct gf_driver *driver, const char *path, uint32_t flags);
 int gf_posix_file_size(struct gf_driver *driver, int handle, uint64_t *ret_size);
 int gf_posix_file_allocate(struct gf_driver *driver, int handle, uint64_t size);
+int gf_posix_file_read_now(struct gf_driver *driver, int handle, struct gf_file_op *op);
 void gf_posix_file_close(struct gf_driver *driver, int handle);
 int gf_posix_file_rename(struct gf_driver *driver, const char *from, const char *to);
 int gf_posix_file_remove(struct gf_driver *driver, const char *path);

@@ -37,6 +37,20 @@ static int file_op_run(struct gf_file_op *op)
     return result;
 }
 
+int gf_posix_file_read_now(struct gf_driver *driver, int handle, struct gf_file_op *op)
+{
+    int result;
+
+    (void)driver;
+    GF_ASSERT(op->op.state == 0);
+    op->op.handle = handle;
+    op->op.state = GF_POSIX_FILE_READ;
+    op->read = 0;
+    result = file_op_run(op);
+    op->op.state = 0;
+    return result;
+}
+
 static int op_run(struct gf_op *op)
 {
     if (op->state == GF_POSIX_TASK) {

@@ -741,6 +741,7 @@ static const struct gf_driver_ops uring_ops = {
     .file_size = gf_posix_file_size,
     .file_allocate = gf_posix_file_allocate,
     .file_read_at = gf_uring_file_read_at,
+    .file_read_now = gf_posix_file_read_now,
     .file_write_at = gf_uring_file_write_at,
     .file_remove_start = gf_uring_file_remove_start,
     .file_close = gf_posix_file_close,
