@@ -353,6 +353,7 @@ gf_library(modules
   keyspace/payload.c
   keyspace/pieces.c
   keyspace/purge.c
+  keyspace/stub.c
   keyspace/table.c
   keyspace/table_directory.c
   keyspace/table_size.c

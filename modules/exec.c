@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/observer.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
 
 /* A change that made its key: say so before the change itself. */
@@ -21,7 +22,7 @@ static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
 static void change_stamp(struct gf_exec *x, uint32_t db, struct gf_bytes key)
 {
     struct gf_place place = gf_place_of(x, db, key);
-    struct gf_object *object = gf_keyspace_peek(place.keyspace, place.hash, key, x->now_ms);
+    struct gf_object *object = gf_keyspace_peek_key(place.keyspace, place.hash, key, x->now_ms);
     const struct gf_keyspace_context *context = gf_keyspace_context_of(place.keyspace);
 
     if (!object)

@@ -65,6 +65,9 @@ enum gf_more_flag {
     GF_REPLACEABLE = 1u << 0,
     /* Clients hand work to others with it, as with LPUSH: it waits for its pipeline's writes. */
     GF_HANDS_OVER = 1u << 1,
+    /* It looks at no old value, so values on disk are not read for it in advance. This does not
+     * hold for a call for which find_key_flags says GF_KEY_RW. */
+    GF_NEEDS_NO_VALUE = 1u << 2,
 };
 
 /* How the answers of a command's parts become one, when its keys live on several cores. A part is

@@ -4,6 +4,7 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
 #include "modules/registry_parts.h"
 #include "modules/row.h"
@@ -23,7 +24,7 @@ static bool has_extended_type(struct gf_exec *x)
     for (uint32_t i = 0; i < count && i < args->count && !has; i++) {
         struct gf_place place = gf_place_of(x, x->db, args->words[indexes[i]]);
         const struct gf_object *object =
-            gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
+            gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms);
 
         has = object && gf_object_type(object) >= GF_TYPES_MAX;
     }

@@ -10,6 +10,7 @@
 #include "core/hash.h"
 #include "modules/keys/digest.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "modules/place.h"
 #include "modules/registry.h"
@@ -56,6 +57,7 @@ static void reply_digest(struct gf_reply *reply, const struct digest *digest)
 
 /* What DIGEST carries through a keyspace. */
 struct digest_walk {
+    struct gf_keyspace *keyspace;
     const struct gf_type *const *types;
     uint64_t db;
     uint64_t now_ms;
@@ -66,8 +68,13 @@ static void digest_visit(void *context, struct gf_object *object)
 {
     struct digest_walk *walk = context;
     struct gf_bytes key = gf_object_key(object);
-    struct digest digest = object_digest(walk->types[gf_object_type(object)], object, walk->now_ms);
+    struct gf_object *opened = gf_stub_open(walk->keyspace, object);
+    struct digest digest;
 
+    if (!opened)
+        return;
+    digest = object_digest(walk->types[gf_object_type(object)], opened, walk->now_ms);
+    gf_stub_close(walk->keyspace, object, opened);
     for (int i = 0; i < DIGEST_WORDS; i++)
         walk->sum.words[i] ^= gf_hash64(key.data, key.size, digest.words[i] + walk->db);
 }
@@ -76,8 +83,10 @@ static void digest_keyspace(struct gf_keyspace *keyspace, struct digest_walk *wa
 {
     uint64_t cursor = 0;
 
+    walk->keyspace = keyspace;
     do {
-        cursor = gf_keyspace_scan(keyspace, cursor, UINT32_MAX, walk->now_ms, digest_visit, walk);
+        cursor =
+            gf_keyspace_scan_keys(keyspace, cursor, UINT32_MAX, walk->now_ms, digest_visit, walk);
     } while (cursor != 0);
 }
 

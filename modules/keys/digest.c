@@ -7,6 +7,7 @@
 #include "modules/bloom/filter.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keys/digest_module.h"
+#include "modules/keyspace/stub.h"
 #include "modules/lists/lists.h"
 #include "modules/revisions/part.h"
 #include "modules/sets/sets.h"
@@ -493,6 +494,8 @@ uint64_t gf_digest_cost(const struct gf_keyspace_context *context, const struct 
     const struct gf_type *type = context->types[gf_object_type(object)];
     uint64_t cost = KEY_COST + gf_type_steps(type, object);
 
+    if (gf_object_is_stub(object)) /* it is read whole */
+        return cost < GF_DIGEST_COST_MAX ? cost : GF_DIGEST_COST_MAX;
     if (cost > GF_DIGEST_COST_MAX || type->id == GF_TYPE_STRING)
         return cost;
     if (object->flags & GF_OBJECT_POINTER)

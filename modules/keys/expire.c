@@ -8,6 +8,7 @@
 #include "modules/arguments/expire.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/place.h"
+#include "modules/place_key.h"
 
 /* The condition of EXPIRE: bits, because some may be given together. */
 enum expire_condition {
@@ -82,7 +83,7 @@ static void expire_in(struct gf_exec *x, int64_t unit_ms, uint64_t base_ms)
         return;
     }
 
-    struct gf_object *object = gf_place_find(x, &place);
+    struct gf_object *object = gf_place_find_key(x, &place);
 
     if (object == NULL || !conditions_hold(conditions, gf_object_expire_ms(object), when_ms)) {
         gf_reply_int(x->reply, 0);
@@ -127,7 +128,7 @@ static void expiry_answer(struct gf_exec *x, uint64_t unit_ms, uint64_t base_ms)
     if (!gf_args_finish(x->args, x->reply))
         return;
 
-    const struct gf_object *object = gf_place_peek(x, &place);
+    const struct gf_object *object = gf_place_peek_key(x, &place);
     uint64_t expire_ms = object != NULL ? gf_object_expire_ms(object) : 0;
 
     if (expire_ms == 0) {
@@ -165,7 +166,7 @@ static void persist(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
 
-    struct gf_object *object = gf_place_find(x, &place);
+    struct gf_object *object = gf_place_find_key(x, &place);
     bool expires = object != NULL && gf_object_expire_ms(object) != 0;
 
     if (expires) {
@@ -195,6 +196,7 @@ static const struct gf_command commands[] = {
     {
         .name = "EXPIRE", .run = expire, .flags = GF_WRITE | GF_FAST, .arity = -3,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "Lets a key expire in some seconds.",
         .history = expire_history, .history_count = GF_COUNT(expire_history),
@@ -205,6 +207,7 @@ static const struct gf_command commands[] = {
     {
         .name = "PEXPIRE", .run = pexpire, .flags = GF_WRITE | GF_FAST, .arity = -3,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.6.0", .group = "generic", .complexity = "O(1)",
         .summary = "Lets a key expire in some milliseconds.",
         .history = expire_history, .history_count = GF_COUNT(expire_history),
@@ -215,6 +218,7 @@ static const struct gf_command commands[] = {
     {
         .name = "EXPIREAT", .run = expireat, .flags = GF_WRITE | GF_FAST, .arity = -3,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.2.0", .group = "generic", .complexity = "O(1)",
         .summary = "Lets a key expire at a Unix time in seconds.",
         .history = expire_history, .history_count = GF_COUNT(expire_history),
@@ -225,6 +229,7 @@ static const struct gf_command commands[] = {
     {
         .name = "PEXPIREAT", .run = pexpireat, .flags = GF_WRITE | GF_FAST, .arity = -3,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.6.0", .group = "generic", .complexity = "O(1)",
         .summary = "Lets a key expire at a Unix time in milliseconds.",
         .history = expire_history, .history_count = GF_COUNT(expire_history),
@@ -235,6 +240,7 @@ static const struct gf_command commands[] = {
     {
         .name = "TTL", .run = ttl, .flags = GF_READ | GF_FAST | GF_NO_TOUCH, .arity = 2,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "Seconds a key has left to live; -1: it does not expire, -2: no such key.",
         .tips = "nondeterministic_output",
@@ -244,6 +250,7 @@ static const struct gf_command commands[] = {
     {
         .name = "PTTL", .run = pttl, .flags = GF_READ | GF_FAST | GF_NO_TOUCH, .arity = 2,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.6.0", .group = "generic", .complexity = "O(1)",
         .summary = "Milliseconds a key has left to live; -1: it does not expire, -2: no such key.",
         .tips = "nondeterministic_output",
@@ -254,6 +261,7 @@ static const struct gf_command commands[] = {
         .name = "EXPIRETIME", .run = expiretime, .arity = 2,
         .flags = GF_READ | GF_FAST | GF_NO_TOUCH,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "7.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "Unix time in seconds at which a key expires; -1: never, -2: no such key.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}),
@@ -262,6 +270,7 @@ static const struct gf_command commands[] = {
         .name = "PEXPIRETIME", .run = pexpiretime, .arity = 2,
         .flags = GF_READ | GF_FAST | GF_NO_TOUCH,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "7.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "Unix time in milliseconds at which a key expires; -1: never, -2: no such key.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}),
@@ -269,6 +278,7 @@ static const struct gf_command commands[] = {
     {
         .name = "PERSIST", .run = persist, .flags = GF_WRITE | GF_FAST, .arity = 2,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.2.0", .group = "generic", .complexity = "O(1)",
         .summary = "Takes a key's expiry away; answers 1 if it had one.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}),

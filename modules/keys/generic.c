@@ -10,6 +10,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/place.h"
+#include "modules/place_key.h"
 #include "modules/trait.h"
 
 /* DEL and UNLINK are one: big structures are freed in slices either way. */
@@ -21,7 +22,7 @@ static void del(struct gf_exec *x)
     while (gf_key_batch_next(x, false, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++) {
             const struct gf_place *place = &batch.places[i];
-            struct gf_object *object = gf_place_peek(x, place);
+            struct gf_object *object = gf_place_peek_key(x, place);
 
             if (object == NULL)
                 continue;
@@ -41,7 +42,7 @@ static void exists(struct gf_exec *x)
 
     while (gf_key_batch_next(x, false, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++)
-            found += gf_place_peek(x, &batch.places[i]) != NULL;
+            found += gf_place_peek_key(x, &batch.places[i]) != NULL;
     }
     gf_reply_int(x->reply, found);
 }
@@ -53,7 +54,7 @@ static void touch(struct gf_exec *x)
 
     while (gf_key_batch_next(x, false, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++)
-            found += gf_place_find(x, &batch.places[i]) != NULL;
+            found += gf_place_find_key(x, &batch.places[i]) != NULL;
     }
     gf_reply_int(x->reply, found);
 }
@@ -65,7 +66,7 @@ static void type(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
 
-    const struct gf_object *object = gf_place_peek(x, &place);
+    const struct gf_object *object = gf_place_peek_key(x, &place);
 
     if (object == NULL) {
         gf_reply_status(x->reply, GF_BYTES("none"));
@@ -84,6 +85,7 @@ static const struct gf_command commands[] = {
         .name = "DEL", .run = del, .flags = GF_WRITE, .arity = -2,
         .key_first = 1, .key_last = -1, .key_step = 1, .merge = GF_MERGE_SUM,
         .key_flags = GF_KEY_RM | GF_KEY_DELETE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "generic",
         .complexity = "O(N), N = keys given. What big values held is freed later, in slices.",
         .summary = "Removes keys; answers how many there were.",
@@ -94,6 +96,7 @@ static const struct gf_command commands[] = {
         .name = "UNLINK", .run = del, .flags = GF_WRITE | GF_FAST, .arity = -2,
         .key_first = 1, .key_last = -1, .key_step = 1, .merge = GF_MERGE_SUM,
         .key_flags = GF_KEY_RM | GF_KEY_DELETE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "4.0.0", .group = "generic",
         .complexity = "O(N), N = keys given. What big values held is freed later, in slices.",
         .summary = "Removes keys; answers how many there were. The same as DEL.",
@@ -104,6 +107,7 @@ static const struct gf_command commands[] = {
         .name = "EXISTS", .run = exists, .flags = GF_READ | GF_FAST | GF_NO_TOUCH, .arity = -2,
         .key_first = 1, .key_last = -1, .key_step = 1, .merge = GF_MERGE_SUM,
         .key_flags = GF_KEY_RO,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "generic", .complexity = "O(N), N = keys given",
         .summary = "Answers how many of the keys exist; a key given twice counts twice.",
         .tips = "request_policy:multi_shard|response_policy:agg_sum",
@@ -115,6 +119,7 @@ static const struct gf_command commands[] = {
         .traits = GF_TOUCHES,
         .key_first = 1, .key_last = -1, .key_step = 1, .merge = GF_MERGE_SUM,
         .key_flags = GF_KEY_RO,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "3.2.1", .group = "generic", .complexity = "O(N), N = keys given",
         .summary = "Counts an access of every key; answers how many of them exist.",
         .tips = "request_policy:multi_shard|response_policy:agg_sum",
@@ -123,6 +128,7 @@ static const struct gf_command commands[] = {
     {
         .name = "TYPE", .run = type, .flags = GF_READ | GF_FAST | GF_NO_TOUCH, .arity = 2,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "Answers the type of a key's value, or none.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}),

@@ -11,6 +11,7 @@
 #include "modules/arguments/scan.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/module.h"
 #include "modules/registry.h"
 
@@ -83,7 +84,8 @@ static void keys(struct gf_exec *x)
         if (gf_keyspace_count(keyspace) == 0)
             continue;
         do {
-            cursor = gf_keyspace_scan(keyspace, cursor, UINT32_MAX, x->now_ms, keys_visit, &walk);
+            cursor =
+                gf_keyspace_scan_keys(keyspace, cursor, UINT32_MAX, x->now_ms, keys_visit, &walk);
         } while (cursor != 0);
     }
     gf_reply_close(x->reply, open, walk.count);
@@ -171,13 +173,14 @@ static uint64_t scan_keyspace(struct scan *scan, struct gf_keyspace *keyspace, u
         return 0;
     do {
         scan->rounds--;
-        position = gf_keyspace_scan(keyspace, position, scan_next(scan), now_ms, scan_visit, scan);
+        position =
+            gf_keyspace_scan_keys(keyspace, position, scan_next(scan), now_ms, scan_visit, scan);
         /* It has found what it looked for, or has looked long enough. */
         scan->paused = scan->pause_at != UINT64_MAX && !scan_has_enough(scan) &&
                        (position != 0 || scan->visited >= scan->pause_at);
     } while (position != 0 && !scan->paused && !scan_has_enough(scan));
     while (scan_would_repeat(scan, keyspace, position))
-        position = gf_keyspace_scan(keyspace, position, 1, now_ms, scan_visit, scan);
+        position = gf_keyspace_scan_keys(keyspace, position, 1, now_ms, scan_visit, scan);
     return position;
 }
 
@@ -328,7 +331,7 @@ static struct gf_object *random_object(struct gf_exec *x, uint64_t index, uint64
         uint64_t count = gf_keyspace_count(keyspace);
 
         if (index < count)
-            return gf_keyspace_random(keyspace, seed, x->now_ms);
+            return gf_keyspace_random_key(keyspace, seed, x->now_ms);
         index -= count;
     }
     return NULL;
@@ -340,7 +343,7 @@ static struct gf_object *random_any(struct gf_exec *x, uint64_t seed)
     struct gf_keyspace *keyspace;
 
     for (uint32_t i = 0; (keyspace = x->space->at(x->space, x->db, i)) != NULL; i++) {
-        struct gf_object *object = gf_keyspace_random(keyspace, seed, x->now_ms);
+        struct gf_object *object = gf_keyspace_random_key(keyspace, seed, x->now_ms);
 
         if (object != NULL)
             return object;

@@ -21,6 +21,7 @@
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/event_class.h"
+#include "modules/keyspace/evict.h"
 #include "modules/keyspace/expired.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/merit.h"
@@ -365,9 +366,9 @@ static const struct gf_bucket *bucket_draw(const struct gf_table *table, uint64_
     return bucket;
 }
 
-uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
-                            uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
-                            uint32_t count)
+static uint32_t sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy, uint64_t *seed,
+                       uint64_t now_ms, struct gf_victim *ret_victims, uint32_t count,
+                       bool wants_values)
 {
     uint32_t lines = gf_table_lines(&keyspace->table);
     uint32_t sampled = 0;
@@ -381,7 +382,7 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (!may_evict(policy, object))
+            if (!may_evict(policy, object) || (wants_values && !gf_stub_suits(keyspace, object)))
                 continue;
             ret_victims[sampled++] =
                 (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
@@ -390,6 +391,20 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
         }
     }
     return sampled;
+}
+
+uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                            uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
+                            uint32_t count)
+{
+    return sample(keyspace, policy, seed, now_ms, ret_victims, count, false);
+}
+
+uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                                   uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
+                                   uint32_t count)
+{
+    return sample(keyspace, policy, seed, now_ms, ret_victims, count, true);
 }
 
 static void eviction_note(struct gf_keyspace *keyspace, uint64_t hash,
@@ -405,21 +420,31 @@ static void eviction_note(struct gf_keyspace *keyspace, uint64_t hash,
         gf_merit_bury(keyspace, hash, object, now_ms);
 }
 
+struct gf_object *gf_victim_object(const struct gf_victim *victim, enum gf_eviction_policy policy,
+                                   uint64_t now_ms, struct gf_table_place *ret_place)
+{
+    struct gf_object *object;
+    uint64_t score;
+
+    if (!gf_table_find_hash(&victim->keyspace->table, victim->hash, ret_place))
+        return NULL;
+    object = gf_bucket_object(ret_place->bucket, ret_place->slot);
+    if (!may_evict(policy, object))
+        return NULL;
+    score = object_score(victim->keyspace, policy, object, now_ms);
+    if (gf_eviction_is_hits(policy) ? gf_merit_was_used(victim, score) : score < victim->score)
+        return NULL;
+    return object;
+}
+
 size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                          const struct gf_victim *victim, uint64_t now_ms)
 {
     struct gf_table_place place;
-    const struct gf_object *object;
-    uint64_t score;
+    const struct gf_object *object = gf_victim_object(victim, policy, now_ms, &place);
 
     GF_ASSERT(victim->keyspace == keyspace);
-    if (!gf_table_find_hash(&keyspace->table, victim->hash, &place))
-        return 0;
-    object = gf_bucket_object(place.bucket, place.slot);
-    if (!may_evict(policy, object))
-        return 0;
-    score = object_score(keyspace, policy, object, now_ms);
-    if (gf_eviction_is_hits(policy) ? gf_merit_was_used(victim, score) : score < victim->score)
+    if (!object)
         return 0;
     eviction_note(keyspace, victim->hash, object, now_ms);
     gf_keyspace_going(keyspace, object, GF_EVENT_EVICTED);

@@ -18,7 +18,7 @@ static inline uint64_t gf_cursor_of(uint64_t hash)
 }
 
 /* gf_keyspace_scan_while - gf_keyspace_scan that ends early when `visit` returns false. Keys with
- * the same cursor are still visited together. */
+ * the same cursor are still visited together. It shows stubs (stub.h). */
 uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
                                 uint64_t now_ms,
                                 bool (*visit)(void *context, struct gf_object *object),

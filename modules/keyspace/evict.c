@@ -134,6 +134,7 @@ static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *
     struct gf_keyspace *keyspace;
     uint32_t count;
 
+    evictor->fills++;
     if (source->count == 0)
         return;
     keyspace = keyspace_choose(evictor, source, seed, &index);
@@ -141,7 +142,10 @@ static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *
         keyspace = keyspace_search(evictor, source, seed, &index);
     if (!keyspace)
         return;
-    count = gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted);
+    count = evictor->wants_values
+                ? gf_keyspace_sample_values(keyspace, evictor->policy, seed, now_ms, victims,
+                                            evictor->samples)
+                : gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted);
     for (uint32_t i = 0; i < count; i++) {
         if (is_used(source, index, &victims[i]))
             continue;

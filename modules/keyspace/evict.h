@@ -43,6 +43,8 @@ struct gf_evictor {
     uint64_t count_max; /* about the number of keys of the largest keyspace */
     uint32_t tries;     /* candidates tried, ever; wraps */
     uint32_t evictions; /* those of them that went, also as expired; wraps */
+    uint32_t fills;     /* times that keys were sampled, ever; wraps */
+    bool wants_values;  /* only keys whose values may go to disk (stub.h); for gf_evictor_next */
     uint32_t pool_count;
     struct gf_evict_candidate pool[GF_EVICT_POOL_SIZE]; /* by score, the best last */
 };
@@ -75,3 +77,7 @@ size_t gf_evictor_run(struct gf_evictor *evictor, const struct gf_evict_source *
  * is one. False when nothing is found. */
 bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *source,
                      uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victim);
+
+/* gf_victim_object - NULL if the key has gone, or was used since it was sampled. */
+struct gf_object *gf_victim_object(const struct gf_victim *victim, enum gf_eviction_policy policy,
+                                   uint64_t now_ms, struct gf_table_place *ret_place);

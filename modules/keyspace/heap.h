@@ -63,6 +63,7 @@ struct gf_heap {
     uint32_t observers_count;
     const struct gf_observer *observers[GF_HEAP_OBSERVERS_MAX]; /* of all its keyspaces */
     struct gf_evicted evicted;
+    struct gf_stub_store *stubs; /* or NULL; borrowed */
 };
 
 /* gf_heap_create - a heap without objects.

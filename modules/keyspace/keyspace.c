@@ -16,6 +16,7 @@
 #include "modules/keyspace/sharing.h"
 #include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/type.h"
+#include "modules/keyspace/uses.h"
 
 #define FREE_AT_ONCE_MAX 64u        /* elements; larger structures are freed in slices */
 #define SLACK_MAX ((size_t)1 << 20) /* bytes */
@@ -70,8 +71,19 @@ uint64_t gf_keyspace_hash(uint64_t hash_seed, struct gf_bytes key)
     return gf_hash64(key.data, key.size, hash_seed);
 }
 
-__attribute__((flatten)) struct gf_object *
-gf_keyspace_find(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key, uint64_t now_ms)
+static __attribute__((noinline)) struct gf_object *
+find_cold(struct gf_keyspace *keyspace, struct gf_object *stub, uint64_t now_ms)
+{
+    uint64_t idle_ms = keyspace->context->untouched
+                           ? GF_STUB_NOT_USED
+                           : gf_object_unused_ms(keyspace->context, stub, now_ms);
+
+    gf_object_access_touch(keyspace, stub, now_ms);
+    return gf_stub_load(keyspace, gf_table_hash(&keyspace->table, stub), stub, idle_ms);
+}
+
+static inline struct gf_object *object_find(struct gf_keyspace *keyspace, uint64_t hash,
+                                            struct gf_bytes key, uint64_t now_ms, bool loads)
 {
     /* Nearly always it is the one. */
     struct gf_object *object = (struct gf_object *)gf_table_guess(&keyspace->table, hash);
@@ -80,16 +92,42 @@ gf_keyspace_find(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes ke
         object = find_slow(&keyspace->table, hash, key);
     if (!object || gf_keyspace_is_expired(keyspace, object, now_ms))
         return NULL;
+    if (GF_UNLIKELY(loads && gf_object_is_stub(object)))
+        return find_cold(keyspace, object, now_ms);
     gf_object_access_touch(keyspace, object, now_ms);
     return object;
 }
 
-struct gf_object *gf_keyspace_peek(const struct gf_keyspace *keyspace, uint64_t hash,
-                                   struct gf_bytes key, uint64_t now_ms)
+__attribute__((flatten)) struct gf_object *
+gf_keyspace_find(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key, uint64_t now_ms)
+{
+    return object_find(keyspace, hash, key, now_ms, true);
+}
+
+__attribute__((flatten)) struct gf_object *gf_keyspace_find_key(struct gf_keyspace *keyspace,
+                                                                uint64_t hash, struct gf_bytes key,
+                                                                uint64_t now_ms)
+{
+    return object_find(keyspace, hash, key, now_ms, false);
+}
+
+struct gf_object *gf_keyspace_peek_key(const struct gf_keyspace *keyspace, uint64_t hash,
+                                       struct gf_bytes key, uint64_t now_ms)
 {
     struct gf_object *object = gf_table_find(&keyspace->table, hash, key, NULL);
 
     return object && !gf_keyspace_is_expired(keyspace, object, now_ms) ? object : NULL;
+}
+
+/* Loading changes nothing that a caller can see. */
+struct gf_object *gf_keyspace_peek(const struct gf_keyspace *keyspace, uint64_t hash,
+                                   struct gf_bytes key, uint64_t now_ms)
+{
+    struct gf_object *object = gf_keyspace_peek_key(keyspace, hash, key, now_ms);
+
+    if (object && GF_UNLIKELY(gf_object_is_stub(object)))
+        return gf_stub_load((struct gf_keyspace *)keyspace, hash, object, GF_STUB_NOT_USED);
+    return object;
 }
 
 bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct gf_object *object,
@@ -161,8 +199,12 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
 {
     if (object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) {
         tap_lose(keyspace, object);
-        if (object->flags & GF_OBJECT_POINTER)
+        if (gf_object_is_stub(object)) {
+            keyspace->heap->stubs->release(keyspace->heap->stubs, gf_stub_place(object));
+            gf_object_forget_block(object);
+        } else if (object->flags & GF_OBJECT_POINTER) {
             gf_keyspace_retire(keyspace, gf_object_type(object), gf_object_pointer(object));
+        }
     }
     gf_object_destroy(&keyspace->heap->slab, object);
 }
@@ -319,7 +361,7 @@ struct gf_object *gf_keyspace_give(struct gf_keyspace *keyspace, uint64_t hash, 
 struct gf_object *gf_keyspace_prepare(struct gf_keyspace *keyspace, uint64_t hash,
                                       struct gf_bytes key, struct gf_value *value, uint64_t now_ms)
 {
-    const struct gf_object *old = gf_keyspace_peek(keyspace, hash, key, now_ms);
+    const struct gf_object *old = gf_keyspace_peek_key(keyspace, hash, key, now_ms);
     struct gf_object_draft draft = {.key = key,
                                     .bytes = value->bytes,
                                     .block = (char *)value->bytes.data,
@@ -580,6 +622,7 @@ void gf_keyspace_take(struct gf_keyspace *keyspace, uint64_t hash, struct gf_obj
     struct gf_value value = {.type = gf_object_type(object),
                              .encoding = gf_object_encoding(object)};
 
+    GF_ASSERT(!gf_object_is_stub(object));
     *ret_expire_ms = gf_object_expire_ms(object);
     tap_lose(keyspace, object);
     (void)object_unlink(keyspace, hash, &place);

@@ -76,6 +76,8 @@ bool gf_merit_touch(const struct gf_keyspace *keyspace, struct gf_object *object
 /* Without a structure. It reads nothing but the object. */
 static size_t size_of(const struct gf_object *object)
 {
+    if (gf_object_is_stub(object))
+        return gf_object_cold_size(object);
     return gf_object_size(object) +
            (object->flags & GF_OBJECT_BLOCK ? gf_object_block(object).size : 0);
 }
@@ -94,7 +96,7 @@ static uint64_t score_of(const struct gf_object *object, size_t size, uint64_t n
 uint64_t gf_merit_score(const struct gf_object *object, uint64_t now_ms)
 {
     return score_of(object, size_of(object), now_ms) |
-           (object->flags & GF_OBJECT_POINTER ? 0 : SCORE_IS_FINAL);
+           (gf_object_is_structure(object) ? 0 : SCORE_IS_FINAL);
 }
 
 void gf_merit_weigh(struct gf_victim *victim, uint64_t now_ms)

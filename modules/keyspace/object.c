@@ -13,6 +13,7 @@
 #include "core/slab.h"
 #include "modules/keyspace/annex.h"
 #include "modules/keyspace/sharing.h"
+#include "modules/keyspace/stub.h"
 
 #define LARGE_MIN 1024u /* bytes; of larger blocks less is wasted */
 
@@ -350,6 +351,8 @@ size_t gf_object_memory(const struct gf_object *object)
 {
     size_t size = gf_object_block_size(object);
 
+    if (gf_object_is_stub(object))
+        return size;
     if (object->flags & GF_OBJECT_BLOCK)
         size += gf_alloc_size(gf_object_block(object).data);
     for (const struct gf_annex *annex = gf_object_annexes(object); annex; annex = annex->next)

@@ -87,6 +87,7 @@ struct gf_value gf_value_of(const struct gf_object *object)
     struct gf_value value = {.type = gf_object_type(object),
                              .encoding = gf_object_encoding(object)};
 
+    GF_ASSERT(!gf_object_is_stub(object));
     if (object->flags & GF_OBJECT_POINTER)
         value.pointer = gf_object_pointer(object);
     else

@@ -98,21 +98,44 @@ const struct gf_table *gf_keyspace_table(const struct gf_keyspace *keyspace)
 
 /* A visitor that never ends a scan early. */
 struct visitor {
+    struct gf_keyspace *loading; /* whose stubs are loaded for it; or NULL */
     void (*visit)(void *context, struct gf_object *object);
     void *context;
 };
+
+/* NULL: there is none, or its value is lost. */
+static struct gf_object *object_load(struct gf_keyspace *keyspace, struct gf_object *object)
+{
+    if (!object || !gf_object_is_stub(object))
+        return object;
+    return gf_stub_load(keyspace, gf_table_hash(&keyspace->table, object), object,
+                        GF_STUB_NOT_USED);
+}
 
 static bool visitor_visit(void *context, struct gf_object *object)
 {
     const struct visitor *visitor = context;
 
-    visitor->visit(visitor->context, object);
+    if (visitor->loading)
+        object = object_load(visitor->loading, object);
+    if (object)
+        visitor->visit(visitor->context, object);
     return true;
 }
 
 uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
                           uint64_t now_ms, void (*visit)(void *context, struct gf_object *object),
                           void *context)
+{
+    struct visitor visitor = {.loading = keyspace, .visit = visit, .context = context};
+
+    return gf_keyspace_scan_while(keyspace, cursor, count, now_ms, visitor_visit, &visitor);
+}
+
+uint64_t gf_keyspace_scan_keys(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
+                               uint64_t now_ms,
+                               void (*visit)(void *context, struct gf_object *object),
+                               void *context)
 {
     struct visitor visitor = {.visit = visit, .context = context};
 
@@ -121,7 +144,8 @@ uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_
 
 /* Live keys in a row from a random place on; one of them. Where keys stand on the line of hashes is
  * random itself, and a key's chance is proportional to the 16 gaps before it. */
-struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed, uint64_t now_ms)
+struct gf_object *gf_keyspace_random_key(struct gf_keyspace *keyspace, uint64_t seed,
+                                         uint64_t now_ms)
 {
     struct gf_table_entry entries[GF_GATHER_MAX];
     struct gf_object *live[RANDOM_CANDIDATES];
@@ -143,6 +167,11 @@ struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed
             hash = gf_random_next(&seed);
     }
     return count ? live[gf_random_next(&seed) % count] : NULL;
+}
+
+struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed, uint64_t now_ms)
+{
+    return object_load(keyspace, gf_keyspace_random_key(keyspace, seed, now_ms));
 }
 
 /* Out of use means: the table need not be kept in order, only emptied. */

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/sharing.h"
+#include "modules/keyspace/stub.h"
 #include "modules/store.h"
 #include "modules/strings/strings_compare.h"
 #include "protocol/reply_budget.h"
@@ -91,7 +92,7 @@ static bool store_do(struct gf_exec *x, const struct store *store)
 
     if (over) {
         struct gf_object *object =
-            gf_keyspace_find(x->keyspace, x->key_hash, store->key, x->now_ms);
+            gf_keyspace_find_key(x->keyspace, x->key_hash, store->key, x->now_ms);
 
         if (object != NULL)
             gf_keyspace_remove(x->keyspace, x->key_hash, object);
@@ -181,10 +182,15 @@ static void set_with_options(struct gf_exec *x)
         set_with_get(x, &store, &options);
         return;
     }
-    if ((options.given & (GF_STRING_EXISTENCE | GF_STRING_COMPARES)) != 0 &&
-        !conditions_check(x, &options,
-                          gf_keyspace_find(x->keyspace, x->key_hash, store.key, x->now_ms), &holds))
-        return;
+    if ((options.given & (GF_STRING_EXISTENCE | GF_STRING_COMPARES)) != 0) {
+        struct gf_object *old =
+            (options.given & GF_STRING_COMPARES) != 0
+                ? gf_keyspace_find(x->keyspace, x->key_hash, store.key, x->now_ms)
+                : gf_keyspace_find_key(x->keyspace, x->key_hash, store.key, x->now_ms);
+
+        if (!conditions_check(x, &options, old, &holds))
+            return;
+    }
 
     if (!holds)
         gf_reply_null(x->reply);
@@ -239,7 +245,7 @@ static void setnx(struct gf_exec *x)
 
     if (gf_string_is_long(x, value.size))
         return;
-    if (gf_keyspace_find(x->keyspace, x->key_hash, key, x->now_ms) != NULL) {
+    if (gf_keyspace_find_key(x->keyspace, x->key_hash, key, x->now_ms) != NULL) {
         gf_reply_int(x->reply, 0);
         return;
     }
@@ -373,6 +379,7 @@ static const struct gf_command commands[] = {
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE | GF_KEY_VARIABLE,
         .find_key_flags = set_key_flags,
         .history = set_history, .history_count = GF_COUNT(set_history),
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "string", .complexity = "O(1)",
         .summary = "Stores a value under a key, whatever the key held before.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},
@@ -420,6 +427,7 @@ static const struct gf_command commands[] = {
         .name = "SETNX", .run = setnx, .arity = 3,
         .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_SLICED,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_OW | GF_KEY_INSERT,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.0", .group = "string", .complexity = "O(1)",
         .summary = "Stores a value under a key that does not exist yet.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}, {.name = "value", .type = GF_ARG_STRING}),
@@ -428,6 +436,7 @@ static const struct gf_command commands[] = {
         .name = "SETEX", .run = setex, .arity = 4,
         .flags = GF_WRITE | GF_GROWS | GF_SLICED,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_OW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.0.0", .group = "string", .complexity = "O(1)",
         .summary = "Stores a value that expires after some seconds.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},
@@ -438,6 +447,7 @@ static const struct gf_command commands[] = {
         .name = "PSETEX", .run = psetex, .arity = 4,
         .flags = GF_WRITE | GF_GROWS | GF_SLICED,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_OW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.6.0", .group = "string", .complexity = "O(1)",
         .summary = "Stores a value that expires after some milliseconds.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},

@@ -1,6 +1,7 @@
 /* Several strings at once: MGET, MSET, MSETNX, MSETEX. */
 #include "modules/key_batch.h"
 #include "modules/key_counts.h"
+#include "modules/place_key.h"
 #include "modules/strings/strings.h"
 #include "modules/strings/strings_options.h"
 
@@ -67,7 +68,7 @@ static bool pairs_any_exists(struct gf_exec *x)
 
     while (!found && gf_key_batch_next(x, true, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++)
-            found = found || gf_place_find(x, &batch.places[i]) != NULL;
+            found = found || gf_place_find_key(x, &batch.places[i]) != NULL;
     }
     x->args->index = first;
     return found;
@@ -123,7 +124,7 @@ static bool msetex_is_allowed(struct gf_exec *x, const struct msetex *m)
     for (uint32_t i = 2; i < m->end; i += 2) {
         struct gf_place place = gf_place_of(x, x->db, x->args->words[i]);
 
-        if (!gf_string_options_allow(&m->options, gf_place_find(x, &place) != NULL))
+        if (!gf_string_options_allow(&m->options, gf_place_find_key(x, &place) != NULL))
             return false;
     }
     return true;
@@ -139,7 +140,7 @@ static bool msetex_store(struct gf_exec *x, const struct msetex *m, const struct
     struct gf_value value = gf_string_value(pair[1], &number);
 
     if (over) {
-        struct gf_object *object = gf_place_find(x, &place);
+        struct gf_object *object = gf_place_find_key(x, &place);
 
         if (object != NULL)
             gf_keyspace_remove(place.keyspace, place.hash, object);
@@ -210,6 +211,7 @@ static const struct gf_command commands[] = {
         .key_first = 1, .key_last = -1, .key_step = 2, .key_flags = GF_KEY_OW | GF_KEY_UPDATE,
         .merge = GF_MERGE_OK,
         .tips = "request_policy:multi_shard|response_policy:all_succeeded",
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.1", .group = "string", .complexity = "O(N) in the number of keys",
         .summary = "Stores several values, all at once.",
         GF_ARGS({.name = "key_value", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
@@ -220,6 +222,7 @@ static const struct gf_command commands[] = {
         .name = "MSETNX", .run = msetnx, .flags = GF_WRITE | GF_GROWS, .arity = -3,
         .key_first = 1, .key_last = -1, .key_step = 2, .key_flags = GF_KEY_OW | GF_KEY_INSERT,
         .tips = "request_policy:multi_shard|response_policy:agg_min",
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "1.0.1", .group = "string", .complexity = "O(N) in the number of keys",
         .summary = "Stores several values, all of them or, when one key exists, none.",
         GF_ARGS({.name = "key_value", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
@@ -228,7 +231,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "MSETEX", .run = msetex, .flags = GF_WRITE | GF_GROWS | GF_MOVABLE, .arity = -4,
-        .more_flags = GF_REPLACEABLE,
+        .more_flags = GF_NEEDS_NO_VALUE | GF_REPLACEABLE,
         .find_keys = msetex_keys_find,
         .key_specs = msetex_keys, .key_specs_count = GF_COUNT(msetex_keys),
         .tips = "request_policy:multi_shard|response_policy:all_succeeded",

@@ -1,0 +1,113 @@
+/* Stubs: keys whose values are on disk.
+ *
+ * A stub is an object with a *place* of 8 bytes instead of its value, marked by BLOCK and POINTER
+ * together. It keeps its type, encoding, expiry and access field.
+ *
+ * No function of the installed keyspace.h returns a stub: it loads the value first, like a page
+ * fault. That blocks the core unless the server has read the value ahead. Only the functions here,
+ * gf_keyspace_scan_while and gf_keyspace_guess show stubs. A stub may be removed, overwritten, or
+ * given another expiry.
+ *
+ * Going out and coming in are no changes, so no observer hears of them. Both move the object.
+ */
+#pragma once
+
+#include "core/buf.h"
+#include "modules/keyspace/keyspace.h"
+
+#define GF_STUB_SIZE_BITS 21
+#define GF_STUB_NOT_USED UINT64_MAX
+
+/* Where a heap's values go. Its functions run on the core that has the keyspace. A read returns
+ * false if the value is lost, which only a cache survives. */
+struct gf_stub_store {
+    /* Reads the value for a caller who leaves the stub in place. */
+    bool (*copy)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                 const struct gf_object *stub, struct gf_value *ret_value);
+    /* Reads the value that replaces the stub. idle_ms is the time since the key's previous use, or
+     * GF_STUB_NOT_USED if this read is no use. */
+    bool (*load)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                 const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value);
+    /* Appends what gf_payload_write wrote. */
+    bool (*save)(struct gf_stub_store *store, const struct gf_object *stub, struct gf_chain *out);
+    /* No stub points to the place any more. */
+    void (*release)(struct gf_stub_store *store, uint64_t place);
+    size_t size_min, size_max;  /* of values that go out */
+    _Atomic uint64_t live_size; /* of all places that stubs point to */
+};
+
+static inline bool gf_object_is_stub(const struct gf_object *object)
+{
+    return (~(uint32_t)object->flags & (GF_OBJECT_BLOCK | GF_OBJECT_POINTER)) == 0;
+}
+
+/* gf_object_is_structure - gf_object_pointer may be used, also where stubs occur. */
+static inline bool gf_object_is_structure(const struct gf_object *object)
+{
+    return (object->flags & (GF_OBJECT_BLOCK | GF_OBJECT_POINTER)) == GF_OBJECT_POINTER;
+}
+
+/* gf_stub_place - its low bits are the bytes on disk; the others are the store's own. */
+static inline uint64_t gf_stub_place(const struct gf_object *stub)
+{
+    return (uintptr_t)gf_object_pointer(stub);
+}
+
+static inline uint32_t gf_stub_place_size(uint64_t place)
+{
+    return (uint32_t)place & ((1u << GF_STUB_SIZE_BITS) - 1);
+}
+
+/* gf_object_cold_size - bytes on disk; 0 unless it is a stub. */
+static inline uint32_t gf_object_cold_size(const struct gf_object *object)
+{
+    return gf_object_is_stub(object) ? gf_stub_place_size(gf_stub_place(object)) : 0;
+}
+
+/* ---- for callers that need no value: like their namesakes, but they may return a stub ---- */
+
+struct gf_object *gf_keyspace_find_key(struct gf_keyspace *keyspace, uint64_t hash,
+                                       struct gf_bytes key, uint64_t now_ms);
+struct gf_object *gf_keyspace_peek_key(const struct gf_keyspace *keyspace, uint64_t hash,
+                                       struct gf_bytes key, uint64_t now_ms);
+struct gf_object *gf_keyspace_random_key(struct gf_keyspace *keyspace, uint64_t seed,
+                                         uint64_t now_ms);
+uint64_t gf_keyspace_scan_keys(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
+                               uint64_t now_ms,
+                               void (*visit)(void *context, struct gf_object *object),
+                               void *context);
+
+/* ---- for walks, which leave values on disk. They take any object ---- */
+
+/* gf_stub_open - the object itself, or for a stub a private copy with its value. NULL: the value is
+ * lost. gf_stub_close must follow before the heap moves objects. */
+struct gf_object *gf_stub_open(struct gf_keyspace *keyspace, struct gf_object *object);
+void gf_stub_close(struct gf_keyspace *keyspace, const struct gf_object *object,
+                   struct gf_object *opened);
+
+/* gf_stub_save - gf_payload_write, without parsing a value on disk. false: the value is lost. */
+bool gf_stub_save(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                  struct gf_chain *out);
+
+/* ---- for the keyspace and the store ---- */
+
+/* gf_stub_find - the stub with this hash, even if it has expired; or NULL. */
+struct gf_object *gf_stub_find(const struct gf_keyspace *keyspace, uint64_t hash);
+
+/* gf_stub_suits - the value may go out, as far as the object itself tells. */
+bool gf_stub_suits(const struct gf_keyspace *keyspace, const struct gf_object *object);
+
+/* gf_stub_make - frees the value, which the store now has at `place`. false: no memory. */
+bool gf_stub_make(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
+                  uint64_t place);
+
+/* gf_stub_move - the store has copied the value to another place. Releases the old one. */
+void gf_stub_move(struct gf_keyspace *keyspace, struct gf_object *stub, uint64_t place);
+
+/* gf_stub_fill - takes the stub's value, and returns the object that replaces the stub. */
+struct gf_object *gf_stub_fill(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *stub,
+                               struct gf_value *value);
+
+/* gf_stub_load - reads the value and fills the stub. NULL: it is lost, and the key is evicted. */
+struct gf_object *gf_stub_load(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *stub,
+                               uint64_t idle_ms);
