@@ -366,6 +366,7 @@ gf_library(shards
   execution/requests/readers.c
   execution/requests/receive.c
   execution/requests/request.c
+  execution/requests/request_fetch.c
   execution/requests/request_pool.c
   execution/requests/route.c
   execution/requests/scan_relay.c
@@ -467,12 +468,21 @@ gf_library(shards
   execution/clients/throttle.c
   execution/clients/tunnel.c
 
+  storage/cold/cleaner.c
+  storage/cold/cold.c
+  storage/cold/command.c
+  storage/cold/fetch.c
+  storage/cold/file.c
+  storage/cold/load.c
+  storage/cold/spill.c
+
   storage/memory/background.c
   storage/memory/eviction.c
   storage/memory/expiry.c
   storage/memory/footprint.c
   storage/memory/headroom.c
   storage/memory/maxmemory.c
+  storage/memory/maxmemory_sizes.c
   storage/memory/overflow.c
   storage/memory/pressure.c
   storage/memory/reclaim.c

@@ -5,29 +5,30 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "core/beacon.h"
 #include "core/assert.h"
+#include "core/beacon.h"
 #include "core/daemon.h"
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
 #include "core/tls.h"
+#include "shards/admin/commands/renaming.h"
+#include "shards/base/placement/cluster_map.h"
+#include "shards/base/settings/scope.h"
+#include "shards/base/settings/word_list.h"
+#include "shards/base/users/edit.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/engine.h"
 #include "shards/execution/clients/cluster.h"
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/ports.h"
+#include "shards/modules.h"
 #include "shards/services/to_redis/roster.h"
+#include "shards/shutdown.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/salvage_folder.h"
 #include "shards/storage/memory/footprint.h"
-#include "shards/admin/commands/renaming.h"
-#include "shards/base/settings/scope.h"
-#include "shards/base/settings/word_list.h"
-#include "shards/modules.h"
-#include "shards/cluster/peers/identity.h"
-#include "shards/base/placement/cluster_map.h"
-#include "shards/shutdown.h"
-#include "shards/base/users/edit.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
 #define PORT_REST_NS 50000000u
@@ -461,7 +462,9 @@ static int core_start(struct gf_core *core, void *context)
 
         gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
-        error = gf_listeners_start(worker, why, sizeof(why));
+        error = gf_cold_open(worker, why, sizeof(why));
+        if (error == GF_OK)
+            error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK) {
             worker->engine = gf_engine_of(server);
             worker->engine->start(worker);

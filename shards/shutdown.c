@@ -21,6 +21,7 @@
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/search.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 
@@ -170,8 +171,10 @@ void gf_shutdown_poll(struct gf_worker *worker)
         return;
     access_fold(worker);
     gf_indexes_leave(worker);
+    gf_cold_leave(worker);
     /* Nobody writes any more: what they wrote last has to count at the next start. */
-    if (gf_indexes_are_quiet(worker) && gf_epochs_are_safe(worker, gf_epochs_last(worker)))
+    if (gf_indexes_are_quiet(worker) && gf_cold_is_quiet(worker) &&
+        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
         gf_core_stop(worker->core);
 }
 
@@ -179,6 +182,7 @@ void gf_shutdown_now(struct gf_worker *worker)
 {
     gf_source_leave(worker);
     gf_indexes_leave(worker);
+    gf_cold_leave(worker);
     worker->engine->leave(worker, true);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
@@ -190,6 +194,6 @@ void gf_shutdown_now(struct gf_worker *worker)
     }
     /* What was written since it was quiet: some keys anew. */
     gf_durable_end(worker);
-    while (!gf_durable_is_quiet(worker))
+    while (!gf_durable_is_quiet(worker) || !gf_cold_is_quiet(worker))
         gf_core_turn(worker->core, true);
 }

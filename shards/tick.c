@@ -17,6 +17,7 @@
 #include "shards/services/search/cursor.h"
 #include "shards/services/to_redis/tap.h"
 #include "shards/shutdown.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/scrub.h"
@@ -67,6 +68,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     trim_requests,
     tell_allocator_time,
     gf_reclaim_visited,
+    gf_cold_tick,
     gf_maxmemory_tick,
     gf_headroom_tick,
     gf_tracking_tick,

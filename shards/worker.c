@@ -53,6 +53,7 @@
 #include "shards/services/to_redis/sync_command.h"
 #include "shards/services/to_redis/tap.h"
 #include "shards/spreading.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/storage/memory/background.h"
 #include "shards/tick.h"
@@ -186,6 +187,7 @@ static const struct gf_memory_hooks memory_hooks = {
     .expiry_limit_ms = gf_upkeep_expiry_limit_ms,
     .expired = gf_upkeep_expired,
     .slice_done = serve_waiters,
+    .spill = gf_cold_spill,
 };
 
 /* Where the heap looks for an object's keyspace when it moves the object. */
@@ -382,6 +384,7 @@ static void worker_free_data(struct gf_worker *worker)
         gf_partition_deinit(partition);
         gf_free(GF_MEMORY_OTHER, partition);
     }
+    gf_cold_close(worker);
     gf_heap_destroy(worker->heap);
 }
 
@@ -417,6 +420,8 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_timer_stop(worker->core, &worker->client_memory.recount);
     if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))
         worker_free_data(worker);
+    else
+        gf_cold_close(worker);
     gf_batching_deinit(worker);
     gf_requests_deinit(worker);
     gf_catalog_destroy(worker->catalog);

@@ -101,6 +101,7 @@ struct gf_worker {
     int64_t memory_ceiling; /* GROWS commands are refused while this core's data
                                          is above it; INT64_MAX without maxmemory         */
     bool memory_is_over;    /* the node was over maxmemory at the last look */
+    struct gf_cold *cold;   /* values on disk; or NULL; owned */
     struct gf_locks locks;
     const uint16_t *homes; /* by partition: the core that may run its requests now; borrowed */
     struct gf_partition *const *partitions; /* all of the node by id; use only owned ones */

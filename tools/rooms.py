@@ -41,6 +41,7 @@ ROOMS = {
         "execution/txn": "transactions: locks, loans and commits over several cores",
         "execution/clients": "listeners and connections",
         "storage/log": "what is kept on disk, and how it is read back",
+        "storage/cold": "values on disk, when they do not fit into memory",
         "storage/memory": "maxmemory, expiry, work in the background",
         "base/stats": "counters, timings, the slow log",
         "base/users": "users, and what they may do",

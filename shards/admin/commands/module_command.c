@@ -23,6 +23,7 @@
 #include "modules/command/command.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/object.h"
+#include "modules/keyspace/stub.h"
 #include "modules/module.h"
 #include "shards/base/partitions/partition.h"
 #include "shards/base/partitions/plugin.h"
@@ -75,7 +76,7 @@ static uint64_t values_of_type(struct gf_keyspace *keyspace, uint8_t type)
 
     do {
         /* At time 0: what has expired and is still there counts as well. */
-        cursor = gf_keyspace_scan(keyspace, cursor, UINT32_MAX, 0, values_visit, &count);
+        cursor = gf_keyspace_scan_keys(keyspace, cursor, UINT32_MAX, 0, values_visit, &count);
     } while (cursor != 0);
     return count.count;
 }

@@ -26,6 +26,7 @@
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/scrub.h"
 #include "shards/worker.h"
 
@@ -102,6 +103,8 @@ static void gauge_max(uint64_t *gauge, uint64_t value)
 
 static void read_gauges(const struct gf_worker *worker, struct gf_report_core *core)
 {
+    const struct gf_cold_figures cold = gf_cold_figures_of(worker);
+
 #define GAUGE_READ(name, section, how, value) gauge_##how(&core->name, (value));
     core->source = gf_source_progress(worker);
     GF_CORE_GAUGES(GAUGE_READ)

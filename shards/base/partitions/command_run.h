@@ -36,11 +36,12 @@ struct gf_run {
     struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not                 */
     struct gf_scan_trip *trip; /* of SCAN over several cores; NULL otherwise               */
     const struct gf_located *located; /* each of its keys (modules/key_batch.h); or NULL */
-    struct gf_staged_entry **staged; /* takes its changes instead of the logs; or NULL */
+    struct gf_staged_entry **staged;  /* takes its changes instead of the logs; or NULL */
     bool own_log;               /* ... all that is there goes to this core's log in the end   */
     uint64_t position;          /* set: of the log, that its answer waits for; 0 = it waits not */
     struct gf_slice *slice;     /* it runs on a fiber and may pause; or NULL                  */
     bool may_postpone;          /* it can be run again, in slices                             */
+    bool may_fetch;             /* it is postponed, too, if it needs values from disk */
     bool postponed;             /* in: it has been run, and has asked for slices; set: it asks for
                               * slices, and has neither answered nor changed anything      */
     uint64_t duration_ns;       /* set when it was timed on its own; 0 otherwise                 */

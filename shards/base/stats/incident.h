@@ -25,6 +25,10 @@ struct gf_worker;
     X(REPLICA_LOST,    WARNING, 10,    60,      "dropped replicas")      \
     X(MEMORY_FULL,     WARNING, 1,     60,      NULL)                    \
     X(EVICTION_BEHIND, WARNING, 1,     60,      NULL)                    \
+    X(COLD_READ,       WARNING, 1,     60,      NULL)                    \
+    X(COLD_WRITE,      WARNING, 1,     60,      NULL)                    \
+    X(COLD_SLOW,       WARNING, 1,     60,      NULL)                    \
+    X(COLD_FULL,       NOTICE,  1,     3600,    NULL)                    \
     X(EVICTING,        NOTICE,  1,     3600,    NULL)                    \
     X(CLOSED,          NOTICE,  20,    60,      "closed clients")        \
     X(REPLICA,         NOTICE,  20,    60,      "replicas")              \

@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "shards/cluster/ownership/move_notes.h"
 #include "shards/cluster/ownership/move_records.h"
 #include "shards/cluster/ownership/parcel.h"
@@ -51,7 +52,8 @@ static bool is_large(const struct gf_move_keys *keys, const struct gf_parcel_pla
 {
     struct gf_value value;
 
-    if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
+    if (!object || gf_object_is_stub(object) ||
+        !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
         return false;
     value = gf_value_of(object);
     return gf_draft_is_large(keys->worker, &value, gf_parcel_memory(place, object));

@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
@@ -63,13 +64,15 @@ void gf_parcel_save(struct gf_chain *out, const struct gf_parcel_place *place,
     struct gf_saver saver = {.chain = out};
     struct gf_chain bytes;
 
-    head_save(&saver, object ? GF_PARCEL_WHOLE : GF_PARCEL_MISSING, place);
-    if (!object)
-        return;
     gf_chain_init_inside(&bytes, (struct gf_chunk *)(void *)inside, VALUE_INSIDE);
-    gf_payload_write(type_of(place, object), object,
-                     &(struct gf_saver){.chain = &bytes, .pace = place->pace});
-    rest_save(&saver, place, object, &bytes);
+    if (object && !gf_object_is_stub(object))
+        gf_payload_write(type_of(place, object), object,
+                         &(struct gf_saver){.chain = &bytes, .pace = place->pace});
+    else if (object && !gf_stub_save(place->keyspace, object, &bytes))
+        object = NULL;
+    head_save(&saver, object ? GF_PARCEL_WHOLE : GF_PARCEL_MISSING, place);
+    if (object)
+        rest_save(&saver, place, object, &bytes);
 }
 
 void gf_parcel_save_piece(struct gf_chain *out, const struct gf_parcel_place *place,

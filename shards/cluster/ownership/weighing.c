@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/type.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
@@ -61,7 +62,7 @@ static bool key_weigh(void *context, struct gf_object *object)
         gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
     uint64_t size = gf_object_memory(object);
 
-    if (!(object->flags & GF_OBJECT_POINTER)) {
+    if (!gf_object_is_structure(object)) {
         weighing->budget--;
     } else if (gf_locks_has_holder(&worker->locks, gf_keyspace_hash(worker->server->hash_seed,
                                                                     gf_object_key(object)))) {

@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/read_batch.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/partitions/lock_key.h"
 #include "shards/base/partitions/outbox.h"
@@ -165,8 +166,8 @@ static bool part_has_expired(const struct reading *r, const struct part *part)
 
         if (keyspace &&
             gf_keyspace_volatile_count(keyspace) + gf_keyspace_going_count(keyspace) > 0 &&
-            !gf_keyspace_peek(keyspace, r->hashes[i], r->words[i], now_ms) &&
-            gf_keyspace_peek(keyspace, r->hashes[i], r->words[i], r->since.time_ms))
+            !gf_keyspace_peek_key(keyspace, r->hashes[i], r->words[i], now_ms) &&
+            gf_keyspace_peek_key(keyspace, r->hashes[i], r->words[i], r->since.time_ms))
             return true;
     }
     return false;

@@ -1,6 +1,7 @@
 /* Runs a batch on the core that owns its keys. See batching.h. */
 #include "core/reserve.h"
 #include "modules/key_batch.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
@@ -150,8 +151,8 @@ static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_byte
     keyspace = worker->partitions[partition]->databases[db];
     until_ms =
         gf_locks_has_plain_waiter(&worker->locks, hash) ? INT64_MAX : gf_core_now_ms(worker->core);
-    return !keyspace || gf_keyspace_peek(keyspace, hash, key, until_ms) ||
-           !gf_keyspace_peek(keyspace, hash, key, 0);
+    return !keyspace || gf_keyspace_peek_key(keyspace, hash, key, until_ms) ||
+           !gf_keyspace_peek_key(keyspace, hash, key, 0);
 }
 
 static bool part_may_run(const struct runner *runner, const struct gf_batched *batched)
@@ -241,6 +242,7 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     run->part = batched->is_part;
     run->is_untimed = batched->is_part && batched->words_count <= UNTIMED_WORDS_MAX;
     run->may_postpone = gf_command_may_postpone(batched->command);
+    run->may_fetch = !batched->is_part;
     run->postponed = false;
     run->position = 0;
     runner->reply.resp = batched->resp;

@@ -7,6 +7,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/strict.h"
 #include "modules/trait.h"
@@ -23,6 +24,7 @@
 #include "shards/execution/requests/route.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/words.h"
+#include "shards/storage/cold/command.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
@@ -285,6 +287,28 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                         (unsigned long long)run->client, run->db, run->command->name);
 }
 
+static __attribute__((noinline)) bool
+run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_keyspace *keyspace)
+{
+    const struct gf_cold_command command = {
+        .row = run->command, .words = run->words, .words_count = run->words_count, .db = run->db};
+    const struct gf_object *object;
+
+    if (!keyspace)
+        return false;
+    if (GF_UNLIKELY(worker->settings.cold_eager) && !run->admitted && !run->slice)
+        gf_cold_command_spill(worker, command);
+    if (!run->may_fetch)
+        return false;
+    if (gf_command_has_one_key(run->command)) {
+        object =
+            gf_keyspace_peek_key(keyspace, run->key_hash, run->words[run->command->key_first], 0);
+        if (!object || !gf_object_is_stub(object))
+            return false;
+    }
+    return gf_cold_command_would_block(worker, command);
+}
+
 /* Always inlined: in gf_execute, most fields of `run` are constants. */
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
@@ -306,6 +330,10 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     obstacle = run_obstacle(worker, run, &x);
     if (GF_UNLIKELY(obstacle != GF_MSG_NONE)) {
         run_refuse(worker, run, obstacle);
+        return;
+    }
+    if (GF_UNLIKELY(worker->cold != NULL) && run_is_cold(worker, run, x.keyspace)) {
+        run->postponed = true;
         return;
     }
     if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {
@@ -365,6 +393,7 @@ static inline __attribute__((always_inline)) void execute(struct gf_conn *conn,
         .tracker = conn->tracks ? worker->core->id + 1u : 0,
         .one_core = gf_conn_sees_one_core(conn),
         .may_postpone = gf_command_may_postpone(ahead->command),
+        .may_fetch = true,
         .visitor = conn->worker,
         /* All others, too: with one missing, gcc clears the whole of it first. */
         .now_ms = 0,

@@ -12,6 +12,7 @@
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/route.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 /* Of commands that go together: what they lock, they lock for all. With `--durability async` others
@@ -33,6 +34,17 @@ static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead
            gf_command_is_sum(ahead->command) && !conn->worker->layout.splits_keys;
 }
 
+static bool is_cold(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words)
+{
+    const struct gf_cold_command command = {.row = ahead->command,
+                                            .words = words,
+                                            .words_count = ahead->parsed.words_count,
+                                            .db = conn->session.db};
+
+    return conn->worker->cold && gf_cold_command_would_block(conn->worker, command);
+}
+
 static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
                                           const struct gf_bytes *words, struct gf_plan *plan)
 {
@@ -41,7 +53,7 @@ static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_
 
     if (result != GF_BORROW_DONE)
         return result;
-    if (gf_route_is_long(conn, ahead, words, plan)) {
+    if (gf_route_is_long(conn, ahead, words, plan) || is_cold(conn, ahead, words)) {
         result = GF_BORROW_NEVER;
     } else {
         gf_route_run(conn, conn->worker, ahead, words, plan);

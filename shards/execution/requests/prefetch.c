@@ -3,6 +3,7 @@
 
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/request.h"
@@ -36,7 +37,7 @@ static const struct gf_object *big_object(const struct gf_keyspace *keyspace, ui
 {
     const struct gf_object *object = gf_keyspace_guess(keyspace, hash);
 
-    return object && (object->flags & GF_OBJECT_POINTER) ? object : NULL;
+    return object && gf_object_is_structure(object) ? object : NULL;
 }
 
 /* The first step for the element that a command names. */

@@ -13,6 +13,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/pipeline.h"
+#include "shards/execution/requests/request_fetch.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/transaction.h"
@@ -58,12 +59,19 @@ static bool request_do_errand(struct gf_worker *worker, struct gf_request *reque
     return true;
 }
 
+/* It holds its keys. Returns as gf_request_run. */
+static bool request_run_long(struct gf_worker *worker, struct gf_request *request)
+{
+    return gf_request_is_cold(worker, request) ? gf_request_fetch(worker, request)
+                                               : gf_slice_run(worker, request);
+}
+
 static void slices_granted(struct gf_claim *claim)
 {
     struct gf_request *request = gf_container(claim, struct gf_request, claim);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
-    if (gf_slice_run(worker, request))
+    if (request_run_long(worker, request))
         gf_request_ran(worker, request);
 }
 
@@ -86,7 +94,7 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
         else if (!gf_locks_claim(&worker->locks, &request->claim))
             return false;
     }
-    return gf_slice_run(worker, request);
+    return request_run_long(worker, request);
 }
 
 bool gf_request_has_keys(const struct gf_request *request)
@@ -150,6 +158,8 @@ static inline __attribute__((always_inline)) bool request_run_command(struct gf_
 
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
 {
+    if (GF_UNLIKELY(worker->cold != NULL) && gf_request_is_cold(worker, request))
+        return gf_request_run_again(worker, request);
     if (GF_UNLIKELY(request->errand != NULL))
         return request->errand->is_long && request->errand->is_long(worker, request)
                    ? gf_request_run_again(worker, request)

@@ -7,6 +7,7 @@
 #include "core/random.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/requests/draft_send.h"
@@ -46,7 +47,7 @@ static uint64_t key_elements(const struct gf_worker *worker, const struct gf_com
     gf_core_assert_here(partition->owner);
     if (partition->databases[db])
         object =
-            gf_keyspace_peek(partition->databases[db], hash, key, gf_core_now_ms(worker->core));
+            gf_keyspace_peek_key(partition->databases[db], hash, key, gf_core_now_ms(worker->core));
     if (!object)
         return 0;
     type = gf_registry_types(worker->plugins->registry)[gf_object_type(object)];

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/hash.h"
+#include "modules/keyspace/stub.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/partition_task.h"
 #include "shards/execution/requests/session.h"
@@ -52,8 +53,8 @@ static bool key_is_there(struct gf_worker *worker, struct gf_partition *partitio
 {
     const struct gf_keyspace *keyspace = partition->databases[watch->db];
 
-    return keyspace && gf_keyspace_peek(keyspace, watch->hash, watch->key,
-                                        gf_core_now_ms(worker->core)) != NULL;
+    return keyspace && gf_keyspace_peek_key(keyspace, watch->hash, watch->key,
+                                            gf_core_now_ms(worker->core)) != NULL;
 }
 
 static struct gf_watched *watched_create(const struct gf_watch *watch)
@@ -153,7 +154,7 @@ static void watched_swap(void *context, struct gf_key_node *node)
     for (uint32_t i = 0; i < 2; i++) {
         const struct gf_keyspace *keyspace = swap->partition->databases[dbs[i]];
 
-        if (keyspace && gf_keyspace_peek(keyspace, node->hash, node->key, swap->now_ms)) {
+        if (keyspace && gf_keyspace_peek_key(keyspace, node->hash, node->key, swap->now_ms)) {
             gf_container(node, struct gf_watched, node)->version++;
             return;
         }

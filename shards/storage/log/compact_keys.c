@@ -4,6 +4,7 @@
 #include "core/core.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
 #include "shards/server.h"
@@ -65,8 +66,9 @@ static bool visit_key(void *context, struct gf_object *object)
 
     if (cursor >= visit->stop)
         return false;
-    memory = object_memory(visit, object);
-    if (cursor != visit->last && goes_in_pieces(worker, object, memory)) {
+    memory = gf_object_is_stub(object) ? gf_object_memory(object) : object_memory(visit, object);
+    if (cursor != visit->last && !gf_object_is_stub(object) &&
+        goes_in_pieces(worker, object, memory)) {
         visit->stop = cursor;
         visit->large = object;
         return false;

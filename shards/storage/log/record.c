@@ -4,8 +4,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/keyspace/heap.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/store.h"
 #include "raft/journal.h"
@@ -239,7 +241,10 @@ void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *pa
     struct gf_saver saver = {.chain = &bytes};
 
     gf_chain_init_inside(&bytes, (struct gf_chunk *)(void *)inside, VALUE_INSIDE);
-    gf_payload_write(types[gf_object_type(object)], object, &saver);
+    if (gf_object_is_stub(object)) /* of a rewrite; a failure ends a node with a log */
+        (void)worker->heap->stubs->save(worker->heap->stubs, object, &bytes);
+    else
+        gf_payload_write(types[gf_object_type(object)], object, &saver);
     gf_chain_seal(&bytes);
     gf_entry_add_value(page->entry, page->state, seen, &value);
     gf_entry_add_chain(page->entry, &bytes);

@@ -9,6 +9,7 @@
 #include "core/log.h"
 #include "modules/keys/digest.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/stub.h"
 #include "raft/refresh.h"
 #include "shards/base/placement/directory.h"
 #include "shards/storage/log/record_page.h"
@@ -56,6 +57,7 @@ struct gf_scrub {
 /* ---- on both sides --------------------------------------------------------------------------- */
 
 struct sum {
+    struct gf_keyspace *keyspace;
     const union step *step;
     struct gf_digest digest;
     struct gf_digest_part next; /* behind the step's part */
@@ -70,11 +72,14 @@ static uint64_t cursor_of(const struct gf_keyspace_context *context, const struc
 static bool sum_visit(void *context, struct gf_object *object)
 {
     struct sum *sum = context;
+    struct gf_object *opened;
 
     if (cursor_of(sum->digest.context, object) >= sum->step->to)
         return false;
     sum->next = sum->step->part;
-    sum->total += gf_digest_key(&sum->digest, object, &sum->next);
+    opened = gf_stub_open(sum->keyspace, object);
+    sum->total += gf_digest_key(&sum->digest, opened, &sum->next);
+    gf_stub_close(sum->keyspace, object, opened);
     return true;
 }
 
@@ -82,7 +87,7 @@ static bool sum_visit(void *context, struct gf_object *object)
 static struct sum sum_of(struct gf_keyspace *keyspace, const union step *step, uint64_t now_ms,
                          struct gf_pace *pace)
 {
-    struct sum sum = {.step = step, .digest.now_ms = now_ms + MARGIN_MS};
+    struct sum sum = {.keyspace = keyspace, .step = step, .digest.now_ms = now_ms + MARGIN_MS};
     uint64_t cursor = step->from;
 
     if (!keyspace)

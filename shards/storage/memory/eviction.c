@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/merit.h"
+#include "modules/keyspace/stub.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/expiry.h"
@@ -171,11 +172,19 @@ bool gf_eviction_is_worth_waiting(const struct gf_worker *worker)
     return has_keys(worker) && worker->maxmemory.stuck_ticks < STUCK_TICKS_MAX;
 }
 
+/* Bytes of this core's data, in memory and on disk. */
+static int64_t data_size(const struct gf_worker *worker)
+{
+    const struct gf_stub_store *store = worker->heap->stubs;
+
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) +
+           (store ? (int64_t)atomic_load_explicit(&store->live_size, memory_order_relaxed) : 0);
+}
+
 /* Returns how many keys went. */
 static uint32_t evict(struct gf_worker *worker, int64_t size)
 {
-    const _Atomic int64_t *data = &worker->core->memory.bytes[GF_MEMORY_DATA];
-    int64_t data_goal = atomic_load_explicit(data, memory_order_relaxed) - size;
+    int64_t data_goal = data_size(worker) - size;
     struct gf_evictor *evictor = &worker->maxmemory.evictor;
     uint32_t evictions = evictor->evictions;
     struct gf_evict_source source = {
@@ -193,7 +202,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
         one.seed = gf_worker_seed(worker);
         (void)gf_evictor_run(evictor, &source, &one);
         if (evictor->tries == tries || gf_heap_has_retired(worker->heap) ||
-            atomic_load_explicit(data, memory_order_relaxed) <= data_goal)
+            data_size(worker) <= data_goal)
             break;
     }
     return evictor->evictions - evictions;

@@ -1,4 +1,4 @@
-/* What memory/ needs from log/ and requests/, rooms above. worker.c fills in the table. */
+/* What memory/ needs from cold/, log/ and requests/, rooms above. worker.c fills in the table. */
 #pragma once
 
 #include <stdbool.h>
@@ -7,6 +7,13 @@
 
 struct gf_partition;
 struct gf_worker;
+
+enum gf_spill {
+    GF_SPILL_DONE, /* a step, and another may follow at once */
+    GF_SPILL_BUSY, /* it waits for the disk, and then pokes the background */
+    GF_SPILL_FULL, /* the file is: removing keys would help */
+    GF_SPILL_NONE, /* no value can go out */
+};
 
 struct gf_memory_hooks {
     /* The core has a log of its own. */
@@ -25,6 +32,8 @@ struct gf_memory_hooks {
     uint64_t (*expiry_limit_ms)(const struct gf_worker *worker, uint16_t partition);
     /* Keys or fields that had expired by until_ms were removed. */
     void (*expired)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
+    /* Moves some values of this core to disk. */
+    enum gf_spill (*spill)(struct gf_worker *worker);
     /* A slice of background work has ended. It may have removed keys. */
     void (*slice_done)(struct gf_worker *worker);
 };

@@ -21,12 +21,10 @@
 #define EXPECTED_FADES 4    /* large requests are expected less at each tick: by 1/4 */
 #define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
 #define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
+#define SPILL_STEP 16384    /* bytes of a full file of cold values that are evicted at once */
 #define FULL_PERCENT 98     /* the rest may be the buffers of clients that have given up */
 #define PURGE_SIZE_MIN (4 << 20)
 #define OUTSIZE_MIN (1 << 20)
-#define VALUE_SIZE_MIN (8 << 20)      /* any limit allows it: no server starts with less */
-#define BUFFER_SIZE_FREE (256 << 10)  /* a client is never refused a buffer of this size */
-#define OVERDRAFT_SIZE_MIN (64 << 20) /* see OVERDRAFT_PART */
 
 /* Parts of maxmemory: 128 means a 128th. */
 #define URGENT_PART 256       /* over by more: every core evicts */
@@ -43,8 +41,6 @@
 #define SPARE_PART_MAX 2
 #define OUTSIZE_PART 32        /* a buffer of this size evicts nothing */
 #define PASSING_PART_MAX 4     /* all other buffers evict no more */
-#define OVERDRAFT_PART 4       /* that replies may take beyond the limit */
-#define MODEST_PART 16         /* an output below this may take twice the overdraft */
 #define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
 #define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
 #define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
@@ -218,8 +214,16 @@ static bool may_evict(const struct gf_worker *worker)
            !worker->memory_hooks->follows(worker);
 }
 
+/* Values go to disk under any policy, and on a follower. */
+static bool may_free(const struct gf_worker *worker)
+{
+    return may_evict(worker) || gf_pressure_may_spill(worker);
+}
+
 static bool has_keys(const struct gf_worker *worker)
 {
+    if (gf_pressure_may_spill(worker))
+        return true;
     return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
                                       : gf_pressure_has_keys(worker->server);
 }
@@ -244,7 +248,7 @@ static int64_t node_expected(const struct gf_worker *worker)
 /* Bytes that are to be free before anybody asks for them. */
 static int64_t node_reserve(const struct gf_worker *worker)
 {
-    if (!may_evict(worker))
+    if (!may_free(worker))
         return 0;
     return memory_limit(worker) / RESERVE_PART + node_expected(worker) + worker->maxmemory.relief;
 }
@@ -259,7 +263,7 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
     } else if (memory->is_new && !gf_loading_is_on(worker)) {
         gf_eviction_count(worker);
         memory->is_new = false;
-        memory->excess = may_evict(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
+        memory->excess = may_free(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
     }
     if (room >= 0 || (memory->excess > 0 && !has_keys(worker)))
         memory->excess = 0;
@@ -336,7 +340,10 @@ static void set_waiting(struct gf_worker *worker, bool is_waiting)
 bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
 {
     set_waiting(worker, worker->maxmemory.is_waiting);
-    if (worker->maxmemory.is_waiting)
+    if (worker->maxmemory.is_waiting && gf_pressure_may_spill(worker))
+        gf_incident_log(worker, GF_INCIDENT_COLD_SLOW,
+                        "values arrive faster than the disk of cold-dir takes them: writes wait");
+    else if (worker->maxmemory.is_waiting)
         gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
                         "eviction falls behind: writes wait until memory is free");
     return worker->maxmemory.is_waiting || waits_for_others(worker) ||
@@ -411,10 +418,34 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
     return PROGRESS_NONE;
 }
 
+/* Each core has its own file, so only its own keys can make room there. */
+static enum progress spill(struct gf_worker *worker, bool is_urgent)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    enum gf_spill result;
+
+    if (!is_urgent && gf_pressure_spares_values(worker) && gf_pressure_ask(worker))
+        return PROGRESS_LATER;
+    result = worker->memory_hooks->spill(worker);
+    memory->awaits_disk = result == GF_SPILL_BUSY;
+    if (result == GF_SPILL_DONE) {
+        memory->excess = at_least(memory->excess - EXCESS_STEP, 0);
+        return PROGRESS_MADE;
+    }
+    if (result == GF_SPILL_FULL && may_evict(worker) && !memory->shortage &&
+        gf_maxmemory_evict(worker, SPILL_STEP))
+        return PROGRESS_MADE;
+    if (memory->awaits_disk || (gf_pressure_may_spill(worker) && gf_pressure_ask(worker)))
+        return PROGRESS_LATER;
+    return PROGRESS_NONE;
+}
+
 /* One step towards `missing` bytes, after a look. */
 static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urgent)
 {
-    worker->maxmemory.has_reclaimed = false;
+    enum progress progress;
+
+    worker->maxmemory.has_reclaimed = worker->maxmemory.awaits_disk = false;
     if (gf_reclaim_step(worker))
         return PROGRESS_MADE;
     if (worker->maxmemory.has_garbage) {
@@ -423,6 +454,9 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     }
     if (purge_allocator(worker))
         return PROGRESS_MADE;
+    progress = worker->heap->stubs ? spill(worker, is_urgent) : PROGRESS_NONE;
+    if (progress != PROGRESS_NONE)
+        return progress;
     worker->maxmemory.has_reclaimed = true;
     if (worker->maxmemory.shortage) {
         gf_shortage_look(worker);
@@ -512,51 +546,6 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
     return false;
 }
 
-/* Bytes that client buffers may hold before clients are refused: what the rest leaves of `limit`,
- * and an overdraft, so that a full server still answers. */
-static int64_t buffers_size_max(struct gf_worker *worker, int64_t limit, int64_t overdrafts)
-{
-    int64_t rest = gf_server_memory_of(worker->server, GF_MEMORY_DATA) +
-                   gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
-
-    return at_least(limit - rest, 0) +
-           overdrafts * at_least(limit / OVERDRAFT_PART, OVERDRAFT_SIZE_MIN);
-}
-
-/* Without maxmemory: with two overdrafts, nearly all that the process may use. 0: not known. */
-static int64_t clients_limit(const struct gf_worker *worker)
-{
-    int64_t limit = at_most(memory_limit(worker), INT64_MAX / 2);
-
-    return limit != 0 ? limit : (int64_t)(worker->server->memory_size / 8 * 5);
-}
-
-/* The bytes that are asked for are not counted yet, so any stored string can be read. The largest
- * outputs are refused first. */
-bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size)
-{
-    int64_t limit = clients_limit(worker);
-
-    return size <= BUFFER_SIZE_FREE || limit == 0 ||
-           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) <=
-               buffers_size_max(worker, limit, (int64_t)size > limit / MODEST_PART ? 1 : 2);
-}
-
-bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size)
-{
-    return size <= BUFFER_SIZE_FREE || clients_limit(worker) == 0 ||
-           (int64_t)size <= buffers_size_max(worker, clients_limit(worker), 2);
-}
-
-uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker)
-{
-    uint64_t limit = worker->settings.maxmemory;
-
-    if (limit == 0 || limit >> 20 >= UINT32_MAX)
-        return 0;
-    return (uint32_t)((limit > VALUE_SIZE_MIN ? limit : VALUE_SIZE_MIN) >> 20);
-}
-
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
 {
     return (uint64_t)at_least(node_room(worker) - node_exempt(worker) - node_reserve(worker), 0);
@@ -566,8 +555,9 @@ uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
 {
     int64_t limit = memory_limit(worker);
 
-    if (limit == 0 || (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
-                       (!may_evict(worker) || has_keys(worker))))
+    if (limit == 0 || gf_pressure_may_spill(worker) ||
+        (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+         (!may_evict(worker) || has_keys(worker))))
         return 0;
     return (uint32_t)(100.5 -
                       100 * (double)at_most(at_least(node_room(worker), 0), limit) / (double)limit);
@@ -622,7 +612,7 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
     set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
     share_room(worker, room);
     return progress == PROGRESS_MADE ||
-           (worker->maxmemory.is_waiting &&
+           (worker->maxmemory.is_waiting && !worker->maxmemory.awaits_disk &&
             !(worker->maxmemory.shortage && worker->maxmemory.has_reclaimed));
 }
 
@@ -630,7 +620,8 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 
 bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
 {
-    return worker->memory_is_over && !worker->maxmemory.has_garbage;
+    return worker->memory_is_over && !worker->maxmemory.has_garbage &&
+           !gf_pressure_may_spill(worker);
 }
 
 bool gf_maxmemory_is_binding(const struct gf_worker *worker)

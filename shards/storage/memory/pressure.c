@@ -10,6 +10,7 @@
 
 /* A core within this part of the mean evicts, too: even cores work side by side, not in turns. */
 #define EVEN_PART 64
+#define VALUES_PART 16        /* a core with so much more data moves values to disk first */
 #define SMALL_PART 4          /* a core further below the mean leaves eviction to the others ... */
 #define PATIENCE_NS 100000000 /* ... for so long */
 
@@ -51,11 +52,47 @@ int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room)
     return full_cores > 0 ? (full_cores - 1 - room) / full_cores : -room;
 }
 
-/* A core that has big values to free, or else the one with the most keys. */
+static int64_t data_of(const struct gf_server *server, uint16_t core)
+{
+    return atomic_load_explicit(&server->cores[core].memory.bytes[GF_MEMORY_DATA],
+                                memory_order_relaxed);
+}
+
+/* Of the cores that can move values to disk, the one with the most data; or cores_count. */
+static uint16_t core_to_spill(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    uint16_t best = server->cores_count;
+
+    for (uint16_t core = 0; worker->settings.cold_size > 0 && core < server->cores_count; core++) {
+        if (atomic_load_explicit(&server->workers[core].maxmemory.may_spill,
+                                 memory_order_relaxed) &&
+            (best == server->cores_count || data_of(server, core) > data_of(server, best)))
+            best = core;
+    }
+    return best;
+}
+
+bool gf_pressure_may_spill(const struct gf_worker *worker)
+{
+    return core_to_spill(worker) < worker->server->cores_count;
+}
+
+bool gf_pressure_spares_values(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    int64_t own = data_of(server, worker->core->id);
+    uint16_t core = core_to_spill(worker);
+
+    return core < server->cores_count && data_of(server, core) > own + own / VALUES_PART;
+}
+
+/* A core that has big values to free, or values for the disk, or else the most keys. */
 static uint16_t core_to_ask(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
     uint16_t fullest = worker->core->id;
+    uint16_t spiller = core_to_spill(worker);
 
     for (uint16_t core = 0; core < server->cores_count; core++) {
         const struct gf_maxmemory *memory = &server->workers[core].maxmemory;
@@ -66,7 +103,7 @@ static uint16_t core_to_ask(const struct gf_worker *worker)
         if (keys_of(server, core) > keys_of(server, fullest))
             fullest = core;
     }
-    return fullest;
+    return spiller < server->cores_count ? spiller : fullest;
 }
 
 bool gf_pressure_ask(struct gf_worker *worker)

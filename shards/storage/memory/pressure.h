@@ -46,3 +46,9 @@ bool gf_pressure_must_help(const struct gf_worker *worker);
 /* gf_pressure_arrive - on the core that was asked; gf_pressure_home - back. */
 void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure);
 void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure);
+
+/* gf_pressure_may_spill - some core can move values to disk. */
+bool gf_pressure_may_spill(const struct gf_worker *worker);
+
+/* gf_pressure_spares_values - another core can, and has clearly more data in memory. */
+bool gf_pressure_spares_values(const struct gf_worker *worker);

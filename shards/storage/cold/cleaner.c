@@ -1,0 +1,202 @@
+/* Frees the emptiest segment when few are free, by copying the records to which stubs point.
+ *
+ *     for each window of the segment:
+ *         await read(window)
+ *         for each record in it: if its key's stub has this place, await room; append; repoint
+ *
+ * A record whose key is locked stays, and the segment's turn comes again later. If that has used up
+ * all free segments, values go to memory instead, so cleaning never gets stuck.
+ *
+ * Failure: what cannot be read or is damaged stays where it is. A command that needs it finds out.
+ *
+ * On close: the read in flight ends, and nothing follows.
+ */
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/payload.h"
+#include "shards/storage/cold/state.h"
+#include "shards/worker.h"
+
+#define FREE_WANTED 5u /* segments */
+#define DEAD_PART 16u  /* of a segment must be dead records */
+#define WINDOW_SIZE (256u << 10)
+#define STEP_RECORDS 256u
+#define DAMAGED_TICKS 600u
+
+/* Needs the lock. NULL: none is worth it. */
+static struct gf_cold_segment *segment_choose(const struct gf_cold *cold)
+{
+    const struct gf_cold_file *file = &cold->file;
+    struct gf_cold_segment *best = NULL;
+
+    for (uint32_t i = 0; i < file->segments_count; i++) {
+        struct gf_cold_segment *it = &file->segments[i];
+
+        if (it->live_size > 0 && (!best || it->live_size < best->live_size) &&
+            it->added_size - it->live_size >= file->segment_size / DEAD_PART &&
+            it->rest_ticks <= cold->ticks && gf_cold_file_is_written(file, it))
+            best = it;
+    }
+    return best;
+}
+
+bool gf_cleaner_start(struct gf_cold *cold)
+{
+    struct gf_cold_file *file = &cold->file;
+    struct gf_cleaner *cleaner = &cold->cleaner;
+    uint64_t live_size = gf_cold_live_size(cold->worker);
+
+    if (cleaner->segment)
+        return true;
+    gf_cold_file_lock(file);
+    if (file->free_count < FREE_WANTED && live_size != cleaner->idle_live_size) {
+        cleaner->segment = segment_choose(cold);
+        cleaner->idle_live_size = cleaner->segment ? 0 : live_size;
+    }
+    if (cleaner->segment)
+        cleaner->segment->pins++;
+    gf_cold_file_unlock(file);
+    if (!cleaner->segment)
+        return false;
+    cleaner->offset = (uint64_t)(cleaner->segment - file->segments) * file->segment_size;
+    cleaner->end = cleaner->offset + cleaner->segment->end;
+    gf_cold_poke(cold);
+    return true;
+}
+
+static void window_drop(struct gf_cleaner *cleaner)
+{
+    gf_free(GF_MEMORY_BUFFERS, cleaner->read.data);
+    cleaner->read = (struct gf_file_op){0};
+}
+
+static void cleaner_end(struct gf_cold *cold)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+
+    if (cleaner->segment->rest_ticks <= cold->ticks)
+        cleaner->segment->rest_ticks = cold->ticks + 1;
+    window_drop(cleaner);
+    cleaner->segment = NULL;
+    gf_cold_file_unpin(&cold->file, gf_cold_place(cleaner->end - GF_FILE_BLOCK, 0));
+    gf_cold_poke(cold);
+}
+
+/* The next record is looked for at `offset`. */
+static void damage_skip(struct gf_cold *cold, int error, uint64_t offset)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+
+    if (cleaner->segment->rest_ticks <= cold->ticks)
+        gf_incident_log(cold->worker, GF_INCIDENT_COLD_READ,
+                        "a part of the cold values cannot be read (%s): check the disk of cold-dir",
+                        gf_error_text(error));
+    cleaner->segment->rest_ticks = cold->ticks + DAMAGED_TICKS;
+    cleaner->offset = offset;
+}
+
+static void window_read_done(struct gf_op *op, int result)
+{
+    struct gf_cold *cold = gf_container(op, struct gf_cold, cleaner.read.op);
+    struct gf_cleaner *cleaner = &cold->cleaner;
+
+    GF_ASSERT(cleaner->is_reading);
+    cleaner->is_reading = false;
+    if (result != GF_OK || cleaner->read.read < cleaner->read.size)
+        damage_skip(cold, GF_EIO, cleaner->end);
+    gf_cold_poke(cold);
+}
+
+/* The next `size` bytes. NULL: they are being read. */
+static const char *window_get(struct gf_cold *cold, uint64_t size)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+    struct gf_driver *driver = cold->worker->core->driver;
+    uint64_t left = cleaner->end - cleaner->offset;
+
+    GF_ASSERT(size <= left);
+    if (cleaner->offset + size <= cleaner->read.offset + cleaner->read.size)
+        return cleaner->read.data + (cleaner->offset - cleaner->read.offset);
+    window_drop(cleaner);
+    size = size < WINDOW_SIZE ? WINDOW_SIZE : size + GF_FILE_BLOCK;
+    gf_cold_file_prepare(&cleaner->read, cleaner->offset, size < left ? size : left);
+    cleaner->is_reading = true;
+    cleaner->read.op.done = window_read_done;
+    driver->ops->file_read_at(driver, cold->file.handle, &cleaner->read);
+    return NULL;
+}
+
+static void record_rescue(struct gf_cold *cold, uint64_t place, struct gf_cold_record record,
+                          bool has_room)
+{
+    struct gf_cold_key key = gf_cold_key_of(cold->worker, record.key);
+
+    for (uint32_t i = 0; key.is_free && i < cold->keyspaces_used; i++) {
+        struct gf_keyspace *keyspace = gf_cold_keyspace(cold->worker, key.partition, i);
+        struct gf_object *stub =
+            keyspace ? gf_keyspace_peek_key(keyspace, key.hash, record.key, 0) : NULL;
+        struct gf_value value;
+
+        if (!stub || !gf_object_is_stub(stub) || gf_stub_place(stub) != place)
+            continue;
+        if (has_room) {
+            gf_stub_move(keyspace, stub, gf_cold_file_append(&cold->file, record));
+            cold->counts.cleaned_size += gf_stub_place_size(place);
+        } else if (gf_payload_read(gf_keyspace_context_of(keyspace), record.payload, NULL,
+                                   &value)) {
+            (void)gf_stub_fill(keyspace, key.hash, stub, &value);
+        }
+        return;
+    }
+}
+
+/* false: it waits for a read or a write. */
+static bool record_clean(struct gf_cold *cold)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+    enum gf_cold_room room = gf_cold_file_room(&cold->file, true);
+    const char *data = window_get(cold, GF_COLD_HEADER_SIZE);
+    struct gf_cold_record record;
+    uint64_t place;
+    uint32_t size;
+
+    if (!data || room == GF_COLD_WRITING || room == GF_COLD_FAILED)
+        return false;
+    size = gf_cold_record_size(data);
+    if (size == 0 && cleaner->offset % GF_FILE_BLOCK != 0) {
+        cleaner->offset = gf_cold_round_up(cleaner->offset, GF_FILE_BLOCK);
+        return true;
+    }
+    if (size >> GF_STUB_SIZE_BITS || size > cleaner->end - cleaner->offset || size == 0) {
+        damage_skip(cold, GF_ECORRUPT, cleaner->end);
+        return true;
+    }
+    data = window_get(cold, size);
+    if (!data)
+        return false;
+    place = gf_cold_place(cleaner->offset, size);
+    cleaner->offset += gf_cold_round_up(size, GF_COLD_HEADER_SIZE);
+    if (gf_cold_file_parse(&cold->file, place, data, &record))
+        record_rescue(cold, place, record, room == GF_COLD_ROOM);
+    else
+        damage_skip(cold, GF_ECORRUPT, cleaner->offset);
+    return true;
+}
+
+void gf_cleaner_step(struct gf_cold *cold)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+
+    if (cleaner->is_reading || !gf_cleaner_start(cold))
+        return;
+    for (uint32_t i = 0; i < STEP_RECORDS; i++) {
+        if (cleaner->offset == cleaner->end) {
+            cleaner_end(cold);
+            return;
+        }
+        if (!record_clean(cold))
+            return;
+    }
+    gf_cold_poke(cold);
+}

@@ -1,0 +1,186 @@
+/* Puts the room together, and knows which keyspaces a core has. See cold.h. */
+#include "shards/storage/cold/cold.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/heap.h"
+#include "shards/server.h"
+#include "shards/storage/cold/state.h"
+#include "shards/storage/memory/background.h"
+#include "shards/worker.h"
+
+#define FILE_SIZE_MIN (1u << 20)
+#define VALUE_SIZE_MIN 128u /* a smaller one is not worth a read */
+#define RETRY_TICKS 10u
+
+/* The forms of a partition: served, followed, and arriving from another node. */
+struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
+                                     uint32_t index)
+{
+    struct gf_keyspace *const *const *arriving = worker->background->included;
+    const struct gf_partition *followed;
+    uint32_t db = index / GF_COLD_FORMS;
+
+    if (worker->server->router.owners[partition] != worker->core->id ||
+        !gf_locks_let_tidy(&worker->locks, partition) ||
+        worker->partitions[partition]->owner != worker->core->id)
+        return NULL;
+    if (index % GF_COLD_FORMS == 0)
+        return worker->partitions[partition]->databases[db];
+    if (index % GF_COLD_FORMS == 1) {
+        followed = worker->memory_hooks->followed(worker, partition);
+        return followed ? followed->databases[db] : NULL;
+    }
+    return arriving && arriving[partition] ? arriving[partition][db] : NULL;
+}
+
+struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_bytes key)
+{
+    struct gf_cold_key it = {
+        .hash = gf_keyspace_hash(worker->server->hash_seed, key),
+        .partition = (uint16_t)gf_router_partition(&worker->server->router, key),
+    };
+
+    it.is_free = gf_locks_free_key(&worker->locks, it.partition, it.hash);
+    return it;
+}
+
+void gf_cold_poke(struct gf_cold *cold)
+{
+    if (!gf_op_is_deferred(&cold->work))
+        gf_core_defer(cold->worker->core, GF_PHASE_WORK, &cold->work);
+}
+
+static void cold_work_done(struct gf_op *op, int result)
+{
+    struct gf_cold *cold = gf_container(op, struct gf_cold, work);
+
+    (void)result; /* always GF_OK */
+    if (cold->is_leaving)
+        return;
+    (void)gf_cold_guests_leave(cold);
+    gf_cleaner_step(cold);
+    if (cold->worker->settings.cold_eager && cold->file.writing_count == 0)
+        gf_cold_file_flush(&cold->file);
+    if (cold->is_awaited) {
+        cold->is_awaited = false;
+        gf_background_poke(cold->worker);
+    }
+}
+
+static void file_written(struct gf_worker *worker)
+{
+    gf_cold_poke(worker->cold);
+}
+
+void gf_cold_tick(struct gf_worker *worker)
+{
+    struct gf_cold *cold = worker->cold;
+
+    if (!cold || cold->is_leaving)
+        return;
+    if (++cold->ticks % RETRY_TICKS == 0)
+        gf_cold_file_retry(&cold->file);
+    cold->cleaner.idle_live_size = 0;
+    gf_spill_tick(cold);
+    gf_cold_poke(cold);
+}
+
+uint64_t gf_cold_live_size(const struct gf_worker *worker)
+{
+    return worker->cold
+               ? atomic_load_explicit(&worker->cold->file.store.live_size, memory_order_relaxed)
+               : 0;
+}
+
+struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker)
+{
+    const struct gf_cold *cold = worker->cold;
+    struct gf_cold_figures figures = {0};
+
+    if (!cold)
+        return figures;
+    gf_cold_file_lock(&cold->file);
+    figures = cold->counts;
+    figures.keys = cold->file.stubs_count;
+    gf_cold_file_unlock(&cold->file);
+    figures.file_size = gf_cold_file_size(&cold->file);
+    figures.live_size = gf_cold_live_size(worker);
+    figures.writes = cold->file.writes;
+    figures.written_size = cold->file.written_size;
+    figures.write_errors = cold->file.write_errors;
+    return figures;
+}
+
+int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
+{
+    const struct gf_settings *settings = &worker->settings;
+    const char *folder = settings->cold_dir[0] ? settings->cold_dir : settings->dir;
+    uint64_t size = settings->cold_size / worker->core->count;
+    struct gf_cold *cold;
+    int error;
+
+    if (settings->cold_size == 0 || settings->cluster_witness)
+        return GF_OK;
+    if (size < FILE_SIZE_MIN) {
+        (void)snprintf(why, why_size, "cold-size must be at least 1mb for each core");
+        return GF_EINVAL;
+    }
+    cold = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*cold));
+    cold->worker = cold->file.worker = worker;
+    cold->file.written = file_written;
+    error = gf_cold_file_open(&cold->file, folder, size);
+    if (error != GF_OK) {
+        (void)snprintf(why, why_size, "cold-size: cannot allocate %llu MB in %s: %s",
+                       (unsigned long long)(settings->cold_size >> 20), folder,
+                       gf_error_text(error));
+        gf_free(GF_MEMORY_OTHER, cold);
+        return error;
+    }
+    cold->file.store.size_min = settings->cold_eager ? 0 : VALUE_SIZE_MIN;
+    cold->work.done = cold_work_done;
+    cold->fetched =
+        (struct gf_cold_read **)gf_alloc_zero(GF_MEMORY_OTHER, GF_COLD_BUCKETS * sizeof(void *));
+    gf_list_init(&cold->queues[0]);
+    gf_list_init(&cold->queues[1]);
+    gf_cold_load_init(cold);
+    worker->cold = cold;
+    worker->heap->stubs = &cold->file.store;
+    atomic_store(&worker->maxmemory.may_spill, true);
+    return GF_OK;
+}
+
+void gf_cold_leave(struct gf_worker *worker)
+{
+    if (worker->cold)
+        worker->cold->is_leaving = true;
+}
+
+bool gf_cold_is_quiet(const struct gf_worker *worker)
+{
+    const struct gf_cold *cold = worker->cold;
+
+    return !cold ||
+           (cold->file.writing_count == 0 && cold->reading_count == 0 && !cold->cleaner.is_reading);
+}
+
+void gf_cold_close(struct gf_worker *worker)
+{
+    struct gf_cold *cold = worker->cold;
+
+    if (!cold)
+        return;
+    GF_ASSERT(gf_cold_is_quiet(worker));
+    gf_core_defer_cancel(worker->core, &cold->work);
+    gf_cold_load_deinit(cold);
+    gf_cold_file_close(&cold->file);
+    gf_buf_deinit(&cold->payload);
+    gf_free(GF_MEMORY_BUFFERS, cold->cleaner.read.data);
+    gf_free(GF_MEMORY_OTHER, (void *)cold->fetched);
+    gf_free(GF_MEMORY_OTHER, cold);
+    worker->heap->stubs = NULL;
+    worker->cold = NULL;
+}

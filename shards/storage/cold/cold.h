@@ -1,0 +1,49 @@
+/* Values on disk, as the rest of a core sees them. gf_worker.cold is NULL without cold-size; all
+ * functions here may be called then, too. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+#include "shards/storage/memory/hooks.h"
+
+struct gf_keyspace;
+struct gf_worker;
+
+struct gf_cold_figures {
+    uint64_t file_size;
+    uint64_t live_size; /* bytes of the records to which stubs point */
+    uint64_t keys;      /* stubs */
+    /* Since the start: */
+    uint64_t spills, spilled_size; /* values that went out as new records */
+    uint64_t cleaned_size;         /* bytes of the records that the cleaner copied */
+    uint64_t writes, written_size, write_errors;
+    uint64_t reads;          /* of one record each, from the disk */
+    uint64_t blocking_reads; /* those for which the core stood still */
+    uint64_t read_errors;    /* values that a cache has lost */
+};
+
+/* gf_cold_open - makes the core's file. On failure, `why` is a line for the operator. */
+int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size);
+
+/* gf_cold_leave - nothing more is written or cleaned. */
+void gf_cold_leave(struct gf_worker *worker);
+bool gf_cold_is_quiet(const struct gf_worker *worker);
+
+/* gf_cold_close - after the last use of a stub, and before the end of the heap. */
+void gf_cold_close(struct gf_worker *worker);
+
+void gf_cold_tick(struct gf_worker *worker);
+
+/* gf_cold_spill - gf_memory_hooks.spill. Objects of keys that are not locked may move. */
+enum gf_spill gf_cold_spill(struct gf_worker *worker);
+
+/* gf_cold_spill_key - for cold-eager: this value goes out now, if it is this core's and free. */
+void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
+
+/* gf_cold_live_size - bytes of data that this core has on disk. */
+uint64_t gf_cold_live_size(const struct gf_worker *worker);
+
+struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker);

@@ -1,0 +1,106 @@
+/* Goes through the keys of a command. See command.h. */
+#include "shards/storage/cold/command.h"
+
+#include "core/alloc.h"
+#include "core/core.h"
+#include "modules/keyspace/stub.h"
+#include "modules/registry.h"
+#include "shards/server.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/worker.h"
+
+#define KEYS_INSIDE 32
+
+struct keys {
+    uint32_t *indexes; /* of words */
+    uint32_t count;
+    uint32_t inside[KEYS_INSIDE];
+};
+
+static void keys_init(struct keys *keys, struct gf_cold_command command)
+{
+    keys->indexes = keys->inside;
+    keys->count = 1;
+    keys->inside[0] = (uint32_t)command.row->key_first;
+    if (gf_command_has_one_key(command.row) && keys->inside[0] < command.words_count)
+        return;
+    if (command.words_count > KEYS_INSIDE)
+        keys->indexes = gf_alloc(GF_MEMORY_OTHER, command.words_count * sizeof(*keys->indexes));
+    keys->count = gf_command_keys(command.row, command.words, command.words_count, keys->indexes,
+                                  command.words_count);
+}
+
+static void keys_deinit(struct keys *keys)
+{
+    if (keys->indexes != keys->inside)
+        gf_free(GF_MEMORY_OTHER, keys->indexes);
+}
+
+static bool needs_values(struct gf_cold_command command)
+{
+    const struct gf_command *row = command.row;
+
+    return !(row->more_flags & GF_NEEDS_NO_VALUE) ||
+           (row->find_key_flags &&
+            (row->find_key_flags(command.words, command.words_count) & GF_KEY_RW));
+}
+
+/* The key's partition must be at hand. */
+static const struct gf_object *object_of(const struct gf_worker *worker, uint32_t db,
+                                         uint32_t partition, struct gf_bytes key)
+{
+    const struct gf_keyspace *keyspace = worker->partitions[partition]->databases[db];
+
+    if (!keyspace)
+        return NULL;
+    return gf_keyspace_peek_key(keyspace, gf_keyspace_hash(worker->server->hash_seed, key), key,
+                                gf_source_clock_now_ms(worker));
+}
+
+bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command)
+{
+    const struct gf_server *server = worker->server;
+    bool blocks = false;
+    struct keys keys;
+
+    if (!needs_values(command))
+        return false;
+    keys_init(&keys, command);
+    for (uint32_t i = 0; i < keys.count && !blocks; i++) {
+        struct gf_bytes key = command.words[keys.indexes[i]];
+        uint32_t partition = gf_router_partition(&server->router, key);
+
+        blocks = gf_fetch_is_needed(&server->workers[server->router.owners[partition]],
+                                    object_of(worker, command.db, partition, key));
+    }
+    keys_deinit(&keys);
+    return blocks;
+}
+
+void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command command,
+                           struct gf_fetch *fetch)
+{
+    struct keys keys;
+
+    if (!needs_values(command))
+        return;
+    keys_init(&keys, command);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        struct gf_bytes key = command.words[keys.indexes[i]];
+        uint32_t partition = gf_router_partition(&worker->server->router, key);
+
+        if (worker->server->router.owners[partition] == worker->core->id)
+            gf_fetch_add(worker, fetch, object_of(worker, command.db, partition, key));
+    }
+    keys_deinit(&keys);
+}
+
+void gf_cold_command_spill(struct gf_worker *worker, struct gf_cold_command command)
+{
+    struct keys keys;
+
+    keys_init(&keys, command);
+    for (uint32_t i = 0; i < keys.count; i++)
+        gf_cold_spill_key(worker, command.db, command.words[keys.indexes[i]]);
+    keys_deinit(&keys);
+}

@@ -1,0 +1,24 @@
+/* Which cold values a command needs. Only with gf_worker.cold. */
+#pragma once
+
+#include "modules/module.h"
+#include "shards/storage/cold/fetch.h"
+
+/* A command as it will run. */
+struct gf_cold_command {
+    const struct gf_command *row;
+    const struct gf_bytes *words;
+    uint32_t words_count;
+    uint32_t db;
+};
+
+/* gf_cold_command_would_block - it needs a value that has not been read. All of its keys are
+ * this core's, or lent to it. */
+bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
+
+/* gf_cold_command_fetch - gf_fetch_add for each value of this core that it needs. None is lent. */
+void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command command,
+                           struct gf_fetch *fetch);
+
+/* gf_cold_command_spill - gf_cold_spill_key for each of its keys. */
+void gf_cold_command_spill(struct gf_worker *worker, struct gf_cold_command command);

@@ -1,0 +1,196 @@
+/* Gives the keyspace the values of its stubs, and decides whether they stay in memory.
+ *
+ * A value stays if its key was also used a short time ago. Any other is a *guest*: its record is
+ * kept, and once the key is free, the value is saved again and compared with it. If they are equal,
+ * the stub comes back without a write. So a scan neither wears the disk nor pushes hot values out,
+ * and nobody has to tell this file whether a command has changed the value.
+ *
+ * Failure: a cache without a log loses the key. Any other node ends, since its log has the value.
+ */
+#include "core/assert.h"
+#include "core/core.h"
+#include "core/log.h"
+#include "modules/keyspace/payload.h"
+#include "shards/storage/cold/state.h"
+#include "shards/worker.h"
+
+#define STEP_GUESTS 128u
+#define STEP_SIZE (1u << 20)
+
+static struct gf_cold *cold_of(struct gf_stub_store *store)
+{
+    return gf_container(store, struct gf_cold, file.store);
+}
+
+/* ---- reading; any core ----------------------------------------------------------------------- */
+
+/* A copy of a Redis must not lose a key either: the source's next APPEND would go wrong. */
+static void value_lose(struct gf_cold *cold, int error)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_driver *driver = worker->core->driver;
+
+    if (worker->settings.durability != GF_DURABILITY_NONE ||
+        gf_source_clock_is_on(&worker->source_clock)) {
+        gf_log_line(GF_LOG_WARNING,
+                    "core %u: a cold value cannot be read (%s): stopping. Check the disk of "
+                    "cold-dir; a start writes the cold values anew",
+                    worker->core->id, gf_error_text(error));
+        driver->ops->end(driver, 1);
+    }
+    gf_incident_log(worker, GF_INCIDENT_COLD_READ,
+                    "a cold value cannot be read (%s): its key is evicted", gf_error_text(error));
+    gf_cold_file_lock(&cold->file);
+    cold->counts.read_errors++;
+    gf_cold_file_unlock(&cold->file);
+}
+
+/* The stub's record, and with a `keyspace` its value. NULL: it is lost. */
+static struct gf_cold_read *value_read(struct gf_cold *cold, const struct gf_keyspace *keyspace,
+                                       const struct gf_object *stub, struct gf_value *ret_value)
+{
+    struct gf_cold_read *read = gf_cold_read_acquire(cold, gf_stub_place(stub));
+    int error = read->error;
+
+    GF_ASSERT(error != GF_OK || gf_object_key_is(stub, read->record.key));
+    if (error == GF_OK && keyspace &&
+        !gf_payload_read(gf_keyspace_context_of(keyspace), read->record.payload, NULL, ret_value))
+        error = GF_ENOMEM; /* the bytes are what the type has saved */
+    if (error == GF_OK)
+        return read;
+    gf_cold_read_release(read);
+    value_lose(cold, error);
+    return NULL;
+}
+
+static bool store_copy(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                       const struct gf_object *stub, struct gf_value *ret_value)
+{
+    struct gf_cold_read *read = value_read(cold_of(store), keyspace, stub, ret_value);
+
+    if (!read)
+        return false;
+    gf_cold_read_release(read);
+    return true;
+}
+
+static bool store_save(struct gf_stub_store *store, const struct gf_object *stub,
+                       struct gf_chain *out)
+{
+    struct gf_cold_read *read = value_read(cold_of(store), NULL, stub, NULL);
+
+    if (!read)
+        return false;
+    gf_chain_append(out, read->record.payload);
+    gf_cold_read_release(read);
+    return true;
+}
+
+static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                       const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value)
+{
+    struct gf_cold *cold = cold_of(store);
+    struct gf_cold_read *read = value_read(cold, keyspace, stub, ret_value);
+    bool stays;
+
+    if (!read)
+        return false;
+    gf_cold_file_lock(&cold->file);
+    stays = idle_ms < cold->stay_idle_ms;
+    if (!stays) {
+        read->host = keyspace;
+        gf_list_push_back(&cold->guests, &read->link);
+    }
+    gf_cold_file_unlock(&cold->file);
+    if (stays)
+        gf_cold_read_release(read);
+    else if (gf_core_here() == cold->worker->core)
+        gf_cold_poke(cold);
+    return true;
+}
+
+/* ---- guests ---------------------------------------------------------------------------------- */
+
+/* NULL: it was flushed, or may not be touched. */
+static struct gf_keyspace *host_find(const struct gf_cold_read *guest, uint16_t partition)
+{
+    const struct gf_worker *worker = guest->cold->worker;
+
+    for (uint32_t i = 0; i < worker->settings.databases * GF_COLD_FORMS; i++) {
+        struct gf_keyspace *keyspace = gf_cold_keyspace(worker, partition, i);
+
+        if (keyspace == guest->host)
+            return keyspace;
+    }
+    return NULL;
+}
+
+static void guest_leave(const struct gf_cold_read *guest, struct gf_cold_key key)
+{
+    struct gf_cold *cold = guest->cold;
+    struct gf_keyspace *keyspace = host_find(guest, key.partition);
+    struct gf_object *object =
+        keyspace ? gf_keyspace_peek_key(keyspace, key.hash, guest->record.key, 0) : NULL;
+    struct gf_cold_record now;
+
+    if (!object || !gf_cold_record_of(cold, keyspace, object, &now))
+        return;
+    if (gf_bytes_equal(now.payload, guest->record.payload)) {
+        if (gf_stub_make(keyspace, key.hash, object, guest->place))
+            gf_cold_file_revive(&cold->file, guest->place);
+    } else if (cold->worker->settings.cold_eager) {
+        (void)gf_cold_send_out(cold, keyspace, key.hash, object);
+    }
+}
+
+static struct gf_cold_read *guest_pop(struct gf_cold *cold)
+{
+    struct gf_link *link;
+
+    gf_cold_file_lock(&cold->file);
+    link = gf_list_pop_front(&cold->guests);
+    gf_cold_file_unlock(&cold->file);
+    return link ? gf_container(link, struct gf_cold_read, link) : NULL;
+}
+
+bool gf_cold_guests_leave(struct gf_cold *cold)
+{
+    struct gf_cold_read *guest;
+    struct gf_list busy;
+    size_t size = 0;
+    bool has_more;
+
+    gf_list_init(&busy);
+    for (uint32_t i = 0; i < STEP_GUESTS && size < STEP_SIZE && (guest = guest_pop(cold)); i++) {
+        struct gf_cold_key key = gf_cold_key_of(cold->worker, guest->record.key);
+
+        if (!key.is_free) {
+            gf_list_push_back(&busy, &guest->link);
+            continue;
+        }
+        size += gf_stub_place_size(guest->place);
+        guest_leave(guest, key);
+        gf_cold_read_release(guest);
+    }
+    gf_cold_file_lock(&cold->file);
+    has_more = size > 0 && !gf_list_empty(&cold->guests);
+    gf_list_splice_back(&cold->guests, &busy);
+    gf_cold_file_unlock(&cold->file);
+    if (has_more)
+        gf_cold_poke(cold);
+    return size > 0;
+}
+
+void gf_cold_load_init(struct gf_cold *cold)
+{
+    gf_list_init(&cold->guests);
+    cold->file.store.copy = store_copy;
+    cold->file.store.load = store_load;
+    cold->file.store.save = store_save;
+}
+
+void gf_cold_load_deinit(struct gf_cold *cold)
+{
+    for (struct gf_cold_read *guest; (guest = guest_pop(cold));)
+        gf_cold_read_release(guest);
+}

@@ -1,0 +1,110 @@
+/* What the files of cold/ share. Private to them. */
+#pragma once
+
+#include "modules/keyspace/evict.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/file.h"
+
+/* A record that has been read, or is about to be. It pins its place. */
+struct gf_cold_read {
+    struct gf_link link; /* a queue of reads; later gf_cold.guests */
+    struct gf_cold_read *next_in_fetch;
+    struct gf_cold_read *next_in_bucket; /* of gf_cold.fetched, once it is read */
+    struct gf_fetch *fetch;              /* or NULL */
+    struct gf_cold *cold;
+    uint64_t place;
+    uint32_t references;            /* under the lock */
+    int error;                      /* of the read or the checksum */
+    char *data;                     /* the record; NULL until it is read; owned */
+    struct gf_cold_record record;   /* in `data` */
+    const struct gf_keyspace *host; /* of a guest. It may be gone, so it is only compared */
+    struct gf_file_op op;
+};
+
+struct gf_cleaner {
+    struct gf_cold_segment *segment; /* pinned; NULL: idle */
+    uint64_t offset, end;            /* in the file: of the next record, and behind the last */
+    struct gf_file_op read;          /* owns its data, or NULL */
+    bool is_reading;
+    uint64_t idle_live_size; /* the file's, when no segment was worth cleaning in this tick; or 0 */
+};
+
+struct gf_cold {
+    struct gf_cold_file file;
+    struct gf_worker *worker;
+    struct gf_op work; /* sends guests back, and cleans */
+    uint32_t ticks;
+    bool is_leaving;
+    struct gf_cleaner cleaner;
+
+    /* fetch.c */
+    struct gf_list queues[2]; /* reads that wait, by gf_fetch.is_background */
+    uint32_t reading_count;
+    size_t reading_size;
+
+    /* spill.c */
+    struct gf_evictor evictor;
+    uint32_t keyspaces_used; /* one more than the highest index of gf_cold_keyspace with keys */
+    int64_t credit;          /* bytes that have gone out, less the cost of the search for them */
+    double last_use_ms;      /* moving mean of the values that went out */
+    bool is_awaited;         /* memory waits for the file */
+    struct gf_buf payload;   /* of the value that goes out */
+
+    /* Under the file's lock. */
+    struct gf_cold_read **fetched; /* buckets by place; owned */
+    struct gf_list guests;         /* records whose values are in memory for one use */
+    uint64_t stay_idle_ms;         /* a value stays if it is used again within this time */
+    struct gf_cold_figures counts; /* those that only grow */
+};
+
+#define GF_COLD_BUCKETS 4096u
+
+/* ---- cold.c ---- */
+
+/* gf_cold_poke - gf_cold.work runs in this turn. */
+void gf_cold_poke(struct gf_cold *cold);
+
+/* gf_cold_keyspace - one of the keyspaces with keys of a partition; NULL if there is none, or it may
+ * not be touched now. `index` is below GF_COLD_FORMS for each database, and ascends with those. */
+#define GF_COLD_FORMS 3u
+struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
+                                     uint32_t index);
+
+/* A key of a record. */
+struct gf_cold_key {
+    uint64_t hash;
+    uint16_t partition;
+    bool is_free; /* no command holds it, or waits for it */
+};
+struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_bytes key);
+
+/* ---- fetch.c; any core ---- */
+
+/* gf_cold_read_acquire - the record that was fetched or is buffered; otherwise it blocks. */
+struct gf_cold_read *gf_cold_read_acquire(struct gf_cold *cold, uint64_t place);
+void gf_cold_read_release(struct gf_cold_read *read);
+
+/* ---- load.c ---- */
+
+void gf_cold_load_init(struct gf_cold *cold);
+void gf_cold_load_deinit(struct gf_cold *cold);
+
+/* gf_cold_guests_leave - some become stubs again. Returns whether any guest has left the list. */
+bool gf_cold_guests_leave(struct gf_cold *cold);
+
+/* ---- spill.c ---- */
+
+/* gf_cold_record_of - valid until the next call. false: this value stays in memory. */
+bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
+                       const struct gf_object *object, struct gf_cold_record *ret_record);
+
+/* gf_cold_send_out - of a key that no command uses. Returns the record's bytes; 0: it stays. */
+uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
+                          struct gf_object *object);
+void gf_spill_tick(struct gf_cold *cold);
+
+/* ---- cleaner.c ---- */
+
+/* gf_cleaner_start - if few segments are free. Returns whether the cleaner is at work. */
+bool gf_cleaner_start(struct gf_cold *cold);
+void gf_cleaner_step(struct gf_cold *cold);

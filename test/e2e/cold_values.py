@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+"""Values on disk, on one node without a log."""
+
+import glob
+import os
+import random
+import tempfile
+import unittest
+
+from spread_load import ask
+from spread_nodes import info
+from support.fixture import run, start_server
+
+SIZE = 8000
+
+
+def value_of(key, version=0):
+    return (b"%9d.%-6d" % (key, version)) * (SIZE // 16)
+
+
+class Node(unittest.TestCase):
+    def start(self, cold_size, *options):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.server = self.enterContext(start_server("--durability", "none", "--maxmemory", "32mb", "--cold-size",
+                                                     cold_size, "--cold-dir", self.folder, *options))
+        self.client = self.enterContext(self.server.client(60))
+
+    def ask(self, commands):
+        commands = list(commands)
+        return [it for at in range(0, len(commands), 50) for it in ask(self.client, commands[at:at + 50])]
+
+    def fill(self, keys, version=0):
+        return self.ask(("SET", key, value_of(key, version)) for key in keys)
+
+    def wrong(self, keys, versions=None):
+        answers = self.ask(("GET", key) for key in keys)
+        return {key: it for key, it in zip(keys, answers) if it != value_of(key, (versions or {}).get(key, 0))}
+
+    def figure(self, name):
+        return int(info(self.client, "all")[name])
+
+
+class Costs(Node):
+    KEYS = range(8000)
+
+    def setUp(self):
+        self.start("128mb")
+        self.fill(self.KEYS)
+        self.assertGreater(self.figure("cold_keys"), 4000)
+
+    def test_a_cold_get_is_one_read_and_leaves_the_value_on_disk(self):
+        self.assertEqual(os.listdir(self.folder), [])
+        self.client.call("CLIENT", "NO-TOUCH", "ON")
+        spills = self.figure("cold_spills")
+        self.assertEqual(self.wrong(self.KEYS), {})
+        self.assertIn(self.figure("cold_reads"), range(3500, self.figure("cold_keys") + 1))
+        self.assertLess(self.figure("cold_spills") - spills, 1500)   # those make room for buffers
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
+    def test_commands_that_need_no_value_read_none(self):
+        for key in range(0, 400, 4):
+            self.ask([("EXISTS", key), ("TYPE", key), ("EXPIRE", key, 1000), ("TTL", key), ("PERSIST", key),
+                      ("SET", key, 1, "NX"), ("SET", key + 1, 1), ("DEL", key + 2), ("MSET", key + 3, 1, "a", 1),
+                      ("RANDOMKEY",), ("SCAN", 0, "TYPE", "string")])
+        self.assertEqual(self.figure("cold_reads"), 0)
+        self.assertEqual(self.wrong(range(0, 400, 4)), {})
+
+    def test_a_pipeline_keeps_its_order_behind_a_read(self):
+        for key in range(100):
+            answers = self.ask([("GET", key), ("SETRANGE", key, 0, "x"), ("GET", key), ("DEL", key), ("GET", key)])
+            self.assertEqual(answers, [value_of(key), SIZE, b"x" + value_of(key)[1:], 1, None])
+
+
+class File(Node):
+    def test_cleaning_keeps_every_value_and_copies_little(self):
+        self.start("64mb")
+        count = 0
+        while self.figure("cold_used_bytes") < 0.65 * self.figure("cold_file_bytes"):
+            self.fill(range(count, count + 200))
+            count += 200
+        chance, versions = random.Random(1), {}
+        for version in range(1, 20):
+            keys = chance.sample(range(count), 1000)
+            self.fill(keys, version)
+            versions.update(dict.fromkeys(keys, version))
+        self.assertGreater(self.figure("cold_cleaned_bytes"), 0)
+        self.assertLess(self.figure("cold_written_bytes"), 2.5 * self.figure("cold_spilled_bytes"))
+        self.assertEqual(self.wrong(range(count), versions), {})
+
+    def test_a_full_file_refuses_writes_until_keys_are_deleted(self):
+        self.start("32mb")
+        answers = [str(self.client.call("SET", key, value_of(key))) for key in range(8000)]
+        self.assertIn("OOM", answers[-1])
+        self.assertGreater(self.figure("cold_used_bytes"), 0.75 * self.figure("cold_file_bytes"))
+        self.assertEqual(self.wrong([key for key, it in enumerate(answers) if "OOM" not in it]), {})
+        self.ask(("DEL", key) for key in range(0, 8000, 2))
+        self.fill(range(9000, 10000))
+        self.assertEqual(self.wrong(range(9000, 10000)), {})
+
+    def test_a_cache_evicts_when_its_file_is_full(self):
+        self.start("32mb", "--maxmemory-policy", "allkeys-lru")
+        self.fill(range(3000))
+        self.assertEqual(self.figure("evicted_keys"), 0)
+        self.fill(range(3000, 10000))
+        self.assertGreater(self.figure("cold_used_bytes"), 0.7 * self.figure("cold_file_bytes"))
+        self.assertEqual(set(self.wrong(range(10000)).values()), {None})
+
+    def test_a_cache_loses_damaged_values_and_counts_them(self):
+        self.start("64mb")
+        self.fill(range(5000))
+        for link in glob.glob(f"/proc/{self.server.process.pid}/fd/*"):
+            if os.path.realpath(link).startswith(self.folder):
+                with open(link, "r+b") as file:
+                    file.write(bytes(100000))
+                    file.flush()
+                    os.fsync(file.fileno())
+        lost = self.wrong(range(5000))
+        self.assertEqual(set(lost.values()), {None})
+        self.assertEqual(self.figure("cold_read_errors"), len(lost))
+        self.assertEqual(self.ask([("DBSIZE",)]), [5000 - len(lost)])
+
+
+if __name__ == "__main__":
+    run()
