@@ -193,7 +193,7 @@ static uint32_t find_cursor(const struct gf_bytes *words, uint32_t count, uint32
 static const struct gf_command commands[] = {
     {
         .name = "CLUSTERSCAN", .run = clusterscan, .flags = GF_READ, .arity = -2,
-        .more_flags = GF_REPLACEABLE,
+        .more_flags = GF_REPLACEABLE | GF_NEEDS_NO_VALUE,
         .traits = GF_ROUTED_ONLY,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_NOT_KEY,
         .find_keys = find_cursor,
