@@ -1,9 +1,11 @@
 /* Process entry: settings, server, exit status. */
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -21,6 +23,7 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/probe.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/replay_fault.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
@@ -90,15 +93,43 @@ static struct gf_file_budget file_budget(const struct gf_server *server)
 {
     uint64_t limit = gf_files_max();
     uint32_t seats = gf_identity_is_spread(server) ? GF_SEATS_MAX : server->charter.seats_count;
-    struct gf_file_budget budget = gf_file_budget_of(
-        limit, server->cores_count, seats > 0 ? seats - 1 : 0, server->router.partitions_count);
+    uint32_t cold_count = gf_cold_folder(&server->settings) ? server->cores_count : 0;
+    struct gf_file_budget budget =
+        gf_file_budget_of(limit > cold_count ? limit - cold_count : 0, server->cores_count,
+                          seats > 0 ? seats - 1 : 0, server->router.partitions_count);
 
+    /* The files of cold values are opened first, so their handles are below the ceilings. */
+    budget.accept_ceiling += cold_count;
+    budget.connect_ceiling += cold_count;
     if (budget.clients_max < server->settings.maxclients)
         gf_log_line(GF_LOG_WARNING,
                     "the system lets this process have %" PRIu64 " files: that is %" PRIu64
                     " clients, not the %" PRIu64 " of maxclients; raise it with ulimit -Hn",
                     limit, budget.clients_max, (uint64_t)server->settings.maxclients);
     return budget;
+}
+
+static void log_cold_files(const struct gf_server *server)
+{
+    const struct gf_settings *settings = &server->settings;
+    const char *folder = gf_cold_folder(settings);
+    struct statfs disk;
+
+    if (!folder)
+        return;
+    gf_log_line(GF_LOG_NOTICE,
+                "cold-size: allocating %" PRIu64 " MB in %s, as %u file%s without a name",
+                settings->cold_size >> 20, folder, server->cores_count,
+                server->cores_count == 1 ? "" : "s");
+    if (settings->cold_eager)
+        gf_log_line(GF_LOG_WARNING, "cold-eager: it is for tests, and makes every command slow");
+    else if (settings->maxmemory == 0)
+        gf_log_line(GF_LOG_WARNING, "cold-size: no value goes to disk until maxmemory is set");
+    if (statfs(folder, &disk) == 0 && (disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC))
+        gf_log_line(GF_LOG_WARNING,
+                    "cold-dir: %s is in memory, so all of cold-size adds to maxmemory; choose a "
+                    "directory on a disk",
+                    folder);
 }
 
 /* What lasts as long as the process, through all restarts of the server. */
@@ -153,6 +184,8 @@ static int serve(struct gf_settings *settings, struct start *start)
     if (error == GF_OK) {
         server.open_module = gf_plugin_open;
         error = gf_server_load(&server, start->driver, why, sizeof(why));
+        if (error == GF_OK)
+            error = gf_cold_check(&server.settings, start->driver, why, sizeof(why));
         if (error != GF_OK)
             gf_server_deinit(&server);
     }
@@ -162,6 +195,7 @@ static int serve(struct gf_settings *settings, struct start *start)
     }
     if (server.settings.durability == GF_DURABILITY_NONE && !server.layout.has_peers)
         gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
+    log_cold_files(&server);
     server.next_settings = settings;
     server.config_path = start->config_path;
     server.executable = executable_path(executable, sizeof(executable));

@@ -117,6 +117,16 @@ class OneNode(BrowserCase):
         self.server.restart("--http-port", self.port, "--durability", "none")
         self.sees("#health", "Healthy")
 
+    def test_the_overview_tells_of_values_on_disk(self):
+        self.server.end()
+        self.server.restart("--http-port", self.port, "--durability", "none", "--cores", 1,
+                            "--cold-size", "2mb", "--cold-eager", "yes")
+        with self.server.client() as client:
+            client.pipeline([("SET", key, "v" * 4000) for key in range(390)])
+        self.open(self.port)
+        self.sees("#facts", "390, 1.5", "94% full")
+        self.sees("#health", "Needs attention", "what cold-size can hold")
+
     def test_the_overview_tells_of_a_source(self):
         self.open(self.port)
         with start_source("redis-server", "--databases", 17) as source:

@@ -124,3 +124,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "No backup of {{ $labels.job }} is known."}
+
+      # 80 % of the files can be filled. In a cache, they are always full.
+      - alert: GofishColdNearlyFull
+        expr: gofish_cold_used_bytes > 0.9 * 0.8 * gofish_cold_file_bytes and gofish_memory_noeviction == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has nearly filled its cold-size, where writes fail."}
+
+      - alert: GofishColdDiskFails
+        expr: increase(gofish_cold_write_errors_total[15m]) + increase(gofish_cold_read_errors_total[15m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} cannot write or read values on disk. See its log."}

@@ -234,3 +234,41 @@ tests:
         exp_alerts:
           - exp_labels: {job: ill, severity: warning}
             exp_annotations: {summary: "No backup of ill is known."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_cold_used_bytes{instance="ill"}', values: '73x20'}
+      - {series: 'gofish_cold_file_bytes{instance="ill"}', values: '100x20'}
+      - {series: 'gofish_memory_noeviction{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_cold_used_bytes{instance="well"}', values: '71x20'}
+      - {series: 'gofish_cold_file_bytes{instance="well"}', values: '100x20'}
+      - {series: 'gofish_memory_noeviction{instance="well"}', values: '1x20'}
+      - {series: 'gofish_cold_used_bytes{instance="cache"}', values: '80x20'}
+      - {series: 'gofish_cold_file_bytes{instance="cache"}', values: '100x20'}
+      - {series: 'gofish_memory_noeviction{instance="cache"}', values: '0x20'}
+      - {series: 'gofish_cold_used_bytes{instance="without"}', values: '0x20'}
+      - {series: 'gofish_cold_file_bytes{instance="without"}', values: '0x20'}
+      - {series: 'gofish_memory_noeviction{instance="without"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishColdNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill has nearly filled its cold-size, where writes fail."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_cold_write_errors_total{instance="ill"}', values: '0+1x20'}
+      - {series: 'gofish_cold_read_errors_total{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_cold_write_errors_total{instance="ill-reader"}', values: '0x20'}
+      - {series: 'gofish_cold_read_errors_total{instance="ill-reader"}', values: '0x10 1x9'}
+      - {series: 'gofish_cold_write_errors_total{instance="well"}', values: '3x20'}
+      - {series: 'gofish_cold_read_errors_total{instance="well"}', values: '3x20'}
+    alert_rule_test:
+      - alertname: GofishColdDiskFails
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill cannot write or read values on disk. See its log."}
+          - exp_labels: {instance: ill-reader, severity: critical}
+            exp_annotations: {summary: "ill-reader cannot write or read values on disk. See its log."}

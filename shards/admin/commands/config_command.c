@@ -39,6 +39,7 @@
 #include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/requests/session.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 #include "shards/admin/commands/shared_state.h"
@@ -513,6 +514,7 @@ static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command
     (void)fanout;
     gf_stats_reset(worker);
     gf_usage_reset_slots(worker);
+    gf_cold_figures_reset(worker);
 }
 
 static const struct gf_fanout_command_kind resetstat_kind = {

@@ -10,6 +10,7 @@
 #include "shards/execution/requests/fanout_command.h"
 #include "shards/execution/requests/session.h"
 #include "shards/server.h"
+#include "shards/storage/cold/file.h"
 #include "shards/worker.h"
 
 #define MB (1024.0 * 1024.0)
@@ -96,10 +97,24 @@ static void memory_stats(struct gf_exec *x)
     gf_report_gather(x, 0, stats_write);
 }
 
+static void doctor_add_cold(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_report_core *sum = &report->sum;
+    uint64_t limit = sum->cold_file_bytes / 100 * GF_COLD_FULL_PERCENT;
+
+    if (report->settings->maxmemory == 0)
+        gf_buf_add_text(text, "No value goes to disk until maxmemory is set.\n");
+    if (sum->cold_used_bytes > limit - limit / 10)
+        gf_buf_add_text(text, "More than nine tenths of what cold-size can hold are in use.\n");
+    if (sum->cold_write_errors + sum->cold_read_errors > 0)
+        gf_buf_add_text(text, "The disk of cold-dir has had errors; see the server's log.\n");
+}
+
 static void doctor_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
 {
     struct gf_report_memory memory = gf_report_memory(report);
     uint64_t limit = report->settings->maxmemory;
+    bool has_cold = report->sum.cold_file_bytes > 0;
     struct gf_buf text = {0};
     char line[256];
 
@@ -114,7 +129,11 @@ static void doctor_write(const struct gf_report *report, uint64_t options, struc
                  ((double)memory.resident - (double)memory.used) / MB);
         gf_buf_add_text(&text, line);
     }
-    if (limit > 0 && (uint64_t)memory.used > limit - limit / 10)
+    if (has_cold)
+        doctor_add_cold(report, &text);
+    /* Full memory is the usual state while values can go to disk. */
+    if (limit > 0 && (uint64_t)memory.used > limit - limit / 10 &&
+        (!has_cold || report->sum.maxmemory_full_perc > 0))
         gf_buf_add_text(&text, "More than nine tenths of maxmemory are in use.\n");
     if (report->sum.client_recent_max_output_buffer > SMALL_SIZE)
         gf_buf_add_text(&text, "A client reads its answers slowly; see CLIENT LIST, field omem.\n");

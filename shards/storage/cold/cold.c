@@ -15,6 +15,8 @@
 #define FILE_SIZE_MIN (1u << 20)
 #define VALUE_SIZE_MIN 128u /* a smaller one is not worth a read */
 #define RETRY_TICKS 10u
+#define SPACE_TRIES 40u /* two seconds in all */
+#define SPACE_REST_NS 50000000u
 
 /* The forms of a partition: served, followed, and arriving from another node. */
 struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
@@ -115,18 +117,69 @@ struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker)
     return figures;
 }
 
+void gf_cold_figures_reset(struct gf_worker *worker)
+{
+    struct gf_cold *cold = worker->cold;
+
+    if (!cold)
+        return;
+    gf_cold_file_lock(&cold->file);
+    cold->counts = (struct gf_cold_figures){0};
+    gf_cold_file_unlock(&cold->file);
+    cold->file.writes = cold->file.written_size = cold->file.write_errors = 0;
+}
+
+const char *gf_cold_folder(const struct gf_settings *settings)
+{
+    if (settings->cold_size == 0 || settings->cluster_witness)
+        return NULL;
+    return settings->cold_dir[0] ? settings->cold_dir : settings->dir;
+}
+
+/* It waits a little, because the kernel frees the files of a killed server after its end. */
+int gf_cold_check(const struct gf_settings *settings, struct gf_driver *driver, char *why,
+                  size_t why_size)
+{
+    const char *folder = gf_cold_folder(settings);
+    uint64_t free_size = 0;
+    int error;
+
+    if (!folder)
+        return GF_OK;
+    error = driver->ops->dir_make(driver, folder);
+    for (uint32_t tries = 0; error == GF_OK && tries < SPACE_TRIES; tries++) {
+        if (tries > 0 && driver->ops->sleep)
+            driver->ops->sleep(driver, SPACE_REST_NS);
+        error = driver->ops->disk_free(driver, folder, &free_size);
+        if (error == GF_OK && free_size >= settings->cold_size)
+            return GF_OK;
+    }
+    if (error != GF_OK) {
+        (void)snprintf(why, why_size, "cold-dir: cannot use %s: %s", folder,
+                       error == GF_EEXIST ? "it is no directory" : gf_error_text(error));
+        return error;
+    }
+    (void)snprintf(why, why_size,
+                   "cold-size: %llu MB do not fit into %s, which has %llu MB free; lower it, or "
+                   "choose another disk with --cold-dir",
+                   (unsigned long long)(settings->cold_size >> 20), folder,
+                   (unsigned long long)(free_size >> 20));
+    return GF_ENOSPACE;
+}
+
 int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
 {
     const struct gf_settings *settings = &worker->settings;
-    const char *folder = settings->cold_dir[0] ? settings->cold_dir : settings->dir;
+    const char *folder = gf_cold_folder(settings);
     uint64_t size = settings->cold_size / worker->core->count;
     struct gf_cold *cold;
     int error;
 
-    if (settings->cold_size == 0 || settings->cluster_witness)
+    if (!folder)
         return GF_OK;
     if (size < FILE_SIZE_MIN) {
-        (void)snprintf(why, why_size, "cold-size must be at least 1mb for each core");
+        (void)snprintf(why, why_size, "cold-size: must be at least %umb, which is 1mb a core",
+                       worker->core->count);
         return GF_EINVAL;
     }
     cold = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*cold));

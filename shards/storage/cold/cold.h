@@ -9,14 +9,16 @@
 #include "core/bytes.h"
 #include "shards/storage/memory/hooks.h"
 
+struct gf_driver;
 struct gf_keyspace;
+struct gf_settings;
 struct gf_worker;
 
 struct gf_cold_figures {
     uint64_t file_size;
     uint64_t live_size; /* bytes of the records to which stubs point */
     uint64_t keys;      /* stubs */
-    /* Since the start: */
+    /* Since the start, or gf_cold_figures_reset: */
     uint64_t spills, spilled_size; /* values that went out as new records */
     uint64_t cleaned_size;         /* bytes of the records that the cleaner copied */
     uint64_t writes, written_size, write_errors;
@@ -24,6 +26,14 @@ struct gf_cold_figures {
     uint64_t blocking_reads; /* those for which the core stood still */
     uint64_t read_errors;    /* values that a cache has lost */
 };
+
+/* gf_cold_folder - where the files are; NULL if this node has none. */
+const char *gf_cold_folder(const struct gf_settings *settings);
+
+/* gf_cold_check - before the cores start: their files fit. A failing allocation would fill the disk
+ * for a moment, also for other programs. */
+int gf_cold_check(const struct gf_settings *settings, struct gf_driver *driver, char *why,
+                  size_t why_size);
 
 /* gf_cold_open - makes the core's file. On failure, `why` is a line for the operator. */
 int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size);
@@ -47,3 +57,4 @@ void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
 uint64_t gf_cold_live_size(const struct gf_worker *worker);
 
 struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker);
+void gf_cold_figures_reset(struct gf_worker *worker);

@@ -4,6 +4,7 @@ import { count, percent, plural, seconds, size } from './format.js';
 export const NEARLY_FULL = 0.9;
 const CERTIFICATE_WARNING_S = 7 * 86400;
 const BACKUP_WARNING_S = 26 * 3600;
+const COLD_USABLE = 0.8; // GF_COLD_FULL_PERCENT
 
 const REFUSALS = {
   memory: 'its memory is full, or that of a node with its copies',
@@ -14,6 +15,9 @@ const REFUSALS = {
 
 // An older node reports no cause.
 export const refusal = (node, cause = 'no') => cause !== 'no' && `${node} refuses writes: ${REFUSALS[cause] ?? cause}.`;
+
+// NaN without cold-size.
+export const coldShare = info => info.cold_used_bytes / (COLD_USABLE * info.cold_file_bytes);
 
 export function lastBackup(info) {
   if (!info.aof_enabled) return '–';
@@ -31,10 +35,14 @@ function sourceNote(info) {
 
 export function ownWarnings(info) {
   const used = info.maxmemory_full_perc / 100;
+  const coldErrors = info.cold_write_errors + info.cold_read_errors;
   const unsaved = info.last_backup_age_sec < 0 ? info.uptime_in_seconds : info.last_backup_age_sec;
   const left = info.tls_server_cert_expires_in_seconds;
   return [
     used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
+    coldShare(info) > NEARLY_FULL && info.maxmemory_policy === 'noeviction' &&
+      `Values on disk are at ${percent(coldShare(info))} of what cold-size can hold. At the limit, writes fail.`,
+    coldErrors > 0 && `The disk of cold-dir has had ${plural(coldErrors, 'error')}.`,
     info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
     info.source_state && sourceNote(info),
     info.source_index_failures > 0 &&

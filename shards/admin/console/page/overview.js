@@ -5,7 +5,7 @@ import { describe, figuresOf, isCluster, isSpread } from './cluster.js';
 import { $, badge, button, code, element, meter, note, replaceTable, table } from './dom.js';
 import { read } from './figures.js';
 import { count, microseconds, percent, perSecond, seconds, size } from './format.js';
-import { lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
+import { coldShare, lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
 import { parse, sum } from './report.js';
 
 const POLL_MS = 2000;
@@ -94,6 +94,11 @@ function evictionFacts(info) {
   };
 }
 
+const coldFacts = info => info.cold_file_bytes > 0 && {
+  'Values on disk': `${count(info.cold_keys)}, ${size(info.cold_used_bytes)}, ${percent(coldShare(info))} full`,
+  'Read / sent to disk': `${count(info.cold_reads)} / ${count(info.cold_spills)}`,
+};
+
 function showFacts(info) {
   const facts = {
     Version: `${info.gofish_version}, ${info.io_driver}`,
@@ -101,6 +106,7 @@ function showFacts(info) {
     Keys: count(sum(info.rows(/db\d+/), 'keys')),
     'Expired / evicted': `${count(info.expired_keys)} / ${count(info.evicted_keys)}`,
     ...evictionFacts(info),
+    ...coldFacts(info),
     Durability: info.durability,
     'Log on disk': size(info.aof_current_size),
     'Last backup': lastBackup(info),
