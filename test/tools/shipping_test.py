@@ -74,6 +74,17 @@ class Chart(Case):
             text = self.render(CHART, "spread=true" + values)
             self.assertEqual(re.findall(r"--maxmemory-policy=(.*)", text), policies, values)
 
+    def test_values_on_disk_get_a_volume_that_an_upgrade_can_add(self):
+        pods, claims = self.render(CHART, "cold.size=10Gi,cold.className=ssd").split("volumeClaimTemplates:")
+        for part in "--cold-size=9216mb", "--cold-dir=/cold", "mountPath: /cold", "ClassName: ssd", "storage: 10Gi":
+            self.assertIn(part, pods)
+        self.assertTrue(self.render(CHART).endswith(claims))
+        self.assertIn("emptyDir: {sizeLimit: 1Ti}", self.render(CHART, "cold.size=1Ti,cold.emptyDir=true"))
+        for wrong in "10", "10gb", "1.5Ti", "1Gi,image=gofish:0.2.0":
+            with self.assertRaises(subprocess.CalledProcessError) as failure:
+                self.render(CHART, "cold.size=" + wrong)
+            self.assertRegex(failure.exception.stderr, "cold.size (must|needs)")
+
     def test_backup_and_restore_get_the_token_of_the_service_account(self):
         text = self.render(CHART, "backup.to=s3://a,restore.from=s3://b,backup.roleArn=r,backup.env.AWS_REGION=x")
         self.assertIn("kind: ServiceAccount\nmetadata:\n  name: shop-backup", text)

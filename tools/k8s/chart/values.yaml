@@ -94,6 +94,13 @@ storage:
   size: "" # 8Gi; for a cache, which stores no keys, 1Gi
   className: "" # the default class
 
+# Values that do not fit into maxmemory go to a volume that ends with its pod: docs/disk.md.
+# It needs release 0.3, and can change with any upgrade.
+cold:
+  size: "" # of each pod's volume, such as 200Gi; 90 % of it become cold-size. Empty = none
+  className: "" # the default class; local SSDs are best
+  emptyDir: false # true = the machine's own disk instead of a claim; request its ephemeral-storage
+
 # true = a pod stays pending rather than share a machine with another one.
 separateMachines: false
 

@@ -30,6 +30,15 @@
 {{- if or $isBefore3 (hasKey (.Values.options | default dict) "maxmemory-policy") }}
   {{- $policy = "" }}
 {{- end }}
+{{- $cold := .Values.cold | default dict }}
+{{- with $cold.size }}
+  {{- if not (regexMatch "^[1-9][0-9]*[MGT]i$" (toString .)) }}
+    {{- fail "cold.size must be a whole number of Mi, Gi or Ti" }}
+  {{- end }}
+  {{- if $isBefore3 }}
+    {{- fail "cold.size needs release 0.3: set a newer image" }}
+  {{- end }}
+{{- end }}
 {{- $least := max $size $copies }}
 {{- $replicas := $least }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
@@ -161,6 +170,11 @@ spec:
             - --cluster-second-secret-file=/etc/gofish/cluster-second-secret
             {{- end }}
             - --dir=/data
+            {{- with $cold.size }}
+            {{- $megabytes := mul (regexFind "[0-9]+" .) (get (dict "Mi" 1 "Gi" 1024 "Ti" 1048576) (trunc -2 .)) }}
+            - --cold-dir=/cold
+            - --cold-size={{ div (mul $megabytes 9) 10 }}mb
+            {{- end }}
             {{- with $http }}
             - --http-port={{ . }}
             {{- $client := printf "%s-client.$(NAMESPACE)" $name }}
@@ -270,12 +284,31 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/gofish, readOnly: true}
+            {{- if $cold.size }}
+            - {name: cold, mountPath: /cold}
+            {{- end }}
             {{- if $tls.secretName }}
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
       volumes:
         {{- if $founds }}
         {{- include "gofish.backupVolume" . | nindent 8 }}
+        {{- end }}
+        {{- with $cold.size }}
+        - name: cold
+          {{- if $cold.emptyDir }}
+          emptyDir: {sizeLimit: {{ . }}}
+          {{- else }}
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                {{- with $cold.className }}
+                storageClassName: {{ . }}
+                {{- end }}
+                resources:
+                  requests: {storage: {{ . }}}
+          {{- end }}
         {{- end }}
         {{- with $tls.secretName }}
         - name: tls
