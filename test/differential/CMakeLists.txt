@@ -34,7 +34,7 @@ function(seeded_test name limit program cores streams seeds)
   if(cores GREATER 1)
     set(builds asan ${also_${name}})
   endif()
-  if(name MATCHES "_copies")
+  if(name MATCHES "_copies|_cold")
     set(builds release)
   endif()
   if(program STREQUAL "followed.py") # the source has chances of its own, so a seed does not repeat
@@ -97,6 +97,11 @@ seeded_test(followed_valkey 240 followed.py 1 25 2 --reference valkey-server)
 seeded_test(restart_newer 240 restart.py 2 10 341 --newer)
 seeded_test(restart_copies 240 restart.py 2 10 331 --scripts --copies)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
+seeded_test(differential_cold 240 differential.py 2 20 501 --first 0 --scripts)
+seeded_test(together_cold 240 together.py 2 15 511 --first 0)
+seeded_test(restart_cold 240 restart.py 2 5 521 --newer)
+set_property(TEST differential_cold_2 together_cold_2 restart_cold_2
+             APPEND PROPERTY ENVIRONMENT GF_COLD=1)
 
 gf_add_test(differential_is_documented BUILDS quick LIMIT 60
             COMMAND ${GF_PYTHON} ${here}/accepted.py ${CMAKE_SOURCE_DIR}/test/README.md)

@@ -107,6 +107,7 @@ e2e_test(cluster_encryption_lines cluster_encryption 300 asan -k one_leader -k e
 e2e_once(cluster_joints  300 "asan;tsan")
 e2e_once(cluster_followers 600 release)
 e2e_once(cold_values     300 release --cores 2)
+e2e_once(cold_operating  300 release)
 e2e_once(cache_hits      300 release --cores 2)
 e2e_once(cluster_forming 300 release)
 e2e_once(cluster_forward 300 asan)
@@ -273,6 +274,12 @@ e2e_test(node_states node_states 600 asan -k OneNode)
 e2e_test(node_states_clusters node_states 900 release -k Follower -k SpreadCopies
          -k Leader.test_without)
 e2e_test(node_states_rest node_states 900 full -k Leader -k SpreadCache)
+e2e_test(node_states_cold node_states 600 release -k OneNode.test_paused)
+e2e_test(node_states_cold_all node_states 1800 full)
+e2e_test(plugins_cold plugins 120 release --cores 2 -k Loaded -k unload NEEDS tally)
+e2e_test(json_cold json_commands 300 release --cores 2 -k .Commands.)
+set_property(TEST node_states_cold node_states_cold_all plugins_cold json_cold
+             APPEND PROPERTY ENVIRONMENT GF_COLD=1)
 e2e_once(node_faults 400 release NEEDS tally)
 e2e_test(troubles troubles 900 release -k Database -k OneLeader.test_slow -k OneLeader.test_full_mem
          NEEDS tally slow_disk cluster)

@@ -10,5 +10,9 @@ foreach(layout seed IN ZIP_LISTS layouts seeds)
   gf_add_test(mix_${layout} BUILDS release LIMIT 600 LABELS e2e soak NEEDS backup
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
                       ${layout} --seeds ${seed} --seconds 6 ${redis})
-  set_tests_properties(mix_${layout} PROPERTIES RESOURCE_LOCK mix) # each can keep both CPUs busy
+  gf_add_test(mix_${layout}_cold BUILDS full LIMIT 600 LABELS e2e soak NEEDS backup
+              COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
+                      ${layout} --cold --seeds ${seed} --seconds 6 ${redis})
+  # Each can keep both CPUs busy.
+  set_tests_properties(mix_${layout} mix_${layout}_cold PROPERTIES RESOURCE_LOCK mix)
 endforeach()

@@ -12,7 +12,7 @@ from support.fixture import eventually
 from support.server import DISASTERS
 
 LONGEST_LIFE_S = 1.2   # of the keys that expire during a run
-BAD_LOG = re.compile("cannot be (applied|run)")
+BAD_LOG = re.compile("cannot be (applied|run)|cold values? cannot")
 
 
 def data_at_rest(run):
@@ -113,8 +113,16 @@ def check_restart(layout, data):
     check_copy(layout.run, layout.run.nodes[0], data, "after a restart")
 
 
+def check_cold(run):
+    for name in "cold_spills", "cold_reads", "cold_blocking_reads":
+        run.counts[name] = sum(int(info(node, "stats")[name]) for node in run.nodes)
+    if not run.counts["cold_spills"]:
+        run.found("no value has gone to disk", run.plan.text)
+
+
 def check_memory(run):
-    limits = {"used_memory_dataset": 2 << 20, "used_memory": 60 << 20, "blocked_clients": 0}
+    limits = {"used_memory_dataset": 2 << 20, "used_memory": 60 << 20, "blocked_clients": 0,
+              "cold_used_bytes": 0}
 
     def excess():
         return [(node.name, name, text) for node in run.nodes for name, text in info(node, "all").items()

@@ -6,7 +6,7 @@ from cluster_nodes import PORTS_PER_NODE, Cluster, Node
 from conn import ask, info
 from run import PATIENCE_S
 from support.fixture import shell
-from support.server import Server, ServerFailed, free_port
+from support.server import COLD_OPTIONS, Server, ServerFailed, free_port
 
 
 class Layout:
@@ -20,6 +20,8 @@ class Layout:
         run, plan = self.run, self.run.plan
         options = ["--pin-cores", "no", "--durability", plan.durability, "--durability-segment-size",
                    plan.segment, "--notify-keyspace-events", "KEA" * plan.events, *plan.options.split()]
+        if plan.cold:
+            options = COLD_OPTIONS + options
         if plan.fine:
             options += ["--log-piece-size", 256, "--command-slice-elements", 200]
         if plan.layout in ("spread", "cache"):

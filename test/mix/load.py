@@ -21,7 +21,7 @@ def clients_for(plan):
         fencer: plan.has_log,
         probes.counter: plan.keeps_writes,
         probes.sleeper: plan.keeps_writes,
-        probes.twin: plan.keeps_writes and plan.policy != "volatile-lru",
+        probes.twin: plan.keeps_writes and "volatile" not in plan.policy,
         probes.searcher: plan.keeps_writes and not (plan.flushes and plan.wide),
         probes.listener: not plan.loses_nodes,
     }

@@ -96,6 +96,8 @@ def play(layout, options):
 def check(layout, data, seed):
     run, plan = layout.run, layout.run.plan
     afterwards.check_errors(run)
+    if plan.cold:
+        afterwards.check_cold(run)
     tokens.check_fencing(run, data)
     afterwards.check_history(layout)
     if (layout.folder / "archive").exists():
@@ -127,7 +129,8 @@ def keep(layout, folder):
 def is_clean(binary, seed, options):
     chance = random.Random(f"{options.layout}{seed}")
     without_redis = [] if options.redis else ["follower=0", "source=0"]
-    run = Run(Plan(options.layout, chance, options.overrides + without_redis), chance, options.keep)
+    overrides = options.overrides + without_redis + ["cold=1"] * options.cold
+    run = Run(Plan(options.layout, chance, overrides), chance, options.keep)
     run.say(options.layout, seed, run.plan.text)
     with tempfile.TemporaryDirectory(prefix="gofish-test-") as folder:
         layout = Layout(run, binary, pathlib.Path(folder))
@@ -152,6 +155,7 @@ def main():
     parser.add_argument("overrides", nargs="*", metavar="NAME=VALUE", help="see plan.py")
     parser.add_argument("--seeds", type=seeds.parse, default=[seeds.fresh()], metavar="A..B,C")
     parser.add_argument("--seconds", type=float, default=60, help="of load, for each seed")
+    parser.add_argument("--cold", action="store_true", help="values go to disk between commands")
     parser.add_argument("--redis", help="a Redis 8; without it, nothing follows or is followed")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="takes the logs, data and requests of a run with a finding")

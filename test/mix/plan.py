@@ -26,7 +26,7 @@ class Plan:
         self.is_cluster = layout != "single"
         self.loses_nodes = bool({"kill", "wipe", "blackout"} & set(self.faults)
                                 or "pause" in self.faults and self.is_cluster)
-        self.keeps_keys = self.policy != "allkeys-lru" and (self.has_log or not self.loses_nodes)
+        self.keeps_keys = "allkeys" not in self.policy and (self.has_log or not self.loses_nodes)
         self.keeps_writes = self.keeps_keys and (self.durability == "sync" or not self.loses_nodes)
 
     def _draw(self, layout, chance):
@@ -54,6 +54,8 @@ class Plan:
         self.ballast = pick([0, 0, 2000])         # hashes of 5 KB, which slow rewrites and moves
         self.fine = pick([0, 1])                  # small values go in pieces and slices, too
         self.edge = pick([0, 0, 1])               # many keys expire while a transaction uses them
+        self.policy = self.policy.replace("lru", pick(["lru", "hits"]))
+        self.cold = 0                             # values go to disk between commands
         self.timeout = 1000                       # of elections
         self.without = ""                         # a regular expression for templates to leave out
         self.options = ""                         # further ones for the servers

@@ -44,6 +44,10 @@ PATIENCE = float(os.environ.get("GF_PATIENCE", "1"))
 # A sanitizer's memory follows rules of its own: what is freed stays in its quarantine or shadow.
 SANITIZED = os.environ.get("GF_SANITIZED") == "1"
 
+# Every value goes to disk between commands. GF_COLD=1 gives these options to each gofish.
+COLD_OPTIONS = ["--cold-size", "256mb", "--cold-eager", "yes"]
+COLD = os.environ.get("GF_COLD") == "1"
+
 # The ports of tests, and those of cores 10000 above, are below those of outgoing connections.
 FIRST_PORT, BLOCK_SIZE, BLOCK_COUNT = 14000, 200, 30
 
@@ -178,6 +182,8 @@ class Server:
         arguments = [self.binary, "--port", str(self.port), "--bind", "127.0.0.1",
                      "--dir", self.directory]
         if self.flavour == "gofish":
+            if COLD:   # a test may move --dir to a small disk
+                arguments += [*COLD_OPTIONS, "--cold-dir", self.directory]
             return arguments + ["--cores", str(cores)]
         return arguments + ["--save", "", "--daemonize", "no", "--loglevel", "warning"]
 
