@@ -13,6 +13,8 @@
 
 #define SLICE_SIZE (32u << 10) /* bytes of parcels, and one more; about 0.2 ms of small keys */
 #define SLICE_KEYS 512u
+#define FETCH_KEYS 64u
+#define FETCH_SIZE (512u << 10)
 #define FEW_KEYS 256u
 #define ROUNDS_MAX 8u /* then the writers are as fast as the move */
 #define DOUBLINGS_MAX 24u
@@ -64,6 +66,75 @@ static bool is_locked(const struct gf_move_keys *keys, uint64_t hash)
     return gf_locks_has_holder(&keys->worker->locks, hash);
 }
 
+/* ---- values on disk -------------------------------------------------------------------------- */
+
+/* Returns false while the last fetch is under way. */
+static bool fetch_renew(struct gf_move_keys *keys, bool is_background)
+{
+    if (keys->fetch.missing_count > 0)
+        return false;
+    gf_fetch_end(&keys->fetch);
+    keys->fetch.is_background = is_background;
+    return true;
+}
+
+struct readiness {
+    const struct gf_worker *worker;
+    uint32_t count; /* of keys before the first that must be fetched ... */
+    bool is_cut;    /* ... if there is one */
+};
+
+static bool readiness_visit(void *context, struct gf_object *object)
+{
+    struct readiness *it = context;
+
+    it->is_cut |= gf_fetch_is_needed(it->worker, object);
+    it->count += !it->is_cut;
+    return !it->is_cut;
+}
+
+/* Returns how many keys the walk can take now. If none, a fetch is under way. */
+static uint32_t walk_prepare(struct gf_move_keys *keys, struct gf_keyspace *keyspace)
+{
+    struct readiness it = {.worker = keys->worker};
+    uint64_t cursor = notes_of(keys)->cursor;
+
+    if (!keys->worker->cold)
+        return SLICE_KEYS;
+    (void)gf_keyspace_scan_while(keyspace, cursor, FETCH_KEYS, 0, readiness_visit, &it);
+    if (!it.is_cut)
+        return FETCH_KEYS;
+    if (it.count == 0 && fetch_renew(keys, true)) {
+        (void)gf_fetch_add_ahead(keys->worker, &keys->fetch, keyspace, cursor);
+        (void)gf_fetch_start(keys->worker, &keys->fetch); /* the first is missing */
+    }
+    return it.count;
+}
+
+/* NULL also for a key that is locked. */
+static const struct gf_object *noted_find(const struct gf_move_keys *keys, struct gf_link *link)
+{
+    const struct gf_key_node *it = &gf_move_note_of(link)->keyed;
+
+    return is_locked(keys, it->hash) ? NULL : object_find(place_of(keys, it->db, it->key));
+}
+
+/* Returns whether a note of this list can be handled now. If not, a fetch is under way. It is not
+ * in the background, because clients may be waiting for the end of the pause. */
+static bool note_prepare(struct gf_move_keys *keys, const struct gf_list *list,
+                         struct gf_link *link)
+{
+    if (!keys->worker->cold || !gf_fetch_is_needed(keys->worker, noted_find(keys, link)))
+        return true;
+    if (!fetch_renew(keys, false))
+        return false;
+    for (uint32_t i = 0; link && i < FETCH_KEYS && keys->fetch.size < FETCH_SIZE; i++) {
+        gf_fetch_add(keys->worker, &keys->fetch, noted_find(keys, link));
+        link = gf_list_next(list, link);
+    }
+    return gf_fetch_start(keys->worker, &keys->fetch);
+}
+
 /* ---- the walk -------------------------------------------------------------------------------- */
 
 struct visit {
@@ -100,8 +171,12 @@ static void walk(struct gf_move_keys *keys, struct gf_chain *out)
         struct gf_keyspace *keyspace = keys->partition->databases[notes->dbs[notes->origin]];
 
         if (keyspace) {
+            uint32_t count = walk_prepare(keys, keyspace);
+
+            if (count == 0)
+                return;
             notes->cursor =
-                gf_keyspace_scan_while(keyspace, notes->cursor, SLICE_KEYS, 0, key_visit, &visit);
+                gf_keyspace_scan_while(keyspace, notes->cursor, count, 0, key_visit, &visit);
             notes->origin += notes->cursor == 0;
             return;
         }
@@ -141,7 +216,8 @@ static void smalls_send(struct gf_move_keys *keys, struct gf_chain *out)
         keys->rounds++;
     }
     for (uint32_t count = 0; count < SLICE_KEYS && gf_chain_size(out) < SLICE_SIZE; count++) {
-        if (keys->round_left == 0)
+        if (keys->round_left == 0 ||
+            !note_prepare(keys, &notes->small, gf_list_peek_front(&notes->small)))
             return;
         keys->round_left--;
         small_send(keys, out);
@@ -206,7 +282,8 @@ static bool slice_send(struct gf_move_keys *keys, struct gf_chain *out)
     smalls_send(keys, out);
     if (!keys->tapped)
         keys->tapped = gf_move_note_of(gf_list_peek_front(&notes_of(keys)->large));
-    return keys->tapped && !is_locked(keys, keys->tapped->keyed.hash) && large_send(keys, out);
+    return keys->tapped && !is_locked(keys, keys->tapped->keyed.hash) &&
+           note_prepare(keys, &notes_of(keys)->large, &keys->tapped->link) && large_send(keys, out);
 }
 
 bool gf_move_keys_next(struct gf_move_keys *keys, struct gf_chain *out)
@@ -217,6 +294,8 @@ bool gf_move_keys_next(struct gf_move_keys *keys, struct gf_chain *out)
     gf_chain_splice(out, &notes_of(keys)->queue);
     is_slow |= slice_send(keys, &slice);
     gf_chain_splice(out, &slice);
+    if (gf_move_keys_are_sent(keys))
+        gf_fetch_end(&keys->fetch);
     return is_slow;
 }
 

@@ -157,6 +157,11 @@ static bool is_same_move(const struct gf_move_out *out, uint16_t id)
     return out->partition == id && out->move == out->worker->directory->map.partitions[id].move;
 }
 
+static void keys_fetched(struct gf_fetch *fetch)
+{
+    step_in(gf_container(fetch, struct gf_move_out, keys.fetch), 0);
+}
+
 static void attempt_begin(struct gf_move_out *out, uint16_t id)
 {
     struct gf_worker *worker = out->worker;
@@ -173,7 +178,8 @@ static void attempt_begin(struct gf_move_out *out, uint16_t id)
     out->unanswered_count = 0;
     out->awaited_count = 1;
     out->has_ended = false;
-    out->keys = (struct gf_move_keys){.worker = worker, .partition = worker->partitions[id]};
+    out->keys = (struct gf_move_keys){
+        .worker = worker, .partition = worker->partitions[id], .fetch.done = keys_fetched};
     out->keys.partition->move_notes = gf_move_notes_create(out->keys.partition->databases_count);
     gf_move_sink_listen(&out->sink, true);
     for (uint32_t db = 0; db < out->keys.partition->databases_count; db++) {
@@ -188,6 +194,7 @@ static void attempt_begin(struct gf_move_out *out, uint16_t id)
 
 static void attempt_clear(struct gf_move_out *out)
 {
+    gf_fetch_end(&out->keys.fetch);
     gf_move_keys_abandon(&out->keys);
     gf_move_notes_destroy(out->keys.partition->move_notes);
     out->keys.partition->move_notes = NULL;
@@ -345,6 +352,7 @@ void gf_move_out_leave(struct gf_worker *worker)
     struct gf_move_out *out = worker->nodes->move_out;
 
     out->has_left = true;
+    gf_fetch_end(&out->keys.fetch);
     gf_circuit_close(out->circuit);
     out->circuit = NULL;
     gf_timer_stop(worker->core, &out->timer);

@@ -17,9 +17,10 @@ static uint64_t hash_of(const struct gf_keyspace *keyspace, struct gf_bytes key)
 
 const struct gf_object *gf_parcel_find(const struct gf_parcel_place *place)
 {
-    return place->keyspace ? gf_keyspace_peek(place->keyspace, hash_of(place->keyspace, place->key),
-                                              place->key, place->now_ms)
-                           : NULL;
+    if (!place->keyspace)
+        return NULL;
+    return gf_keyspace_peek_key(place->keyspace, hash_of(place->keyspace, place->key), place->key,
+                                place->now_ms);
 }
 
 static const struct gf_type *type_of(const struct gf_parcel_place *place,
@@ -32,6 +33,8 @@ size_t gf_parcel_memory(const struct gf_parcel_place *place, const struct gf_obj
 {
     const struct gf_type *type = type_of(place, object);
 
+    if (gf_object_is_stub(object))
+        return gf_object_memory(object) + gf_object_cold_size(object);
     return gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
 }
 
@@ -108,7 +111,7 @@ bool gf_parcel_load(struct gf_loader *loader, uint32_t databases, struct gf_parc
 /* An expired key is removed, too: overwriting it would announce its expiry. */
 static void key_remove(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key)
 {
-    struct gf_object *old = gf_keyspace_peek(keyspace, hash, key, 0);
+    struct gf_object *old = gf_keyspace_peek_key(keyspace, hash, key, 0);
 
     if (old)
         gf_keyspace_remove(keyspace, hash, old);

@@ -40,10 +40,10 @@ struct gf_parcel_place {
     struct gf_pace *pace; /* or NULL */
 };
 
-/* gf_parcel_find - the key's object; or NULL. It does not count as a use. */
+/* gf_parcel_find - the key's object, perhaps a stub; or NULL. It does not count as a use. */
 const struct gf_object *gf_parcel_find(const struct gf_parcel_place *place);
 
-/* gf_parcel_memory - about how many bytes the object takes. */
+/* gf_parcel_memory - about how many bytes the object takes, with its value on disk. */
 size_t gf_parcel_memory(const struct gf_parcel_place *place, const struct gf_object *object);
 
 /* gf_parcel_save - appends a WHOLE parcel; or a MISSING one, if `object` is NULL. */

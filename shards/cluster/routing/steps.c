@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "shards/base/placement/wire_format.h"
@@ -135,7 +136,7 @@ static bool goes_in_pieces(const struct step *step, const struct gf_parcel_place
     struct gf_value value;
 
     if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) ||
-        gf_tap_of(place->keyspace, object))
+        gf_object_is_stub(object) || gf_tap_of(place->keyspace, object))
         return false;
     value = gf_value_of(object);
     return gf_draft_is_large(step->worker, &value, gf_parcel_memory(place, object));
@@ -156,8 +157,8 @@ static bool get_step(const struct step *step)
     place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
     place.pace = gf_hold_pace_init(&pace, &step->batch->hold);
     if (!step->batch->job->request->no_touch)
-        (void)gf_keyspace_find(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
-                               place.key, place.now_ms); /* for eviction, it is in use */
+        (void)gf_keyspace_find_key(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
+                                   place.key, place.now_ms); /* for eviction, it is in use */
     object = gf_parcel_find(&place);
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
@@ -258,8 +259,8 @@ static bool put_step(const struct step *step)
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&
-        gf_keyspace_peek(place.keyspace, gf_hold_key_of(step->worker, place.key).hash, place.key,
-                         0))
+        gf_keyspace_peek_key(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
+                             place.key, 0))
         gf_events_gone(&step->worker->events, place.db, place.key, GF_EVENT_EXPIRED, "expired");
     is_stored = gf_parcel_store(&parcel, &place, NULL);
     if (step->worker->record.on)
