@@ -14,6 +14,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 #define REPLY_SIZE_MAX (1u << 20)    /* bytes of one part */
@@ -135,6 +136,17 @@ static void part_prefetch(struct reading *r, const struct part *part)
     r->prefetched_count = i;
 }
 
+/* A batch runs in one step, so only a transaction can wait for the disk. */
+static bool part_is_cold(const struct reading *r, const struct part *part)
+{
+    const struct gf_cold_command command = {.row = part->command,
+                                            .words = r->words + part->first - 1,
+                                            .words_count = part->keys_count + 1,
+                                            .db = part->db};
+
+    return gf_cold_command_would_block(r->worker, command);
+}
+
 /* Whether it may look at its keys. Those who only wait for one have not changed anything yet. */
 static enum gf_read_verdict part_admit(const struct reading *r, const struct part *part)
 {
@@ -151,7 +163,7 @@ static enum gf_read_verdict part_admit(const struct reading *r, const struct par
             gf_locks_has_writer(&worker->locks, r->hashes[i]))
             return GF_READ_HELD;
     }
-    return GF_READ_GOOD;
+    return worker->cold && part_is_cold(r, part) ? GF_READ_REFUSED : GF_READ_GOOD;
 }
 
 /* An expired key gets its stamp only when it is removed. */

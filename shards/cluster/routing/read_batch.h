@@ -43,7 +43,7 @@ enum gf_read_verdict {
     GF_READ_PUT_OFF, /* the parts before it have filled the answer */
     GF_READ_HELD,    /* a writer holds a key */
     GF_READ_CHANGED, /* a key has changed since the mark */
-    GF_READ_REFUSED, /* the core does not serve a key, or the reply is an error or too large */
+    GF_READ_REFUSED, /* a key is not served here, or cold; the reply is an error or too large */
 };
 
 /* gf_read_batch_takes - the command is a split read, and all its arguments are keys. */
