@@ -4,6 +4,8 @@
  *   database    by maxmemory    by cores, but no more than its copies
  *   cache       -               by maxmemory if the limits differ or the nodes evict; else by cores
  *
+ * The usable part of cold-size adds to a maxmemory.
+ *
  * A node without a maxmemory counts as the largest, and limits within a 16th of each other as
  * equal. Zones and pins (planner_pins.h) bound a share, and the other nodes divide the rest. Below
  * GF_MAP_VERSIONED all shares are equal, because a leader of an older release would make them so.

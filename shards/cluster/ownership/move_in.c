@@ -15,6 +15,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/partition_task.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/reclaim.h"
@@ -234,12 +235,22 @@ static bool ends_preview(const struct gf_worker *worker, const struct delivery *
            gf_preview_keys(worker, delivery->partition).keyspace;
 }
 
+/* `size` bytes would leave no room for the node's clients, and eviction will not make any. */
+static bool lacks_room(struct gf_worker *worker, size_t size)
+{
+    uint64_t limit = worker->settings.maxmemory;
+    uint64_t cold_size = gf_pressure_may_spill(worker) ? gf_cold_room_size(worker) : 0;
+
+    if (limit == 0 || (worker->settings.maxmemory_policy != GF_NOEVICTION &&
+                       (!worker->maxmemory.spared.has_any || gf_pressure_has_keys(worker->server))))
+        return false;
+    return gf_maxmemory_free_size(worker) + cold_size < size + limit / SPARED_PART;
+}
+
 /* Returns false: the delivery is refused, or waits like a write while memory is being freed. */
 static bool room_find(struct gf_worker *worker, struct delivery *delivery)
 {
-    uint64_t limit = worker->settings.maxmemory;
-    bool is_full = limit != 0 && worker->settings.maxmemory_policy == GF_NOEVICTION &&
-                   gf_maxmemory_free_size(worker) < delivery->size + limit / SPARED_PART;
+    bool is_full = lacks_room(worker, delivery->size);
 
     if (delivery->size == 0 && !ends_preview(worker, delivery))
         return true;

@@ -3,9 +3,9 @@
  * They collect in keyspaces of their own, beside the partition. So no command sees them, whatever
  * it does to all keys, until the map has given the partition to this node (ownership.h).
  *
- * They count towards maxmemory, and are evicted like the node's own keys. Without eviction, a move
- * is refused before it would leave no memory for the node's clients. The node then tells the
- * planner that it is full.
+ * They count towards maxmemory, and go to disk or are evicted like the node's own keys. With
+ * nothing to evict, a move is refused before it would leave no room for the node's clients. The
+ * node then tells the planner that it is full.
  *
  * A message is stored on a fiber, a slice in each turn: the check of a large value takes long.
  */

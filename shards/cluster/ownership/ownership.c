@@ -43,7 +43,7 @@ enum phase {
 struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
-    uint64_t unweighed_size;
+    struct gf_weights weights;
     uint32_t work;
     bool is_drained;
     bool has_guests;
@@ -235,7 +235,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         report->wish = gf_move_out_look(worker, &order->news);
     }
     report->sent_size = gf_move_out_sent(worker);
-    report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
+    report->weights = gf_weighing_look(worker, ownership->holdings);
     report->work = gf_metering_look(worker, ownership->holdings);
     report->is_indexing = worker->request_hooks->is_indexing(worker);
     report->has_refused = worker->nodes->has_refused;
@@ -552,11 +552,12 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     report->lease_end_ns = ownership->order.lease_end_ns;
     gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);
     gf_holdings_format_rates(ownership->holdings, ownership->map.partitions_count, &report->rates);
-    report->sent_size = report->unweighed_size = report->work = 0;
+    report->sent_size = report->work = 0;
+    report->weights = (struct gf_weights){0};
     for (uint16_t core = 0; core < worker->core->count; core++) {
         report->work += ownership->cores[core].work / worker->core->count;
         report->sent_size += ownership->cores[core].sent_size;
-        report->unweighed_size += ownership->cores[core].unweighed_size;
+        gf_weights_add(&report->weights, &ownership->cores[core].weights);
         suspects_call(ownership, &ownership->cores[core].suspects);
         if (ownership->cores[core].has_refused)
             ownership->full_end_ns =

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "shards/cluster/ownership/copies.h"
+#include "shards/cluster/ownership/weighing.h"
 
 struct gf_cluster_map;
 struct gf_worker;
@@ -50,7 +51,7 @@ struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
-    uint64_t unweighed_size;   /* weighing.h */
+    struct gf_weights weights; /* of all cores */
     uint32_t flags;            /* tenure/health.h */
     uint32_t loaded_count;     /* of partitions whose keys it has in memory */
     bool has_guests;        /* it is to stop, and still runs a script for another node's client */

@@ -5,6 +5,7 @@
 #include "shards/base/placement/planner.h"
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/server.h"
+#include "shards/storage/cold/file.h"
 #include "shards/storage/log/compact_reserve.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/shortage.h"
@@ -20,32 +21,65 @@
 struct gf_node_limit gf_node_limit_measure(const struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
+    uint64_t size = settings->maxmemory;
+    uint64_t cold_size = settings->cold_size / 100 * GF_COLD_FULL_PERCENT;
 
-    return (struct gf_node_limit){settings->maxmemory,
-                                  settings->maxmemory != 0 &&
-                                      settings->maxmemory_policy != GF_NOEVICTION};
+    return (struct gf_node_limit){size != 0 && size < INT64_MAX / 2 ? size + cold_size : size,
+                                  size != 0 && settings->maxmemory_policy != GF_NOEVICTION};
+}
+
+/* Bytes of further data that the node can hold without evicting. Keys need memory, so the room in
+ * its files counts only as far as data like the present could use it. */
+static uint64_t free_measure(struct gf_worker *worker, const struct gf_weights *weights,
+                             uint64_t memory_size)
+{
+    uint64_t size = gf_maxmemory_free_size(worker);
+    double factor = (double)weights->size / (double)(weights->resident_size + 1);
+    double usable = (double)(memory_size + size) * (factor - 1) - (double)weights->cold_size;
+
+    if (!gf_pressure_may_spill(worker) && size < worker->settings.maxmemory / MARGIN_PART)
+        return size;
+    if (weights->size == 0 || usable >= (double)weights->cold_room_size)
+        return size + weights->cold_room_size;
+    return size + (usable > 0 ? (uint64_t)usable : 0);
+}
+
+/* Data that has not been weighed yet counts as spared. */
+static uint64_t unspared_size(const struct gf_weights *weights, uint64_t data_size)
+{
+    return (uint64_t)((double)data_size * (double)(weights->size - weights->spared_size) /
+                      (double)(weights->size + weights->unweighed_size + 1));
 }
 
 struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
 {
-    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    const struct gf_weights *weights = &gf_ownership_report(worker)->weights;
+    int64_t booked_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    uint64_t memory_size = booked_size > 0 ? (uint64_t)booked_size : 0;
+    uint64_t data_size = memory_size + weights->cold_size;
     bool has_copies = worker->layout.has_copies;
+    bool spares = gf_weighing_counts_only_spared(worker);
     int64_t headroom = has_copies && worker->durable.open ? gf_compact_headroom(worker) : 0;
     struct gf_node_room room = {
-        .data_size = data_size > 0 ? (uint64_t)data_size : 0,
+        .data_size = data_size - (spares ? unspared_size(weights, data_size) : 0),
+        .free_size = UINT64_MAX,
         .disk_size = headroom > 0 ? (uint64_t)headroom / DISK_PER_DATA : 0,
-        .unweighed_size = gf_ownership_report(worker)->unweighed_size,
+        .unweighed_size = weights->unweighed_size,
         .loaded_count = gf_ownership_report(worker)->loaded_count,
         .is_limited = worker->settings.maxmemory != 0 &&
                       (has_copies ? !gf_eviction_takes_all(worker)
-                                  : worker->settings.maxmemory_policy == GF_NOEVICTION),
+                                  : spares || worker->settings.maxmemory_policy == GF_NOEVICTION),
     };
 
     if (worker->settings.maxmemory == 0)
-        room.free_size = UINT64_MAX;
+        return room;
+    room.free_size = free_measure(worker, weights, memory_size);
+    if (spares)
+        room.free_size += data_size - room.data_size;
+    else if (room.is_limited)
+        room.free_size += gf_shortage_evictable_size(worker, data_size);
     else
-        room.free_size = gf_maxmemory_free_size(worker) +
-                         (room.is_limited ? gf_shortage_evictable_size(worker) : room.data_size);
+        room.free_size += data_size;
     return room;
 }
 

@@ -17,10 +17,10 @@ struct gf_worker;
 
 #define GF_ROOM_UNCOUNTED UINT32_MAX
 
-/* In bytes of data in memory. Zeroed: nothing is known of the node. */
+/* In bytes of data, cold values included. Zeroed: nothing is known of the node. */
 struct gf_node_room {
-    uint64_t data_size;
-    uint64_t free_size;      /* of its maxmemory, with what it may evict; UINT64_MAX without one */
+    uint64_t data_size;      /* of a cache that evicts and spares databases: only theirs */
+    uint64_t free_size;      /* with what it may evict; UINT64_MAX without a maxmemory */
     uint64_t disk_size;      /* with copies: for which its disk has room, rewrites included */
     uint64_t unweighed_size; /* weighing.h */
     uint64_t measured_ns;    /* by the node's own clock */

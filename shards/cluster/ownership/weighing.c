@@ -1,14 +1,19 @@
 /* The passes over a core's keys. See weighing.h. */
 #include "shards/cluster/ownership/weighing.h"
 
+#include <string.h>
+
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/type.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/serving.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 #define SIZE_MIN (1u << 20) /* less is not told, and is no change */
@@ -19,10 +24,13 @@
 #define ELEMENTS_PER_KEY 8u /* cost as much to look at */
 #define REST_PASSES 64u     /* without a change: the rest between two passes ... */
 #define REST_TIMEOUTS 20u   /* ... and so much more */
+#define STUB_SIZE 32u       /* beside its key, with its share of the table; about */
 
 struct weight {
     uint64_t size;
     uint64_t key_size; /* of the largest */
+    uint64_t resident_size;
+    uint64_t spared_size;
 };
 
 struct gf_weighing {
@@ -33,6 +41,7 @@ struct gf_weighing {
     uint64_t begun_size; /* of the core's data */
     uint64_t version;    /* of the map */
     uint32_t index;      /* in gf_worker.owned */
+    struct gf_database_set spared;
     uint32_t db;
     uint64_t cursor;
     struct weight sum; /* of that partition, so far */
@@ -47,10 +56,21 @@ struct gf_weighing {
 
 static uint64_t data_size(const struct gf_worker *worker)
 {
-    int64_t size =
-        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+    int64_t size = gf_eviction_data_size(worker);
 
     return size > 0 ? (uint64_t)size : 0;
+}
+
+/* What stays in memory of a key of `size` bytes. */
+static uint64_t resident_size(const struct gf_worker *worker, const struct gf_object *object,
+                              uint64_t size)
+{
+    const struct gf_stub_store *store = worker->heap->stubs;
+    uint64_t key_size = gf_object_key(object).size;
+    bool may_go = store && size >= key_size + store->size_min && size <= store->size_max &&
+                  !gf_object_goes(object) && gf_object_type(object) != GF_TYPE_REVISIONS;
+
+    return may_go || gf_object_is_stub(object) ? key_size + STUB_SIZE : size;
 }
 
 /* A command may have paused in the middle of a value that it holds. */
@@ -60,7 +80,7 @@ static bool key_weigh(void *context, struct gf_object *object)
     const struct gf_worker *worker = weighing->worker;
     const struct gf_type *type =
         gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
-    uint64_t size = gf_object_memory(object);
+    uint64_t size = gf_object_memory(object) + gf_object_cold_size(object);
 
     if (!gf_object_is_structure(object)) {
         weighing->budget--;
@@ -75,6 +95,8 @@ static bool key_weigh(void *context, struct gf_object *object)
             1 + (int64_t)((samples ? samples : gf_type_steps(type, object)) / ELEMENTS_PER_KEY);
     }
     weighing->sum.size += size;
+    weighing->sum.resident_size += resident_size(worker, object, size);
+    weighing->sum.spared_size += gf_eviction_spares(worker, weighing->db) ? size : 0;
     if (size > weighing->sum.key_size)
         weighing->sum.key_size = size;
     return weighing->budget > 0;
@@ -138,6 +160,7 @@ static bool is_far_above(uint64_t size, uint64_t other)
 static void pass_consider(struct gf_weighing *weighing, uint64_t size)
 {
     struct gf_worker *worker = weighing->worker;
+    const struct gf_database_set *spared = &worker->maxmemory.spared;
 
     if (weighing->is_passing || size < SIZE_MIN ||
         (worker->layout.has_copies && !worker->durable.open))
@@ -145,14 +168,22 @@ static void pass_consider(struct gf_weighing *weighing, uint64_t size)
     if (!is_far_above(size, weighing->weighed_size) &&
         !is_far_above(weighing->weighed_size, size) &&
         weighing->version == worker->directory->map.version &&
+        memcmp(weighing->spared.bits, spared->bits, sizeof(spared->bits)) == 0 &&
         worker->core->now_ns < weighing->rest_end_ns)
         return;
     weighing->is_passing = true;
     weighing->begun_ns = worker->core->now_ns;
     weighing->begun_size = size;
     weighing->version = worker->directory->map.version;
+    weighing->spared = *spared;
     weighing->index = 0;
     gf_timer_start(worker->core, &weighing->timer, 0);
+}
+
+bool gf_weighing_counts_only_spared(const struct gf_worker *worker)
+{
+    return !worker->layout.has_copies && worker->maxmemory.spared.has_any &&
+           worker->settings.maxmemory_policy != GF_NOEVICTION;
 }
 
 /* A new copy may get its largest key as one entry of the log, which is in memory beside the value.
@@ -161,7 +192,10 @@ static uint64_t need_of(const struct gf_worker *worker, struct weight weight)
 {
     if (worker->layout.has_copies)
         return weight.size + weight.key_size;
-    return worker->settings.maxmemory_policy == GF_NOEVICTION ? weight.size : weight.key_size;
+    if (worker->settings.maxmemory_policy == GF_NOEVICTION ||
+        gf_weighing_counts_only_spared(worker))
+        return weight.size;
+    return weight.key_size;
 }
 
 uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t id)
@@ -180,23 +214,45 @@ uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t id)
     return now.sum.size;
 }
 
-uint64_t gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
+void gf_weights_add(struct gf_weights *sum, const struct gf_weights *weights)
+{
+    sum->unweighed_size += weights->unweighed_size;
+    sum->cold_size += weights->cold_size;
+    sum->cold_room_size += weights->cold_room_size;
+    sum->size += weights->size;
+    sum->resident_size += weights->resident_size;
+    sum->spared_size += weights->spared_size;
+}
+
+struct gf_weights gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
 {
     struct gf_weighing *weighing = worker->nodes->weighing;
     uint64_t size = data_size(worker);
+    struct gf_weights all = {.cold_size = gf_cold_live_size(worker),
+                             .cold_room_size = gf_cold_room_size(worker)};
 
     pass_consider(weighing, size);
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         struct weight weight = weighing->weights[worker->owned[i]];
         struct gf_holding *holding = &holdings[worker->owned[i]];
 
+        if (size >= SIZE_MIN) { /* otherwise no pass has renewed the weight */
+            all.size += weight.size;
+            all.resident_size += weight.resident_size;
+            all.spared_size += weight.spared_size;
+        }
+        if (gf_weighing_counts_only_spared(worker))
+            weight.size =
+                weight.spared_size > weight.key_size ? weight.spared_size : weight.key_size;
         /* Samples may take one huge element for the rule, and the keys may have gone. */
         weight.size = weight.size < size ? weight.size : size;
         weight.key_size = weight.key_size < size ? weight.key_size : size;
         holding->size = weight.size >= SIZE_MIN ? weight.size : 0;
         holding->need_size = holding->size != 0 ? need_of(worker, weight) : 0;
     }
-    return is_far_above(size, weighing->weighed_size) ? size - weighing->weighed_size : 0;
+    if (is_far_above(size, weighing->weighed_size))
+        all.unweighed_size = size - weighing->weighed_size;
+    return all;
 }
 
 void gf_weighing_start(struct gf_worker *worker)

@@ -98,6 +98,15 @@ uint64_t gf_cold_live_size(const struct gf_worker *worker)
                : 0;
 }
 
+uint64_t gf_cold_room_size(const struct gf_worker *worker)
+{
+    uint64_t live_size = gf_cold_live_size(worker);
+    uint64_t size_max =
+        worker->cold ? gf_cold_file_size(&worker->cold->file) / 100 * GF_COLD_FULL_PERCENT : 0;
+
+    return size_max > live_size ? size_max - live_size : 0;
+}
+
 struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker)
 {
     const struct gf_cold *cold = worker->cold;

@@ -56,5 +56,8 @@ void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
 /* gf_cold_live_size - bytes of data that this core has on disk. */
 uint64_t gf_cold_live_size(const struct gf_worker *worker);
 
+/* gf_cold_room_size - bytes that this core's file takes until it counts as full. */
+uint64_t gf_cold_room_size(const struct gf_worker *worker);
+
 struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker);
 void gf_cold_figures_reset(struct gf_worker *worker);

@@ -172,8 +172,7 @@ bool gf_eviction_is_worth_waiting(const struct gf_worker *worker)
     return has_keys(worker) && worker->maxmemory.stuck_ticks < STUCK_TICKS_MAX;
 }
 
-/* Bytes of this core's data, in memory and on disk. */
-static int64_t data_size(const struct gf_worker *worker)
+int64_t gf_eviction_data_size(const struct gf_worker *worker)
 {
     const struct gf_stub_store *store = worker->heap->stubs;
 
@@ -184,7 +183,7 @@ static int64_t data_size(const struct gf_worker *worker)
 /* Returns how many keys went. */
 static uint32_t evict(struct gf_worker *worker, int64_t size)
 {
-    int64_t data_goal = data_size(worker) - size;
+    int64_t data_goal = gf_eviction_data_size(worker) - size;
     struct gf_evictor *evictor = &worker->maxmemory.evictor;
     uint32_t evictions = evictor->evictions;
     struct gf_evict_source source = {
@@ -202,7 +201,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
         one.seed = gf_worker_seed(worker);
         (void)gf_evictor_run(evictor, &source, &one);
         if (evictor->tries == tries || gf_heap_has_retired(worker->heap) ||
-            data_size(worker) <= data_goal)
+            gf_eviction_data_size(worker) <= data_goal)
             break;
     }
     return evictor->evictions - evictions;

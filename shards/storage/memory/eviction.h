@@ -35,6 +35,9 @@ void gf_eviction_tick(struct gf_worker *worker);
  * or were missed by chance, and that has not lasted for a second. */
 bool gf_eviction_is_worth_waiting(const struct gf_worker *worker);
 
+/* gf_eviction_data_size - bytes of this core's data, in memory and on disk. */
+int64_t gf_eviction_data_size(const struct gf_worker *worker);
+
 /* gf_eviction_step - evict about `size` bytes, or fewer: the work is bounded, and ends at a value
  * that is freed in slices. false: no key was found this time. */
 bool gf_eviction_step(struct gf_worker *worker, int64_t size);

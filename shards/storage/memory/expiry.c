@@ -8,6 +8,8 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/storage/memory/background.h"
+#include "shards/storage/memory/eviction.h"
+#include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
 #define SLICE_BUCKETS 256u       /* looked at in one database and slice */
@@ -95,8 +97,7 @@ static void fields_search(struct search *search, struct gf_keyspace *keyspace, u
 static void partition_search(struct search *search, struct gf_partition *partition)
 {
     struct gf_worker *worker = search->worker;
-    const _Atomic int64_t *data = &worker->core->memory.bytes[GF_MEMORY_DATA];
-    int64_t size_before = atomic_load_explicit(data, memory_order_relaxed);
+    int64_t size = gf_eviction_data_size(worker);
     uint64_t count_before = worker->counters.keys_expired + worker->counters.fields_expired;
     uint64_t until_ms = lesser(safe_time_ms(worker, partition->id), search->limit_ms);
     /* A command that pauses may be in the middle of a hash. */
@@ -114,7 +115,9 @@ static void partition_search(struct search *search, struct gf_partition *partiti
         return;
     search->has_found = true;
     search->has_large |= gf_heap_has_retired(worker->heap);
-    search->size += size_before - atomic_load_explicit(data, memory_order_relaxed);
+    size -= gf_eviction_data_size(worker);
+    search->size += size;
+    gf_shortage_credit(worker, partition->id, size);
     worker->memory_hooks->expired(worker, partition->id, until_ms);
 }
 

@@ -64,12 +64,11 @@ bool gf_shortage_has_keys(const struct gf_worker *worker)
     return node_keys(worker, true) > 0;
 }
 
-uint64_t gf_shortage_evictable_size(const struct gf_worker *worker)
+uint64_t gf_shortage_evictable_size(const struct gf_worker *worker, uint64_t size)
 {
-    int64_t size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     uint64_t keys = node_keys(worker, false);
 
-    if (size <= 0 || keys == 0)
+    if (keys == 0)
         return 0;
     return (uint64_t)((double)size * (double)node_keys(worker, true) / (double)keys);
 }
@@ -249,24 +248,32 @@ bool gf_shortage_spares(const struct gf_worker *worker, uint16_t partition)
     return shortage && !shortage->partitions[partition].is_asked;
 }
 
+/* Those who have asked may not hold the other partitions, or have asked their leaders. */
+void gf_shortage_credit(struct gf_worker *worker, uint16_t partition, int64_t size)
+{
+    struct gf_shortage *shortage = worker->maxmemory.shortage;
+
+    if (shortage && shortage->owed_size > 0 && shortage->partitions[partition].is_asked)
+        shortage->owed_size -= size;
+}
+
 /* A large value is freed later, so nobody knows yet how much its eviction has paid. */
 bool gf_shortage_evict(struct gf_worker *worker, uint64_t end_ns)
 {
     struct gf_shortage *shortage = worker->maxmemory.shortage;
-    const _Atomic int64_t *data = &worker->core->memory.bytes[GF_MEMORY_DATA];
 
     if (!shortage || shortage->owed_size <= 0 || worker->view.role == GF_ROLE_DEPOSED)
         return false;
     gf_eviction_count(worker);
     do {
-        int64_t before = atomic_load_explicit(data, memory_order_relaxed);
-        bool has_freed =
-            gf_expiry_reclaim(worker) || gf_maxmemory_evict(worker, shortage->owed_size);
+        int64_t before = gf_eviction_data_size(worker);
+        bool has_expired = gf_expiry_reclaim(worker); /* it calls gf_shortage_credit */
+        bool has_freed = has_expired || gf_maxmemory_evict(worker, shortage->owed_size);
 
         if (!has_freed || gf_heap_has_retired(worker->heap))
             shortage->owed_size = 0;
-        else
-            shortage->owed_size -= before - atomic_load_explicit(data, memory_order_relaxed);
+        else if (!has_expired)
+            shortage->owed_size -= before - gf_eviction_data_size(worker);
     } while (shortage->owed_size > 0 && gf_core_clock_ns(worker->core) < end_ns);
     return shortage->owed_size > 0;
 }

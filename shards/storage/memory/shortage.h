@@ -14,6 +14,8 @@
  * does not empty the partitions that it leads. A node asks every 10 ms for half of what it lacks,
  * and for less while it applies entries late: the evictions that it has asked for are among them.
  *
+ * A node lacks no memory while its values can go to disk. Evicted bytes count wherever they were.
+ *
  * Waiting and refusing hold for the leader's whole node, because a write's partitions are not
  * always known when it is admitted.
  */
@@ -48,12 +50,15 @@ void gf_shortage_await_room(struct gf_worker *worker, bool awaits);
 bool gf_shortage_of_followers(const struct gf_worker *worker, uint32_t wanted);
 
 /* gf_shortage_has_keys - the node holds keys that it, or their leaders, may evict.
- * gf_shortage_evictable_size - the bytes of its data that they take, about. */
+ * gf_shortage_evictable_size - what they take of its `size` bytes of data, about. */
 bool gf_shortage_has_keys(const struct gf_worker *worker);
-uint64_t gf_shortage_evictable_size(const struct gf_worker *worker);
+uint64_t gf_shortage_evictable_size(const struct gf_worker *worker, uint64_t size);
 
 /* gf_shortage_spares - no node that holds the partition has asked for evictions. */
 bool gf_shortage_spares(const struct gf_worker *worker, uint16_t partition);
+
+/* gf_shortage_credit - expired data of `size` bytes has left the partition. */
+void gf_shortage_credit(struct gf_worker *worker, uint16_t partition, int64_t size);
 
 /* gf_shortage_evict - what was asked for, until the monotonic time `end_ns`. true: more is left. */
 bool gf_shortage_evict(struct gf_worker *worker, uint64_t end_ns);
