@@ -289,6 +289,33 @@ static bool copy_next(struct gf_aggregate_matches *matches)
     return matches->copies_count > 0;
 }
 
+/* Names the key of this row and those of the next copies. Of a range only few rows are loaded. */
+static void keys_prefetch(const struct gf_aggregate_matches *matches, struct gf_bytes key)
+{
+    const struct gf_layout *layout = &matches->plan->documents;
+    uint64_t left = matches->range ? 0 : matches->copies_count;
+    struct gf_loader loader = matches->loader;
+    struct gf_window window = matches->window;
+    uint64_t width = 0;
+
+    for (uint32_t i = 0; i < layout->width; i++)
+        width += is_copied(&layout->columns[i]);
+    for (; matches->host->prefetch(matches->host, key) && left > 0; left--) {
+        struct gf_datum place = MISSING;
+
+        if (matches->is_ordered) {
+            loader = gf_window_next(&window);
+            place = gf_datum_load_head(&loader);
+        }
+        key = places_are_keys(matches) ? gf_datum_text(place) : gf_load_bytes(&loader);
+        for (uint64_t skipped = width; skipped > 0; skipped--) {
+            struct gf_datum head = gf_datum_load_head(&loader);
+
+            skipped += head.kind == GF_DATUM_LIST ? head.length : 0;
+        }
+    }
+}
+
 struct gf_datum *gf_aggregate_matches_next(struct gf_aggregate_matches *matches)
 {
     uint32_t width = matches->plan->documents.width;
@@ -303,6 +330,8 @@ struct gf_datum *gf_aggregate_matches_next(struct gf_aggregate_matches *matches)
         row_begin(matches, row);
         if (matches->range && !gf_best_range_has(matches->scratch->work, matches->range, row))
             continue;
+        if (matches->opens && matches->host->prefetch && gf_work_ok(matches->scratch->work))
+            keys_prefetch(matches, gf_datum_text(row[GF_KEY_PROPERTY]));
         if (!matches->opens || row_load(matches, row))
             return row;
     }

@@ -60,6 +60,10 @@ struct gf_search_host {
     const struct gf_object *(*open)(struct gf_search_host *host, struct gf_bytes key);
     void (*close)(struct gf_search_host *host);
 
+    /* Before `open`: names its key, and then the later ones for as long as this returns true. Their
+     * values are read from disk together. It never pauses. NULL: all values are in memory. */
+    bool (*prefetch)(struct gf_search_host *host, struct gf_bytes key);
+
     /* Counts the open key as used, for eviction. NULL: the client's reads leave no trace. */
     void (*use)(struct gf_search_host *host);
     bool evicts_by_use; /* so keys should not be used on a guess */

@@ -154,6 +154,12 @@ struct sender {
     struct gf_search_wire wire;
 };
 
+/* Returns whether the host wants to know the key after this one, too. */
+static bool key_prefetch(const struct sender *sender, struct gf_bytes key)
+{
+    return sender->host->prefetch && sender->host->prefetch(sender->host, key);
+}
+
 static void sort_value_load(const struct sender *sender, struct gf_content *content,
                             struct gf_page_row *row)
 {
@@ -180,6 +186,8 @@ static struct gf_page page_choose_by_loading(const struct sender *sender, struct
     for (uint64_t i = 0; i < all.count && gf_work_ok(all.work); i++) {
         struct gf_page_row *row = &all.rows[i];
 
+        for (uint64_t next = i; next < all.count && key_prefetch(sender, all.rows[next].key);)
+            next++;
         sort_value_load(sender, &content, row);
         if (gf_page_wants(&page, row)) {
             row->text = gf_work_copy(all.work, row->text);
@@ -288,6 +296,14 @@ static bool loads_eagerly(const struct sender *sender, const struct gf_page *pag
     return page->count <= EAGER_ROWS_MAX;
 }
 
+static void rows_prefetch(const struct sender *sender, const struct gf_page *page, uint64_t place,
+                          uint64_t total)
+{
+    while (place < page->count && loads_eagerly(sender, page, place, total) &&
+           key_prefetch(sender, page->rows[place].key))
+        place++;
+}
+
 static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
 {
     struct gf_find *find = sender->find;
@@ -304,8 +320,11 @@ static bool rows_answer(struct sender *sender, struct gf_bytes statistics)
 
     gf_search_put_u64(&sender->wire, matches.match.total);
     gf_search_put_u64(&sender->wire, page.count);
-    for (uint64_t i = 0; i < page.count && gf_work_step(page.work, 1); i++)
+    for (uint64_t i = 0; i < page.count && gf_work_step(page.work, 1); i++) {
+        if (sender->host->prefetch)
+            rows_prefetch(sender, &page, i, matches.match.total);
         row_put(sender, &page.rows[i], loads_eagerly(sender, &page, i, matches.match.total));
+    }
     return gf_work_ok(page.work);
 }
 
@@ -318,6 +337,8 @@ static bool contents_answer(struct sender *sender, struct gf_loader *question)
         gf_selection_confirm_keys(sender->find->selection, sender->host, keys, count);
 
     for (uint32_t i = 0; i < count && gf_work_step(sender->wire.work, 1); i++) {
+        for (uint32_t next = i; are_matches[i] && next < count && key_prefetch(sender, keys[next]);)
+            next++;
         if (are_matches[i])
             content_put(sender, keys[i]);
         else

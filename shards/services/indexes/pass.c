@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "modules/keyspace/stub.h"
 #include "shards/cluster/ownership/preview.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/server.h"
@@ -15,6 +16,7 @@
 #define SCAN_KEYS 64u       /* in one visit of a partition */
 #define SCAN_KEYS_MIN 256u  /* of one partition in one pass */
 #define POSTPONED_KEYS 256u /* of one pass at least, unless a query waits */
+#define ORDERED_KEYS 1024u  /* the first of so many is found in a moment */
 #define DROP_DOCUMENTS 64u  /* between two looks at the budget */
 #define BACKLOG_KEYS 64u    /* more marks in one partition: the writer falls behind */
 #define OVERDRAFT_PART 32u  /* of maxmemory */
@@ -200,6 +202,36 @@ static void key_postpone(struct pass *pass, struct gf_bytes name)
         gf_index_retire(index, name, &pass->task->pace);
 }
 
+/* Prefetches the keys that the walk brings next. */
+static void keys_prefetch(struct pass *pass, struct gf_dict_walk walk)
+{
+    const struct gf_worker *worker = pass->task->worker;
+    const struct gf_marks *marks = pass->marks;
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_dict_entry entry;
+
+    if (!worker->cold || gf_locks_is_away(&worker->locks, marks->partition))
+        return;
+    while (gf_dict_walk_next(&walk, &entry) &&
+           gf_task_prefetch(pass->task, marks->lookout->keyspace, gf_packed_text(&entry.key, text)))
+        continue;
+}
+
+/* Only keys that are picked in order can be prefetched. */
+static void entry_pick(struct pass *pass, const struct gf_dict *keys,
+                       struct gf_dict_entry *ret_entry)
+{
+    struct gf_dict_walk walk;
+
+    if (!pass->task->worker->cold || gf_dict_count(keys) > ORDERED_KEYS) {
+        gf_dict_random(keys, &pass->seed, ret_entry);
+        return;
+    }
+    gf_dict_walk_init(&walk, keys);
+    keys_prefetch(pass, walk);
+    (void)gf_dict_walk_next(&walk, ret_entry); /* there are keys */
+}
+
 /* `handle` gets a copy of any of the keys, so it may remove it. */
 static void key_pick(struct pass *pass, const struct gf_dict *keys, key_handler *handle)
 {
@@ -208,7 +240,7 @@ static void key_pick(struct pass *pass, const struct gf_dict *keys, key_handler 
     struct gf_buf copy = {0};
     struct gf_bytes key;
 
-    gf_dict_random(keys, &pass->seed, &entry);
+    entry_pick(pass, keys, &entry);
     gf_buf_add(&copy, gf_packed_text(&entry.key, text));
     key = copy.size > 0 ? gf_buf_bytes(&copy) : GF_BYTES("");
     handle(pass, key);
@@ -235,12 +267,14 @@ static void keys_handle(struct pass *pass, key_handler *handle, bool are_changes
     instance->backlog.taken_count = gf_dict_count(&pass->keys);
     instance->backlog.takes_changes = are_changes;
     gf_dict_walk_init(&walk, &pass->keys);
-    while (gf_dict_walk_next(&walk, &entry)) {
+    for (struct gf_dict_walk rest = walk; gf_dict_walk_next(&walk, &entry); rest = walk) {
         if (!pass_step(pass, KEY_STEPS + gf_packed_steps(&entry.key)))
             pass->marks->is_void = true;
         if (!marks_hold(pass->marks))
             break;
         instance->backlog.taken_count--;
+        if (handle == key_index)
+            keys_prefetch(pass, rest);
         handle(pass, gf_packed_text(&entry.key, text));
         gf_backlog_count_vectors(instance);
     }
@@ -425,16 +459,21 @@ static void pause_skip(struct gf_pace *pace)
 
 /* Nothing locks the key, so it is read in one step. Returns false if it is too large for that, or
  * has a failure, which its owner still counts. */
-static bool preview_read(struct pass *pass, const struct gf_object *object, uint64_t now_ms)
+static bool preview_read(struct pass *pass, struct gf_object *found, uint64_t now_ms)
 {
+    struct gf_keyspace *keyspace = pass->marks->lookout->keyspace;
+    struct gf_object *object = pass->marks->defers_all ? NULL : gf_stub_open(keyspace, found);
     struct gf_pace pace = {.left = PREVIEW_STEPS_MAX, .pause = pause_skip};
     struct gf_budget budget = gf_budget_unlimited(&pace);
 
-    if (pass->marks->defers_all ||
-        (pass->instance->schema->is_json && gf_object_bytes(object).size > PREVIEW_SIZE_MAX))
+    if (!object ||
+        (pass->instance->schema->is_json && gf_object_bytes(object).size > PREVIEW_SIZE_MAX)) {
+        gf_stub_close(keyspace, found, object);
         return false;
+    }
     budget.bytes_left = PREVIEW_SIZE_MAX;
     gf_index_filter_read(&pass->filter, &pass->extract, object, now_ms, &budget);
+    gf_stub_close(keyspace, found, object);
     pass->marks->defers_all = pace.left == 0;
     gf_allowance_begin(&pass->instance->allowance, &pass->task->pace);
     gf_pace_step(&pass->task->pace, PREVIEW_STEPS_MAX - pace.left);
@@ -448,8 +487,8 @@ static void preview_index(struct pass *pass, struct gf_bytes key)
     bool fits = (worker->attention & GF_ATTENTION_PAUSE) || gf_worker_has_room(worker, 0);
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
     uint64_t now_ms = gf_core_now_ms(worker->core);
-    const struct gf_object *object =
-        gf_keyspace_peek(pass->marks->lookout->keyspace, hash, key, now_ms);
+    struct gf_object *object =
+        gf_keyspace_peek_key(pass->marks->lookout->keyspace, hash, key, now_ms);
 
     (void)gf_dict_remove(&pass->marks->changed, key);
     (void)gf_dict_remove(&pass->marks->pending, key);
@@ -463,6 +502,26 @@ static void preview_index(struct pass *pass, struct gf_bytes key)
     gf_index_retire(pass->instance->index, key, &pass->task->pace);
 }
 
+static bool preview_is_readable(const struct gf_worker *worker, const struct gf_marks *marks)
+{
+    return marks->is_hidden && !gf_locks_is_away(&worker->locks, marks->partition) &&
+           gf_marks_are_valid(marks, worker->partitions[marks->partition]) &&
+           !gf_preview_keys(worker, marks->partition).is_busy;
+}
+
+/* The key stays marked if the preview cannot be read after the fetch. */
+static void preview_fetch_and_index(struct pass *pass, struct gf_bytes key)
+{
+    struct gf_task *task = pass->task;
+
+    while (task->prefetched_count > 0 ||
+           gf_task_prefetch(task, pass->marks->lookout->keyspace, key)) {
+        if (!gf_task_fetch(task) || !preview_is_readable(task->worker, pass->marks))
+            return;
+    }
+    preview_index(pass, key);
+}
+
 /* One key, or one stretch of the walk. Returns false if it can do nothing now. */
 static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
 {
@@ -470,16 +529,14 @@ static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
     const struct gf_dict *keys =
         gf_dict_count(&marks->pending) > 0 ? &marks->pending : &marks->changed;
 
-    if (!marks->is_hidden || gf_locks_is_away(&worker->locks, marks->partition) ||
-        !gf_marks_are_valid(marks, worker->partitions[marks->partition]) ||
-        gf_preview_keys(worker, marks->partition).is_busy)
+    if (!preview_is_readable(worker, marks))
         return false;
     if (keys == &marks->changed && gf_marks_are_scanning(marks))
         return pass_step(pass, SCAN_KEYS + gf_lookout_walk(marks->lookout, marks, SCAN_KEYS));
     if (gf_dict_count(keys) == 0)
         return false;
     pass->marks = marks;
-    key_pick(pass, keys, preview_index);
+    key_pick(pass, keys, worker->cold ? preview_fetch_and_index : preview_index);
     return true;
 }
 
@@ -573,6 +630,7 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     if (pass.has_postponed)
         instance->chores_ns = gf_core_clock_ns(worker->core);
     gf_backlog_end(instance);
+    gf_task_fetch_end(pass.task);
     gf_extract_deinit(&pass.extract);
     gf_index_filter_deinit(&pass.filter);
     instance->writer.is_urgent = pass.has_backlog;

@@ -1,12 +1,17 @@
 /* Gives tasks their slices, and gets keys and partitions for them. See task.h. */
 #include "shards/services/indexes/task.h"
 
+#include "modules/keyspace/payload.h"
+#include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/worker.h"
 
 #define SPARE_STACKS 64u
+#define FETCH_KEYS 64u
+#define FETCH_SIZE (256u << 10)
 #define URGENT_NS_MAX 2000000u
 #define URGENT_FACTOR 8u   /* indexing a key takes about so many times as long as writing it */
 #define AWAIT_NS 10000000u /* between two looks at the budget */
@@ -41,6 +46,7 @@ static void fiber_main(void *context)
 
     task->main(task);
     GF_ASSERT(!task->open_key);
+    gf_task_fetch_end(task);
 }
 
 /* Returns whether the task has ended. */
@@ -173,6 +179,67 @@ static void pace_pause(struct gf_pace *pace)
     gf_task_wait(task, 0);
 }
 
+/* ---- values on disk -------------------------------------------------------------------------- */
+
+static bool object_prefetch(struct gf_task *task, const struct gf_object *object)
+{
+    if (task->prefetched_count == 0) {
+        if (!gf_fetch_is_needed(task->worker, object))
+            return false;
+        gf_fetch_end(&task->fetch);
+    }
+    if (task->prefetched_count == FETCH_KEYS || task->fetch.size >= FETCH_SIZE)
+        return false;
+    task->prefetched_count++;
+    gf_fetch_add(task->worker, &task->fetch, object);
+    return true;
+}
+
+bool gf_task_prefetch(struct gf_task *task, const struct gf_keyspace *keyspace, struct gf_bytes key)
+{
+    uint64_t hash = gf_keyspace_hash(task->worker->server->hash_seed, key);
+
+    return object_prefetch(task, keyspace ? gf_keyspace_peek_key(keyspace, hash, key, 0) : NULL);
+}
+
+static void fetch_done(struct gf_fetch *fetch)
+{
+    gf_task_wake(gf_container(fetch, struct gf_task, fetch));
+}
+
+bool gf_task_fetch(struct gf_task *task)
+{
+    GF_ASSERT(!task->open_key);
+    task->prefetched_count = 0;
+    task->fetch.done = fetch_done;
+    task->fetch.is_background = task->is_background;
+    (void)gf_fetch_start(task->worker, &task->fetch); /* the count tells */
+    while (task->fetch.missing_count > 0) {
+        if (!gf_task_await(task)) {
+            gf_task_fetch_end(task);
+            return false;
+        }
+    }
+    return true;
+}
+
+void gf_task_fetch_end(struct gf_task *task)
+{
+    task->prefetched_count = 0;
+    gf_fetch_end(&task->fetch);
+}
+
+/* gf_stub_close needs the keyspace, which may be lent by now. */
+static void copy_free(struct gf_worker *worker, struct gf_task_key *key)
+{
+    struct gf_value value = gf_value_of(key->copy);
+
+    if (value.pointer)
+        gf_value_deinit(&value, &worker->partitions[key->partition]->context);
+    gf_object_destroy(&worker->heap->slab, key->copy);
+    key->copy = NULL;
+}
+
 /* ---- keys and partitions --------------------------------------------------------------------- */
 
 static struct gf_locks *locks_here(void)
@@ -204,10 +271,21 @@ static bool claim_await(struct gf_task *task, struct gf_claim *claim, const bool
 
 static void key_find(struct gf_task_key *key)
 {
-    key->keyspace = key->task->worker->partitions[key->partition]->databases[0];
-    key->object =
-        key->keyspace ? gf_keyspace_peek(key->keyspace, key->hash, key->key, key->now_ms) : NULL;
+    struct gf_keyspace *keyspace = key->task->worker->partitions[key->partition]->databases[0];
+    struct gf_object *object =
+        keyspace ? gf_keyspace_peek_key(keyspace, key->hash, key->key, key->now_ms) : NULL;
+
+    GF_ASSERT(key->task->prefetched_count == 0);
+    key->keyspace = keyspace;
+    key->object = object;
+    key->copy = NULL;
+    key->is_cold = object_prefetch(key->task, object);
     key->task->open_key = key;
+    if (key->is_cold || !object || !gf_object_is_stub(object))
+        return;
+    key->object = key->copy = gf_stub_open(keyspace, object);
+    if (!key->copy) /* this evicts the key, which would otherwise live on outside its index */
+        key->object = gf_stub_load(keyspace, key->hash, object, GF_STUB_NOT_USED);
 }
 
 /* The partition may be lent again before the task runs, so the key is looked up now. A lock keeps
@@ -223,7 +301,7 @@ static void key_granted(struct gf_claim *claim)
     gf_task_wake(key->task);
 }
 
-bool gf_task_open(struct gf_task *task, struct gf_task_key *key)
+static bool key_take(struct gf_task *task, struct gf_task_key *key)
 {
     GF_ASSERT(!task->open_key);
     key->task = task;
@@ -242,11 +320,30 @@ bool gf_task_open(struct gf_task *task, struct gf_task_key *key)
     return true;
 }
 
+/* No lock is held during a read, so a write may make another one necessary. */
+bool gf_task_open(struct gf_task *task, struct gf_task_key *key)
+{
+    for (;;) {
+        if (task->prefetched_count > 0) {
+            if (!gf_task_fetch(task))
+                return false;
+            key->now_ms = gf_core_now_ms(task->worker->core);
+        }
+        if (!key_take(task, key))
+            return false;
+        if (!key->is_cold)
+            return true;
+        gf_task_close(task);
+    }
+}
+
 void gf_task_close(struct gf_task *task)
 {
     struct gf_task_key *key = task->open_key;
 
     task->open_key = NULL;
+    if (key->copy)
+        copy_free(task->worker, key);
     if (!key->is_locked)
         return;
     gf_heap_unpin(task->worker->heap);

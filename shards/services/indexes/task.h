@@ -12,6 +12,7 @@
 #include "core/timer.h"
 #include "modules/budget.h"
 #include "shards/base/partitions/lock.h"
+#include "shards/storage/cold/fetch.h"
 
 struct gf_keyspace;
 struct gf_object;
@@ -29,7 +30,9 @@ struct gf_task_key {
     struct gf_task *task;
     struct gf_claim claim;
     uint64_t hash;
+    struct gf_object *copy; /* `object`, if its value is on disk; owned */
     bool is_locked;
+    bool is_cold; /* the value must be fetched first */
 };
 
 /* Embedded in its owner, who zeroes it and sets the first paragraph. */
@@ -51,6 +54,8 @@ struct gf_task {
     struct gf_task_key *open_key;
     void (*call)(void *context); /* of gf_task_call */
     void *call_context;
+    struct gf_fetch fetch;
+    uint32_t prefetched_count; /* keys of a fetch that has not started */
 };
 
 struct gf_tasks {
@@ -89,9 +94,20 @@ void gf_task_call(struct gf_task *task, void (*call)(void *context), void *conte
 
 /* gf_task_open - finds a key, once no command holds it. The object stays as it is until
  * gf_task_close: writers wait while the task pauses. A task opens one key at a time.
+ * A value on disk is fetched and copied, and stays there.
  * Returns false, with nothing to close, if the budget has ended during the wait. */
 bool gf_task_open(struct gf_task *task, struct gf_task_key *key);
 void gf_task_close(struct gf_task *task);
+
+/* gf_task_prefetch - names the key that is read next, and then those behind it, for as long as this
+ * returns true. If the first is on disk, all are read together. `keyspace` is at hand, or NULL. */
+bool gf_task_prefetch(struct gf_task *task, const struct gf_keyspace *keyspace,
+                      struct gf_bytes key);
+
+/* gf_task_fetch - waits for those values, as gf_task_open does. false: the budget has ended.
+ * gf_task_fetch_end - drops them. So do the next fetch, and the end of the task. */
+bool gf_task_fetch(struct gf_task *task);
+void gf_task_fetch_end(struct gf_task *task);
 
 /* gf_task_visit - calls `visit`, which must not pause, once the partition is neither lent nor
  * locked as a whole. Returns false if the budget has ended before. */

@@ -5,6 +5,7 @@
 
 #include "modules/aggregate/index_filter.h"
 #include "modules/index/statistics.h"
+#include "modules/keyspace/stub.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
@@ -129,6 +130,17 @@ static const struct gf_object *key_open(struct gf_search_host *callbacks, struct
     return NULL;
 }
 
+static bool key_prefetch(struct gf_search_host *callbacks, struct gf_bytes key)
+{
+    struct gf_task *task = &host_of(callbacks)->runner->task;
+    const struct gf_worker *worker = task->worker;
+    uint32_t id = gf_router_partition(&worker->server->router, key);
+    bool is_here = worker->server->router.owners[id] == worker->core->id &&
+                   !gf_locks_is_away(&worker->locks, id);
+
+    return gf_task_prefetch(task, is_here ? worker->partitions[id]->databases[0] : NULL, key);
+}
+
 /* After a wait for the key, its partition may be lent to another core. That use is lost. */
 static void key_use(struct gf_search_host *callbacks)
 {
@@ -140,7 +152,7 @@ static void key_use(struct gf_search_host *callbacks)
         return;
     keyspace = worker->partitions[key->partition]->databases[0];
     if (keyspace == key->keyspace)
-        (void)gf_keyspace_find(keyspace, key->hash, key->key, key->now_ms);
+        (void)gf_keyspace_find_key(keyspace, key->hash, key->key, key->now_ms);
 }
 
 static void key_close(struct gf_search_host *callbacks)
@@ -254,6 +266,7 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
                  .leave = index_leave,
                  .open = key_open,
                  .close = key_close,
+                 .prefetch = worker->cold ? key_prefetch : NULL,
                  .use = order->no_touch ? NULL : key_use,
                  .evicts_by_use = gf_eviction_is_by_use(worker->maxmemory.evictor.policy),
                  .may_have_changed = key_may_have_changed},
@@ -269,6 +282,7 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
     gf_instance_acquire(host.instance);
     if (user_admit(&host, order))
         engine_run(&host, order, plan, answer);
+    gf_task_fetch_end(&runner->task);
     gf_user_release(host.user);
     gf_instance_release(host.instance);
     if (gf_work_ok(&runner->work) && worker->record.on && !order->skips_log)
