@@ -29,6 +29,7 @@
 #include "raft/feed.h"
 #include "raft/gather.h"
 #include "raft/group.h"
+#include "raft/hold.h"
 #include "raft/journal_parts.h"
 #include "raft/segment.h"
 #include "raft/segments.h"
@@ -594,6 +595,12 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
 void gf_journal_cancel(struct gf_journal *journal)
 {
     gf_wal_cancel(journal->wal);
+}
+
+void gf_journal_hold(struct gf_journal *journal, bool is_held)
+{
+    GF_ASSERT(journal->state == JOURNAL_READING);
+    gf_wal_hold(journal->wal, is_held);
 }
 
 void gf_journal_progress(const struct gf_journal *journal, uint64_t *ret_read, uint64_t *ret_total)

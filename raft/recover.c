@@ -95,7 +95,6 @@ static enum step record_give(struct gf_recover *r, const struct gf_record *recor
 static enum step piece_take(struct gf_recover *r, const struct gf_record *piece)
 {
     int error = gf_large_add(&r->large, &r->frame, piece);
-    enum step step;
 
     if (error == GF_ENOMEM)
         return recover_fail(r, error, "there is no memory for a record of %" PRIu64 " bytes",
@@ -104,9 +103,7 @@ static enum step piece_take(struct gf_recover *r, const struct gf_record *piece)
         return recover_damaged(r, r->reader.index, r->reader.offset);
     if (r->large.left > 0)
         return STEP_ON;
-    step = record_give(r, &r->large.record);
-    gf_large_drop(&r->large);
-    return step;
+    return record_give(r, &r->large.record);
 }
 
 static enum step record_take(struct gf_recover *r, const struct gf_record *record)
@@ -122,7 +119,24 @@ static enum step record_take(struct gf_recover *r, const struct gf_record *recor
     return record_give(r, record);
 }
 
-/* Gives the next record of the frame; behind the last one it is done with. */
+/* The owner is done with a record; behind the last one, so is its frame. */
+static enum step record_end(struct gf_recover *r)
+{
+    r->was_held = false;
+    if (r->large.data && r->large.left == 0)
+        gf_large_drop(&r->large);
+    if (--r->records_left > 0)
+        return STEP_ON;
+    if (r->records.size > 0)
+        return recover_damaged(r, r->reader.index, r->reader.offset);
+    gf_reader_take(&r->reader, gf_frame_room(r->frame.size));
+    if (r->frame.left == 0) {
+        r->whole = recover_here(r, r->frame.position + 1);
+        r->oldest = r->frame.oldest;
+    }
+    return STEP_ON;
+}
+
 static enum step record_next(struct gf_recover *r, int64_t *budget)
 {
     struct gf_record record;
@@ -132,16 +146,9 @@ static enum step record_next(struct gf_recover *r, int64_t *budget)
         return recover_damaged(r, r->reader.index, r->reader.offset);
     *budget -= (int64_t)record.payload.size + RECORD_COST;
     step = record_take(r, &record);
-    if (step != STEP_ON || --r->records_left > 0)
+    if (step != STEP_ON)
         return step;
-    if (r->records.size > 0)
-        return recover_damaged(r, r->reader.index, r->reader.offset);
-    gf_reader_take(&r->reader, gf_frame_room(r->frame.size));
-    if (r->frame.left == 0) {
-        r->whole = recover_here(r, r->frame.position + 1);
-        r->oldest = r->frame.oldest;
-    }
-    return STEP_ON;
+    return r->is_held ? STEP_WAIT : record_end(r);
 }
 
 /* ---- Frames ---- */
@@ -302,6 +309,8 @@ static enum step frame_next(struct gf_recover *r, int64_t *budget)
 
 static enum step recover_step(struct gf_recover *r, int64_t *budget)
 {
+    if (r->was_held)
+        return record_end(r);
     if (r->records_left > 0)
         return record_next(r, budget);
     if (r->is_giving && r->position == r->end)
@@ -469,6 +478,8 @@ static void recover_work(struct gf_op *op, int result)
 
     GF_ASSERT(result == GF_OK);
     GF_ASSERT(!r->is_over);
+    if (r->is_held)
+        return;
     if (r->is_canceled)
         step =
             recover_fail(r, GF_ECANCELED, "%s: the log was not read to its end", r->options->dir);
@@ -529,6 +540,15 @@ void gf_recover_cancel(struct gf_recover *r)
 {
     r->is_canceled = true;
     if (r->reader.started && !r->is_over && !gf_op_is_deferred(&r->work))
+        gf_core_defer(r->core, GF_PHASE_WORK, &r->work);
+}
+
+void gf_recover_hold(struct gf_recover *r, bool is_held)
+{
+    GF_ASSERT(r->is_held != is_held);
+    r->is_held = is_held;
+    r->was_held = true;
+    if (!is_held && !gf_op_is_deferred(&r->work))
         gf_core_defer(r->core, GF_PHASE_WORK, &r->work);
 }
 

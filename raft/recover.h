@@ -74,6 +74,8 @@ struct gf_recover {
     bool is_giving; /* otherwise it searches the end */
     bool is_over;   /* that is done, or has failed: waits for reads in flight */
     bool is_canceled;
+    bool is_held;              /* the owner still uses the last record */
+    bool was_held;             /* ... or did so, and that record has yet to be passed */
     struct gf_segment segment; /* that is being read */
     struct gf_frame frame;     /* whose records are being given */
     struct gf_bytes records;   /* that are left of it */
@@ -92,6 +94,9 @@ void gf_recover_start(struct gf_recover *recover);
 /* gf_recover_cancel - `done` follows soon, with GF_ECANCELED unless all was read already. Not
  * inside a call to the owner. */
 void gf_recover_cancel(struct gf_recover *recover);
+
+/* gf_recover_hold - see hold.h. */
+void gf_recover_hold(struct gf_recover *recover, bool is_held);
 
 /* gf_recover_progress - how many bytes of the log have been given, and how many there are; 0: its
  * end is still being searched. */

@@ -614,6 +614,11 @@ void gf_wal_cancel(struct gf_wal *wal)
         gf_recover_cancel(wal->recover);
 }
 
+void gf_wal_hold(struct gf_wal *wal, bool is_held)
+{
+    gf_recover_hold(wal->recover, is_held);
+}
+
 /* ---- For its owner ---- */
 
 void gf_wal_append(struct gf_wal *wal, const struct gf_record *record)

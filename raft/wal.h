@@ -75,6 +75,9 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
  * all was read already. Not inside a call to the owner. Fine when it is open. */
 void gf_wal_cancel(struct gf_wal *wal);
 
+/* gf_wal_hold - see hold.h. */
+void gf_wal_hold(struct gf_wal *wal, bool is_held);
+
 /* gf_wal_progress - how many bytes were given to the owner when it was opened, or until now, and
  * how many there are; 0: not known yet. */
 void gf_wal_progress(const struct gf_wal *wal, uint64_t *ret_given, uint64_t *ret_total);
