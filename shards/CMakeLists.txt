@@ -406,6 +406,7 @@ gf_library(shards
   storage/log/heat.c
   storage/log/joint_commit.c
   storage/log/loading.c
+  storage/log/loading_fiber.c
   storage/log/move.c
   storage/log/move_copy.c
   storage/log/open_joints.c
@@ -421,6 +422,7 @@ gf_library(shards
   storage/log/record_rewrite.c
   storage/log/repair.c
   storage/log/replay.c
+  storage/log/replay_cold.c
   storage/log/replay_command.c
   storage/log/replay_fault.c
   storage/log/replay_flat.c
@@ -474,7 +476,9 @@ gf_library(shards
   storage/cold/fetch.c
   storage/cold/file.c
   storage/cold/load.c
+  storage/cold/offer.c
   storage/cold/spill.c
+  storage/cold/warming.c
 
   storage/memory/background.c
   storage/memory/eviction.c

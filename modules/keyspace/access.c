@@ -177,6 +177,12 @@ void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *obje
         use_note(keyspace, object, now_ms);
 }
 
+void gf_keyspace_note_use(struct gf_keyspace *keyspace, const struct gf_object *object,
+                          uint64_t now_ms)
+{
+    use_note(keyspace, object, now_ms);
+}
+
 struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since_ms)
 {
     struct gf_buf notes = keyspace->uses;

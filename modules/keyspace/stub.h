@@ -16,6 +16,7 @@
 #include "modules/keyspace/keyspace.h"
 
 #define GF_STUB_SIZE_BITS 21
+#define GF_STUB_FULL_PERCENT 80u /* of a store may be live; with more, cleaning copies too much */
 #define GF_STUB_NOT_USED UINT64_MAX
 
 /* Where a heap's values go. Its functions run on the core that has the keyspace. A read returns

@@ -25,6 +25,10 @@ struct gf_object;
  * before `since_ms`; 0: none is. The context's `notes_uses` must be set meanwhile. */
 struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since_ms);
 
+/* gf_keyspace_note_use - notes a key again, if the keyspace takes notes. */
+void gf_keyspace_note_use(struct gf_keyspace *keyspace, const struct gf_object *object,
+                          uint64_t now_ms);
+
 /* gf_keyspace_apply_use - the key of this note, if it is there, was used at `now_ms`. */
 void gf_keyspace_apply_use(struct gf_keyspace *keyspace, const char note[GF_USE_SIZE],
                            uint64_t now_ms);

@@ -17,7 +17,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
 {
     enum gf_role role = view->role;
     const struct gf_standing *standing = &report->standing;
-    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    int64_t data_size =
+        gf_server_memory_of(worker->server, GF_MEMORY_DATA) + (int64_t)report->cold_size;
     struct gf_node_status status = {
         .flags = report->tenure.flags | gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL,
         .first_leader = standing->first_leader,

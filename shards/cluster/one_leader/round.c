@@ -9,6 +9,7 @@
 #include "shards/cluster/peers/peers.h"
 #include "shards/execution/script_store/script_record.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/promise.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/verdicts.h"
@@ -75,6 +76,7 @@ static void report_log(struct gf_worker *worker, struct gf_round_core *core)
 
     report->tenure = gf_tenure_report(worker, &core->watch);
     report->standing = gf_replicas_standing(worker->durable.replicas);
+    report->cold_size = gf_cold_live_size(worker);
     report->is_steady = report->standing.tenure == core->pinned;
     if (worker->durable.serving->mode != GF_SERVING_FOLLOWING) {
         report->tenure.flags &= ~(uint32_t)GF_NODE_OVER_MEMORY; /* a leader evicts for itself */
@@ -161,6 +163,7 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
         standing_add(&sum.standing, &core->standing);
         gf_tenure_add(&sum.tenure, &core->tenure);
         sum.clock_ms = core->clock_ms > sum.clock_ms ? core->clock_ms : sum.clock_ms;
+        sum.cold_size += core->cold_size;
         sum.is_applied &= core->is_applied;
         sum.is_decided &= core->is_decided;
         sum.is_steady &= core->is_steady;

@@ -24,7 +24,8 @@ enum gf_order {
 struct gf_round_report {
     struct gf_standing standing;
     struct gf_tenure_report tenure;
-    uint64_t clock_ms; /* no answer has depended on a later time */
+    uint64_t clock_ms;  /* no answer has depended on a later time */
+    uint64_t cold_size; /* bytes of values on disk */
     /* On all cores: */
     bool is_applied; /* all of it, and the data is whole; never on a witness */
     bool is_decided; /* no joint commit is open */

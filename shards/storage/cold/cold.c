@@ -23,11 +23,16 @@ struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t pa
                                      uint32_t index)
 {
     struct gf_keyspace *const *const *arriving = worker->background->included;
-    const struct gf_partition *followed;
+    const struct gf_partition *followed, *offered = NULL;
     uint32_t db = index / GF_COLD_FORMS;
 
-    if (worker->server->router.owners[partition] != worker->core->id ||
-        !gf_locks_let_tidy(&worker->locks, partition) ||
+    if (worker->server->router.owners[partition] != worker->core->id)
+        return NULL;
+    if (index % GF_COLD_FORMS <= 1)
+        offered = gf_cold_offered(worker, partition, index % GF_COLD_FORMS == 0);
+    if (offered)
+        return offered->databases[db];
+    if (!gf_locks_let_tidy(&worker->locks, partition) ||
         worker->partitions[partition]->owner != worker->core->id)
         return NULL;
     if (index % GF_COLD_FORMS == 0)
@@ -46,7 +51,7 @@ struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_byte
         .partition = (uint16_t)gf_router_partition(&worker->server->router, key),
     };
 
-    it.is_free = gf_locks_free_key(&worker->locks, it.partition, it.hash);
+    it.is_free = gf_cold_key_is_free(worker, it.partition, it.hash);
     return it;
 }
 
@@ -65,6 +70,7 @@ static void cold_work_done(struct gf_op *op, int result)
         return;
     (void)gf_cold_guests_leave(cold);
     gf_cleaner_step(cold);
+    gf_warming_step(cold);
     if (cold->worker->settings.cold_eager && cold->file.writing_count == 0)
         gf_cold_file_flush(&cold->file);
     if (cold->is_awaited) {
@@ -87,6 +93,7 @@ void gf_cold_tick(struct gf_worker *worker)
     if (++cold->ticks % RETRY_TICKS == 0)
         gf_cold_file_retry(&cold->file);
     cold->cleaner.idle_live_size = 0;
+    cold->warming.spent_size = 0;
     gf_spill_tick(cold);
     gf_cold_poke(cold);
 }
@@ -176,6 +183,11 @@ int gf_cold_check(const struct gf_settings *settings, struct gf_driver *driver, 
     return GF_ENOSPACE;
 }
 
+struct gf_fetch *gf_cold_rewrite_fetch(const struct gf_worker *worker)
+{
+    return worker->cold ? &worker->cold->rewrite : NULL;
+}
+
 int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
 {
     const struct gf_settings *settings = &worker->settings;
@@ -208,6 +220,7 @@ int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
         (struct gf_cold_read **)gf_alloc_zero(GF_MEMORY_OTHER, GF_COLD_BUCKETS * sizeof(void *));
     gf_list_init(&cold->queues[0]);
     gf_list_init(&cold->queues[1]);
+    gf_list_init(&cold->offers);
     gf_cold_load_init(cold);
     worker->cold = cold;
     worker->heap->stubs = &cold->file.store;
@@ -236,6 +249,8 @@ void gf_cold_close(struct gf_worker *worker)
     if (!cold)
         return;
     GF_ASSERT(gf_cold_is_quiet(worker));
+    GF_ASSERT(!cold->rewrite.reads);
+    gf_warming_deinit(&cold->warming);
     gf_core_defer_cancel(worker->core, &cold->work);
     gf_cold_load_deinit(cold);
     gf_cold_file_close(&cold->file);

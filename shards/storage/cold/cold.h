@@ -10,6 +10,7 @@
 #include "shards/storage/memory/hooks.h"
 
 struct gf_driver;
+struct gf_fetch;
 struct gf_keyspace;
 struct gf_settings;
 struct gf_worker;
@@ -49,6 +50,9 @@ void gf_cold_tick(struct gf_worker *worker);
 
 /* gf_cold_spill - gf_memory_hooks.spill. Objects of keys that are not locked may move. */
 enum gf_spill gf_cold_spill(struct gf_worker *worker);
+
+/* gf_cold_rewrite_fetch - the one with which the log's rewrite reads ahead; or NULL. */
+struct gf_fetch *gf_cold_rewrite_fetch(const struct gf_worker *worker);
 
 /* gf_cold_spill_key - for cold-eager: this value goes out now, if it is this core's and free. */
 void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key);

@@ -95,6 +95,28 @@ void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command comm
     keys_deinit(&keys);
 }
 
+bool gf_cold_command_lacks(struct gf_worker *worker, struct gf_cold_command command,
+                           const struct gf_keyspace *keyspace, struct gf_fetch *fetch)
+{
+    bool lacks = false;
+    struct keys keys;
+
+    if (!keyspace || !needs_values(command))
+        return false;
+    keys_init(&keys, command);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        struct gf_bytes key = command.words[keys.indexes[i]];
+        const struct gf_object *stub =
+            gf_stub_find(keyspace, gf_keyspace_hash(worker->server->hash_seed, key));
+
+        lacks |= gf_fetch_is_needed(worker, stub);
+        if (fetch)
+            gf_fetch_add(worker, fetch, stub);
+    }
+    keys_deinit(&keys);
+    return lacks;
+}
+
 void gf_cold_command_spill(struct gf_worker *worker, struct gf_cold_command command)
 {
     struct keys keys;

@@ -20,5 +20,10 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
 void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command command,
                            struct gf_fetch *fetch);
 
+/* gf_cold_command_lacks - for a replay, which has all keys in one keyspace: the command needs a
+ * value that has not been read. Adds all that it needs to `fetch`, unless that is NULL. */
+bool gf_cold_command_lacks(struct gf_worker *worker, struct gf_cold_command command,
+                           const struct gf_keyspace *keyspace, struct gf_fetch *fetch);
+
 /* gf_cold_command_spill - gf_cold_spill_key for each of its keys. */
 void gf_cold_command_spill(struct gf_worker *worker, struct gf_cold_command command);

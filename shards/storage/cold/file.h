@@ -25,7 +25,7 @@
 #include "modules/keyspace/stub.h"
 
 #define GF_COLD_HEADER_SIZE 16u
-#define GF_COLD_FULL_PERCENT 80u /* live; with more, cleaning would copy too much */
+#define GF_COLD_FULL_PERCENT GF_STUB_FULL_PERCENT
 
 struct gf_worker;
 

@@ -11,6 +11,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/uses.h"
 #include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
@@ -102,6 +103,8 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
         gf_list_push_back(&cold->guests, &read->link);
     }
     gf_cold_file_unlock(&cold->file);
+    if (stays) /* followers are to keep it, too */
+        gf_keyspace_note_use((struct gf_keyspace *)keyspace, stub, gf_core_now_ms(gf_core_here()));
     if (stays)
         gf_cold_read_release(read);
     else if (gf_core_here() == cold->worker->core)

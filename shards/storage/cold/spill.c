@@ -18,6 +18,7 @@
 #define CREDIT_MAX 262144
 #define STEP_SAMPLES 64u
 #define STEP_SIZE 16384
+#define RETRY_SIZE 65536  /* bytes of new data that pay for one more search */
 #define MEAN_VALUES 64.0  /* in the moving mean of their last uses */
 #define ROOMY_PART 8u     /* of maxmemory is free: every value that is used stays */
 #define BYTES_PER_STEP 8u /* of gf_type_steps, at least */
@@ -122,7 +123,7 @@ static bool source_is_used(void *context, uint32_t index, uint64_t hash)
 {
     const struct gf_worker *worker = context;
 
-    return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
+    return !gf_cold_key_is_free(worker, worker->owned[index % worker->owned_count], hash);
 }
 
 /* Finds out how many of a partition's keyspaces the search must cover. Returns whether it grew. */
@@ -234,6 +235,21 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker)
     return state;
 }
 
+void gf_spill_retry(struct gf_cold *cold)
+{
+    struct gf_worker *worker = cold->worker;
+    int64_t size =
+        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+
+    if (size < cold->retried_size)
+        cold->retried_size = size;
+    if (size < cold->retried_size + RETRY_SIZE || atomic_load(&worker->maxmemory.may_spill))
+        return;
+    cold->retried_size = size;
+    cold->credit = cold->credit > 0 ? cold->credit : 1;
+    (void)gf_cold_spill(worker);
+}
+
 /* Half the idle time of the values that go out: with all of it, even reads of ten times the memory
  * would make every fourth value stay. Under LRM a read leaves no trace to go by. */
 static uint64_t stay_idle_ms(const struct gf_cold *cold, bool is_roomy)
@@ -264,7 +280,7 @@ void gf_spill_tick(struct gf_cold *cold)
         gf_buf_deinit(&cold->payload);
     if (is_roomy)
         atomic_store_explicit(&worker->maxmemory.may_spill, true, memory_order_relaxed);
-    if (worker->settings.cold_eager && !worker->memory_hooks->is_replaying(worker)) {
+    if (worker->settings.cold_eager) {
         evictor_renew(cold);
         search(cold, INT64_MAX);
     }

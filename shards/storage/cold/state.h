@@ -3,7 +3,9 @@
 
 #include "modules/keyspace/evict.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/fetch.h"
 #include "shards/storage/cold/file.h"
+#include "shards/storage/cold/warming.h"
 
 /* A record that has been read, or is about to be. It pins its place. */
 struct gf_cold_read {
@@ -29,6 +31,14 @@ struct gf_cleaner {
     uint64_t idle_live_size; /* the file's, when no segment was worth cleaning in this tick; or 0 */
 };
 
+struct gf_warming {
+    struct gf_buf wanted; /* of struct gf_warm_key; the newest go first */
+    struct gf_warm_key batch[32];
+    uint32_t batch_count;
+    struct gf_fetch fetch; /* of the batch */
+    uint64_t spent_size;   /* in this tick */
+};
+
 struct gf_cold {
     struct gf_cold_file file;
     struct gf_worker *worker;
@@ -36,6 +46,10 @@ struct gf_cold {
     uint32_t ticks;
     bool is_leaving;
     struct gf_cleaner cleaner;
+    struct gf_warming warming;
+    struct gf_list offers;   /* gf_cold_offer.link */
+    int64_t retried_size;    /* the least data in memory since gf_spill_retry last searched */
+    struct gf_fetch rewrite; /* gf_cold_rewrite_fetch */
 
     /* fetch.c */
     struct gf_list queues[2]; /* reads that wait, by gf_fetch.is_background */
@@ -102,6 +116,20 @@ bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
 uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
                           struct gf_object *object);
 void gf_spill_tick(struct gf_cold *cold);
+
+/* gf_spill_retry - searches again before the next tick, if the data has grown enough. */
+void gf_spill_retry(struct gf_cold *cold);
+
+/* ---- offer.c ---- */
+
+/* gf_cold_offered - the served or the other form of a partition, if it is offered; or NULL. */
+struct gf_partition *gf_cold_offered(const struct gf_worker *worker, uint16_t id, bool is_served);
+bool gf_cold_key_is_free(const struct gf_worker *worker, uint16_t partition, uint64_t hash);
+
+/* ---- warming.c ---- */
+
+void gf_warming_step(struct gf_cold *cold);
+void gf_warming_deinit(struct gf_warming *warming);
 
 /* ---- cleaner.c ---- */
 

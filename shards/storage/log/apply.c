@@ -3,7 +3,7 @@
  *     for each thing that the groups play:
  *         if it empties a partition: await all cores refuse reads;
  *         await the partition is free;
- *         run it;                      // on a fiber; it may pause
+ *         run it;                      // on a fiber; it may pause, or wait for values on disk
  *         if libraries or settings have changed: await all cores have them;
  *
  * Locks: an entry that runs in one go on a free partition takes none. One that pauses locks its
@@ -29,6 +29,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/storage/log/repair.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/scrub.h"
@@ -57,7 +58,7 @@ struct gf_applier {
 
     struct gf_fibers fibers;
     struct gf_fiber *fiber; /* NULL: no entry has begun */
-    struct gf_pace pace;
+    struct gf_replay_fiber replay;
     uint64_t end_ns; /* of the slice that runs, or ran last */
     bool is_over;    /* ... that time has come */
 
@@ -156,14 +157,15 @@ static void play_run(struct gf_applier *applier)
     uint32_t steps = 0;
 
     if (GF_UNLIKELY(!gf_repair_admits(worker, play))) {
-        gf_pace_step(&applier->pace, ENTRY_ELEMENTS);
+        gf_pace_step(&applier->replay.pace, ENTRY_ELEMENTS);
         return;
     }
     if (GF_UNLIKELY(play->kind != GF_PLAY_ENTRY)) {
         gf_replay_forget(worker, play->group, play->kind == GF_PLAY_CUT);
         return;
     }
-    gf_pace_step(&applier->pace, ENTRY_ELEMENTS + (uint32_t)(play->entry.size / GF_PACE_STEP_SIZE));
+    gf_pace_step(&applier->replay.pace,
+                 ENTRY_ELEMENTS + (uint32_t)(play->entry.size / GF_PACE_STEP_SIZE));
     worker->replay.logs[play->group].index = play->index;
     if (play->entry.size > 0)
         applier->has_failed =
@@ -211,7 +213,7 @@ static bool may_overflow(const struct gf_worker *worker)
 static bool may_go_on(struct gf_applier *applier)
 {
     if (applier->is_over || applier->has_failed || applier->has_left ||
-        may_overflow(applier->worker))
+        applier->replay.has_waited || may_overflow(applier->worker))
         return false;
     if (applier->lock == LOCK_HELD && applier->claim.partitions == &applier->play.group)
         return false;
@@ -222,6 +224,9 @@ static void fiber_main(void *context)
 {
     struct gf_applier *applier = context;
 
+    applier->replay.has_waited = false;
+    applier->replay.offer.has_all =
+        applier->lock == LOCK_HELD && applier->claim.partitions == applier->worker->owned;
     do {
         play_run(applier);
         applier->has_play = false;
@@ -405,7 +410,8 @@ static void playable_done(struct gf_op *op, int result)
     struct gf_applier *applier = gf_container(op, struct gf_apply, playable)->applier;
 
     (void)result; /* always GF_OK */
-    if (applier->is_paused || applier->is_in_round || applier->lock == LOCK_WANTED)
+    if (applier->is_paused || applier->is_in_round || applier->lock == LOCK_WANTED ||
+        applier->replay.is_waiting)
         return;
     if (applier->fiber)
         slice_run(applier);
@@ -467,13 +473,15 @@ void gf_apply_start(struct gf_worker *worker)
     struct gf_applier *applier = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*applier));
 
     applier->worker = worker;
-    applier->pace = (struct gf_pace){.left = LOOK_ELEMENTS, .pause = pace_pause};
+    applier->replay = (struct gf_replay_fiber){.pace = {.left = LOOK_ELEMENTS, .pause = pace_pause},
+                                               .stack = &applier->fiber,
+                                               .wake = &worker->apply.playable};
     applier->look.fired = look_fired;
     gf_fibers_init(&applier->fibers);
     worker->apply.applier = applier;
     worker->apply.playable.done = playable_done;
     gf_replay_init(&worker->replay, worker);
-    worker->replay.pace = &applier->pace;
+    worker->replay.pace = &applier->replay.pace;
     worker->replay.skips_keys = worker->settings.cluster_witness;
     worker->replay.safe = UINT64_MAX; /* what is committed counts, whatever its epoch */
     worker->replay.compares = !worker->settings.cluster_witness;

@@ -9,6 +9,8 @@
 #include "raft/replicas.h"
 #include "raft/spread.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/fetch.h"
 #include "shards/storage/log/compact_keys.h"
 #include "shards/storage/log/compact_resume.h"
 #include "shards/storage/log/compact_room.h"
@@ -171,6 +173,7 @@ enum step {
     STEP_END,     /* ... and to have all that was written  */
     STEP_LOCK,    /* a command has the key that is next    */
     STEP_EXEC,    /* ... or has staged libraries           */
+    STEP_FETCH,   /* the next values are being read        */
 };
 
 static bool round_is_over(const struct gf_worker *worker)
@@ -223,7 +226,7 @@ static enum step compact_step(struct gf_worker *worker)
     compact->has_waited = false;
     if (gf_compact_keys_write(worker, stop)) {
         gf_journal_end_if_long(worker->durable.journal, compact->partition);
-        return STEP_GO;
+        return gf_compact_keys_are_fetching(worker) ? STEP_FETCH : STEP_GO;
     }
     partition_end(worker);
     gf_journal_end_if_long(worker->durable.journal, compact->partition);
@@ -371,9 +374,18 @@ static void compact_done(struct gf_op *op, int result)
         compact_queue(worker);
     else if (step == STEP_EXEC)
         gf_timer_start(worker->core, &compact->rest, EXEC_LOOK_NS);
-    else if (step != STEP_NOTHING && !gf_durable_wait(worker, &compact->settle))
+    else if (step != STEP_NOTHING && step != STEP_FETCH &&
+             !gf_durable_wait(worker, &compact->settle))
         compact_settled(worker, &compact->settle);
     gf_durable_look(worker);
+}
+
+static void compact_fetched(struct gf_fetch *fetch)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    GF_ASSERT(fetch == gf_cold_rewrite_fetch(worker));
+    compact_go_on(worker, true); /* the reads were its rest */
 }
 
 static void compact_rested(struct gf_timer *timer)
@@ -423,7 +435,8 @@ static bool compact_is_idle(const struct gf_compact *compact)
 {
     return !gf_op_is_deferred(&compact->op) && gf_link_is_free(&compact->settle.link) &&
            gf_link_is_free(&compact->claim.link) && gf_timer_is_idle(&compact->rest) &&
-           gf_timer_is_idle(&compact->tied);
+           gf_timer_is_idle(&compact->tied) &&
+           !gf_compact_keys_are_fetching(gf_container(compact, struct gf_worker, compact));
 }
 
 void gf_compact_look(struct gf_worker *worker)
@@ -564,6 +577,8 @@ void gf_compact_start(struct gf_worker *worker)
     compact->settle.done = compact_settled;
     compact->rest.fired = compact_rested;
     compact->tied.fired = compact_epoch_look;
+    if (worker->cold)
+        gf_cold_rewrite_fetch(worker)->done = compact_fetched;
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
     gf_compact_measure_start(worker);

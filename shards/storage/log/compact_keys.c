@@ -8,6 +8,8 @@
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/fetch.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/draft.h"
 #include "shards/storage/log/record.h"
@@ -22,10 +24,11 @@
 struct visit {
     struct gf_worker *worker;
     uint64_t end;                    /* bytes for the disk: then it is enough */
-    uint64_t stop;                   /* cursor of the next key that is locked, or large */
+    uint64_t stop;                   /* cursor of the next key that is locked, large or cold */
     uint64_t last;                   /* cursor of the key before; 0: none */
     const struct gf_object *written; /* its last piece has just been; or NULL */
     const struct gf_object *large;   /* at `stop`; or NULL */
+    bool is_cold;                    /* the value at `stop` has to be read */
 };
 
 /* Only a value outside its object can have a tap. */
@@ -66,7 +69,13 @@ static bool visit_key(void *context, struct gf_object *object)
 
     if (cursor >= visit->stop)
         return false;
-    memory = gf_object_is_stub(object) ? gf_object_memory(object) : object_memory(visit, object);
+    if (cursor != visit->last && worker->cold && gf_fetch_is_needed(worker, object)) {
+        visit->stop = cursor;
+        visit->is_cold = true;
+        return false;
+    }
+    memory = gf_object_is_stub(object) ? gf_object_memory(object) + gf_object_cold_size(object)
+                                       : object_memory(visit, object);
     if (cursor != visit->last && !gf_object_is_stub(object) &&
         goes_in_pieces(worker, object, memory)) {
         visit->stop = cursor;
@@ -107,6 +116,28 @@ static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
                   worker->settings.log_piece_size * GF_PATCH_PIECES << compact->restarts);
 }
 
+static void ahead_end(const struct gf_worker *worker)
+{
+    if (worker->cold)
+        gf_fetch_end(gf_cold_rewrite_fetch(worker));
+}
+
+/* Reads the next cold values from the cursor on. */
+static void ahead_begin(struct gf_worker *worker, struct gf_keyspace *keyspace)
+{
+    struct gf_fetch *fetch = gf_cold_rewrite_fetch(worker);
+
+    gf_fetch_end(fetch);
+    fetch->is_background = true;
+    (void)gf_fetch_add_ahead(worker, fetch, keyspace, worker->compact.walk.cursor);
+    (void)gf_fetch_start(worker, fetch); /* gf_compact_keys_are_fetching tells */
+}
+
+bool gf_compact_keys_are_fetching(const struct gf_worker *worker)
+{
+    return worker->cold && gf_cold_rewrite_fetch(worker)->missing_count > 0;
+}
+
 /* Some keys of a database more, of those before `stop`, and how far that is. */
 static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t stop,
                        const struct gf_object *written)
@@ -128,6 +159,8 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, u
     if (visit.large)
         pieces_begin(worker, keyspace, visit.large, compact->is_in_pieces && visit.stop == from);
     compact->is_in_pieces = visit.large != NULL;
+    if (visit.is_cold)
+        ahead_begin(worker, keyspace);
 }
 
 /* The tap of the key at the cursor. NULL: there is none, it is lost, or its key has expired. A
@@ -211,6 +244,7 @@ bool gf_compact_keys_write(struct gf_worker *worker, uint64_t stop)
     if (!keyspace || walk->cursor == 0) { /* one that was flushed ends at any cursor */
         *walk = (struct gf_entry_walk){.db = walk->db + 1};
         compact->is_in_pieces = false;
+        ahead_end(worker);
     }
     if (walk->db == partition->databases_count)
         return false;
@@ -224,6 +258,7 @@ void gf_compact_keys_abandon(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
     struct gf_keyspace *keyspace;
 
+    ahead_end(worker);
     if (!compact->is_in_pieces || gf_locks_is_away(&worker->locks, compact->partition))
         return;
     keyspace = worker->partitions[compact->partition]->databases[compact->walk.db];

@@ -22,5 +22,8 @@ uint64_t gf_compact_keys_stop(struct gf_worker *worker);
 /* gf_compact_keys_write - some more keys before `stop`, or a piece. False when none is left. */
 bool gf_compact_keys_write(struct gf_worker *worker, uint64_t stop);
 
+/* gf_compact_keys_are_fetching - the walk waits for gf_cold_rewrite_fetch. */
+bool gf_compact_keys_are_fetching(const struct gf_worker *worker);
+
 /* gf_compact_keys_abandon - the rewrite ends, perhaps between two pieces. */
 void gf_compact_keys_abandon(struct gf_worker *worker);

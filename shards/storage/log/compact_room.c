@@ -10,6 +10,7 @@
 #include "raft/spread.h"
 #include "shards/base/partitions/command_run.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/compact_reserve.h"
 #include "shards/storage/log/compact_resume.h"
 #include "shards/storage/log/replay_joint.h"
@@ -56,10 +57,10 @@ static int64_t others_booked(const struct gf_worker *worker)
     return size;
 }
 
-/* Bytes that this core's data takes in memory, about. */
+/* Bytes that this core's data takes in memory and in the file of cold values, about. */
 static int64_t data_account(const struct gf_worker *worker)
 {
-    return booked(worker->core) - worker->compact.misbooked;
+    return booked(worker->core) + (int64_t)gf_cold_live_size(worker) - worker->compact.misbooked;
 }
 
 /* A witness goes by the data that the last rewrite has written. It sees no deletions, and the ratio

@@ -1,7 +1,17 @@
-/* The periods of heat.h, and the way of notes into the log and out of it. */
+/* The periods of heat.h, and the way of notes into the log and out of it.
+ *
+ * With cold-size, uses are noted also where no key is evicted, and the note of a value that the
+ * leader has in memory stands twice. Followers bring in only those, so a scan does not reach them.
+ */
 #include "shards/storage/log/heat.h"
 
+#include <endian.h>
+#include <string.h>
+
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/warming.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
@@ -19,7 +29,8 @@ static bool is_wanted(const struct gf_worker *worker)
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
     return gf_record_is_replicated(&worker->record) &&
-           gf_view_has_version(&worker->view, FIRST_VERSION) && gf_eviction_is_by_use(policy);
+           gf_view_has_version(&worker->view, FIRST_VERSION) &&
+           (gf_eviction_is_by_use(policy) || worker->cold);
 }
 
 static bool log_takes_notes(const struct gf_worker *worker)
@@ -51,6 +62,60 @@ static void period_renew(struct gf_worker *worker, int64_t keys)
                              .credit = credit};
 }
 
+static uint64_t note_hash(const char *note)
+{
+    uint64_t hash;
+
+    memcpy(&hash, note, sizeof(hash));
+    return le64toh(hash);
+}
+
+static bool note_is_repeated(struct gf_bytes notes, size_t at)
+{
+    return at > 0 && memcmp(notes.data + at - GF_USE_SIZE, notes.data + at, GF_USE_SIZE) == 0;
+}
+
+/* A cold key's note only serves eviction. */
+static void notes_mark_hot(const struct gf_worker *worker, const struct gf_keyspace *keyspace,
+                           struct gf_buf *notes)
+{
+    const struct gf_bytes all = {.data = notes->data, .size = notes->size};
+    bool evicts = gf_eviction_is_by_use(worker->maxmemory.evictor.policy);
+    struct gf_buf marked = {0};
+
+    for (size_t at = 0; at < all.size; at += GF_USE_SIZE) {
+        const struct gf_bytes note = {.data = all.data + at, .size = GF_USE_SIZE};
+        uint32_t times = gf_stub_find(keyspace, note_hash(note.data)) ? evicts : 2;
+
+        for (; times > 0 && !note_is_repeated(all, at); times--)
+            gf_buf_add(&marked, note);
+    }
+    gf_buf_deinit(notes);
+    *notes = marked;
+}
+
+/* The keys among which the notes decide: with cold-size, those whose values are in memory. */
+static int64_t keys_count(struct gf_worker *worker)
+{
+    int64_t count = -(int64_t)gf_cold_figures_of(worker).keys;
+
+    gf_eviction_count(worker);
+    if (!worker->cold)
+        return atomic_load(&worker->maxmemory.keys);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+        const struct gf_partition *it = gf_serving_has(worker->durable.serving, id)
+                                            ? worker->partitions[id]
+                                            : worker->replay.partitions[id];
+
+        if (gf_locks_is_away(&worker->locks, id))
+            continue;
+        for (uint32_t db = 0; db < it->databases_count; db++)
+            count += it->databases[db] ? (int64_t)gf_keyspace_count(it->databases[db]) : 0;
+    }
+    return count > 0 ? count : 0;
+}
+
 /* Logs the partition's notes, and tells it the period; 0: it is to note no more. */
 static void partition_collect(struct gf_worker *worker, struct gf_partition *partition,
                               uint64_t since_ms)
@@ -62,6 +127,8 @@ static void partition_collect(struct gf_worker *worker, struct gf_partition *par
         if (!partition->databases[db])
             continue;
         notes = gf_keyspace_take_uses(partition->databases[db], since_ms);
+        if (worker->cold)
+            notes_mark_hot(worker, partition->databases[db], &notes);
         if (notes.size > 0 && since_ms != 0 && log_takes_notes(worker) &&
             gf_serving_has(worker->durable.serving, partition->id))
             gf_record_used(worker, partition->id, db,
@@ -94,8 +161,7 @@ void gf_heat_tick(struct gf_worker *worker)
             heat->since_ms = 0;
         return;
     }
-    gf_eviction_count(worker);
-    period_renew(worker, atomic_load(&worker->maxmemory.keys));
+    period_renew(worker, keys_count(worker));
     heat->saw_rewrite |= worker->compact.active;
     (void)partitions_collect(worker, heat->since_ms); /* the next tick finds the others */
 }
@@ -103,6 +169,8 @@ void gf_heat_tick(struct gf_worker *worker)
 bool gf_heat_replay(struct gf_worker *worker, uint16_t partition, const struct gf_entry_seen *seen,
                     struct gf_bytes notes)
 {
+    bool warms =
+        worker->cold && seen->now_ms + 2 * (uint64_t)PERIOD_MS > gf_core_now_ms(worker->core);
     struct gf_keyspace *keyspace;
 
     if (notes.size % GF_USE_SIZE != 0)
@@ -112,6 +180,10 @@ bool gf_heat_replay(struct gf_worker *worker, uint16_t partition, const struct g
     keyspace = worker->replay.partitions[partition]->databases[seen->db];
     for (size_t at = 0; keyspace && at < notes.size; at += GF_USE_SIZE) {
         gf_keyspace_apply_use(keyspace, notes.data + at, seen->now_ms);
+        if (warms && note_is_repeated(notes, at) &&
+            gf_stub_find(keyspace, note_hash(notes.data + at)))
+            gf_warming_add(worker,
+                           (struct gf_warm_key){note_hash(notes.data + at), seen->db, partition});
         gf_pace_step(worker->replay.pace, NOTE_ELEMENTS);
     }
     return true;

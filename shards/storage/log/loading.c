@@ -16,6 +16,7 @@
 #include "shards/storage/log/ahead.h"
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/datadir.h"
+#include "shards/storage/log/loading_fiber.h"
 #include "shards/storage/log/move.h"
 #include "shards/storage/log/move_copy.h"
 #include "shards/storage/log/progress.h"
@@ -75,8 +76,8 @@ static void loading_apply(struct gf_journal_owner *owner, uint16_t group, struct
         return; /* another core reads it for itself */
     if (cut)
         gf_replay_cut(worker, group);
-    if (!gf_replay_entry(worker, group, entry))
-        give_up_replay(worker);
+    gf_loading_fiber_run(worker,
+                         (struct gf_loading_entry){gf_replay_entry, give_up_replay, group, entry});
 }
 
 static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
@@ -84,13 +85,18 @@ static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
     gf_replay_restarted(worker_of(owner), group);
 }
 
+static bool flat_run(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    (void)partition; /* each key has a new one */
+    return gf_replay_flat(worker, entry);
+}
+
 static void loading_apply_flat(struct gf_journal_owner *owner, uint16_t group,
                                struct gf_bytes entry, bool cut)
 {
-    (void)group; /* each key has a new one */
-    (void)cut;   /* a whole rewrite follows in any case */
-    if (!gf_replay_flat(worker_of(owner), entry))
-        give_up_replay(worker_of(owner));
+    (void)cut; /* a whole rewrite follows in any case */
+    gf_loading_fiber_run(worker_of(owner),
+                         (struct gf_loading_entry){flat_run, give_up_replay, group, entry});
 }
 
 /* The partitions of a former core. Returns how many; ret_groups has room for all that there are. */
@@ -287,6 +293,7 @@ static void loading_opened(struct gf_journal_owner *owner, int error, const char
     struct gf_worker *worker = worker_of(owner);
     struct gf_loading *loading = &worker->loading;
 
+    gf_loading_fiber_stop(worker);
     loading->told = true;
     if (loading->left)
         return;

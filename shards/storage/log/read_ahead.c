@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/keyspace.h"
 #include "shards/server.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/worker.h"
 
 #define OBJECT_STEPS                                                                               \
@@ -61,6 +62,8 @@ void gf_read_ahead_next(struct gf_worker *worker)
 
         read_ahead->ended = step == GF_ENTRY_END || step == GF_ENTRY_DAMAGED;
         key_note(worker, key_of(worker, step), key);
+        if (GF_UNLIKELY(worker->cold != NULL))
+            gf_replay_note_ahead(worker, step);
     }
     read_ahead->left -= read_ahead->ended;
     /* It may have been flushed meanwhile. */

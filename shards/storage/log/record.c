@@ -4,8 +4,6 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "modules/keyspace/heap.h"
-#include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
@@ -24,7 +22,6 @@
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 64
-#define VALUE_INSIDE 1024               /* bytes */
 #define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
 #define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
 
@@ -211,14 +208,15 @@ void gf_staged_entries_free(struct gf_staged_entry *staged)
 /* ---- key by key ---------------------------------------------------------------------------- */
 
 static const struct gf_object *object_find(const struct gf_worker *worker, uint16_t partition,
-                                           uint32_t db, struct gf_bytes key, uint64_t now_ms)
+                                           uint32_t db, struct gf_bytes key, uint64_t now_ms,
+                                           bool loads)
 {
     struct gf_keyspace *keyspace = worker->partitions[partition]->databases[db];
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
 
     if (!keyspace)
         return NULL;
-    return gf_keyspace_peek(keyspace, gf_keyspace_hash(worker->server->hash_seed, key), key,
-                            now_ms);
+    return (loads ? gf_keyspace_peek : gf_keyspace_peek_key)(keyspace, hash, key, now_ms);
 }
 
 static void add_gone(const struct gf_page *page, const struct gf_entry_seen *seen,
@@ -227,28 +225,6 @@ static void add_gone(const struct gf_page *page, const struct gf_entry_seen *see
     const struct gf_bytes words[] = {GF_BYTES("DEL"), key};
 
     gf_entry_add_words(page->entry, page->state, seen, words, GF_COUNT(words));
-}
-
-/* Most values are small: they are written to the stack first. */
-void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *page,
-                        const struct gf_entry_seen *seen, const struct gf_object *object, bool anew)
-{
-    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
-    const struct gf_entry_value value = {
-        .key = gf_object_key(object), .expire_ms = gf_object_expire_ms(object), .anew = anew};
-    _Alignas(8) char inside[sizeof(struct gf_chunk) + VALUE_INSIDE];
-    struct gf_chain bytes;
-    struct gf_saver saver = {.chain = &bytes};
-
-    gf_chain_init_inside(&bytes, (struct gf_chunk *)(void *)inside, VALUE_INSIDE);
-    if (gf_object_is_stub(object)) /* of a rewrite; a failure ends a node with a log */
-        (void)worker->heap->stubs->save(worker->heap->stubs, object, &bytes);
-    else
-        gf_payload_write(types[gf_object_type(object)], object, &saver);
-    gf_chain_seal(&bytes);
-    gf_entry_add_value(page->entry, page->state, seen, &value);
-    gf_entry_add_chain(page->entry, &bytes);
-    gf_chain_clear(&bytes);
 }
 
 /* Returns false: the object is not what one of the command's drafts was made of. */
@@ -274,7 +250,7 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
                     bool is_any)
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
-    const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
+    const struct gf_object *object = object_find(worker, partition, db, key, now_ms, true);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
     struct gf_page page = page_of(worker, partition, is_any);
 
@@ -729,7 +705,7 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
                          struct gf_bytes key, uint64_t now_ms, uint64_t then_ms)
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
-    const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
+    const struct gf_object *object = object_find(worker, partition, db, key, now_ms, false);
     const struct gf_bytes purge[] = {GF_BYTES("PEXPIREAT"), key, GF_BYTES("0"), GF_BYTES("GT")};
     const struct gf_entry_seen seen = {.now_ms = object ? now_ms : then_ms, .db = db};
     struct gf_page page;

@@ -2,12 +2,39 @@
 #include <string.h>
 
 #include "core/core.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/open_joints.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/record_page.h"
 #include "shards/worker.h"
+
+#define VALUE_INSIDE 1024 /* bytes */
+
+/* Most values are small: they are written to the stack first. */
+void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *page,
+                        const struct gf_entry_seen *seen, const struct gf_object *object, bool anew)
+{
+    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
+    const struct gf_entry_value value = {
+        .key = gf_object_key(object), .expire_ms = gf_object_expire_ms(object), .anew = anew};
+    _Alignas(8) char inside[sizeof(struct gf_chunk) + VALUE_INSIDE];
+    struct gf_chain bytes;
+    struct gf_saver saver = {.chain = &bytes};
+
+    gf_chain_init_inside(&bytes, (struct gf_chunk *)(void *)inside, VALUE_INSIDE);
+    if (gf_object_is_stub(object)) /* of a rewrite; a failure ends a node with a log */
+        (void)worker->heap->stubs->save(worker->heap->stubs, object, &bytes);
+    else
+        gf_payload_write(types[gf_object_type(object)], object, &saver);
+    gf_chain_seal(&bytes);
+    gf_entry_add_value(page->entry, page->state, seen, &value);
+    gf_entry_add_chain(page->entry, &bytes);
+    gf_chain_clear(&bytes);
+}
 
 void gf_record_anew(struct gf_worker *worker, uint16_t partition)
 {

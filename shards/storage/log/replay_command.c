@@ -8,9 +8,11 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/rewind.h"
+#include "modules/keyspace/stub.h"
 #include "shards/server.h"
 #include "shards/storage/log/archive_format.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_pieces.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/storage/memory/expiry.h"
@@ -21,7 +23,8 @@
 /* A single node has written its log itself, and saves the time. */
 static bool is_foreign(const struct gf_worker *worker, uint16_t partition, struct gf_bytes key)
 {
-    return worker->replay.pace && gf_router_partition(&worker->server->router, key) != partition;
+    return gf_replay_is_sliced(&worker->replay) &&
+           gf_router_partition(&worker->server->router, key) != partition;
 }
 
 /* Commands rely on the ranges of the clock and of the options. */
@@ -175,7 +178,7 @@ static bool piece_load(struct gf_worker *worker, const struct gf_entry_reader *r
     else if (!gf_replay_has_draft(worker, partition, entry->draft))
         return is_whole;
     if (entry->is_first && is_whole &&
-        gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
+        gf_keyspace_peek_key(keyspace, hash, entry->key, reader->seen.now_ms))
         return true;
     return gf_replay_piece(worker, partition, entry) &&
            (!entry->is_last || draft_give(worker, reader, partition, hash));
@@ -214,8 +217,8 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         return draft_give(worker, reader, partition, hash);
     keyspace = gf_partition_keyspace(worker->replay.partitions[partition], reader->seen.db);
     /* A follower has every key that its leader rewrites. */
-    if (pace && entry->anew && log->state == GF_REPLAY_WHOLE &&
-        gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
+    if (gf_replay_is_sliced(&worker->replay) && entry->anew && log->state == GF_REPLAY_WHOLE &&
+        gf_keyspace_peek_key(keyspace, hash, entry->key, reader->seen.now_ms))
         return true;
     if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, pace, &value)) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
@@ -271,6 +274,8 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
         return true;
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+    if (GF_UNLIKELY(worker->cold != NULL))
+        gf_replay_await_values(worker, reader, command);
     if (GF_LIKELY(!(command->flags & GF_HOME)))
         return command_run(worker, reader, command, space);
     if (partition->id != GF_LIBRARIES_PARTITION)

@@ -5,6 +5,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/server.h"
 #include "shards/storage/log/hooks.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/worker.h"
@@ -23,6 +24,8 @@ static bool value_load(struct gf_worker *worker, struct gf_entry_reader *reader)
     worker->replay.partition = partition;
     if (reader->value.is_piece)
         reader->value.draft = gf_keyspace_hash(worker->server->hash_seed, reader->value.key);
+    if (worker->cold && is_here(worker, partition))
+        gf_replay_await_room(worker);
     return !is_here(worker, partition) || gf_replay_value(worker, reader, partition);
 }
 

@@ -10,6 +10,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/joint_commit.h"
 #include "shards/storage/log/record.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_pieces.h"
@@ -139,6 +140,8 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
         ran = replay->salvage ? gf_salvage_step(worker, &space, step_run)
                               : step_run(worker, &space, step.what);
         gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
+        if (GF_UNLIKELY(worker->cold != NULL))
+            gf_replay_await_room(worker);
     }
     if (!ran)
         gf_replay_blame(worker);

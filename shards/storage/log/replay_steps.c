@@ -4,6 +4,7 @@
 #include "core/extent.h"
 #include "core/reserve.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_joint.h"
@@ -60,7 +61,7 @@ static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t u
     struct gf_replay_log *log = &replay->logs[partition];
 
     gf_clock_watch_logged(&worker->clock_watch, until_ms);
-    if (!replay->pace || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
+    if (!gf_replay_is_sliced(replay) || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
         worker->stats.expired_at_start += gf_expiry_replay(worker->replay.partitions[partition],
                                                            until_ms, log->read_size, replay->pace);
     log->expired_ms = until_ms;
@@ -174,6 +175,8 @@ static enum gf_replay_result steps_run(struct gf_worker *worker, struct gf_parti
             return GF_REPLAY_DAMAGED;
         }
         gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
+        if (GF_UNLIKELY(worker->cold != NULL))
+            gf_replay_await_room(worker);
     }
     return GF_REPLAY_DONE;
 }
@@ -199,9 +202,11 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
     if (result == GF_REPLAY_DONE) {
         log->read_size += entry.size;
         log->begun.size += entry.size;
-        if (!replay->pace)
+        if (!gf_replay_is_sliced(replay))
             partition_tidy(replay->partitions[partition]);
     }
+    if (GF_UNLIKELY(worker->cold != NULL))
+        gf_replay_drop_values(worker);
     replay->step = NULL;
     return result;
 }

@@ -26,3 +26,9 @@ void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, u
  * where it stopped. */
 enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partition,
                                       struct gf_bytes entry, uint32_t *steps);
+
+/* gf_replay_is_sliced - false at the start of a single node, whose pace, if any, never pauses. */
+static inline bool gf_replay_is_sliced(const struct gf_replay *replay)
+{
+    return replay->pace && replay->pace->pause;
+}

@@ -36,6 +36,14 @@ bool gf_restored_is_at_risk(const struct gf_worker *worker)
            has_file(worker);
 }
 
+/* The replay has kept up with sending values to disk, and more can go. */
+static bool is_spilling(const struct gf_worker *worker)
+{
+    return gf_pressure_may_spill(worker) &&
+           (uint64_t)gf_server_memory_of(worker->server, GF_MEMORY_DATA) <=
+               worker->settings.maxmemory;
+}
+
 void gf_restored_check(struct gf_worker *worker)
 {
     char reason[GF_LOG_LINE_MAX];
@@ -46,7 +54,8 @@ void gf_restored_check(struct gf_worker *worker)
         continue;
     gf_maxmemory_tick(worker);
     /* Each core answers for its own keys, which the tick has counted. */
-    if (atomic_load(&worker->maxmemory.keys) == 0 || gf_maxmemory_free_size(worker) > 0)
+    if (atomic_load(&worker->maxmemory.keys) == 0 || gf_maxmemory_free_size(worker) > 0 ||
+        (worker->cold && is_spilling(worker)))
         return;
     snprintf(reason, sizeof(reason),
              "maxmemory is too small for the %" PRId64 " MB of restored keys, and some would be "

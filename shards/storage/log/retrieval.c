@@ -3,9 +3,11 @@
 
 #include "core/alloc.h"
 #include "core/fiber.h"
+#include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "raft/reread.h"
 #include "shards/server.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/worker.h"
 
@@ -20,7 +22,7 @@ struct run {
     struct gf_op turn;
     struct gf_fibers fibers;
     struct gf_fiber *fiber;
-    struct gf_pace pace;
+    struct gf_replay_fiber replay;
     uint64_t end_ns; /* of the slice */
     struct gf_partition partition;
     _Atomic uint32_t garbage_count;
@@ -34,7 +36,7 @@ struct run {
 static void pace_pause(struct gf_pace *pace)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct run *run = gf_container(worker->replay.pace, struct run, pace);
+    struct run *run = gf_container(worker->replay.pace, struct run, replay.pace);
 
     pace->left = LOOK_ELEMENTS;
     if (gf_core_clock_ns(worker->core) < run->end_ns &&
@@ -54,7 +56,7 @@ static void replay_begin(struct run *run)
     partitions[run->partition.id] = &run->partition;
     gf_replay_init(&worker->replay, worker);
     worker->replay.partitions = partitions;
-    worker->replay.pace = &run->pace;
+    worker->replay.pace = &run->replay.pace;
     worker->replay.safe = UINT64_MAX;
 }
 
@@ -68,7 +70,7 @@ static bool entry_run(struct run *run, struct gf_bytes entry)
 {
     uint32_t steps = 0;
 
-    gf_pace_step(&run->pace, ENTRY_ELEMENTS + (uint32_t)(entry.size / GF_PACE_STEP_SIZE));
+    gf_pace_step(&run->replay.pace, ENTRY_ELEMENTS + (uint32_t)(entry.size / GF_PACE_STEP_SIZE));
     return entry.size == 0 ||
            gf_replay_steps(run->worker, run->partition.id, entry, &steps) == GF_REPLAY_DONE;
 }
@@ -102,9 +104,14 @@ static void key_take(struct run *run, uint32_t db, struct gf_bytes key)
     struct gf_keyspace *keyspace = run->partition.databases[db];
     struct gf_retrieval *retrieval = run->retrieval;
     uint64_t hash = gf_keyspace_hash(context->hash_seed, key);
-    struct gf_object *object = gf_keyspace_peek(keyspace, hash, key, retrieval->now_ms);
+    struct gf_object *object;
     struct gf_retrieved *it;
 
+    if (run->worker->cold)
+        gf_replay_await_range(run->worker, keyspace, gf_cursor_of(hash), gf_cursor_of(hash) + 1,
+                              retrieval->now_ms);
+    object = gf_keyspace_peek(keyspace, hash, key, retrieval->now_ms);
+    gf_fetch_end(&run->replay.fetch);
     if (!object)
         return;
     it = gf_alloc(GF_MEMORY_OTHER, sizeof(*it));
@@ -129,7 +136,7 @@ static void run_main(void *context)
         gf_partition_clear(&run->partition, db);
     }
     while (gf_partition_work(&run->partition, LOOK_ELEMENTS))
-        gf_pace_step(&run->pace, LOOK_ELEMENTS);
+        gf_pace_step(&run->replay.pace, LOOK_ELEMENTS);
     replay_end(&run->worker->replay);
 }
 
@@ -160,6 +167,8 @@ static void turn_done(struct gf_op *op, int result)
     struct run *run = gf_container(op, struct run, turn);
 
     (void)result; /* always GF_OK */
+    if (run->replay.is_waiting)
+        return;
     run->end_ns = gf_core_clock_ns(run->worker->core) + SLICE_NS;
     replays_exchange(run);
     if (!run->fiber) {
@@ -178,7 +187,7 @@ static void log_settled(struct gf_worker *worker, struct gf_settle *settle)
     gf_core_defer(worker->core, GF_PHASE_WORK, &gf_container(settle, struct run, settle)->turn);
 }
 
-/* The heap stays pinned, because it would not find the second partition's objects to move them. */
+/* The heap is pinned, because it finds the second partition's objects only by a slow search. */
 static void start_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_retrieval *retrieval = gf_container(fanout, struct gf_retrieval, fanout);
@@ -193,7 +202,10 @@ static void start_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
                         .retrieval = retrieval,
                         .settle = {.position = gf_durable_written(worker), .done = log_settled},
                         .turn.done = turn_done,
-                        .pace = {.left = LOOK_ELEMENTS, .pause = pace_pause}};
+                        .replay = {.pace = {.left = LOOK_ELEMENTS, .pause = pace_pause},
+                                   .stack = &run->fiber,
+                                   .wake = &run->turn,
+                                   .pins_heap = true}};
     gf_fibers_init(&run->fibers);
     gf_partition_init(&run->partition, followed->id, worker->core->id, followed->databases_count,
                       &followed->context, &run->garbage_count);

@@ -8,6 +8,7 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "modules/keyspace/disposal.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "raft/refresh.h"
@@ -99,7 +100,7 @@ static void key_remove(struct gf_worker *worker, const struct lost_key *lost)
     struct gf_keyspace *keyspace =
         lost->db < partition->databases_count ? partition->databases[lost->db] : NULL;
     struct gf_object *object =
-        keyspace ? gf_keyspace_peek(keyspace, lost->named.hash, lost->key, 0) : NULL;
+        keyspace ? gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0) : NULL;
 
     if (object)
         gf_keyspace_remove(keyspace, lost->named.hash, object);
@@ -272,7 +273,7 @@ static void step_succeed(struct gf_worker *worker, const struct call *call)
         struct lost_key *lost = lost_find(worker, reader->seen.db, reader->value.key);
         const struct gf_keyspace *keyspace = lost ? data->databases[lost->db] : NULL;
 
-        if (keyspace && gf_keyspace_peek(keyspace, lost->named.hash, lost->key, 0))
+        if (keyspace && gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0))
             lost_free(partition, lost);
     }
 }

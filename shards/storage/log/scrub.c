@@ -14,6 +14,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/storage/log/record_page.h"
 #include "shards/storage/log/repair.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/worker.h"
 
 #define END_CURSOR (UINT64_C(1) << (64 - GF_CURSOR_SHIFT))
@@ -43,8 +44,10 @@ _Static_assert(sizeof(union step) == sizeof((union step){0}.numbers), "all of a 
 struct gf_scrub {
     struct gf_worker *worker;
     struct gf_timer rest;
-    uint64_t ended_ns; /* the last pass */
+    struct gf_fetch fetch; /* of the next cold values */
+    uint64_t ended_ns;     /* the last pass */
     bool is_asked;
+    bool has_read;        /* in this tick */
     uint32_t slices_left; /* until the next tick, unless it is asked */
     uint32_t left;        /* partitions; it is at owned[left - 1] */
     uint32_t waits;
@@ -129,6 +132,9 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
     memcpy(step.numbers, bytes.data, bytes.size);
     for (size_t i = 0; i < GF_COUNT(step.numbers); i++)
         step.numbers[i] = le64toh(step.numbers[i]);
+    if (worker->cold && data->databases[db])
+        gf_replay_await_range(worker, data->databases[db], step.from, step.to,
+                              reader->seen.now_ms + MARGIN_MS);
     if (sum_of(data->databases[db], &step, reader->seen.now_ms, worker->replay.pace).total ==
         step.digest) {
         worker->counters.copy_comparisons +=
@@ -150,10 +156,12 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
 
 /* How far the next step goes. */
 struct plan {
+    const struct gf_worker *worker;
     const struct gf_keyspace_context *context;
     uint64_t to;
     uint64_t cost;
     const struct gf_object *large; /* at `to`; or NULL */
+    bool is_cold;                  /* the value at `to` has to be read */
 };
 
 static bool plan_visit(void *context, struct gf_object *object)
@@ -164,6 +172,11 @@ static bool plan_visit(void *context, struct gf_object *object)
 
     if (cursor >= plan->to)
         return false;
+    if (gf_fetch_is_needed(plan->worker, object)) {
+        plan->to = cursor;
+        plan->is_cold = true;
+        return false;
+    }
     cost = gf_digest_cost(plan->context, object);
     plan->cost += cost;
     if (cost > GF_DIGEST_COST_MAX) {
@@ -177,7 +190,8 @@ static struct plan plan_make(const struct gf_scrub *scrub, const struct gf_parti
 {
     const struct gf_worker *worker = scrub->worker;
     struct gf_keyspace *keyspace = partition->databases[scrub->walk.db];
-    struct plan plan = {.context = &partition->context, .to = END_CURSOR, .cost = STEP_COST};
+    struct plan plan = {
+        .worker = worker, .context = &partition->context, .to = END_CURSOR, .cost = STEP_COST};
     uint64_t locked, end;
 
     if (!keyspace)
@@ -214,6 +228,7 @@ static struct gf_digest_part step_log(const struct gf_scrub *scrub,
 
 static void partitions_leave(struct gf_scrub *scrub, uint32_t left)
 {
+    gf_fetch_end(&scrub->fetch);
     scrub->left = left;
     scrub->walk = (struct gf_entry_walk){0};
     scrub->parts_left = 0;
@@ -257,6 +272,19 @@ static bool is_coming(const struct gf_worker *worker, uint16_t id)
            (it[id].owner == directory->self || it[id].target == directory->self);
 }
 
+/* In the background, a tick reads once: each follower has to read the same values. */
+static void values_fetch(struct gf_scrub *scrub, struct gf_keyspace *keyspace)
+{
+    if (scrub->has_read && !scrub->is_asked) {
+        scrub->slices_left = 0;
+        return;
+    }
+    scrub->has_read = true;
+    gf_fetch_end(&scrub->fetch);
+    (void)gf_fetch_add_ahead(scrub->worker, &scrub->fetch, keyspace, scrub->walk.cursor);
+    (void)gf_fetch_start(scrub->worker, &scrub->fetch); /* slice_schedule looks */
+}
+
 /* Returns its cost. */
 static uint64_t scrub_step(struct gf_scrub *scrub)
 {
@@ -280,7 +308,9 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
         walk_move(scrub, plan.to);
         return plan.cost;
     }
-    if (plan.large ? !part_log(scrub, partition, plan.large) : ++scrub->waits > WAITS_MAX)
+    if (plan.is_cold)
+        values_fetch(scrub, partition->databases[scrub->walk.db]);
+    else if (plan.large ? !part_log(scrub, partition, plan.large) : ++scrub->waits > WAITS_MAX)
         walk_move(scrub, from + 1);
     return GF_DIGEST_COST_MAX;
 }
@@ -296,8 +326,13 @@ static bool may_log(const struct gf_worker *worker)
 static void slice_schedule(struct gf_scrub *scrub)
 {
     if (scrub->left > 0 && (scrub->is_asked || scrub->slices_left > 0) &&
-        gf_timer_is_idle(&scrub->rest))
+        scrub->fetch.missing_count == 0 && gf_timer_is_idle(&scrub->rest))
         gf_timer_start(scrub->worker->core, &scrub->rest, REST_NS);
+}
+
+static void values_fetched(struct gf_fetch *fetch)
+{
+    slice_schedule(gf_container(fetch, struct gf_scrub, fetch));
 }
 
 static void slice_run(struct gf_timer *timer)
@@ -326,6 +361,7 @@ void gf_scrub_tick(struct gf_worker *worker)
         worker->core->now_ns >= scrub->ended_ns + interval_ns && may_log(worker))
         partitions_leave(scrub, worker->owned_count);
     scrub->slices_left = TICK_SLICES;
+    scrub->has_read = false;
     slice_schedule(scrub);
 }
 
@@ -347,13 +383,17 @@ uint32_t gf_scrub_left(const struct gf_worker *worker)
 void gf_scrub_start(struct gf_worker *worker)
 {
     worker->apply.scrub = gf_alloc(GF_MEMORY_OTHER, sizeof(struct gf_scrub));
-    *worker->apply.scrub = (struct gf_scrub){
-        .worker = worker, .rest.fired = slice_run, .ended_ns = worker->core->now_ns};
+    *worker->apply.scrub =
+        (struct gf_scrub){.worker = worker,
+                          .rest.fired = slice_run,
+                          .fetch = {.done = values_fetched, .is_background = true},
+                          .ended_ns = worker->core->now_ns};
 }
 
 void gf_scrub_stop(struct gf_worker *worker)
 {
     gf_timer_stop(worker->core, &worker->apply.scrub->rest);
+    gf_fetch_end(&worker->apply.scrub->fetch);
     gf_free(GF_MEMORY_OTHER, worker->apply.scrub);
     worker->apply.scrub = NULL;
 }

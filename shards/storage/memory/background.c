@@ -37,6 +37,13 @@ static bool followed_work(struct gf_worker *worker, uint16_t id)
            (gf_partition_work(followed, PARTITION_BUDGET) || gf_expiry_slice(worker, followed));
 }
 
+/* No key may be evicted now, but a replay may be waiting for values to go to disk. */
+static bool may_only_spill(const struct gf_worker *worker, bool paused)
+{
+    return worker->cold &&
+           (gf_loading_is_on(worker) || (paused && worker->memory_hooks->follows(worker)));
+}
+
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
  * do. */
 static void background_work_done(struct gf_op *op, int result)
@@ -49,6 +56,8 @@ static void background_work_done(struct gf_op *op, int result)
     bool pressed = false;
 
     (void)result; /* always GF_OK */
+    if (may_only_spill(worker, paused) && gf_maxmemory_make_room_ahead(worker, end_ns))
+        gf_background_poke(worker);
     if (worker->memory_hooks->is_replaying(worker))
         return;
     background->between_commands_ms = gf_core_now_ms(worker->core);
@@ -73,7 +82,7 @@ static void background_work_done(struct gf_op *op, int result)
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {
             worker->counters.expiry_cut_short += worker->counters.keys_expired > expired;
-            gf_core_defer(worker->core, GF_PHASE_WORK, op);
+            pressed = true;
             break;
         }
     }

@@ -208,10 +208,11 @@ static int64_t node_room(const struct gf_worker *worker)
     return room - at_most(spare, limit / SPARE_PART_MAX) - outside;
 }
 
+/* While cores read their logs, they ask each other only to move values to disk. */
 static bool may_evict(const struct gf_worker *worker)
 {
     return worker->maxmemory.evictor.policy != GF_NOEVICTION &&
-           !worker->memory_hooks->follows(worker);
+           !worker->memory_hooks->follows(worker) && !(worker->cold && gf_loading_is_on(worker));
 }
 
 /* Values go to disk under any policy, and on a follower. */

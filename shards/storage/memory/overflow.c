@@ -2,6 +2,8 @@
 #include "shards/storage/memory/overflow.h"
 
 #include "core/core.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "raft/need.h"
 #include "raft/vitals.h"
 #include "shards/server.h"
@@ -44,6 +46,32 @@ static uint64_t own_limit(const struct gf_worker *worker)
     return worker->settings.maxmemory < TOLD_MAX ? worker->settings.maxmemory : TOLD_MAX;
 }
 
+/* Bytes of values that the files of cold-size can take. */
+static uint64_t cold_limit(const struct gf_worker *worker)
+{
+    uint64_t size = worker->settings.cold_size / 100 * GF_STUB_FULL_PERCENT;
+
+    return worker->heap->stubs && own_limit(worker) != 0 && own_limit(worker) + size < TOLD_MAX
+               ? size
+               : 0;
+}
+
+/* As if all files were as full as this core's, which is the only one that its values can use. */
+static uint64_t cold_used(const struct gf_worker *worker)
+{
+    const struct gf_stub_store *store = worker->heap->stubs;
+
+    return store ? atomic_load(&store->live_size) * worker->core->count : 0;
+}
+
+static uint64_t own_free(struct gf_worker *worker)
+{
+    uint64_t limit = cold_limit(worker), used = cold_used(worker);
+
+    return gf_maxmemory_free_size(worker) +
+           (limit > used && gf_pressure_may_spill(worker) ? limit - used : 0);
+}
+
 static uint8_t own_flags(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
@@ -59,11 +87,12 @@ static uint8_t own_flags(const struct gf_worker *worker)
 void gf_overflow_describe(struct gf_worker *worker, struct gf_vitals *vitals)
 {
     const struct gf_overflow *overflow = &worker->maxmemory.overflow;
-    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    int64_t data_size =
+        gf_server_memory_of(worker->server, GF_MEMORY_DATA) + (int64_t)cold_used(worker);
     uint64_t part = own_limit(worker) / PARTS;
 
-    vitals->memory_limit = own_limit(worker);
-    vitals->memory_free = part > 0 ? coarse(gf_maxmemory_free_size(worker) / part * part) : 0;
+    vitals->memory_limit = own_limit(worker) + cold_limit(worker);
+    vitals->memory_free = part > 0 ? coarse(own_free(worker) / part * part) : 0;
     vitals->data_size = data_size > 0 ? coarse((uint64_t)data_size) : 0;
     vitals->flags |= own_flags(worker);
     if (overflow->state != GF_OVERFLOW_NONE &&
@@ -200,7 +229,10 @@ void gf_overflow_look(struct gf_worker *worker, struct gf_replicas *replicas)
 {
     struct gf_overflow *overflow = &worker->maxmemory.overflow;
     struct look look = {
-        worker, replicas, {.memory_limit = own_limit(worker), .flags = own_flags(worker)}, PARTS};
+        worker,
+        replicas,
+        {.memory_limit = own_limit(worker) + cold_limit(worker), .flags = own_flags(worker)},
+        PARTS};
 
     if (overflow->begun_ns == 0)
         overflow->begun_ns = worker->core->now_ns;
