@@ -174,6 +174,20 @@ class Copies(Case):
         self.check_costs(old, new)
         self.check_values(leader)
 
+    def test_a_follower_with_too_small_a_file_stands_aside(self):
+        cluster = self.enterContext(Cluster(*OPTIONS, *FEW, start=False))
+        small = cluster[2]
+        small.options += ["--cold-size", "4mb"]
+        cluster.start()
+        cluster.wait_ready()
+        small.end()
+        leader = cluster.wait_leader(other_than=small)
+        self.fill(leader)
+        small.start()
+        small.wait_log("applies none of it until it has room")
+        send(leader, [("SET", "more", 1)])
+        self.assertLess(figure(small, "used_memory_peak"), 1.05 * LIMIT)
+
     def test_the_followed_partitions_of_a_spread_cluster(self):
         cluster = self.enterContext(Spread(*OPTIONS, partitions=4, copies_count=3))
         cluster.wait_settled()
