@@ -3,11 +3,13 @@
 #include "core/reserve.h"
 #include "modules/keys/rdb_dump.h"
 #include "modules/keys/rdb_restore.h"
-#include "modules/keyspace/merit.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/merit.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/rewind.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
+#include "modules/place_key.h"
 #include "modules/registry.h"
 #include "modules/revisions/type.h"
 #include "modules/store.h"
@@ -125,7 +127,7 @@ static void restore_nothing(struct gf_exec *x, const struct restore *restore)
 {
     const struct gf_place *place = &restore->place;
     struct gf_object *object =
-        gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms);
+        gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
 
     if (object != NULL) {
         gf_keyspace_remove(place->keyspace, place->hash, object);
@@ -208,7 +210,7 @@ static void restore(struct gf_exec *x)
 
     if (!restore_read(x, &restore))
         return;
-    if (!restore.replace && gf_place_peek(x, &restore.place) != NULL) {
+    if (!restore.replace && gf_place_peek_key(x, &restore.place) != NULL) {
         gf_reply_error(x->reply, GF_MSG_BUSYKEY);
         return;
     }
@@ -280,6 +282,7 @@ static const struct gf_command commands[] = {
         .flags = GF_WRITE | GF_GROWS | GF_DANGEROUS | GF_SLICED,
         .arity = -4,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_OW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .since = "2.6.0", .group = "generic", .complexity = "O(N), N = bytes of the value",
         .summary = "Stores what DUMP gave under a key.",
         .history = restore_history, .history_count = GF_COUNT(restore_history),
@@ -289,6 +292,7 @@ static const struct gf_command commands[] = {
         .name = "RESTORE-ASKING", .run = restore,
         .flags = GF_WRITE | GF_GROWS | GF_DANGEROUS | GF_ASKING | GF_SLICED, .arity = -4,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_OW | GF_KEY_UPDATE,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .categories = "@keyspace",
         .since = "3.0.0", .group = "server", .complexity = "O(N), N = bytes of the value",
         .summary = "RESTORE as it is between the nodes of a cluster.",

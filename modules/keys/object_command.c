@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "modules/module.h"
 #include "modules/place.h"
@@ -30,7 +31,9 @@ static const struct gf_object *object_read(struct gf_exec *x, struct gf_place *r
         return NULL;
 
     const struct gf_object *object =
-        gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
+        x->command->more_flags & GF_NEEDS_NO_VALUE
+            ? gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms)
+            : gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
 
     gf_exec_count_lookup(x, object != NULL); /* no keymiss of it, as in Redis */
     if (object == NULL)
@@ -134,7 +137,7 @@ static const struct gf_command object_subcommands[] = {
     },
     {
         .name = "FREQ", .run = object_freq, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
-        .traits = GF_TELLS_USE,
+        .traits = GF_TELLS_USE, .more_flags = GF_NEEDS_NO_VALUE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "4.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "How often a key was accessed lately, on a logarithmic scale.",
@@ -143,7 +146,7 @@ static const struct gf_command object_subcommands[] = {
     },
     {
         .name = "IDLETIME", .run = object_idletime, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
-        .traits = GF_TELLS_USE,
+        .traits = GF_TELLS_USE, .more_flags = GF_NEEDS_NO_VALUE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .summary = "Seconds since a key was accessed.",
@@ -152,6 +155,7 @@ static const struct gf_command object_subcommands[] = {
     },
     {
         .name = "REFCOUNT", .run = object_refcount, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .summary = "How many references a value has: always 1.",

@@ -13,6 +13,7 @@
 #include "modules/keyspace/rewind.h"
 #include "modules/module.h"
 #include "modules/place.h"
+#include "modules/place_key.h"
 #include "modules/store.h"
 #include "modules/trait.h"
 
@@ -68,7 +69,7 @@ static bool rename_key(struct gf_exec *x, bool keep, bool *ret_renamed)
         return false;
     }
     bool same = gf_bytes_equal(from.key, to.key);
-    bool rename = !keep || (!same && gf_place_peek(x, &to) == NULL);
+    bool rename = !keep || (!same && gf_place_peek_key(x, &to) == NULL);
 
     if (rename && !same) {
         if (!place_move(x, &from, object, &to))
@@ -123,7 +124,7 @@ static void move(struct gf_exec *x)
     struct gf_place to = gf_place_of(x, db, from.key);
     struct gf_object *object = gf_place_find(x, &from);
 
-    if (object == NULL || gf_place_peek(x, &to) != NULL) {
+    if (object == NULL || gf_place_peek_key(x, &to) != NULL) {
         gf_reply_int(x->reply, 0);
         return;
     }
@@ -202,7 +203,7 @@ static void copy(struct gf_exec *x)
     const struct gf_object *object = gf_place_find(x, &from);
 
     gf_exec_answered(x, from.key, object != NULL);
-    if (object == NULL || (!replace && gf_place_peek(x, &to) != NULL)) {
+    if (object == NULL || (!replace && gf_place_peek_key(x, &to) != NULL)) {
         gf_reply_int(x->reply, 0);
     } else if (place_copy(x, &from, object, &to)) {
         gf_exec_changed(x, db, to.key, GF_EVENT_GENERIC, "copy_to");

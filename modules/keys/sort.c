@@ -3,6 +3,7 @@
 #include "modules/keys/sort.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/lists/lists.h"
 #include "modules/place.h"
 
@@ -150,7 +151,8 @@ static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list_
 /* Nothing to store: the key goes. */
 static void store_nothing(struct gf_exec *x, const struct gf_place *place)
 {
-    struct gf_object *old = gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms);
+    struct gf_object *old =
+        gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
 
     if (old != NULL) {
         gf_keyspace_remove(place->keyspace, place->hash, old);
@@ -225,7 +227,12 @@ static enum gf_sort_result load_and_sort(struct gf_exec *x, struct sort *sort,
     if (!gf_sort_items_load(x, object, &sort->order, &sort->items, &sort->first, &sort->count) ||
         !gf_sort_value_room(&sort->items, longest_pattern(sort)))
         return GF_SORT_NO_MEMORY;
-    return sort->order.unsorted ? GF_SORT_OK : gf_sort_items_sort(x, &sort->items, &sort->order);
+    if (sort->order.unsorted)
+        return GF_SORT_OK;
+    if (!gf_sort_values_page_in(x, &sort->items, &sort->order.by, sort->order.by.size > 0, 0,
+                                sort->items.rows.count))
+        return GF_SORT_NO_MEMORY;
+    return gf_sort_items_sort(x, &sort->items, &sort->order);
 }
 
 static void run(struct gf_exec *x, struct sort *sort, bool may_store)
@@ -238,6 +245,9 @@ static void run(struct gf_exec *x, struct sort *sort, bool may_store)
         return;
     settle_order(x, sort, object);
     result = load_and_sort(x, sort, object);
+    if (result == GF_SORT_OK && !gf_sort_values_page_in(x, &sort->items, sort->gets,
+                                                        sort->gets_count, sort->first, sort->count))
+        result = GF_SORT_NO_MEMORY;
     if (result == GF_SORT_NO_MEMORY)
         gf_reply_error(x->reply, GF_MSG_OOM);
     else if (result == GF_SORT_NOT_NUMBERS)

@@ -98,3 +98,9 @@ bool gf_sort_value_room(struct gf_sort_items *items, size_t size);
  */
 void gf_sort_value_find(struct gf_exec *x, struct gf_bytes pattern, struct gf_bytes element,
                         char *room, struct gf_sort_value *ret_value);
+
+/* gf_sort_values_page_in - before gf_sort_value_find is called with these patterns for `count`
+ * items from `first` on: reads those values that are on disk. False when there is no memory. */
+bool gf_sort_values_page_in(struct gf_exec *x, const struct gf_sort_items *items,
+                            const struct gf_bytes *patterns, uint32_t patterns_count,
+                            uint64_t first, uint64_t count);

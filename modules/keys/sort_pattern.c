@@ -4,6 +4,8 @@
 #include "core/alloc.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keys/sort.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
 #include "modules/strings/strings.h"
 
@@ -32,6 +34,14 @@ static bool parts_of(struct gf_bytes pattern, struct parts *parts)
         parts->field = (struct gf_bytes){arrow + 2, (size_t)(end - arrow - 2)};
     }
     return true;
+}
+
+static struct gf_bytes name_of(const struct parts *parts, struct gf_bytes element, char *room)
+{
+    memcpy(room, parts->before.data, parts->before.size);
+    memcpy(room + parts->before.size, element.data, element.size);
+    memcpy(room + parts->before.size + element.size, parts->behind.data, parts->behind.size);
+    return (struct gf_bytes){room, parts->before.size + element.size + parts->behind.size};
 }
 
 static void value_of_string(const struct gf_object *object, struct gf_sort_value *value)
@@ -79,7 +89,6 @@ bool gf_sort_value_room(struct gf_sort_items *items, size_t size)
 void gf_sort_value_find(struct gf_exec *x, struct gf_bytes pattern, struct gf_bytes element,
                         char *room, struct gf_sort_value *ret_value)
 {
-    struct gf_bytes name = {.data = room, .size = 0};
     struct parts parts;
 
     ret_value->found = false;
@@ -90,9 +99,48 @@ void gf_sort_value_find(struct gf_exec *x, struct gf_bytes pattern, struct gf_by
     }
     if (!parts_of(pattern, &parts))
         return;
-    memcpy(room, parts.before.data, parts.before.size);
-    memcpy(room + parts.before.size, element.data, element.size);
-    memcpy(room + parts.before.size + element.size, parts.behind.data, parts.behind.size);
-    name.size = parts.before.size + element.size + parts.behind.size;
-    value_of_key(x, name, &parts, ret_value);
+    value_of_key(x, name_of(&parts, element, room), &parts, ret_value);
+}
+
+/* Goes through each pattern for each item. */
+struct names {
+    struct gf_found_keys keys;
+    struct gf_exec *x;
+    const struct gf_sort_items *items;
+    const struct gf_bytes *patterns;
+    uint32_t patterns_count;
+    uint64_t next, end; /* item * patterns_count + pattern */
+};
+
+static bool names_next(struct gf_found_keys *keys, struct gf_bytes *ret_key)
+{
+    struct names *names = gf_container(keys, struct names, keys);
+    struct parts parts;
+
+    while (names->next < names->end) {
+        struct gf_bytes element = gf_sort_text(names->items, names->next / names->patterns_count);
+
+        gf_exec_pause(names->x, 1);
+        if (parts_of(names->patterns[names->next++ % names->patterns_count], &parts)) {
+            *ret_key = name_of(&parts, element, names->items->room);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool gf_sort_values_page_in(struct gf_exec *x, const struct gf_sort_items *items,
+                            const struct gf_bytes *patterns, uint32_t patterns_count,
+                            uint64_t first, uint64_t count)
+{
+    const struct gf_heap *heap = gf_keyspace_context_of(x->keyspace)->heap;
+    struct names names = {.keys.next = names_next,
+                          .x = x,
+                          .items = items,
+                          .patterns = patterns,
+                          .patterns_count = patterns_count,
+                          .next = first * patterns_count,
+                          .end = (first + count) * patterns_count};
+
+    return !heap || !heap->stubs || !heap->stubs->page_in || heap->stubs->page_in(x, &names.keys);
 }

@@ -19,6 +19,14 @@
 #define GF_STUB_FULL_PERCENT 80u /* of a store may be live; with more, cleaning copies too much */
 #define GF_STUB_NOT_USED UINT64_MAX
 
+struct gf_exec;
+
+/* Keys that a command has found on its way, in its database. */
+struct gf_found_keys {
+    /* May pause. The key is valid until the next call. false: there are no more. */
+    bool (*next)(struct gf_found_keys *keys, struct gf_bytes *ret_key);
+};
+
 /* Where a heap's values go. Its functions run on the core that has the keyspace. A read returns
  * false if the value is lost, which only a cache survives. */
 struct gf_stub_store {
@@ -31,6 +39,9 @@ struct gf_stub_store {
                  const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value);
     /* Appends what gf_payload_write wrote. */
     bool (*save)(struct gf_stub_store *store, const struct gf_object *stub, struct gf_chain *out);
+    /* Pauses the command, if it can pause, until these values are in memory. false: they cannot
+     * fit. May be NULL. */
+    bool (*page_in)(struct gf_exec *x, struct gf_found_keys *keys);
     /* No stub points to the place any more. */
     void (*release)(struct gf_stub_store *store, uint64_t place);
     size_t size_min, size_max;  /* of values that go out */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/sets/sets.h"
 
@@ -301,7 +302,7 @@ static void put(struct gf_exec *x, struct gf_set *to, struct gf_dict *dict, cons
         gf_exec_changed(x, x->db, place->key, GF_EVENT_SET, event);
     } else {
         struct gf_object *old =
-            gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms);
+            gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
 
         gf_dict_deinit(dict);
         if (old != NULL) {

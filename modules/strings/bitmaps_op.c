@@ -1,5 +1,6 @@
 /* BITOP: strings combined bit by bit into another. Shorter ones have zeroes behind them. */
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
 #include "modules/store.h"
 #include "modules/strings/bitmaps.h"
@@ -184,7 +185,7 @@ static void result_put(struct gf_exec *x, const struct op *op, char *data)
 static void result_remove(struct gf_exec *x, const struct op *op)
 {
     struct gf_object *object =
-        gf_keyspace_peek(op->to.keyspace, op->to.hash, op->to.key, x->now_ms);
+        gf_keyspace_peek_key(op->to.keyspace, op->to.hash, op->to.key, x->now_ms);
 
     if (object != NULL) {
         gf_keyspace_remove(op->to.keyspace, op->to.hash, object);

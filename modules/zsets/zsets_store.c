@@ -1,6 +1,7 @@
 /* Building a new sorted set and storing it under a key. An empty one is not kept. */
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/keyspace/stub.h"
 #include "modules/store.h"
 #include "modules/zsets/zsets.h"
 
@@ -93,7 +94,7 @@ bool gf_zset_store(struct gf_exec *x, const struct gf_place *place, struct gf_zs
     GF_ASSERT(zset->object == NULL);
     if (zset->count == 0) {
         struct gf_object *object =
-            gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms);
+            gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
 
         if (object != NULL)
             gf_keyspace_remove(place->keyspace, place->hash, object);
@@ -112,7 +113,8 @@ void gf_zset_store_result(struct gf_exec *x, const struct gf_place *place, struc
                           const char *event)
 {
     uint64_t count = zset->count;
-    bool existed = gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms) != NULL;
+    bool existed =
+        gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms) != NULL;
     struct gf_value value = value_of(zset);
 
     if ((count > 0 && !gf_exec_may_store(x, place->key, &value)) ||
