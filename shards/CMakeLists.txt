@@ -294,6 +294,7 @@ gf_library(shards
   execution/scripts/call.c
   execution/scripts/call_reply.c
   execution/scripts/changes.c
+  execution/scripts/cold_keys.c
   execution/scripts/compound.c
   execution/scripts/eval.c
   execution/scripts/eval_command.c
@@ -477,6 +478,7 @@ gf_library(shards
   storage/cold/file.c
   storage/cold/load.c
   storage/cold/offer.c
+  storage/cold/page_in.c
   storage/cold/spill.c
   storage/cold/warming.c
 

@@ -23,6 +23,7 @@
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/ports.h"
+#include "shards/execution/requests/request_fetch.h"
 #include "shards/modules.h"
 #include "shards/services/to_redis/roster.h"
 #include "shards/shutdown.h"
@@ -463,6 +464,7 @@ static int core_start(struct gf_core *core, void *context)
         gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
         error = gf_cold_open(worker, why, sizeof(why));
+        gf_request_fetch_init(worker);
         if (error == GF_OK)
             error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK) {

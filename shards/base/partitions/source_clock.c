@@ -1,6 +1,7 @@
 /* See source_clock.h. */
 #include "shards/base/partitions/source_clock.h"
 
+#include "modules/keyspace/stub.h"
 #include "modules/row.h"
 #include "shards/worker.h"
 
@@ -28,7 +29,7 @@ static const struct gf_object *first_object(const struct gf_exec *x)
 {
     struct gf_bytes key = x->args->words[x->command->key_first];
 
-    return x->keyspace ? gf_keyspace_peek(x->keyspace, x->key_hash, key, x->now_ms) : NULL;
+    return x->keyspace ? gf_keyspace_peek_key(x->keyspace, x->key_hash, key, x->now_ms) : NULL;
 }
 
 /* The latest time at which the first key is alive; the present, if there is no such key. */

@@ -2,12 +2,14 @@
 #include "shards/cluster/routing/undo.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/move_notes.h"
 #include "shards/cluster/routing/job.h"
 #include "shards/cluster/routing/where.h"
 #include "shards/execution/scripts/batch.h"
+#include "shards/execution/scripts/cold_keys.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
@@ -84,6 +86,11 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, boo
     record->had_value = object != NULL;
     if (object && gf_parcel_memory(&place, object) + (may_lose ? undo->size : 0) > GF_UNDO_SIZE_MAX)
         return;
+    if (object && gf_object_is_stub(object)) {
+        gf_batch_page_in(undo->batch, db, key);
+        object = gf_parcel_find(&place);
+        record->had_value = object != NULL; /* a cache may have lost it */
+    }
     gf_parcel_save(&parcel, &place, object);
     gf_buf_take_chain(&record->parcel, &parcel);
     undo->size += record->parcel.size;

@@ -125,3 +125,8 @@ static inline uint64_t gf_batch_partition_bit(uint32_t partition)
 {
     return UINT64_C(1) << partition % 64;
 }
+
+/* gf_batch_may_fetch - the command may have to wait for values on disk. A macro, because this
+ * header cannot see the worker. */
+#define gf_batch_may_fetch(worker, command)                                                        \
+    ((worker)->cold && (!((command)->more_flags & GF_NEEDS_NO_VALUE) || (command)->find_key_flags))

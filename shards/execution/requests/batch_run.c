@@ -242,7 +242,7 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     run->part = batched->is_part;
     run->is_untimed = batched->is_part && batched->words_count <= UNTIMED_WORDS_MAX;
     run->may_postpone = gf_command_may_postpone(batched->command);
-    run->may_fetch = !batched->is_part;
+    run->may_fetch = !batched->is_part || !batched->is_latched;
     run->postponed = false;
     run->position = 0;
     runner->reply.resp = batched->resp;
@@ -251,7 +251,10 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
         gf_worker_stats_of(worker, batched->command)->duration_ns += run->duration_ns;
     size = (uintptr_t)runner->chain.cursor - (uintptr_t)chunk->data - runner->chunk_size;
     if (GF_UNLIKELY(run->postponed)) {
-        gf_request_slice(worker, request_make(runner, batched));
+        if (batched->is_part) /* it needs values from disk */
+            result_add(runner, GF_BATCH_DISTURBED, 0);
+        else
+            gf_request_slice(worker, request_make(runner, batched));
     } else if (GF_UNLIKELY(
                    runner->chain.last != chunk || run->duration_ns >= worker->notable_ns ||
                    gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than))) {

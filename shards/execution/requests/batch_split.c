@@ -179,7 +179,8 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
         !split_has_room(worker, ahead, &split))
         return false;
     writes = !(ahead->command->flags & GF_READ);
-    is_latched = !span->holds && !follows_long(conn, &split) && set_latch(worker->batching, writes);
+    is_latched = !span->holds && !gf_batch_may_fetch(worker, ahead->command) &&
+                 !follows_long(conn, &split) && set_latch(worker->batching, writes);
     if (writes && !is_latched)
         return false;
     if (writes)
@@ -197,5 +198,6 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
 bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     return gf_batch_admits(conn, ahead) && is_split(ahead) &&
-           ((ahead->command->flags & GF_READ) || may_split_writes(conn->worker));
+           ((ahead->command->flags & GF_READ) ||
+            (may_split_writes(conn->worker) && !gf_batch_may_fetch(conn->worker, ahead->command)));
 }

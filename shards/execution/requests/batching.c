@@ -193,7 +193,8 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         while (word < end)
             at = gf_batch_word_put(at, *word++);
         gf_batched_end(batch, at, 1);
-        if (GF_UNLIKELY(may_be_long(ahead->command)))
+        if (GF_UNLIKELY(may_be_long(ahead->command) ||
+                        gf_batch_may_fetch(conn->worker, ahead->command)))
             conn->order.long_partitions |= gf_batch_partition_bit(ahead->partition);
         local_count += core == home;
         other_cores |= core ^ first_core;

@@ -17,6 +17,7 @@
  * A split write joins only with the latch, and only if the logs have epochs. A split read joins
  * without it, too. If it then meets a lock, it runs again with locks, and so do those behind it.
  * Therefore only split reads may follow such a one, and they hold their connection.
+ * With cold-size, MGET never has the latch, and a value on disk counts as a lock.
  *
  * Batches and requests may overtake each other. So a connection begins to batch only when it has no
  * request under way, and a command that cannot join waits for all earlier replies. A connection

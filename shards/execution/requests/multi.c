@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "shards/execution/requests/multi_state.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/request_fetch.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/worker.h"
 
@@ -87,6 +88,60 @@ void gf_multi_take(struct gf_multi *multi)
     gf_txn_resume(&multi->txn, resumed);
 }
 
+/* ---- cold values in lent partitions ---------------------------------------------------------- */
+
+static void page_in_step(struct gf_txn *txn);
+
+static void page_in_count_down(struct gf_txn *txn)
+{
+    struct gf_multi *multi = multi_of(txn);
+
+    GF_ASSERT(multi->awaited_count > 0);
+    if (--multi->awaited_count == 0)
+        gf_txn_resume(txn, page_in_step);
+}
+
+static void page_in_fetched(struct gf_fetch *fetch)
+{
+    struct gf_txn *txn = &gf_container(fetch, struct gf_multi, page_in.fetch)->txn;
+    struct gf_worker *worker = txn->worker;
+
+    gf_timing_begin(worker, &(struct gf_timing_span){0});
+    page_in_count_down(txn);
+    (void)gf_timing_batch(worker);
+}
+
+/* While the disk works, it keeps what it would keep between two slices. */
+static void page_in_step(struct gf_txn *txn)
+{
+    struct gf_multi *multi = multi_of(txn);
+    bool is_done;
+
+    lent_begin(txn->worker, multi); /* a value that is lost is an event */
+    is_done = gf_page_in_step(&multi->page_in);
+    lent_end(txn->worker, multi);
+    if (is_done) {
+        lent_run(txn->worker, multi);
+        return;
+    }
+    multi->awaited_count = 2;
+    gf_txn_pause(txn, page_in_count_down);
+}
+
+static void page_in_start(struct gf_worker *worker, struct gf_multi *multi)
+{
+    bool fits;
+
+    multi->page_in = (struct gf_page_in){.worker = worker, .fetch.done = page_in_fetched};
+    lent_begin(worker, multi);
+    fits = gf_request_find_cold(multi->first.request, &multi->page_in);
+    lent_end(worker, multi);
+    if (fits)
+        page_in_step(&multi->txn);
+    else
+        gf_multi_commit(worker, multi);
+}
+
 /* ---- locking --------------------------------------------------------------------------------- */
 
 static void refused(struct gf_worker *worker, struct gf_multi *multi)
@@ -106,6 +161,8 @@ static void locked(struct gf_txn *txn)
 
     if (txn->verdict != GF_TXN_GO)
         refused(txn->worker, multi);
+    else if (txn->terms.lends && txn->worker->cold)
+        page_in_start(txn->worker, multi);
     else if (txn->terms.lends)
         lent_run(txn->worker, multi);
     else if (txn->terms.is_logged)

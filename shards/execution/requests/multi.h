@@ -49,6 +49,8 @@ struct gf_part {
     struct gf_bytes *words;
     uint32_t words_count;
     bool has_run;                   /* perhaps in vain, in a read that was disturbed */
+    bool is_too_large;              /* its cold values cannot fit */
+    struct gf_parts_wait *wait;     /* of the first one there, while values are read; owned */
     struct gf_tracking_flush flush; /* which command this is, should it flush */
     struct gf_buf changed;          /* keys for gf_tracking_broadcast */
     struct gf_chain reply;

@@ -5,6 +5,7 @@
 #include "shards/execution/requests/hot_keys.h"
 #include "shards/execution/requests/multi.h"
 #include "shards/execution/txn/txn.h"
+#include "shards/storage/cold/page_in.h"
 
 /* One command, and what each core does for it. */
 struct gf_member {
@@ -24,12 +25,14 @@ struct gf_multi {
     struct gf_member first; /* a lent one is alone                                    */
     struct gf_member *last;
     uint32_t members_count;
-    uint32_t keys_count;     /* of all members                                         */
-    size_t size;             /* bytes of their requests                                */
-    struct gf_hot_note hot;  /* of the first member */
-    bool lacks_latch;        /* gf_latch_split_begin has counted it */
-    bool finished;           /* all members have their answers                         */
-    struct gf_sliced *slice; /* that waits until the participants are back; or NULL */
+    uint32_t keys_count;       /* of all members                                         */
+    size_t size;               /* bytes of their requests                                */
+    struct gf_hot_note hot;    /* of the first member */
+    bool lacks_latch;          /* gf_latch_split_begin has counted it */
+    bool finished;             /* all members have their answers                         */
+    struct gf_sliced *slice;   /* that waits until the participants are back; or NULL */
+    struct gf_page_in page_in; /* of a lent one */
+    uint32_t awaited_count;    /* of these two: its reads are done; its partitions are back */
 };
 
 /* gf_multi_create - a multi whose first member is `request`. */

@@ -59,11 +59,41 @@ static bool request_do_errand(struct gf_worker *worker, struct gf_request *reque
     return true;
 }
 
-/* It holds its keys. Returns as gf_request_run. */
-static bool request_run_long(struct gf_worker *worker, struct gf_request *request)
+/* Locks its keys, which are free or its own. false: the locks are suspended; `granted` follows. */
+static bool request_hold(struct gf_worker *worker, struct gf_request *request,
+                         void (*granted)(struct gf_claim *claim))
 {
-    return gf_request_is_cold(worker, request) ? gf_request_fetch(worker, request)
-                                               : gf_slice_run(worker, request);
+    request->state = GF_REQUEST_ARRIVED;
+    if (request->holds || request->multi)
+        return true;
+    request->claim = (struct gf_claim){
+        .partitions = request->partitions,
+        .hashes = request->hashes,
+        .count = request->partitions_count,
+        .holds = true,
+        .changes = request->hashes && request->errand, /* EXEC: several keys */
+        .is_first = true,
+        .granted = granted,
+    };
+    request->holds = true;
+    if (!gf_locks_may_hold(&worker->locks))
+        return gf_locks_claim(&worker->locks, &request->claim);
+    gf_locks_take(&worker->locks, &request->claim);
+    return true;
+}
+
+static void fetch_granted(struct gf_claim *claim)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    if (gf_request_fetch(worker, request))
+        gf_request_ran(worker, request);
+}
+
+static bool request_run_cold(struct gf_worker *worker, struct gf_request *request)
+{
+    return request_hold(worker, request, fetch_granted) && gf_request_fetch(worker, request);
 }
 
 static void slices_granted(struct gf_claim *claim)
@@ -71,30 +101,15 @@ static void slices_granted(struct gf_claim *claim)
     struct gf_request *request = gf_container(claim, struct gf_request, claim);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
-    if (request_run_long(worker, request))
+    if (gf_slice_run(worker, request))
         gf_request_ran(worker, request);
 }
 
 bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
 {
-    request->state = GF_REQUEST_ARRIVED;
-    if (!request->holds && !request->multi) {
-        request->claim = (struct gf_claim){
-            .partitions = request->partitions,
-            .hashes = request->hashes,
-            .count = request->partitions_count,
-            .holds = true,
-            .changes = request->hashes && request->errand, /* EXEC: several keys */
-            .is_first = true,
-            .granted = slices_granted,
-        };
-        request->holds = true;
-        if (gf_locks_may_hold(&worker->locks))
-            gf_locks_take(&worker->locks, &request->claim);
-        else if (!gf_locks_claim(&worker->locks, &request->claim))
-            return false;
-    }
-    return request_run_long(worker, request);
+    if (gf_request_is_cold(worker, request))
+        return request_run_cold(worker, request);
+    return request_hold(worker, request, slices_granted) && gf_slice_run(worker, request);
 }
 
 bool gf_request_has_keys(const struct gf_request *request)
@@ -159,7 +174,7 @@ static inline __attribute__((always_inline)) bool request_run_command(struct gf_
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
 {
     if (GF_UNLIKELY(worker->cold != NULL) && gf_request_is_cold(worker, request))
-        return gf_request_run_again(worker, request);
+        return request_run_cold(worker, request);
     if (GF_UNLIKELY(request->errand != NULL))
         return request->errand->is_long && request->errand->is_long(worker, request)
                    ? gf_request_run_again(worker, request)
@@ -253,7 +268,8 @@ static bool is_of_client(const struct gf_claim *claim, uint64_t client)
 {
     const struct gf_request *request;
 
-    if (claim->granted != request_granted && claim->granted != slices_granted)
+    if (claim->granted != request_granted && claim->granted != slices_granted &&
+        claim->granted != fetch_granted)
         return false;
     request = gf_container(claim, struct gf_request, claim);
     return request->client == client && !request->waiter;

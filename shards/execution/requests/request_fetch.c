@@ -6,53 +6,89 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/slice_pace.h"
+#include "shards/execution/requests/transaction_run.h"
+#include "shards/execution/requests/waiter.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
+#define LOOK_NS 100000u /* about one read */
+
 struct wait {
-    struct gf_fetch fetch;
+    struct gf_page_in in;
     struct gf_claim claim;
-    struct gf_worker *worker;
     struct gf_request *request;
 };
 
-static struct gf_cold_command command_of(const struct gf_request *request)
+/* A blocking command uses a stub's value only in a run on all keys (wait_run.c). */
+static void keys_add(const struct gf_request *request, struct gf_page_in *in)
 {
-    return (struct gf_cold_command){.row = request->command,
-                                    .words = request->words,
-                                    .words_count = request->words_count,
-                                    .db = request->db};
+    const struct gf_cold_command command = {.row = request->command,
+                                            .words = request->words,
+                                            .words_count = request->words_count,
+                                            .db = request->db};
+
+    in->no_touch = request->no_touch;
+    if (request->errand && gf_transaction_is_exec(request->command))
+        gf_transaction_find_cold(gf_transaction_of(request->errand), request->db, in);
+    else if (!request->errand && (!request->waiter || request->wait_step == GF_WAIT_RUN))
+        gf_cold_command_page_in(command, in);
 }
 
 bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *request)
 {
-    return worker->cold && !request->errand && !request->multi && !request->waiter &&
-           request->partitions_count > 0 &&
-           gf_cold_command_would_block(worker, command_of(request));
+    struct gf_page_in in = {.worker = worker};
+
+    if (!worker->cold || request->multi || request->partitions_count == 0)
+        return false;
+    keys_add(request, &in);
+    return gf_page_in_trim(&in, 0);
 }
 
-static void wait_destroy(struct wait *wait)
+bool gf_request_find_cold(struct gf_request *request, struct gf_page_in *in)
 {
-    gf_fetch_end(&wait->fetch);
+    keys_add(request, in);
+    if (gf_page_in_fits(in, 0))
+        return true;
+    (void)gf_page_in_trim(in, 0);
+    if (request->waiter)
+        gf_waiter_refuse(in->worker, request, GF_MSG_OOM);
+    else
+        gf_request_refuse(in->worker, request, GF_MSG_OOM);
+    return false;
+}
+
+/* Returns as gf_request_run. */
+static bool wait_step(struct wait *wait)
+{
+    struct gf_worker *worker = wait->in.worker;
+    struct gf_request *request = wait->request;
+
+    GF_ASSERT(request->holds);
+    if (!gf_page_in_step(&wait->in))
+        return false;
     gf_free(GF_MEMORY_BUFFERS, wait);
+    return gf_request_run(worker, request);
 }
 
 static void wait_granted(struct gf_claim *claim)
 {
     struct wait *wait = gf_container(claim, struct wait, claim);
+    struct gf_worker *worker = wait->in.worker;
+    struct gf_request *request = wait->request;
 
-    GF_ASSERT(wait->request->holds);
-    if (gf_request_run(wait->worker, wait->request))
-        gf_request_ran(wait->worker, wait->request);
-    wait_destroy(wait);
+    if (wait_step(wait))
+        gf_request_ran(worker, request);
 }
 
 static void wait_fetched(struct gf_fetch *fetch)
 {
-    struct wait *wait = gf_container(fetch, struct wait, fetch);
+    struct wait *wait = gf_container(fetch, struct wait, in.fetch);
     const struct gf_request *request = wait->request;
-    struct gf_worker *worker = wait->worker;
+    struct gf_worker *worker = wait->in.worker;
 
     gf_timing_begin(worker, &(struct gf_timing_span){0});
     wait->claim = (struct gf_claim){.partitions = request->partitions,
@@ -67,17 +103,48 @@ static void wait_fetched(struct gf_fetch *fetch)
 bool gf_request_fetch(struct gf_worker *worker, struct gf_request *request)
 {
     struct wait *wait = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*wait));
-    bool is_ready;
 
-    GF_ASSERT(request->holds);
-    *wait = (struct wait){.fetch.done = wait_fetched, .worker = worker, .request = request};
-    gf_cold_command_fetch(worker, command_of(request), &wait->fetch);
-    if (!gf_fetch_fits(worker, &wait->fetch)) {
-        wait_destroy(wait);
-        gf_request_refuse(worker, request, GF_MSG_OOM);
+    *wait = (struct wait){.in = {.worker = worker, .fetch.done = wait_fetched}, .request = request};
+    if (gf_request_find_cold(request, &wait->in))
+        return wait_step(wait);
+    gf_free(GF_MEMORY_BUFFERS, wait);
+    return true;
+}
+
+/* ---- keys that a command finds --------------------------------------------------------------- */
+
+/* A slice cannot be woken, so its command looks for itself. */
+static void found_fetched(struct gf_fetch *fetch)
+{
+    (void)fetch;
+}
+
+static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_page_in in = {.worker = worker, .fetch.done = found_fetched};
+    struct gf_slice *slice = gf_slice_of_exec(worker, x);
+    struct gf_bytes key;
+
+    if (!slice)
         return true;
+    in.no_touch = slice->inner->no_touch;
+    while (keys->next(keys, &key)) {
+        gf_page_in_add_key(&in, x->db, key);
+        if (!gf_page_in_fits(&in, 0)) {
+            (void)gf_page_in_trim(&in, 0);
+            return false;
+        }
     }
-    is_ready = gf_fetch_start(worker, &wait->fetch);
-    GF_ASSERT(!is_ready);
-    return false;
+    while (!gf_page_in_step(&in)) {
+        while (in.fetch.missing_count > 0)
+            gf_slice_pause(slice, LOOK_NS);
+    }
+    return true;
+}
+
+void gf_request_fetch_init(struct gf_worker *worker)
+{
+    if (worker->cold)
+        worker->heap->stubs->page_in = found_page_in;
 }

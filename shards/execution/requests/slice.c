@@ -81,6 +81,8 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
 
     if (GF_UNLIKELY(worker->settings.command_slice_elements > 0))
         return true;
+    if (worker->cold && command->finds_more && command->finds_more(words, count))
+        return true; /* it may have to pause for the disk */
     if (count > KEYS_INSIDE)
         indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
     keys = gf_command_keys(command, words, count, indexes, count);

@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/slice_pace.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/worker.h"
 
@@ -67,6 +68,11 @@ void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, stru
     gf_source_clock_set(worker, run->imports, x);
     x->pace.pause = pace_pause;
     gf_slice_wind(worker, &x->pace);
+}
+
+struct gf_slice *gf_slice_of_exec(const struct gf_worker *worker, const struct gf_exec *x)
+{
+    return x->pace.pause == pace_pause ? worker->slicing.running : NULL;
 }
 
 uint64_t gf_slice_duration_ns(struct gf_worker *worker, struct gf_slice *slice)

@@ -18,6 +18,7 @@
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/watch.h"
 #include "shards/server.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 /* What a command over all keys, or with a cursor, may walk. Others find their keys in any. */
@@ -269,6 +270,39 @@ bool gf_transaction_is_long(const struct gf_worker *worker,
             return true;
     }
     return false;
+}
+
+/* EXEC has locked the keys that the command names. */
+static bool has_locked_keys(const struct gf_worker *worker, const struct gf_queued *queued)
+{
+    struct gf_plan plan;
+    bool has_keys;
+
+    gf_plan_init(&plan, worker, queued->command);
+    has_keys = gf_command_has_keys(queued->command) &&
+               gf_plan_keys(&plan, queued->words, queued->words_count) && plan.keys_count > 0;
+    gf_plan_deinit(&plan);
+    return has_keys;
+}
+
+void gf_transaction_find_cold(const struct gf_transaction *transaction, uint32_t db,
+                              struct gf_page_in *in)
+{
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_cold_command command = {.row = queued->command,
+                                                .words = queued->words,
+                                                .words_count = queued->words_count,
+                                                .db = db};
+        int64_t selected;
+
+        if (has_locked_keys(in->worker, queued))
+            gf_cold_command_page_in(command, in);
+        else if ((queued->command->traits & GF_SELECTS) && queued->words_count == 2 &&
+                 gf_bytes_parse_i64(queued->words[1], &selected) &&
+                 (uint64_t)selected < in->worker->settings.databases)
+            db = (uint32_t)selected;
+    }
 }
 
 /* It never runs in slices with whole partitions, for which everybody would wait. */

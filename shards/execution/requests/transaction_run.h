@@ -5,6 +5,8 @@
 
 #include "shards/execution/requests/transaction.h"
 
+struct gf_page_in;
+
 static inline struct gf_transaction *gf_transaction_of(struct gf_errand *errand)
 {
     return gf_container(errand, struct gf_transaction, errand);
@@ -24,6 +26,11 @@ uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction);
  * session command, which needs the core's stack. */
 bool gf_transaction_is_long(const struct gf_worker *worker,
                             const struct gf_transaction *transaction, uint32_t db);
+
+/* gf_transaction_find_cold - with its keys here: adds those whose values its commands need, if it
+ * begins in this database. It foresees neither SWAPDB nor SORT with BY. */
+void gf_transaction_find_cold(const struct gf_transaction *transaction, uint32_t db,
+                              struct gf_page_in *in);
 
 /* gf_transaction_open_reply - with the watched keys here: write the head of EXEC's array. false:
  * one of them has changed, and the reply is complete. */

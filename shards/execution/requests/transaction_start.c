@@ -18,6 +18,7 @@
 #include "shards/execution/requests/watch.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
+#include "shards/storage/cold/page_in.h"
 #include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
@@ -214,6 +215,17 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
         start_on_several(conn, request, plan);
 }
 
+static bool is_cold(const struct gf_conn *conn)
+{
+    struct gf_page_in in;
+
+    if (!conn->worker->cold)
+        return false;
+    in = (struct gf_page_in){.worker = conn->worker};
+    gf_transaction_find_cold(conn->transaction, conn->session.db, &in);
+    return gf_page_in_trim(&in, 0);
+}
+
 static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf_command *exec,
                                            const struct gf_plan *plan)
 {
@@ -225,7 +237,7 @@ static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf
 
     if (result != GF_BORROW_DONE)
         return result;
-    if (gf_transaction_is_long(worker, transaction, conn->session.db)) {
+    if (gf_transaction_is_long(worker, transaction, conn->session.db) || is_cold(conn)) {
         result = GF_BORROW_NEVER;
     } else { /* without slices and session commands, it is answered within the call */
         transaction->is_borrowed = true;
@@ -286,13 +298,27 @@ static bool logs_change(const struct gf_worker *worker, const struct gf_queued *
              gf_config_set_is_shared(queued->words, queued->words_count)));
 }
 
+/* With SORT BY or SWAPDB, it learns only on its way which values it needs. */
+static bool may_meet_cold(const struct gf_worker *worker, const struct gf_transaction *transaction)
+{
+    for (uint32_t i = 0; worker->cold && i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_command *command = queued->command;
+
+        if ((command->finds_more && command->finds_more(queued->words, queued->words_count)) ||
+            ((command->flags & GF_ALL_KEYS) && (command->traits & GF_NAMES_DATABASES)))
+            return true;
+    }
+    return false;
+}
+
 /* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
  * draft cannot be logged without pauses. Only that way knows strict commands and guards. */
 static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
 {
     bool needs_pauses = false;
 
-    if (transaction->is_over_nodes || transaction->has_strict)
+    if (transaction->is_over_nodes || transaction->has_strict || may_meet_cold(worker, transaction))
         return true;
     for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
          i++) {

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/keyspace/stub.h"
 #include "modules/revisions/wake.h"
 #include "shards/execution/requests/wait_confirm.h"
 #include "shards/server.h"
@@ -33,8 +34,8 @@ const struct gf_object *gf_wait_place_value(const struct gf_worker *worker,
     const struct gf_keyspace *keyspace = partition->databases[place->waiter->caller.db];
 
     GF_ASSERT(partition->owner == worker->core->id);
-    return keyspace ? gf_keyspace_peek(keyspace, place->hash, gf_wait_place_key(place),
-                                       gf_core_now_ms(worker->core))
+    return keyspace ? gf_keyspace_peek_key(keyspace, place->hash, gf_wait_place_key(place),
+                                           gf_core_now_ms(worker->core))
                     : NULL;
 }
 

@@ -38,7 +38,7 @@ struct gf_wait_line {
 
 /* All of these but the last two are called by the core that has the partition now. */
 
-/* gf_wait_place_value - what the key holds; or NULL. */
+/* gf_wait_place_value - what the key holds, which may be a stub; or NULL. */
 const struct gf_object *gf_wait_place_value(const struct gf_worker *worker,
                                             const struct gf_wait_place *place);
 

@@ -10,6 +10,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/keyspace/stub.h"
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/requests/execute.h"
@@ -326,6 +327,19 @@ static bool all_run(struct gf_worker *worker, struct gf_request *request)
     return done;
 }
 
+void gf_waiter_refuse(struct gf_worker *worker, struct gf_request *request,
+                      enum gf_message_id error)
+{
+    GF_ASSERT(request->wait_step == GF_WAIT_RUN);
+    request->wait_step = GF_WAIT_NOTHING;
+    request->state = GF_REQUEST_DONE;
+    if (!ticket_take(worker, request->waiter, true))
+        return;
+    gf_request_refuse(worker, request, error);
+    request->waiter->run.wait = (struct gf_wait){0};
+    all_end(worker, request);
+}
+
 struct gf_wait *gf_waiters_wait_in_slices(const struct gf_request *request)
 {
     return request->waiter && request->waiter->is_lazy ? &request->waiter->run.wait : NULL;
@@ -368,6 +382,12 @@ static bool needs_joint(const struct gf_worker *worker, const struct gf_wait_pla
     return false;
 }
 
+/* A run on all keys reads the value before it takes the ticket, so it can still go on waiting. */
+static bool is_cold(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    return worker->cold && gf_object_is_stub(gf_wait_place_value(worker, place));
+}
+
 /* "BLPOP a b c 0" becomes "BLPOP b b b 0". */
 static void words_narrow(const struct gf_wait_place *place)
 {
@@ -391,7 +411,8 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
 
     if (waiter->on_one_key && !ticket_take(worker, waiter, false))
         return true;
-    if (!waiter->on_one_key || !is_first_value(place) || needs_joint(worker, place)) {
+    if (!waiter->on_one_key || !is_first_value(place) || needs_joint(worker, place) ||
+        is_cold(worker, place)) {
         if (!waiter->on_one_key || ticket_give_back(request))
             request->wait_step = all_begin(worker, waiter, &request->wait_index);
         return true;

@@ -181,6 +181,10 @@ void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_hurry(struct gf_worker *worker, struct gf_wait_place *place);
 
+/* gf_waiter_refuse - in place of a run on all keys: the stand-in is DONE, with this answer. */
+void gf_waiter_refuse(struct gf_worker *worker, struct gf_request *request,
+                      enum gf_message_id error);
+
 /* gf_waiter_want_all - start a run on all keys from the core of the key at `index`, unless one is
  * under way. */
 void gf_waiter_want_all(struct gf_worker *worker, struct gf_waiter *waiter, uint32_t index);

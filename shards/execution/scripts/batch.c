@@ -7,6 +7,7 @@
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/requests/source_mode.h"
 #include "shards/execution/scripts/call.h"
+#include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/over_nodes.h"
 #include "shards/execution/scripts/scripts.h"
@@ -63,6 +64,12 @@ static void collector_resign(struct gf_worker *worker)
     start_soon(worker);
 }
 
+void gf_batch_stop_collecting(struct gf_batch *batch)
+{
+    if (batch->hold.worker->scripts->collector == batch)
+        collector_resign(batch->hold.worker);
+}
+
 /* The collector may be long, or wait for a long command. The queue's jobs may not need its keys. */
 static void patience_fired(struct gf_timer *timer)
 {
@@ -103,7 +110,7 @@ static struct gf_job *job_next(struct gf_batch *batch)
     struct gf_job *job = link != &scripts->queue.head ? job_of(link) : NULL;
 
     if (!job || (batch->job->is_hot && !job->is_hot) || hold->is_long || hold->txn.is_prepared ||
-        gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
+        batch->cold_size > 0 || gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
         return NULL;
     gf_list_remove(link);
     scripts->queue_count--;
@@ -152,6 +159,8 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 
     if (gf_source_mode_is_stale(batch->hold.worker, job->user))
         return GF_TXN_DOWN;
+    if (GF_UNLIKELY(batch->hold.worker->cold != NULL) && !gf_job_page_in(batch))
+        return GF_TXN_NO_MEMORY;
     if (GF_UNLIKELY(job->is_over_nodes))
         return hooks->run(batch, job);
     verdict = job->run(batch, job);
@@ -243,8 +252,7 @@ static void jobs_finish(struct gf_hold *hold)
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_job *job;
 
-    if (hold->worker->scripts->collector == batch)
-        collector_resign(hold->worker);
+    gf_batch_stop_collecting(batch);
     while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
         job->request->hasty &= !job->is_strict;
         if (job->is_strict || hold->worker->durable.sync)
@@ -257,8 +265,7 @@ static uint64_t batch_commit(struct gf_batch *batch)
 {
     if (GF_LIKELY(!batch->changes.scope.has_libraries && !batch->changes.scope.awaits_commit))
         return gf_hold_commit(&batch->hold);
-    if (batch->hold.worker->scripts->collector == batch)
-        collector_resign(batch->hold.worker);
+    gf_batch_stop_collecting(batch);
     return gf_batch_changes_commit(batch);
 }
 

@@ -21,6 +21,7 @@ struct gf_batch {
     struct gf_eval_run *run; /* the script that runs; or NULL                             */
     struct gf_list ran;      /* gf_job.link: jobs that wait for the commit                */
     uint64_t position;       /* of the log, that their answers wait for                   */
+    uint64_t cold_size;      /* bytes that its job has read from disk; then no other joins */
     bool committing;
     struct gf_batch_changes changes;
     struct gf_coordinator *coordinator; /* while its job uses other nodes (over_nodes.h); or NULL */
@@ -31,6 +32,9 @@ struct gf_batch {
 
 /* gf_batch_submit - on the core's stack. The job may be finished within this call. */
 void gf_batch_submit(struct gf_worker *worker, struct gf_job *job);
+
+/* gf_batch_stop_collecting - it is about to wait, and the queue need not wait with it. */
+void gf_batch_stop_collecting(struct gf_batch *batch);
 
 /* gf_batch_want_token - gf_hold_want_token, before the job has used a key. Its time begins then. */
 enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch);

@@ -15,6 +15,7 @@
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/script_store/catalog.h"
+#include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/compound.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/late_keys.h"
@@ -56,8 +57,9 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     };
 
     gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
-    if (batch->run && (call->command->flags & GF_WRITE) &&
-        !gf_headroom_admits(worker, call->words, call->words_count, 0)) {
+    if ((batch->run && (call->command->flags & GF_WRITE) &&
+         !gf_headroom_admits(worker, call->words, call->words_count, 0)) ||
+        (GF_UNLIKELY(worker->cold != NULL) && first && !gf_call_page_in(batch, call))) {
         gf_reply_error(&reply, GF_MSG_OOM);
         gf_reply_end(&reply);
         return;

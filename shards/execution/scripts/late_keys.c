@@ -2,6 +2,7 @@
 #include "shards/execution/scripts/late_keys.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/stub.h"
 #include "modules/row.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -46,7 +47,7 @@ static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
         &hold->txn.terms.joint.staged; /* "expired" stays ahead of the script's own events */
     result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
     embargo->cause = cause;
-    object = gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms);
+    object = gf_keyspace_peek_key(keyspace, key->hash, key->name, key->since_ms);
     hold->worker->counters.keys_expired += result == GF_CATCH_UP_EXPIRED;
     if (object)
         gf_object_access_rewind(&key->partition->context, object, hold->slice.now_ms,
@@ -77,10 +78,11 @@ static bool key_is_at_risk(const struct gf_hold *hold, const struct late_key *ke
     for (uint32_t db = 0; db < key->partition->databases_count; db++) {
         const struct gf_keyspace *keyspace = key->partition->databases[db];
         const struct gf_object *object =
-            keyspace ? gf_keyspace_peek(keyspace, key->hash, key->name, hold->slice.now_ms) : NULL;
+            keyspace ? gf_keyspace_peek_key(keyspace, key->hash, key->name, hold->slice.now_ms)
+                     : NULL;
 
         if (object && (gf_object_goes(object) ||
-                       !gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms)))
+                       !gf_keyspace_peek_key(keyspace, key->hash, key->name, key->since_ms)))
             return true;
     }
     return false;

@@ -6,6 +6,7 @@
 #include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/message.h"
 #include "shards/execution/txn/participant_parts.h"
+#include "shards/execution/txn/txn.h"
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/open_joints.h"
 #include "shards/worker.h"
@@ -44,6 +45,8 @@ static bool run(struct gf_worker *worker, struct gf_participant *p)
 {
     uint64_t position = worker->txn_hooks->run(worker, p);
 
+    if (position == GF_TXN_RUNS_LATER)
+        return false;
     p->has_run = true;
     if (p->terms->is_logged)
         return true;
@@ -71,6 +74,13 @@ static bool run_when_here(struct gf_worker *worker, struct gf_participant *p)
     };
     return ((p->has_whole && !p->terms->names) || gf_locks_claim(&worker->locks, &p->claim)) &&
            run(worker, p);
+}
+
+void gf_participant_run_again(struct gf_worker *worker, struct gf_participant *p)
+{
+    GF_ASSERT(!p->has_run);
+    gf_detached_end(worker, &p->outgoing.message);
+    step_end(worker, p, run_when_here(worker, p));
 }
 
 static bool run_if_last(struct gf_worker *worker, struct gf_participant *p)

@@ -85,5 +85,10 @@ void gf_txn_discard(struct gf_txn *txn, gf_txn_done *done);
 /* gf_txn_abort - give everything back. Nothing has been changed. */
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done);
 
+/* gf_txn_hooks.run returns GF_TXN_RUNS_LATER if it has run nothing, and waits with its keys locked.
+ * gf_participant_run_again - on the participant's core, ends that wait. */
+#define GF_TXN_RUNS_LATER UINT64_MAX
+void gf_participant_run_again(struct gf_worker *worker, struct gf_participant *participant);
+
 /* gf_txn_verdict_message - the error for a verdict that ends a transaction. */
 enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict);

@@ -45,6 +45,18 @@ static bool needs_values(struct gf_cold_command command)
             (row->find_key_flags(command.words, command.words_count) & GF_KEY_RW));
 }
 
+/* The command only overwrites the key in this word, as RENAME and SUNIONSTORE do. */
+static bool is_destination(const struct gf_command *row, uint32_t index)
+{
+    for (uint32_t i = 0; row->key_specs_count > 1 && i < row->key_specs_count; i++) {
+        const struct gf_key_spec *spec = &row->key_specs[i];
+
+        if ((spec->flags & GF_KEY_OW) && (uint32_t)spec->begin_index == index)
+            return true;
+    }
+    return false;
+}
+
 /* The key's partition must be at hand. */
 static const struct gf_object *object_of(const struct gf_worker *worker, uint32_t db,
                                          uint32_t partition, struct gf_bytes key)
@@ -70,28 +82,28 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
         struct gf_bytes key = command.words[keys.indexes[i]];
         uint32_t partition = gf_router_partition(&server->router, key);
 
-        blocks = gf_fetch_is_needed(&server->workers[server->router.owners[partition]],
+        blocks = !is_destination(command.row, keys.indexes[i]) &&
+                 gf_fetch_is_needed(&server->workers[server->router.owners[partition]],
                                     object_of(worker, command.db, partition, key));
     }
     keys_deinit(&keys);
     return blocks;
 }
 
-void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command command,
-                           struct gf_fetch *fetch)
+void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in)
 {
+    bool no_touch = in->no_touch;
     struct keys keys;
 
     if (!needs_values(command))
         return;
     keys_init(&keys, command);
+    in->no_touch |= (command.row->flags & GF_NO_TOUCH) != 0;
     for (uint32_t i = 0; i < keys.count; i++) {
-        struct gf_bytes key = command.words[keys.indexes[i]];
-        uint32_t partition = gf_router_partition(&worker->server->router, key);
-
-        if (worker->server->router.owners[partition] == worker->core->id)
-            gf_fetch_add(worker, fetch, object_of(worker, command.db, partition, key));
+        if (!is_destination(command.row, keys.indexes[i]))
+            gf_page_in_add_key(in, command.db, command.words[keys.indexes[i]]);
     }
+    in->no_touch = no_touch;
     keys_deinit(&keys);
 }
 

@@ -3,6 +3,7 @@
 
 #include "modules/module.h"
 #include "shards/storage/cold/fetch.h"
+#include "shards/storage/cold/page_in.h"
 
 /* A command as it will run. */
 struct gf_cold_command {
@@ -16,9 +17,8 @@ struct gf_cold_command {
  * this core's, or lent to it. */
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
 
-/* gf_cold_command_fetch - gf_fetch_add for each value of this core that it needs. None is lent. */
-void gf_cold_command_fetch(struct gf_worker *worker, struct gf_cold_command command,
-                           struct gf_fetch *fetch);
+/* gf_cold_command_page_in - gf_page_in_add for each value that it needs. */
+void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in);
 
 /* gf_cold_command_lacks - for a replay, which has all keys in one keyspace: the command needs a
  * value that has not been read. Adds all that it needs to `fetch`, unless that is NULL. */

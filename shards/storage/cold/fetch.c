@@ -19,6 +19,12 @@
 
 /* ---- one record ------------------------------------------------------------------------------ */
 
+/* A read is queued and counted where it runs, which may not be the core of its file. */
+static struct gf_cold *cold_here(void)
+{
+    return gf_worker_of(gf_core_here())->cold;
+}
+
 static struct gf_cold_read *read_create(struct gf_cold *cold, uint64_t place)
 {
     struct gf_cold_read *read = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*read));
@@ -78,7 +84,7 @@ static void read_prepare(struct gf_cold_read *read)
 /* Cuts the record out of its blocks, which may be many times as large. */
 static void read_finish(struct gf_cold_read *read, int result, bool has_blocked)
 {
-    struct gf_cold *cold = read->cold;
+    struct gf_cold *cold = cold_here();
     uint32_t size = gf_stub_place_size(read->place);
 
     read->data = gf_alloc(GF_MEMORY_BUFFERS, size);
@@ -160,7 +166,7 @@ static void read_done(struct gf_op *op, int result)
 {
     struct gf_cold_read *read = gf_container(op, struct gf_cold_read, op.op);
     struct gf_fetch *fetch = read->fetch;
-    struct gf_cold *cold = read->cold;
+    struct gf_cold *cold = cold_here();
 
     GF_ASSERT(cold->reading_count > 0);
     cold->reading_count--;
@@ -171,7 +177,10 @@ static void read_done(struct gf_op *op, int result)
         gf_cold_read_release(read);
         return;
     }
-    fetched_add(read);
+    if (read->cold == cold)
+        fetched_add(read);
+    else
+        read->is_abroad = true;
     if (--fetch->missing_count == 0)
         fetch->done(fetch);
 }
@@ -190,7 +199,7 @@ static void reads_start(struct gf_cold *cold)
             cold->reading_count++;
             cold->reading_size += read->op.size;
             read->op.op.done = read_done;
-            driver->ops->file_read_at(driver, cold->file.handle, &read->op);
+            driver->ops->file_read_at(driver, read->cold->file.handle, &read->op);
         }
     }
 }
@@ -210,7 +219,6 @@ void gf_fetch_add(struct gf_worker *worker, struct gf_fetch *fetch, const struct
 
     if (!object || !gf_object_is_stub(object))
         return;
-    gf_core_assert_here(worker->core->id);
     GF_ASSERT(fetch->missing_count == 0);
     read = read_create(worker->cold, gf_stub_place(object));
     read->fetch = fetch;
@@ -264,9 +272,19 @@ bool gf_fetch_start(struct gf_worker *worker, struct gf_fetch *fetch)
     return false;
 }
 
+void gf_fetch_hand_over(struct gf_fetch *fetch)
+{
+    GF_ASSERT(fetch->missing_count == 0);
+    for (struct gf_cold_read *read = fetch->reads; read; read = read->next_in_fetch) {
+        if (read->is_abroad)
+            fetched_add(read);
+        read->is_abroad = false;
+    }
+}
+
 void gf_fetch_end(struct gf_fetch *fetch)
 {
-    if (fetch->reads)
+    if (fetch->reads && fetch->reads->cold->worker->core == gf_core_here())
         gf_cold_poke(fetch->reads->cold); /* a core that borrowed the keys may have left guests */
     for (struct gf_cold_read *read; (read = fetch->reads);) {
         fetch->reads = read->next_in_fetch;

@@ -9,7 +9,7 @@
  *
  * On close: gf_fetch_end may come at any time; the reads in flight then end by themselves.
  *
- * All of it runs on the core that owns the keys, and only with gf_worker.cold.
+ * All of it runs on the core that has the keys, and only with gf_worker.cold.
  */
 #pragma once
 
@@ -45,6 +45,11 @@ bool gf_fetch_fits(const struct gf_worker *worker, const struct gf_fetch *fetch)
 
 /* gf_fetch_start - true: all is in memory already. false: `done` follows. */
 bool gf_fetch_start(struct gf_worker *worker, struct gf_fetch *fetch);
+
+/* gf_fetch_hand_over - for a core that has borrowed keys, and has named their owner in
+ * gf_fetch_add. It must await `done`, and call this before it uses them or ends the fetch. The
+ * owner's heap must be lent to it during each call, but not in between. */
+void gf_fetch_hand_over(struct gf_fetch *fetch);
 
 /* gf_fetch_end - drops the records, and `done` if it is outstanding. The fetch is empty again. */
 void gf_fetch_end(struct gf_fetch *fetch);

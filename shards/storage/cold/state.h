@@ -20,6 +20,7 @@ struct gf_cold_read {
     char *data;                     /* the record; NULL until it is read; owned */
     struct gf_cold_record record;   /* in `data` */
     const struct gf_keyspace *host; /* of a guest. It may be gone, so it is only compared */
+    bool is_abroad; /* another core has read it, and has yet to enter it into `fetched` */
     struct gf_file_op op;
 };
 

@@ -1,0 +1,111 @@
+/* Runs a page-in on the fiber of a batch. See cold_keys.h. */
+#include "shards/execution/scripts/cold_keys.h"
+
+#include "shards/execution/requests/transaction_run.h"
+#include "shards/execution/scripts/batch.h"
+#include "shards/execution/scripts/call.h"
+#include "shards/execution/scripts/job.h"
+#include "shards/storage/cold/command.h"
+#include "shards/worker.h"
+
+struct wait {
+    struct gf_page_in in;
+    struct gf_batch *batch;
+};
+
+static void wait_fetched(struct gf_fetch *fetch)
+{
+    gf_hold_wake(&gf_container(fetch, struct wait, in.fetch)->batch->hold);
+}
+
+static struct wait wait_of(struct gf_batch *batch)
+{
+    return (struct wait){.in = {.worker = batch->hold.worker,
+                                .no_touch = batch->job->request->no_touch,
+                                .fetch.done = wait_fetched},
+                         .batch = batch};
+}
+
+static void wait_add_call(struct wait *wait, const struct gf_call *call)
+{
+    const struct gf_cold_command command = {.row = call->command,
+                                            .words = call->words,
+                                            .words_count = call->words_count,
+                                            .db = call->db};
+
+    gf_cold_command_page_in(command, &wait->in);
+}
+
+/* A participant of a transaction over nodes declares no keys, and learns their database only when
+ * it uses one. So its first read takes the others along, if they fit. */
+static void wait_add_held(struct wait *wait, uint32_t db)
+{
+    const struct gf_batch *batch = wait->batch;
+    uint64_t size = wait->in.size;
+
+    if (size == 0 || batch->cold_size > 0 || batch->job->keys_count > 0 || batch->run)
+        return;
+    for (uint32_t i = 0; i < batch->hold.txn.count; i++) {
+        const struct gf_participant *p = &batch->hold.txn.participants[i];
+
+        for (uint32_t k = 0; k < p->keys_had; k++)
+            gf_page_in_add(&wait->in, db, p->key_partitions[k], p->hashes[k]);
+    }
+    if (!gf_page_in_fits(&wait->in, 0))
+        (void)gf_page_in_trim(&wait->in, size);
+}
+
+static bool wait_run(struct wait *wait, bool may_refuse)
+{
+    struct gf_batch *batch = wait->batch;
+
+    if (may_refuse && !gf_page_in_fits(&wait->in, batch->cold_size)) {
+        (void)gf_page_in_trim(&wait->in, 0);
+        return false;
+    }
+    batch->cold_size += wait->in.size;
+    while (!gf_page_in_step(&wait->in)) {
+        gf_batch_stop_collecting(batch);
+        while (wait->in.fetch.missing_count > 0)
+            gf_hold_wait(&batch->hold);
+    }
+    return true;
+}
+
+bool gf_job_page_in(struct gf_batch *batch)
+{
+    const struct gf_job *job = batch->job;
+    const struct gf_call call = gf_job_call(job);
+    struct wait wait = wait_of(batch);
+
+    batch->cold_size = 0;
+    if (job->is_over_nodes) /* its participants have the keys */
+        return true;
+    if (job->transaction) {
+        gf_transaction_find_cold(job->transaction, call.db, &wait.in);
+    } else if (job->is_hot) {
+        wait_add_call(&wait, &call);
+    } else {
+        for (uint32_t i = 0; i < job->keys_count; i++)
+            gf_page_in_add(&wait.in, call.db, job->keys[i].partition, job->keys[i].hash);
+    }
+    return wait_run(&wait, true);
+}
+
+bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
+{
+    struct wait wait = wait_of(batch);
+
+    wait_add_call(&wait, call);
+    wait_add_held(&wait, call->db);
+    return wait_run(&wait, call->in_script || !(call->command->flags & GF_WRITE));
+}
+
+void gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
+{
+    struct wait wait = wait_of(batch);
+
+    gf_page_in_add_key(&wait.in, db, key);
+    wait_add_held(&wait, db);
+    (void)wait_run(&wait, false);
+}
