@@ -15,7 +15,7 @@ endfunction()
 
 # A log on the simulator's disk, with nothing else of the simulator.
 set(GF_WAL_FIXTURE support/wal_fixture.c support/wal_look.c sim/world.c sim/clock.c sim/network.c sim/disk.c
-                   sim/driver_sim.c sim/driver_sim_file.c sim/driver_sim_host.c
+                   sim/cold_disk.c sim/driver_sim.c sim/driver_sim_file.c sim/driver_sim_host.c
                    sim/driver_sim_input.c
                    sim/driver_sim_task.c)
 list(TRANSFORM GF_WAL_FIXTURE PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)

@@ -10,7 +10,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
             workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
-            driver_sim_input.c driver_sim_task.c tls.c rights.c)
+            driver_sim_input.c driver_sim_task.c tls.c rights.c cold_disk.c stubs.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
 gf_always_optimise(world.c)
@@ -185,6 +185,18 @@ gf_add_test(sim_revisions_seeds BUILDS debug LIMIT 900 LABELS sim soak
 gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim
             COMMAND ${sim_script} finds $<TARGET_FILE:sim_revisions> 30 "an update is lost"
                     --episode unfenced)
+
+add_subdirectory(cold)
+set(sim_program sim_cold)
+sim_test(sim_cold 1..6 5..6)
+gf_add_test(sim_crashes_cold BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim --seeds 41..42 --cold --kind crashes)
+gf_add_test(sim_cluster_cold BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim_cluster --seeds 1..2 --cold)
+gf_add_test(sim_spread_cold BUILDS release LIMIT 900 LABELS sim soak
+            COMMAND sim_spread --seeds 1..2 --cold)
+gf_add_test(sim_spread_copies_cold BUILDS release LIMIT 900 LABELS sim soak
+            COMMAND sim_spread --seeds 2..3 --cold --copies)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

@@ -288,7 +288,7 @@ void sim_disk_drop(struct sim_disk *disk)
     }
     for (int i = 0; i < SIM_DISK_HANDLES_MAX; i++) {
         if (disk->handles[i].file)
-            sim_disk_close(disk, SIM_DISK_HANDLE_FIRST + i);
+            sim_disk_close(disk, disk->handle_first + i);
     }
 }
 
@@ -324,10 +324,10 @@ static bool disk_step(struct sim_disk *disk)
 
 static struct sim_disk_handle *handle_find(struct sim_disk *disk, int handle)
 {
-    struct sim_disk_handle *found = &disk->handles[handle - SIM_DISK_HANDLE_FIRST];
+    struct sim_disk_handle *found = &disk->handles[handle - disk->handle_first];
 
-    SIM_CHECK(disk->world, handle >= SIM_DISK_HANDLE_FIRST);
-    SIM_CHECK(disk->world, handle < SIM_DISK_HANDLE_FIRST + SIM_DISK_HANDLES_MAX);
+    SIM_CHECK(disk->world, handle >= disk->handle_first);
+    SIM_CHECK(disk->world, handle < disk->handle_first + SIM_DISK_HANDLES_MAX);
     SIM_CHECK(disk->world, found->file != NULL);
     return found;
 }
@@ -359,12 +359,11 @@ static int flight_write(struct flight *flight)
     return GF_OK;
 }
 
-static int flight_read(struct flight *flight)
+int sim_disk_read(struct sim_disk *disk, int handle, struct gf_file_op *op)
 {
-    const struct sim_disk_file *file = flight->handle->file;
-    struct gf_file_op *op = flight->op;
+    const struct sim_disk_file *file = handle_find(disk, handle)->file;
 
-    if (flight->disk->dead)
+    if (disk->dead)
         return GF_EIO;
     op->read = op->offset >= file->size ? 0 : file->size - op->offset;
     if (op->read > op->size)
@@ -381,7 +380,7 @@ static void flight_fire(struct sim_event *event)
     struct gf_op *op = &flight->op->op;
     struct sim_disk_ready ready = flight->ready;
 
-    op->result = flight->write ? flight_write(flight) : flight_read(flight);
+    op->result = flight->write ? flight_write(flight) : sim_disk_read(disk, op->handle, flight->op);
     gf_list_remove(&flight->link); /* not before: a crash in there tears it */
     sim_note(disk->world, flight->write ? "disk write" : "disk read", (int64_t)flight->op->offset,
              op->result);
@@ -457,7 +456,7 @@ static int handle_open(struct sim_disk *disk, struct sim_disk_file *file, uint32
             continue;
         disk->handles[i] = (struct sim_disk_handle){.file = file, .flags = flags};
         file->opened++;
-        return SIM_DISK_HANDLE_FIRST + i;
+        return disk->handle_first + i;
     }
     return GF_EMFILE;
 }
@@ -704,7 +703,8 @@ void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from)
 
 void sim_disk_init(struct sim_disk *disk, struct sim_world *world)
 {
-    *disk = (struct sim_disk){.world = world, .size_max = UINT64_MAX};
+    *disk = (struct sim_disk){
+        .world = world, .handle_first = SIM_DISK_HANDLE_FIRST, .size_max = UINT64_MAX};
     gf_list_init(&disk->in_flight);
     gf_list_init(&disk->removals);
 }

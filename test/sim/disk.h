@@ -42,6 +42,7 @@ struct sim_disk {
     struct sim_disk_file **files; /* by path; owned */
     uint32_t files_count;
     uint32_t files_capacity;
+    int handle_first;
     struct sim_disk_handle handles[SIM_DISK_HANDLES_MAX];
     struct gf_list in_flight;    /* reads and writes */
     struct gf_list removals;     /* in flight */
@@ -80,6 +81,7 @@ char *sim_disk_bytes(struct sim_disk *disk, const char *path, uint64_t *ret_size
 int sim_disk_open(struct sim_disk *disk, const char *path, uint32_t flags);
 int sim_disk_size(struct sim_disk *disk, int handle, uint64_t *ret_size);
 int sim_disk_allocate(struct sim_disk *disk, int handle, uint64_t size);
+int sim_disk_read(struct sim_disk *disk, int handle, struct gf_file_op *op);
 void sim_disk_close(struct sim_disk *disk, int handle);
 int sim_disk_rename(struct sim_disk *disk, const char *from, const char *to);
 int sim_disk_remove(struct sim_disk *disk, const char *path);

@@ -614,6 +614,8 @@ static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
         gf_memory_account_use(account);
         base->awake(base->awake_context);
         sim_clock_check(driver->world->clock, gf_core_here());
+        if (driver->machine->cold.woken)
+            driver->machine->cold.woken();
         gf_memory_account_use(NULL);
     }
     delivered = ready_deliver(driver);
@@ -663,7 +665,7 @@ static void sim_driver_end(struct gf_driver *base, int status)
 
     sim_note(driver->world, "the process ends", driver->task->id, status);
     driver->machine->ended = true;
-    sim_task_end(driver->task);
+    sim_task_end(driver->world->running); /* which may be a visitor */
 }
 
 void sim_driver_drop(struct gf_driver *base)
@@ -717,6 +719,7 @@ static const struct gf_driver_ops sim_driver_ops = {
     .file_size = sim_file_size,
     .file_allocate = sim_file_allocate,
     .file_read_at = sim_file_read_at,
+    .file_read_now = sim_file_read_now,
     .file_write_at = sim_file_write_at,
     .file_close = sim_file_close,
     .file_rename = sim_file_rename,

@@ -77,6 +77,7 @@ int sim_file_open(struct gf_driver *base, const char *path, uint32_t flags);
 int sim_file_size(struct gf_driver *base, int handle, uint64_t *ret_size);
 int sim_file_allocate(struct gf_driver *base, int handle, uint64_t size);
 void sim_file_read_at(struct gf_driver *base, int handle, struct gf_file_op *op);
+int sim_file_read_now(struct gf_driver *base, int handle, struct gf_file_op *op);
 void sim_file_write_at(struct gf_driver *base, int handle, struct gf_file_op *op);
 void sim_file_remove_start(struct gf_driver *base, struct gf_remove_op *op);
 void sim_file_close(struct gf_driver *base, int handle);

@@ -11,6 +11,7 @@
 #include "sim/clock.h"
 #include "sim/fill.h"
 #include "sim/model_step.h"
+#include "sim/stubs.h"
 
 struct sim_kept *sim_kept_create(const struct sim_model *model)
 {
@@ -125,13 +126,16 @@ static void model_load(struct sim_model *model, const struct sim_node *node)
     for (uint32_t db = 0; db < SIM_MODEL_DATABASES; db++) {
         for (uint32_t i = 0; i < SIM_MODEL_KEYS + SIM_MODEL_VOLATILE; i++) {
             struct sim_model_key *key = &model->keys[db][i];
-            const struct gf_object *object =
-                sim_node_find(node, model->db_first + db, key_name(model, i, text));
+            struct gf_bytes word = key_name(model, i, text);
+            struct gf_keyspace *keyspace = sim_node_keyspace(node, model->db_first + db, word);
+            struct gf_object *object = sim_node_find(node, model->db_first + db, word), *opened;
 
             sim_key_remove(key);
             if (!object)
                 continue;
-            sim_key_set(key, gf_string_bytes(object, number));
+            opened = sim_stub_open(keyspace, object);
+            sim_key_set(key, gf_string_bytes(opened, number));
+            sim_stub_close(keyspace, object, opened);
             key->expires = gf_object_expire_ms(object) != 0;
             key->expire_min_ms = gf_object_expire_ms(object);
             key->expire_max_ms = gf_object_expire_ms(object);

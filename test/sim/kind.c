@@ -34,7 +34,8 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"rewrites", &kind->rewrites},
                  {"pieces", &kind->pieces},
                  {"tls", &kind->tls},
-                 {"users", &kind->users}};
+                 {"users", &kind->users},
+                 {"cold", &kind->cold}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
         if (strcmp(parts[i].name, name) != 0)
@@ -178,6 +179,8 @@ const char *sim_kind_policy(struct sim_world *world)
     static const char *const some[] = {"volatile-lru", "volatile-lfu", "volatile-random",
                                        "volatile-ttl"};
 
+    if (world->kind.cold && sim_one_in(world, 3))
+        return world->kind.evicts_all ? "allkeys-hits" : "volatile-hits";
     return world->kind.evicts_all ? all[sim_below(world, GF_COUNT(all))]
                                   : some[sim_below(world, GF_COUNT(some))];
 }
@@ -186,7 +189,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -199,5 +202,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
-             kind->splits ? " splits" : "");
+             kind->splits ? " splits" : "", kind->cold ? " cold" : "");
 }

@@ -7,7 +7,8 @@
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
- *                                         scripts, pieces, tls, users
+ *                                         scripts, pieces, tls, users, cold
+ *   sim --cold ...                        --kind cold, as in the other simulators
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
  */
@@ -40,7 +41,7 @@
 
 #define BACK_OFF_ONE_IN 40 /* steps */
 #define STEPS_DEFAULT 60000
-#define KINDS_MAX 4                  /* that are asked for */
+#define KINDS_MAX 5                  /* that are asked for */
 #define CLOCK_BEHIND_NS (60 * SIM_S) /* then steps_until_quiet sets the clock */
 /* A run that needs more of both after its steps hangs. */
 #define STEPS_TO_END 3000000
@@ -288,6 +289,8 @@ static uint32_t run_steps(struct sim_workload *workload, struct gf_settings *set
     fill = (struct sim_fill){0};
     if (world->kind.fills)
         sim_fill_start(&fill, node);
+    if (world->kind.cold && world->kind.evicts_all) /* any key may vanish */
+        sim_cold_disk_spoil(&node->machine.cold);
     if (world->kind.users)
         sim_rights_start(&rights);
     for (uint64_t steps = 0; steps < count || !sim_outages_end(&outages) || !sim_fill_end(&fill);
@@ -394,7 +397,7 @@ static void run_seed(const struct options *options, uint64_t seed)
 static int usage(void)
 {
     fprintf(stderr, "usage: sim --seed N | --seeds A..B,C [--steps M] [--trace] [--twice] "
-                    "[--plant lost-wakes|halves|short-ends] [--kind KIND]\n");
+                    "[--plant lost-wakes|halves|short-ends] [--kind KIND] [--cold]\n");
     return 2;
 }
 
@@ -434,6 +437,9 @@ static bool options_parse(struct options *options, int argc, char **argv)
                 return false;
         } else if (strcmp(argv[i], "--kind") == 0) {
             if (!kind_add(options, argv[++i]))
+                return false;
+        } else if (strcmp(argv[i], "--cold") == 0) {
+            if (!kind_add(options, "cold"))
                 return false;
         } else if (strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--seeds") == 0) {
             options->seeds = value;

@@ -355,12 +355,14 @@ void sim_machine_init(struct sim_machine *machine, struct sim_world *world, uint
 {
     *machine = (struct sim_machine){.world = world, .id = id};
     sim_disk_init(&machine->disk, world);
+    sim_cold_disk_init(&machine->cold, world);
 }
 
 void sim_machine_deinit(struct sim_machine *machine)
 {
     SIM_CHECK(machine->world, machine->open_count == 0);
     sim_disk_deinit(&machine->disk);
+    sim_disk_deinit(&machine->cold.disk);
 }
 
 uint64_t sim_machine_drifted_ns(const struct sim_machine *machine)

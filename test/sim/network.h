@@ -17,6 +17,7 @@
 #include "core/buf.h"
 #include "core/driver.h"
 #include "core/list.h"
+#include "sim/cold_disk.h"
 #include "sim/disk.h"
 #include "sim/world.h"
 
@@ -47,6 +48,7 @@ struct sim_machine {
     uint32_t open_count;
     uint64_t sends_count;
     struct sim_disk disk;
+    struct sim_cold_disk cold;
     bool ended;                  /* its process has ended itself, and waits to be taken down */
     uint32_t processes;          /* that are gone: who wanted to connect to them is told     */
     struct sim_network *network; /* borrowed; NULL: it is alone */

@@ -14,6 +14,7 @@
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 #include "sim/driver_sim.h"
+#include "sim/stubs.h"
 
 /* What a process that crashed had allocated is no leak. */
 #ifdef __SANITIZE_ADDRESS__
@@ -55,6 +56,7 @@ static void node_core_main(struct sim_task *task)
     struct gf_thread *thread = &node->threads[task->core->id];
 
     SIM_CHECK(node->world, thread->start(thread->core, thread->context) == GF_OK);
+    sim_stubs_begin(&node->server.workers[task->core->id]);
     node->started++;
     while (node->started < node->server.cores_count)
         sim_task_wait(task, node->world->now_ns);
@@ -82,15 +84,18 @@ void sim_node_deinit(struct sim_node *node)
 bool sim_node_start(struct sim_node *node, const struct gf_settings *settings)
 {
     struct sim_world *world = node->world;
+    struct gf_settings own = *settings;
     char why[512];
     int error;
 
+    if (world->kind.cold)
+        sim_stubs_configure(node, &own);
     node->started = 0;
     memset(node->tasks, 0, sizeof(node->tasks));
     node->log = (struct gf_log){.level = GF_LOG_INFO, .write = node_log, .context = node};
     gf_log_use(&node->log);
     node->main_driver = sim_driver_create(&node->machine, NULL);
-    error = gf_server_init(&node->server, settings, node->main_driver, why, sizeof(why));
+    error = gf_server_init(&node->server, &own, node->main_driver, why, sizeof(why));
     if (error != GF_OK && node->machine.disk.dead) {
         sim_driver_drop(node->main_driver);
         sim_disk_drop(&node->machine.disk);
@@ -277,6 +282,7 @@ void sim_node_end(struct sim_node *node)
     sim_disk_crash(&node->machine.disk, true); /* what it has said it has, is safe */
     sim_disk_drop(&node->machine.disk);
     sim_disk_boot(&node->machine.disk);
+    sim_cold_disk_drop(&node->machine.cold);
     gf_log_use(NULL);
 }
 
@@ -295,13 +301,19 @@ void sim_node_crash(struct sim_node *node, bool power)
     sim_driver_hang_up(&node->machine);
     sim_disk_drop(disk);
     sim_disk_boot(disk);
+    sim_cold_disk_drop(&node->machine.cold);
     node->machine.ended = false;
     gf_log_use(NULL);
 }
 
 /* ---- What it holds ---- */
 
-const struct gf_object *sim_node_find(const struct sim_node *node, uint32_t db, struct gf_bytes key)
+struct gf_keyspace *sim_node_keyspace(const struct sim_node *node, uint32_t db, struct gf_bytes key)
+{
+    return node->server.partitions[gf_router_partition(&node->server.router, key)]->databases[db];
+}
+
+struct gf_object *sim_node_find(const struct sim_node *node, uint32_t db, struct gf_bytes key)
 {
     const struct gf_server *server = &node->server;
     const struct gf_partition *partition =
@@ -309,8 +321,8 @@ const struct gf_object *sim_node_find(const struct sim_node *node, uint32_t db, 
 
     if (!partition->databases[db])
         return NULL;
-    return gf_keyspace_peek(partition->databases[db], gf_keyspace_hash(server->hash_seed, key), key,
-                            gf_core_now_ms(&server->cores[partition->owner]));
+    return gf_keyspace_peek_key(partition->databases[db], gf_keyspace_hash(server->hash_seed, key),
+                                key, gf_core_now_ms(&server->cores[partition->owner]));
 }
 
 struct digest {
@@ -337,15 +349,8 @@ uint64_t sim_node_digest(const struct sim_node *node)
     for (uint32_t p = 0; p < server->router.partitions_count; p++) {
         const struct gf_partition *partition = server->partitions[p];
 
-        for (digest.db = 0; digest.db < partition->databases_count; digest.db++) {
-            struct gf_keyspace *keyspace = partition->databases[digest.db];
-            uint64_t cursor = 0;
-
-            do {
-                if (keyspace)
-                    cursor = gf_keyspace_scan(keyspace, cursor, 1000, 0, digest_visit, &digest);
-            } while (cursor != 0);
-        }
+        for (digest.db = 0; digest.db < partition->databases_count; digest.db++)
+            sim_stubs_scan(partition->databases[digest.db], digest_visit, &digest);
     }
     return digest.sum;
 }

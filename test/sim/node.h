@@ -46,8 +46,9 @@ void sim_node_crash(struct sim_node *node, bool power);
 /* sim_node_is_serving - all cores have read their logs, and let clients in. */
 bool sim_node_is_serving(const struct sim_node *node);
 
-/* sim_node_find - what a key holds; NULL: there is none. To look at until the next step. */
-const struct gf_object *sim_node_find(const struct sim_node *node, uint32_t db,
+/* sim_node_find - a key's object or stub; NULL: there is none. To look at until the next step. */
+struct gf_object *sim_node_find(const struct sim_node *node, uint32_t db, struct gf_bytes key);
+struct gf_keyspace *sim_node_keyspace(const struct sim_node *node, uint32_t db,
                                       struct gf_bytes key);
 /* sim_node_digest - a number that depends on all keys that do not expire, and what they hold. */
 uint64_t sim_node_digest(const struct sim_node *node);

@@ -6,6 +6,7 @@
 #include "sim/fill.h"
 #include "sim/kind.h"
 #include "sim/rewrite.h"
+#include "sim/stubs.h"
 #include "sim/twins.h"
 
 #define CRASHES_MAX 6
@@ -29,6 +30,8 @@ static void outage_draw(struct sim_outages *outages)
     disk->error_at = 0;
     if (outages->left == 0)
         return;
+    if (world->kind.cold && sim_one_in(world, 3))
+        sim_cold_disk_spoil(&outages->node->machine.cold);
     if (world->kind.rewrites && !sim_one_in(world, 4)) {
         outages->in_rewrite = (uint32_t)(outages->left % 2 * sim_size(world, MIDWAY_MAX));
         outages->at_step =
@@ -93,7 +96,8 @@ static void outage_expected(struct sim_outages *outages)
 {
     const struct sim_machine *machine = &outages->node->machine;
 
-    if (!machine->disk.dead && !machine->disk.refused && !outage_is_full(outages))
+    if (!machine->disk.dead && !machine->disk.refused && !outage_is_full(outages) &&
+        !sim_stubs_have_ended(outages->node))
         sim_fail(outages->world, "the server has ended: %s", outages->node->said);
 }
 
@@ -192,6 +196,9 @@ bool sim_outages_end(struct sim_outages *outages)
     outages->at_step = 0;
     disk->crash_at = 0;
     disk->error_at = 0;
+    sim_cold_disk_heal(&outages->node->machine.cold);
+    if (outages->world->kind.crashes && outages->node->machine.cold.spoiled_count > 0)
+        outage_begin(outages); /* or a value that was read ahead could end it later */
     return !outages->down && !disk->refused;
 }
 

@@ -5,6 +5,7 @@
     seeds.py counts SIM COUNT REASON [ARG ...] each of the seeds 1..COUNT: how many fail, and why
 
 For a fault that few seeds find, `finds` also takes FIRST..LAST as COUNT.
+Each ARG goes to the simulator, for example --cold.
 REASON is a regular expression for a part of what the run that fails says.
 """
 import re

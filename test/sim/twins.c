@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "modules/keyspace/type.h"
 #include "shards/worker.h"
+#include "sim/stubs.h"
 
 static const char *const names[] = {"string", "list", "set", "zset", "hash", "stream"};
 
@@ -133,14 +134,11 @@ static uint64_t twin_digest(const struct gf_server *server, const char *name, un
     char text[32];
     struct gf_bytes key = {.data = text,
                            .size = (size_t)snprintf(text, sizeof(text), "twin:%u:%s", twin, name)};
-    const struct gf_keyspace *keyspace =
+    struct gf_keyspace *keyspace =
         server->partitions[gf_router_partition(&server->router, key)]->databases[0];
     uint64_t hash = gf_keyspace_hash(server->hash_seed, key);
-    const struct gf_object *object = keyspace ? gf_keyspace_peek(keyspace, hash, key, 0) : NULL;
 
-    if (!object)
-        return 0;
-    return gf_registry_types(server->plugins->registry)[gf_object_type(object)]->digest(object, 1);
+    return keyspace ? sim_stub_digest(keyspace, gf_keyspace_peek_key(keyspace, hash, key, 0)) : 0;
 }
 
 void sim_twins_check(const struct sim_node *node)

@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "modules/strings/strings.h"
+#include "sim/stubs.h"
 #include "sim/workload_shared.h"
 
 /* The number at the start of a string; 0: there is none. */
@@ -15,7 +16,7 @@ static int64_t number_find(const struct sim_node *node, const char *format, uint
     char name[32];
     char text[GF_I64_TEXT_MAX];
     struct gf_bytes key = {.data = name};
-    const struct gf_object *object;
+    struct gf_object *object, *opened;
     struct gf_bytes value;
     int64_t number = 0;
     size_t size = 0;
@@ -24,11 +25,13 @@ static int64_t number_find(const struct sim_node *node, const char *format, uint
     object = sim_node_find(node, 0, key);
     if (!object)
         return 0;
-    value = gf_string_bytes(object, text);
+    opened = sim_stub_open(sim_node_keyspace(node, 0, key), object);
+    value = gf_string_bytes(opened, text);
     while (size < value.size && value.data[size] != ':')
         size++;
     value.size = size;
     (void)gf_bytes_parse_i64(value, &number);
+    sim_stub_close(sim_node_keyspace(node, 0, key), object, opened);
     return number;
 }
 

@@ -107,6 +107,7 @@ struct sim_kind {
     bool pieces;           /* ... and large values go in small pieces */
     bool tls;              /* most clients use TLS */
     bool users;            /* users are changed and deleted: rights.h */
+    bool cold;             /* values go to disk: stubs.h */
     uint32_t segment_size; /* of its log */
 };
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "sim/driver_sim.h"
+#include "sim/stubs.h"
 
 #define PIECE_SIZE 8u /* bytes: any table, long list or stream takes many pieces */
 #define DRIFT_MAX_PPM 3000
@@ -90,10 +91,11 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     snprintf(text, sizeof(text),
              "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events %s\n"
              "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
-             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s%s%s",
+             "maxmemory %umb\nmaxmemory-policy volatile-%s\nset-max-listpack-entries 4\n%s%s%s",
              peers, cluster->has_batches ? "\"\"" : "E$", (unsigned)(cluster->timeout_ns / SIM_MS),
              member->cores, cluster->partitions, cluster->is_async ? "async" : "sync",
              cluster->maxmemory_mb,
+             cluster->world->kind.cold && cluster->world->seed % 4 < 2 ? "hits" : "random",
              cluster->founders > 0 && !member->is_outsider ? spread_options : "",
              cluster->compares ? "cluster-compare-interval 1\n" : "",
              member->options ? member->options : "");
@@ -238,7 +240,7 @@ static void member_follow(struct sim_member *member)
         bool is_full = cluster->may_refuse_writes &&
                        (strstr(node->said, "disk is full") || strstr(node->said, "no space left"));
 
-        if (!disk->dead && !disk->refused && !is_full)
+        if (!disk->dead && !disk->refused && !is_full && !sim_stubs_have_ended(node))
             sim_fail(node->world, "node %u has ended: %s", member->seat, node->said);
         sim_cluster_say(cluster, "node %u has died", member->seat);
         sim_member_crash(member, false, member->rest_ns + sim_cluster_span(cluster, 2));

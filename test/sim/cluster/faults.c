@@ -392,6 +392,23 @@ static void strike_one_of(struct sim_member *victim, const struct fault *faults,
     fault->strike(victim);
 }
 
+void sim_faults_spoil(struct sim_member *victim)
+{
+    if (victim->node.server.settings.durability == GF_DURABILITY_NONE)
+        return;
+    sim_cluster_say(victim->cluster, "FAULT spoil, node %u", victim->seat);
+    sim_cold_disk_spoil(&victim->node.machine.cold);
+}
+
+/* Beside another fault. */
+static void spoil_at_times(struct sim_member *victim)
+{
+    struct sim_world *world = victim->node.world;
+
+    if (world->kind.cold && world->kind.crashes && sim_one_in(world, 5))
+        sim_faults_spoil(victim);
+}
+
 void sim_faults_strike(struct sim_member *victim)
 {
     static const struct fault faults[] = {
@@ -406,6 +423,7 @@ void sim_faults_strike(struct sim_member *victim)
         FAULT(fill_memory),       FAULT(forget),      FAULT(wipe),
     };
 
+    spoil_at_times(victim);
     strike_one_of(victim, faults, GF_COUNT(faults));
 }
 
@@ -473,6 +491,7 @@ void sim_faults_strike_copies(struct sim_member *victim)
         FAULT(fill_disk),
     };
 
+    spoil_at_times(victim);
     if (sim_one_in(victim->node.world, 3))
         sim_faults_rewrite(victim);
     if (sim_one_in(victim->node.world, 4))
@@ -523,9 +542,16 @@ void sim_faults_heal_network(struct sim_cluster *cluster)
     }
 }
 
+void sim_faults_heal_cold(struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_cold_disk_heal(&cluster->members[seat].node.machine.cold);
+}
+
 void sim_faults_heal(struct sim_cluster *cluster)
 {
     sim_faults_heal_network(cluster);
+    sim_faults_heal_cold(cluster);
     sim_cluster_say(cluster, "HEAL the nodes");
     for (uint32_t seat = 0; seat < cluster->size; seat++) {
         struct sim_member *member = &cluster->members[seat];

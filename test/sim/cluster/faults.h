@@ -38,6 +38,10 @@ void sim_faults_rewrite(struct sim_member *member);
 void sim_faults_fill_memory(struct sim_member *victim);
 void sim_faults_limit_memory(struct sim_member *victim, uint64_t size);
 
+/* sim_faults_spoil - a node with a log ends when its disk spoils a cold value, until healed. */
+void sim_faults_spoil(struct sim_member *victim);
+void sim_faults_heal_cold(struct sim_cluster *cluster);
+
 void sim_faults_heal_network(struct sim_cluster *cluster);
 /* sim_faults_heal - everything but a wrong clock. Some effects last until cluster->troubled_ns. */
 void sim_faults_heal(struct sim_cluster *cluster);

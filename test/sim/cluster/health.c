@@ -8,6 +8,7 @@
 #include "raft/journal.h"
 #include "shards/base/partitions/partition.h"
 #include "sim/clock.h"
+#include "sim/stubs.h"
 
 #define CLOCK_ERROR_MAX_MS 3000
 #define LOG_SEGMENTS_MAX 16 /* of one core, beside ... */
@@ -95,15 +96,8 @@ static uint64_t digest_of(const struct gf_server *server, uint64_t now_ms)
     for (uint32_t p = 0; p < server->router.partitions_count; p++) {
         const struct gf_partition *partition = server->partitions[p];
 
-        for (digest.db = 0; digest.db < partition->databases_count; digest.db++) {
-            struct gf_keyspace *keyspace = partition->databases[digest.db];
-            uint64_t cursor = 0;
-
-            do {
-                if (keyspace)
-                    cursor = gf_keyspace_scan(keyspace, cursor, 1000, 0, digest_visit, &digest);
-            } while (cursor != 0);
-        }
+        for (digest.db = 0; digest.db < partition->databases_count; digest.db++)
+            sim_stubs_scan(partition->databases[digest.db], digest_visit, &digest);
     }
     return digest.sum;
 }

@@ -85,6 +85,10 @@ static void fault_fire(struct sim_event *event)
         sim_member_stop(victim, duration_ns);
         break;
     default:
+        if (world->kind.cold && sim_one_in(world, 3)) {
+            sim_faults_spoil(victim);
+            break;
+        }
         sim_cluster_say(victim->cluster, "FAULT crash, node %u", victim->seat);
         sim_member_crash(victim, sim_one_in(world, 2), duration_ns);
     }
@@ -104,6 +108,7 @@ static void heal_fire(struct sim_event *event)
     struct sim_load *load = gf_container(event, struct sim_load, heal);
 
     sim_faults_heal_network(load->written.first->cluster);
+    sim_faults_heal_cold(load->written.first->cluster);
     load->faults_left--;
     fault_schedule(load);
 }
@@ -127,6 +132,7 @@ void sim_load_stop(struct sim_load *load)
     sim_cancel(cluster->world, &load->fault);
     sim_cancel(cluster->world, &load->heal);
     sim_faults_heal_network(cluster);
+    sim_faults_heal_cold(cluster);
     for (uint32_t i = 0; i < SIM_LOAD_WRITERS; i++) {
         load->answers_count += sim_probe_wait(&load->writers[i], SIM_LOAD_PATIENCE);
         SIM_CHECK(cluster->world, load->writers[i].client.requests_count == 0);

@@ -10,6 +10,7 @@
 #include "shards/base/placement/planner_shares.h"
 #include "shards/storage/log/serving.h"
 #include "sim/spread/course.h"
+#include "sim/stubs.h"
 
 #define VOTERS_MAX (GF_COPIES_MAX + 1) /* during a change */
 
@@ -215,14 +216,8 @@ static uint64_t digest_of(const struct gf_worker *worker, const struct gf_partit
 {
     struct digest digest = {.types = gf_registry_types(worker->plugins->registry)};
 
-    for (; digest.db < partition->databases_count; digest.db++) {
-        struct gf_keyspace *keyspace = partition->databases[digest.db];
-        uint64_t cursor = 0;
-
-        while (keyspace &&
-               (cursor = gf_keyspace_scan(keyspace, cursor, 1000, 0, digest_visit, &digest)) != 0)
-            continue;
-    }
+    for (; digest.db < partition->databases_count; digest.db++)
+        sim_stubs_scan(partition->databases[digest.db], digest_visit, &digest);
     return digest.sum;
 }
 

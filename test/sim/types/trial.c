@@ -7,6 +7,7 @@
 #include "modules/keyspace/type.h"
 #include "shards/base/placement/directory.h"
 #include "sim/cluster/scenes/stage.h"
+#include "sim/stubs.h"
 #include "sim/types/samples.h"
 
 #define TAG "{t}"
@@ -154,10 +155,10 @@ static void fate_send(const struct sim_trial *trial, struct sim_probe *probe, en
 /* Of the large victim; 0: it is gone. */
 static uint64_t victim_digest(const struct sim_trial *trial, const struct sim_member *owner)
 {
-    const struct gf_object *object =
-        sim_node_find(&owner->node, 0, gf_bytes_of(trial->keys[SIM_LARGE][SIM_VICTIM]));
+    const struct sim_node *node = &owner->node;
+    struct gf_bytes key = gf_bytes_of(trial->keys[SIM_LARGE][SIM_VICTIM]);
 
-    return object ? trial->type->digest(object, 1) : 0;
+    return sim_stub_digest(sim_node_keyspace(node, 0, key), sim_node_find(node, 0, key));
 }
 
 /* The core that has the keys takes few turns, so that a command overtakes the pieces. */
