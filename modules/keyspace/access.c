@@ -452,7 +452,8 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
     GF_ASSERT(victim->keyspace == keyspace);
     if (!object)
         return 0;
-    eviction_note(keyspace, victim->hash, object, now_ms);
+    if (!gf_keyspace_is_expired(keyspace, object, now_ms))
+        eviction_note(keyspace, victim->hash, object, now_ms);
     gf_keyspace_going(keyspace, object, GF_EVENT_EVICTED);
     return gf_keyspace_drop(keyspace, victim->hash, &place);
 }

@@ -560,3 +560,17 @@ Test(evict, the_idle_time_of_evicted_keys_is_known_under_every_policy)
         cache_close(&cache);
     }
 }
+
+/* More memory would not have kept it. */
+Test(evict, an_expired_key_leaves_no_ghost_and_no_idle_time)
+{
+    struct cache cache;
+
+    cache_open(&cache, GF_ALLKEYS_HITS);
+    cache_put(&cache, 1, START_MS + 1, START_MS);
+    cr_assert_gt(cache_evict(&cache, START_MS + 1000), 0);
+    cr_expect_eq(cache.context.heap->evicted.idle_count, 0);
+    cache_put(&cache, 1, 0, START_MS + 1000);
+    cr_expect_eq(cache_merit(&cache, 1, START_MS + 1000).uses, 0);
+    cache_close(&cache);
+}
