@@ -5,6 +5,7 @@
 #include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/expired.h"
+#include "modules/keyspace/freed.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/storage/memory/background.h"
@@ -42,7 +43,7 @@ struct search {
     uint64_t buckets;       /* read for keys */
     uint64_t purge_buckets; /* read for fields, at most */
     uint64_t removed;       /* keys */
-    int64_t size;           /* bytes freed */
+    int64_t size;           /* bytes freed, in memory and on disk */
     bool has_found;         /* a key or a field */
     bool has_large;         /* a value has more expired fields, or is freed in slices */
 };
@@ -86,19 +87,27 @@ static void keys_search(struct search *search, struct gf_keyspace *keyspace, uin
         (double)(gf_keyspace_may_have_expired(keyspace, until_ms) ? work.checked : count);
 }
 
-static void fields_search(struct search *search, struct gf_keyspace *keyspace, uint64_t until_ms)
+/* Returns whether it has removed any. No counter hears of the fields of a followed partition. */
+static bool fields_search(struct search *search, struct gf_keyspace *keyspace, uint64_t until_ms)
 {
+    uint64_t earlier_ms, freed_ms;
+
     if (gf_keyspace_going_count(keyspace) == 0)
-        return;
+        return false;
+    earlier_ms = gf_keyspace_take_freed_ms(keyspace);
     search->purge_buckets += lesser(gf_table_lines(gf_keyspace_table(keyspace)), SLICE_BUCKETS);
     search->has_large |= gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
+    freed_ms = gf_keyspace_take_freed_ms(keyspace);
+    gf_keyspace_note_freed(keyspace, freed_ms > earlier_ms ? freed_ms : earlier_ms);
+    return freed_ms != 0;
 }
 
 static void partition_search(struct search *search, struct gf_partition *partition)
 {
     struct gf_worker *worker = search->worker;
     int64_t size = gf_eviction_data_size(worker);
-    uint64_t count_before = worker->counters.keys_expired + worker->counters.fields_expired;
+    uint64_t removed_before = search->removed;
+    bool has_purged = false;
     uint64_t until_ms = lesser(safe_time_ms(worker, partition->id), search->limit_ms);
     /* A command that pauses may be in the middle of a hash. */
     bool purges = search->purge_buckets < SLICE_BUCKETS &&
@@ -109,9 +118,9 @@ static void partition_search(struct search *search, struct gf_partition *partiti
             continue;
         keys_search(search, partition->databases[db], until_ms);
         if (purges)
-            fields_search(search, partition->databases[db], until_ms);
+            has_purged |= fields_search(search, partition->databases[db], until_ms);
     }
-    if (worker->counters.keys_expired + worker->counters.fields_expired == count_before)
+    if (search->removed == removed_before && !has_purged)
         return;
     search->has_found = true;
     search->has_large |= gf_heap_has_retired(worker->heap);
@@ -191,6 +200,14 @@ static void core_search(struct search *search)
         worker->counters.expiry_ns += gf_core_clock_ns(worker->core) - begin_ns;
 }
 
+static bool can_evict(const struct gf_worker *worker)
+{
+    if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
+        return false;
+    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
+                                      : gf_pressure_has_keys(worker->server);
+}
+
 bool gf_expiry_reclaim(struct gf_worker *worker)
 {
     struct gf_background *background = worker->background;
@@ -200,10 +217,12 @@ bool gf_expiry_reclaim(struct gf_worker *worker)
     if (worker->core->now_ns < background->reclaim_rests_until_ns || !may_reclaim(worker))
         return false;
     core_search(&search);
+    /* The deadlines were stale, and are renewed now. Expired keys may lie behind them. */
+    if (!search.has_found && search.buckets >= SLICE_BUCKETS)
+        return true;
     /* Where the other choice is to refuse writes, every key is worth its search. */
-    goes_on = worker->maxmemory.evictor.policy == GF_NOEVICTION
-                  ? search.has_found
-                  : search_pays(&search, search.buckets + search.purge_buckets);
+    goes_on = can_evict(worker) ? search_pays(&search, search.buckets + search.purge_buckets)
+                                : search.has_found;
     if (!goes_on)
         background->reclaim_rests_until_ns = worker->core->now_ns + RECLAIM_REST_NS;
     return search.has_found;
