@@ -1,5 +1,5 @@
 gf_library(core
-  alloc.c alloc_paced.c
+  alloc.c alloc_paced.c defrag.c
   assert.c buf.c bytes.c chunks.c double.c error.c extent.c fiber.c hash_paced.c
   histogram.c log.c option.c pace.c pages.c reserve.c share.c slab.c
 )

@@ -32,6 +32,7 @@
 #endif
 
 #include "core/assert.h"
+#include "core/defrag.h"
 #include "core/extent.h"
 #include "core/reserve.h"
 
@@ -252,6 +253,11 @@ static void slack_shed(int64_t size)
     if (slack_here.shed_ticks == 0)
         release_switch(true);
     slack_here.shed_ticks = SHED_TICKS;
+}
+
+void gf_memory_release_at_once(bool on)
+{
+    release_switch(on);
 }
 
 void gf_memory_tick(void)

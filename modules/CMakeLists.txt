@@ -1,5 +1,6 @@
 gf_library(modules
   builtin/builtin.c
+  builtin/defrag.c
 
   hybrid/fusion.c
   hybrid/hybrid.c
@@ -323,6 +324,7 @@ gf_library(modules
   shapes/column.c
   shapes/dict.c
   shapes/dict_class.c
+  shapes/dict_defrag.c
   shapes/dict_expire.c
   shapes/dict_grow.c
   shapes/dict_pieces.c

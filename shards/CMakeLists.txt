@@ -483,6 +483,7 @@ gf_library(shards
   storage/cold/warming.c
 
   storage/memory/background.c
+  storage/memory/defrag.c
   storage/memory/eviction.c
   storage/memory/expiry.c
   storage/memory/footprint.c

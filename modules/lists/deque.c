@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/defrag.h"
 #include "modules/exec.h"
 #include "modules/lists/deque_parts.h"
 
@@ -181,6 +182,21 @@ void gf_deque_destroy(struct gf_deque *deque)
 {
     if (deque != NULL)
         (void)gf_deque_free_slice(deque, UINT64_MAX);
+}
+
+bool gf_deque_defrag(struct gf_deque *deque, struct gf_defrag_walk *walk)
+{
+    for (; walk->cursor[0] < deque->used && walk->budget > 0; walk->cursor[0]++) {
+        struct gf_deque_block *block;
+
+        if (walk->cursor[0] == 0)
+            deque->blocks = gf_defrag_block(walk, deque->blocks);
+        block = gf_deque_block(deque, (uint32_t)walk->cursor[0]);
+        GF_ASSERT(block->run->data == (char *)(block->run + 1));
+        block->run = gf_defrag_block(walk, block->run);
+        block->run->data = (char *)(block->run + 1);
+    }
+    return walk->cursor[0] >= deque->used;
 }
 
 struct gf_deque *gf_deque_copy(const struct gf_deque *deque, struct gf_pace *pace)

@@ -22,6 +22,7 @@
 
 #include "modules/lists/run.h"
 
+struct gf_defrag_walk;
 struct gf_pace;
 struct gf_tap;
 
@@ -102,6 +103,9 @@ void gf_deque_remove_marked(struct gf_deque *deque, uint32_t block, const uint64
 /* gf_deque_settle - blocks that have become small are made one with their neighbours. O(blocks).
  * pace: NULL, or it may pause between blocks. */
 void gf_deque_settle(struct gf_deque *deque, struct gf_pace *pace);
+
+/* gf_deque_defrag - one step of a walk (core/defrag.h); true at the end. */
+bool gf_deque_defrag(struct gf_deque *deque, struct gf_defrag_walk *walk);
 
 /* gf_deque_check - asserts the invariants; O(n). */
 void gf_deque_check(const struct gf_deque *deque);

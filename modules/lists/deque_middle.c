@@ -181,6 +181,20 @@ bool gf_deque_replace(struct gf_deque *deque, uint64_t index, const struct gf_it
     return true;
 }
 
+/* A block of which a quarter is free gives that back. */
+static void block_shrink(struct gf_deque *deque, uint32_t number)
+{
+    struct gf_run *run = gf_deque_run(deque, number);
+    uint32_t size = run_size(run) + run->shape.prefix_size;
+    struct gf_run *less;
+
+    if (size > GF_DEQUE_DATA_SIZE || size > run->capacity - run->capacity / 4)
+        return;
+    less = block_part(run, 0, run->count);
+    if (less != NULL)
+        gf_deque_change_block(deque, number, less, run->weight);
+}
+
 void gf_deque_remove_marked(struct gf_deque *deque, uint32_t block, const uint64_t *marks)
 {
     struct gf_run *run = gf_deque_run(deque, block);
@@ -190,6 +204,8 @@ void gf_deque_remove_marked(struct gf_deque *deque, uint32_t block, const uint64
     gf_deque_change_block(deque, block, run, weight);
     if (run->count == 0)
         gf_deque_remove_block(deque, block);
+    else if (block > 0 && block + 1 < deque->used)
+        block_shrink(deque, block);
 }
 
 void gf_deque_settle(struct gf_deque *deque, struct gf_pace *pace)

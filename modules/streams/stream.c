@@ -5,12 +5,14 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/defrag.h"
 #include "modules/exec.h"
 #include "modules/streams/stream_group.h"
 #include "modules/streams/stream_idmp.h"
 #include "modules/streams/stream_pieces.h"
 #include "modules/streams/stream_refs.h"
 
+#define SHRINK_SIZE_MIN 128u /* bytes that are worth a copy of their block */
 #define TRIM_BLOCK_STEPS 8u  /* of gf_pace_step: a block goes */
 #define TRIM_STEP_ENTRIES 4u /* entries that make one, where it is not known how large blocks are */
 #define NODE_BYTES_MAX (1u << 30) /* of Redis's nodes when no other limit is set */
@@ -137,6 +139,23 @@ void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot)
     (void)gf_id_tree_remove(&stream->blocks, slot->first);
 }
 
+/* A block of which a quarter is free gives that back. */
+static void slot_shrink(struct gf_stream_slot *slot)
+{
+    struct gf_stream_block *block = slot->block;
+    uint32_t free_size = block->capacity - block->used;
+    struct gf_stream_block *copy;
+
+    if (free_size < SHRINK_SIZE_MIN || free_size < block->capacity / 4 ||
+        block->used > GF_STREAM_BLOCK_BYTES_MAX)
+        return;
+    copy = gf_stream_block_copy(block);
+    if (!copy)
+        return;
+    slot->block = copy;
+    gf_free(GF_MEMORY_DATA, block);
+}
+
 bool gf_stream_remove(struct gf_stream *stream, struct gf_id id)
 {
     struct gf_stream_slot *slot = slot_of(stream, id);
@@ -145,6 +164,8 @@ bool gf_stream_remove(struct gf_stream *stream, struct gf_id id)
         return false;
     if (slot->block->live == 0)
         gf_stream_slot_drop(stream, slot);
+    else if (slot != gf_id_tree_last(&stream->blocks))
+        slot_shrink(slot);
     stream->length--;
     if (stream->tap)
         gf_stream_tell_removed(stream, id);
@@ -466,6 +487,23 @@ static uint64_t blocks_memory(const struct gf_stream *stream, uint64_t samples,
         gf_pace_step(pace, 1);
     }
     return seen > 0 ? size / seen * (stream->blocks.count - seen) + size : 0;
+}
+
+bool gf_stream_defrag(struct gf_stream *stream, struct gf_defrag_walk *walk)
+{
+    struct gf_id from = {.ms = walk->cursor[0], .seq = walk->cursor[1]};
+
+    for (struct gf_id_cursor at = gf_id_tree_seek(&stream->blocks, from); at.leaf;
+         gf_id_cursor_next(&at)) {
+        struct gf_stream_slot *slot = gf_id_cursor_at(&stream->blocks, at);
+
+        walk->cursor[0] = slot->first.ms;
+        walk->cursor[1] = slot->first.seq;
+        if (walk->budget <= 0)
+            return false;
+        slot->block = gf_defrag_block(walk, slot->block);
+    }
+    return true;
 }
 
 size_t gf_stream_memory(const struct gf_stream *stream, uint64_t samples, struct gf_pace *pace)

@@ -14,6 +14,7 @@
 #include "modules/streams/id_tree.h"
 #include "modules/streams/stream_block.h"
 
+struct gf_defrag_walk;
 struct gf_limits;
 struct gf_pace;
 struct gf_stream_group;
@@ -138,6 +139,9 @@ uint64_t gf_stream_weight(const struct gf_stream *stream);
 
 /* gf_stream_memory - bytes; samples = blocks to look at, 0 = all. pace may be NULL. */
 size_t gf_stream_memory(const struct gf_stream *stream, uint64_t samples, struct gf_pace *pace);
+
+/* gf_stream_defrag - one step of a walk (core/defrag.h); true at the end. */
+bool gf_stream_defrag(struct gf_stream *stream, struct gf_defrag_walk *walk);
 
 /* gf_stream_check - asserts every invariant; O(n). */
 void gf_stream_check(const struct gf_stream *stream);

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "core/alloc.h"
+#include "core/defrag.h"
 #include "modules/index/spellings.h"
 
 #define DELTA 3u /* a subtree may weigh so many times its sibling */
@@ -352,4 +353,28 @@ void gf_suggestions_check(const struct gf_suggestions *dictionary)
         size += gf_alloc_size(node);
     }
     GF_ASSERT(size == dictionary->size);
+}
+
+/* ---- moving ---------------------------------------------------------------------------------- */
+
+/* `first` is the rank at which the subtree begins. The cursor is a rank, too. */
+static void subtree_defrag(struct gf_suggestion **link, uint64_t first, struct gf_defrag_walk *walk)
+{
+    uint64_t rank;
+
+    if (!*link || walk->budget <= 0 || first + gf_suggestion_count(*link) <= walk->cursor[0])
+        return;
+    rank = first + gf_suggestion_count((*link)->children[BEFORE]);
+    subtree_defrag(&(*link)->children[BEFORE], first, walk);
+    if (rank == walk->cursor[0]) {
+        *link = gf_defrag_block(walk, *link);
+        walk->cursor[0]++;
+    }
+    subtree_defrag(&(*link)->children[BEHIND], rank + 1, walk);
+}
+
+bool gf_suggestions_defrag(struct gf_suggestions *dictionary, struct gf_defrag_walk *walk)
+{
+    subtree_defrag(&dictionary->root, 0, walk);
+    return walk->cursor[0] >= gf_suggestion_count(dictionary->root);
 }

@@ -9,6 +9,8 @@
 #include "core/pace.h"
 #include "protocol/rdb/trie.h"
 
+struct gf_defrag_walk;
+
 #define GF_SUGGESTION_PUT_STEPS 24u /* of a pace */
 
 struct gf_suggestion_summary {
@@ -83,3 +85,6 @@ bool gf_suggestions_put(struct gf_suggestions *dictionary, const struct gf_rdb_e
 bool gf_suggestions_remove(struct gf_suggestions *dictionary, struct gf_bytes text);
 
 void gf_suggestions_check(const struct gf_suggestions *dictionary);
+
+/* gf_suggestions_defrag - one step of a walk (core/defrag.h); true at the end. */
+bool gf_suggestions_defrag(struct gf_suggestions *dictionary, struct gf_defrag_walk *walk);

@@ -13,6 +13,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/defrag.h"
 #include "modules/zsets/order_inner.h"
 #include "modules/zsets/order_leaf.h"
 
@@ -327,6 +328,41 @@ void gf_order_remove_at(struct gf_order *order, uint64_t rank)
     uint32_t index = path_find_rank(order, rank, &path);
 
     path_remove(order, &path, index);
+}
+
+void gf_order_repoint(struct gf_order *order, double score, struct gf_packed_far *far)
+{
+    struct gf_bytes member = {.data = far->data, .size = far->size};
+    struct path path;
+    uint32_t index = path_find_pair(order, score, member, &path);
+
+    GF_ASSERT(index != UINT32_MAX);
+    gf_order_leaf_repoint(path.leaf, index, far);
+}
+
+/* The leaf, and the inner nodes whose first leaf it is. */
+static void path_defrag(struct gf_order *order, struct path *path, struct gf_defrag_walk *walk)
+{
+    path->leaf = gf_order_leaf_defrag(order, path->leaf, walk);
+    path_refresh(order, path);
+    for (uint32_t level = 1; level <= order->height && path->steps[level - 1].index == 0; level++) {
+        const struct step *above = &path->steps[level];
+        void **link = level < order->height ? &above->inner->children[above->index] : &order->root;
+
+        *link = gf_defrag_block(walk, *link);
+    }
+}
+
+bool gf_order_defrag(struct gf_order *order, struct gf_defrag_walk *walk)
+{
+    while (walk->cursor[1] < order->count && walk->budget > 0) {
+        struct path path;
+        uint32_t index = path_find_rank(order, walk->cursor[1], &path);
+
+        walk->cursor[1] += path.leaf->count - index;
+        path_defrag(order, &path, walk);
+    }
+    return walk->cursor[1] >= order->count;
 }
 
 /* The pair at `index` of the leaf stays between its neighbours with the new score; those outside

@@ -24,6 +24,7 @@
 
 #include "core/bytes.h"
 
+struct gf_defrag_walk;
 struct gf_order_leaf;
 struct gf_packed_far;
 
@@ -126,6 +127,12 @@ static inline bool gf_order_at_end(const struct gf_order_cursor *cursor)
 struct gf_order_pair gf_order_pair(const struct gf_order_cursor *cursor);
 void gf_order_next(struct gf_order_cursor *cursor);
 void gf_order_previous(struct gf_order_cursor *cursor);
+
+/* gf_order_defrag - one step of a walk (core/defrag.h); true at the end. It uses cursor[1]. */
+bool gf_order_defrag(struct gf_order *order, struct gf_defrag_walk *walk);
+
+/* gf_order_repoint - a pair borrows `far`, a copy of its long member, from now on. */
+void gf_order_repoint(struct gf_order *order, double score, struct gf_packed_far *far);
 
 /* gf_order_check - asserts every invariant; O(n). */
 void gf_order_check(const struct gf_order *order);

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "core/alloc.h"
+#include "core/defrag.h"
 #include "core/assert.h"
 
 #define LEAF_MIN 128u /* bytes; a new leaf holds a few pairs */
@@ -112,6 +113,22 @@ struct gf_order_leaf *gf_order_leaf_fit(struct gf_order *order, struct gf_order_
     leaf_free(order, leaf);
     leaf_link(order, fit);
     return fit;
+}
+
+struct gf_order_leaf *gf_order_leaf_defrag(struct gf_order *order, struct gf_order_leaf *leaf,
+                                           struct gf_defrag_walk *walk)
+{
+    leaf = gf_defrag_block(walk, leaf);
+    leaf_link(order, leaf);
+    return leaf;
+}
+
+void gf_order_leaf_repoint(struct gf_order_leaf *leaf, uint32_t index, struct gf_packed_far *far)
+{
+    char *member = (char *)leaf + leaf->capacity - leaf->slots[index].offset;
+
+    GF_ASSERT((uint8_t)*member == GF_ORDER_FAR);
+    memcpy(member + 1, &far, sizeof(far));
 }
 
 /* Room for a slot and `size` bytes of a member; returns where the bytes go. */

@@ -90,6 +90,12 @@ void gf_order_leaf_destroy(struct gf_order *order, struct gf_order_leaf *leaf);
 struct gf_order_leaf *gf_order_leaf_fit(struct gf_order *order, struct gf_order_leaf *leaf,
                                         uint32_t content);
 
+/* gf_order_leaf_defrag - as gf_defrag_block. */
+struct gf_order_leaf *gf_order_leaf_defrag(struct gf_order *order, struct gf_order_leaf *leaf,
+                                           struct gf_defrag_walk *walk);
+/* gf_order_leaf_repoint - the long member of a slot is in `far` now. */
+void gf_order_leaf_repoint(struct gf_order_leaf *leaf, uint32_t index, struct gf_packed_far *far);
+
 /* gf_order_leaf_insert - there must be room. */
 void gf_order_leaf_insert(struct gf_order_leaf *leaf, uint32_t index,
                           const struct gf_order_item *item);

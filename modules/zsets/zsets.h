@@ -185,6 +185,8 @@ void gf_zset_tree_remove_range(struct gf_zset_tree *tree, uint64_t first, uint64
                                struct gf_pace *pace);
 /* gf_zset_tree_sort - `scores` is complete: make `order` of it. pace: NULL, or it may pause. */
 void gf_zset_tree_sort(struct gf_zset_tree *tree, struct gf_pace *pace);
+/* gf_zset_tree_defrag - one step of a walk (core/defrag.h); true at the end. */
+bool gf_zset_tree_defrag(struct gf_zset_tree *tree, struct gf_defrag_walk *walk);
 
 /* Parts of the small form (zsets_value.c): */
 

@@ -3,6 +3,8 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/list.h"
+#include "modules/shapes/dict_defrag.h"
 
 _Static_assert(GF_ORDER_NEAR_MAX == GF_DICT_NEAR_MAX,
                "what the table keeps apart, the order borrows");
@@ -111,4 +113,15 @@ void gf_zset_tree_sort(struct gf_zset_tree *tree, struct gf_pace *pace)
         gf_order_insert(&tree->order, entry.score, gf_packed_text(&entry.key, text), entry.key.far);
         gf_pace_step(pace, 1);
     }
+}
+
+static void member_moved(struct gf_dict *scores, const struct gf_dict_entry *entry,
+                         struct gf_packed_far *far)
+{
+    gf_order_repoint(&gf_container(scores, struct gf_zset_tree, scores)->order, entry->score, far);
+}
+
+bool gf_zset_tree_defrag(struct gf_zset_tree *tree, struct gf_defrag_walk *walk)
+{
+    return gf_dict_defrag(&tree->scores, walk, member_moved) && gf_order_defrag(&tree->order, walk);
 }

@@ -7,6 +7,7 @@
 #include "core/extent.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/server.h"
+#include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/storage/memory/reclaim.h"
 #include "shards/storage/memory/shortage.h"
@@ -133,6 +134,7 @@ void gf_background_tick(struct gf_worker *worker)
         gf_reclaim_is_pending(worker->server) || gf_extent_settle())
         gf_background_poke(worker);
     gf_expiry_announce(worker);
+    gf_defrag_tick(worker);
 }
 
 struct gf_background *gf_background_create(struct gf_worker *worker)
@@ -149,6 +151,7 @@ void gf_background_destroy(struct gf_background *background)
     if (!background)
         return;
     gf_core_defer_cancel(background->worker->core, &background->work);
+    gf_defrag_destroy(background->defrag);
     gf_free(GF_MEMORY_OTHER, (void *)background->included);
     gf_free(GF_MEMORY_OTHER, background);
 }

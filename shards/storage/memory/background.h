@@ -26,6 +26,7 @@ struct gf_background {
     uint64_t expire_paused;        /* DEBUG SET-ACTIVE-EXPIRE 0 */
     uint64_t writes_wait_until_ns; /* for the indexes to catch up (indexes/backlog.h) */
     struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
+    struct gf_defrag *defrag;             /* NULL until its first round; owned */
 
     /* For gf_expiry_reclaim. */
     uint64_t between_commands_ms; /* the Unix time of the last slice or tick */

@@ -77,8 +77,7 @@ bool gf_footprint_fits(const struct gf_worker *worker, size_t size)
            worker->settings.maxmemory;
 }
 
-/* What is resident beyond the accounts while the allocator is not fragmented. */
-static uint64_t usual_outside_size(const struct gf_worker *worker)
+uint64_t gf_footprint_usual_outside_size(const struct gf_worker *worker)
 {
     return CODE_SIZE + worker->core->count * CORE_SIZE;
 }
@@ -86,7 +85,7 @@ static uint64_t usual_outside_size(const struct gf_worker *worker)
 uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
 {
     uint64_t limit = worker->settings.maxmemory;
-    uint64_t size = usual_outside_size(worker);
+    uint64_t size = gf_footprint_usual_outside_size(worker);
 
     if (size > limit / OUTSIDE_PART_MAX)
         size = limit / OUTSIDE_PART_MAX;
@@ -132,7 +131,7 @@ void gf_footprint_limit_allocator(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
     uint64_t limit = worker->settings.maxmemory;
-    uint64_t usual = usual_outside_size(worker) + limit / SPARSE_PART;
+    uint64_t usual = gf_footprint_usual_outside_size(worker) + limit / SPARSE_PART;
 
     memory->is_sparse = limit != 0 && (uint64_t)memory->outside > usual &&
                         (memory->is_sparse || memory->has_garbage);

@@ -21,6 +21,10 @@ int gf_footprint_check(const struct gf_settings *settings, uint16_t cores, char 
 /* gf_footprint_fits - an empty server would have room for `size` bytes. There must be a limit. */
 bool gf_footprint_fits(const struct gf_worker *worker, size_t size);
 
+/* gf_footprint_usual_outside_size - bytes that are resident beyond the accounts while the allocator
+ * is not fragmented. */
+uint64_t gf_footprint_usual_outside_size(const struct gf_worker *worker);
+
 /* gf_footprint_outside_size_max - how much of gf_maxmemory.outside counts towards the limit: a
  * quarter of the limit; or more, for code and stacks, as far as that leaves room for keys. */
 uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker);

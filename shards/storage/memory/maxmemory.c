@@ -7,6 +7,7 @@
 #include "shards/base/stats/latency.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
+#include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/footprint.h"
 #include "shards/storage/memory/reclaim.h"
@@ -458,6 +459,9 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     progress = worker->heap->stubs ? spill(worker, is_urgent) : PROGRESS_NONE;
     if (progress != PROGRESS_NONE)
         return progress;
+    if ((worker->maxmemory.evictor.policy == GF_NOEVICTION || !has_keys(worker)) &&
+        gf_defrag_brings_room(worker))
+        return PROGRESS_LATER;
     worker->maxmemory.has_reclaimed = true;
     if (worker->maxmemory.shortage) {
         gf_shortage_look(worker);

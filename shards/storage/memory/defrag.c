@@ -1,0 +1,367 @@
+/* A timer drives each core's part, so it runs between commands, and on the core's own thread, whose
+ * pages COLLECT has to look at. See defrag.h. */
+#include "shards/storage/memory/defrag.h"
+
+#include "core/core.h"
+#include "modules/builtin/defrag.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/stub.h"
+#include "shards/server.h"
+#include "shards/storage/memory/background.h"
+#include "shards/storage/memory/footprint.h"
+#include "shards/worker.h"
+
+#define STEP_BLOCKS 128 /* between two looks at the clock */
+#define STEP_KEYS 32
+#define STEP_PLUGS 4            /* each may return a page to the system */
+#define PERIOD_NS 1000000u      /* of slices, while no write waits */
+#define LOCK_WAITS 100u         /* periods of one walk; then it passes over what is locked */
+#define PATIENCE_NS 5000000000u /* writes wait no longer for one round */
+#define REST_TIMES 8u           /* the time of a round in vain, until the next ... */
+#define RETRY_TIMES 256u        /* ... and until one for which no new holes call */
+#define WORTH_SIZE_MIN (1 << 20)
+#define GAIN_PART 8 /* of worth_size: a round that wins less was in vain */
+#define VAIN_MAX 2u /* such rounds in a row: buffers, too, change what is resident */
+
+/* Parts of maxmemory. */
+#define SHORT_PART 8  /* is free at most */
+#define WORTH_PART 64 /* is holes at least */
+#define MOVED_PART 32 /* moves in one round */
+
+enum phase {
+    PHASE_IDLE,    /* there is no round */
+    PHASE_CENSUS,  /* blocks are counted */
+    PHASE_MOVE,    /* blocks leave the victims; then the plugs are freed */
+    PHASE_COLLECT, /* each thread frees its pages that other threads have emptied */
+};
+
+/* tidy: allow mutable - the allocator's pages are those of the whole process */
+static struct {
+    enum phase phase;
+    uint64_t serial;          /* of the phase */
+    uint32_t cores_left;      /* that have not finished it */
+    struct gf_census *census; /* owned; stays if the process stops in a round */
+    bool is_retry;            /* no new holes have called for the round */
+    bool is_awaited;          /* by writes */
+    uint32_t vain_count;      /* rounds in a row that have moved blocks, and not helped */
+    uint64_t begin_ns;
+    int64_t outside_before; /* gf_maxmemory.outside at the beginning */
+    int64_t data_before;
+    int64_t outside_floor; /* what of `outside` the last round in vain could not win */
+    uint64_t rest_until_ns;
+    uint64_t retry_ns;
+} rounds;
+
+/* How far a core has come in a phase. */
+struct position {
+    uint32_t index;    /* into worker->owned */
+    uint32_t keyspace; /* twice the database, plus 1 in the followed partition */
+    uint64_t hash;     /* keys with a lower one are done; walk.cursor belongs to this one */
+    uint32_t waits;    /* for locks */
+    bool is_done;
+};
+
+struct gf_defrag {
+    struct gf_worker *worker;
+    struct gf_timer timer;    /* started during a round */
+    uint64_t serial;          /* as in `rounds` ... */
+    enum phase phase;         /* ... when this core last looked */
+    struct gf_census *census; /* borrowed until at.is_done */
+    struct position at;
+    struct gf_defrag_walk walk;
+    struct gf_plugs plugs;
+    bool has_stopped; /* the scan, at the key of at.hash */
+    bool is_blocked;  /* by a lock, for this slice */
+};
+
+/* ---- Rounds; under gf_defrag_enter ---- */
+
+static int64_t worth_size(const struct gf_worker *worker)
+{
+    int64_t size = (int64_t)(worker->settings.maxmemory / WORTH_PART);
+
+    return size > WORTH_SIZE_MIN ? size : WORTH_SIZE_MIN;
+}
+
+static void phase_enter(const struct gf_worker *worker, enum phase phase)
+{
+    GF_ASSERT(rounds.cores_left == 0);
+    rounds.phase = phase;
+    rounds.serial++;
+    rounds.cores_left = phase == PHASE_IDLE ? 0 : worker->server->cores_count;
+}
+
+/* The pages of garbage come back by themselves. */
+static bool may_have_holes(const struct gf_worker *worker)
+{
+    return worker->settings.maxmemory != 0 && !worker->maxmemory.has_garbage &&
+           worker->maxmemory.outside >
+               (int64_t)gf_footprint_usual_outside_size(worker) + worth_size(worker);
+}
+
+static void round_consider(struct gf_worker *worker, bool is_urgent)
+{
+    int64_t outside = worker->maxmemory.outside;
+    uint64_t now_ns = worker->core->now_ns, limit = worker->settings.maxmemory;
+    uint64_t size;
+
+    if (rounds.phase != PHASE_IDLE)
+        return;
+    if (rounds.outside_floor > outside + worth_size(worker))
+        rounds.outside_floor = outside;
+    rounds.is_retry = outside < rounds.outside_floor + worth_size(worker);
+    if (!may_have_holes(worker) || gf_loading_is_on(worker) ||
+        (rounds.is_retry ? now_ns < rounds.retry_ns : now_ns < rounds.rest_until_ns && !is_urgent))
+        return;
+    size = (uint64_t)(gf_server_memory(worker->server) + outside);
+    if (size < limit - limit / SHORT_PART && !is_urgent)
+        return;
+    rounds.census = gf_census_create(size);
+    if (!rounds.census)
+        return;
+    rounds.is_awaited = false;
+    rounds.begin_ns = now_ns;
+    rounds.outside_before = outside;
+    rounds.data_before = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    phase_enter(worker, PHASE_CENSUS);
+}
+
+static void round_end(struct gf_worker *worker, int64_t outside_floor)
+{
+    uint64_t now_ns = gf_core_clock_ns(worker->core);
+    uint64_t wasted_ns = outside_floor > 0 ? now_ns - rounds.begin_ns + GF_BACKGROUND_TICK_NS : 0;
+
+    gf_census_destroy(rounds.census);
+    rounds.census = NULL;
+    rounds.outside_floor = outside_floor;
+    rounds.rest_until_ns = now_ns + REST_TIMES * wasted_ns;
+    rounds.retry_ns = now_ns + RETRY_TIMES * wasted_ns;
+    phase_enter(worker, PHASE_IDLE);
+    round_consider(worker, false);
+}
+
+/* What clients have deleted meanwhile has made new holes. */
+static bool round_has_helped(const struct gf_worker *worker)
+{
+    int64_t deleted = rounds.data_before - gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+
+    return rounds.outside_before - worker->maxmemory.outside + (deleted > 0 ? deleted : 0) >
+           worth_size(worker) / GAIN_PART;
+}
+
+static void phase_end(struct gf_worker *worker)
+{
+    GF_ASSERT(rounds.phase != PHASE_IDLE);
+    if (rounds.phase == PHASE_MOVE) {
+        phase_enter(worker, PHASE_COLLECT);
+    } else if (rounds.phase == PHASE_COLLECT) {
+        gf_memory_release_at_once(false);
+        rounds.vain_count = round_has_helped(worker) ? 0 : rounds.vain_count + 1;
+        round_end(worker, rounds.vain_count < VAIN_MAX ? 0 : worker->maxmemory.outside);
+    } else if ((int64_t)gf_census_choose(rounds.census, worker->settings.maxmemory / MOVED_PART) <
+               worth_size(worker)) {
+        round_end(worker, rounds.outside_before);
+    } else {
+        gf_memory_release_at_once(true);
+        phase_enter(worker, PHASE_MOVE);
+    }
+}
+
+/* ---- The walk of one core ---- */
+
+static void *block_visit(struct gf_defrag_walk *walk, const void *block, size_t size)
+{
+    struct gf_defrag *defrag = gf_container(walk, struct gf_defrag, walk);
+    uint64_t plugs_count = defrag->plugs.count;
+    void *other;
+
+    if (defrag->phase == PHASE_CENSUS) {
+        gf_census_count(defrag->census, block, size);
+        return NULL;
+    }
+    other = gf_census_replace(defrag->census, &defrag->plugs, block, size);
+    walk->budget -= (int64_t)(defrag->plugs.count - plugs_count);
+    defrag->worker->heap->moved_count += other != NULL;
+    return other;
+}
+
+/* Returns false when the walk has waited enough. */
+static bool lock_await(struct gf_defrag *defrag)
+{
+    defrag->is_blocked = defrag->at.waits < LOCK_WAITS;
+    defrag->at.waits += defrag->is_blocked;
+    return defrag->is_blocked;
+}
+
+static void walk_seek(struct gf_defrag *defrag, uint64_t hash)
+{
+    defrag->at.hash = hash;
+    defrag->walk.cursor[0] = defrag->walk.cursor[1] = 0;
+}
+
+/* Whoever pauses in the middle of a value holds its key. */
+static bool key_visit(void *context, struct gf_object *object)
+{
+    struct gf_defrag *defrag = context;
+    const struct gf_worker *worker = defrag->worker;
+    uint64_t hash;
+
+    if (defrag->has_stopped || !gf_object_is_structure(object))
+        return true;
+    hash = gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object));
+    if (hash < defrag->at.hash)
+        return true;
+    if (hash > defrag->at.hash)
+        walk_seek(defrag, hash);
+    defrag->has_stopped =
+        gf_locks_key_is_held(&worker->locks, worker->owned[defrag->at.index], hash)
+            ? lock_await(defrag)
+            : !gf_object_defrag(object, &defrag->walk);
+    return !defrag->has_stopped;
+}
+
+/* Returns true at the keyspace's end. */
+static bool keyspace_step(struct gf_defrag *defrag, struct gf_keyspace *keyspace)
+{
+    uint64_t cursor = gf_cursor_of(defrag->at.hash);
+
+    defrag->walk.budget = STEP_BLOCKS;
+    defrag->has_stopped = false;
+    cursor = gf_keyspace_scan_while(keyspace, cursor, STEP_KEYS, 0, key_visit, defrag);
+    if (defrag->has_stopped)
+        return false;
+    walk_seek(defrag, cursor << GF_CURSOR_SHIFT);
+    return cursor == 0;
+}
+
+/* Returns true at the partition's end. */
+static bool partition_step(struct gf_defrag *defrag, uint16_t id)
+{
+    struct gf_worker *worker = defrag->worker;
+    const struct gf_partition *forms[2];
+
+    if (!gf_locks_let_tidy(&worker->locks, id))
+        return !lock_await(defrag);
+    forms[0] = worker->partitions[id];
+    forms[1] = worker->memory_hooks->followed(worker, id);
+    for (; defrag->at.keyspace < 2 * forms[0]->databases_count; defrag->at.keyspace++) {
+        const struct gf_partition *form = forms[defrag->at.keyspace % 2];
+        struct gf_keyspace *keyspace = form ? form->databases[defrag->at.keyspace / 2] : NULL;
+
+        if (keyspace) {
+            defrag->at.keyspace += keyspace_step(defrag, keyspace);
+            return false;
+        }
+        walk_seek(defrag, 0);
+    }
+    return true;
+}
+
+/* Returns true when this core has finished the phase. */
+static bool phase_step(struct gf_defrag *defrag)
+{
+    struct gf_worker *worker = defrag->worker;
+
+    if (defrag->phase == PHASE_COLLECT) {
+        if (worker->core->count > 1)
+            gf_memory_purge();
+        return true;
+    }
+    if (defrag->at.index >= worker->owned_count || worker->memory_hooks->is_replaying(worker))
+        return gf_plugs_free(&defrag->plugs, STEP_PLUGS);
+    if (partition_step(defrag, worker->owned[defrag->at.index])) {
+        defrag->at.index++;
+        defrag->at.keyspace = 0;
+        walk_seek(defrag, 0);
+    }
+    return false;
+}
+
+/* Under gf_defrag_enter: takes up the current phase, and plans the next slice. */
+static void round_follow(struct gf_defrag *defrag)
+{
+    bool hurries;
+
+    if (defrag->serial != rounds.serial) {
+        GF_ASSERT(defrag->plugs.count == 0);
+        defrag->serial = rounds.serial;
+        defrag->phase = rounds.phase;
+        defrag->census = rounds.census;
+        defrag->at = (struct position){.is_done = rounds.phase == PHASE_IDLE};
+        walk_seek(defrag, 0);
+    }
+    hurries = rounds.is_awaited && !defrag->at.is_done && !defrag->is_blocked;
+    if (rounds.phase != PHASE_IDLE && gf_timer_is_idle(&defrag->timer))
+        gf_timer_start(defrag->worker->core, &defrag->timer, hurries ? 1 : PERIOD_NS);
+}
+
+static void slice_fired(struct gf_timer *timer)
+{
+    struct gf_defrag *defrag = gf_container(timer, struct gf_defrag, timer);
+    struct gf_worker *worker = defrag->worker;
+    uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
+    bool was_done = defrag->at.is_done;
+
+    defrag->is_blocked = false;
+    while (!defrag->at.is_done && !defrag->is_blocked && gf_core_clock_ns(worker->core) < end_ns)
+        defrag->at.is_done = phase_step(defrag);
+    if (defrag->phase == PHASE_COLLECT) {
+        worker->maxmemory.measured_ns = 0;
+        gf_maxmemory_check(worker);
+    }
+    gf_defrag_enter();
+    if (defrag->at.is_done && !was_done && --rounds.cores_left == 0)
+        phase_end(worker);
+    round_follow(defrag);
+    gf_defrag_leave();
+}
+
+static void round_join(struct gf_worker *worker)
+{
+    struct gf_defrag **defrag = &worker->background->defrag;
+
+    if (rounds.phase == PHASE_IDLE)
+        return;
+    if (!*defrag) {
+        *defrag = gf_alloc(GF_MEMORY_OTHER, sizeof(**defrag));
+        **defrag = (struct gf_defrag){
+            .worker = worker, .timer.fired = slice_fired, .walk.visit = block_visit};
+    }
+    round_follow(*defrag);
+}
+
+/* Also without a limit: it may have been lifted during a round, which needs every core. */
+void gf_defrag_tick(struct gf_worker *worker)
+{
+    gf_defrag_enter();
+    round_consider(worker, false);
+    round_join(worker);
+    gf_defrag_leave();
+}
+
+bool gf_defrag_brings_room(struct gf_worker *worker)
+{
+    bool is_awaited;
+
+    if (!may_have_holes(worker) ||
+        (uint64_t)gf_server_memory(worker->server) + gf_footprint_usual_outside_size(worker) >
+            worker->settings.maxmemory)
+        return false;
+    gf_defrag_enter();
+    round_consider(worker, true);
+    is_awaited = rounds.phase != PHASE_IDLE && !rounds.is_retry;
+    rounds.is_awaited = is_awaited;
+    is_awaited &= worker->core->now_ns < rounds.begin_ns + PATIENCE_NS;
+    round_join(worker);
+    gf_defrag_leave();
+    return is_awaited;
+}
+
+void gf_defrag_destroy(struct gf_defrag *defrag)
+{
+    if (!defrag)
+        return;
+    gf_timer_stop(defrag->worker->core, &defrag->timer);
+    (void)gf_plugs_free(&defrag->plugs, UINT64_MAX);
+    gf_free(GF_MEMORY_OTHER, defrag);
+}
