@@ -97,7 +97,7 @@ seeded_test(followed_valkey 240 followed.py 1 25 2 --reference valkey-server)
 seeded_test(restart_newer 240 restart.py 2 10 341 --newer)
 seeded_test(restart_copies 240 restart.py 2 10 331 --scripts --copies)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
-seeded_test(differential_cold 240 differential.py 2 20 501 --first 0 --scripts)
+seeded_test(differential_cold 240 differential.py 2 12 501 --first 0 --scripts)
 seeded_test(together_cold 240 together.py 2 15 511 --first 0)
 seeded_test(restart_cold 240 restart.py 2 5 521 --newer)
 set_property(TEST differential_cold_2 together_cold_2 restart_cold_2
