@@ -79,8 +79,9 @@ struct gf_cold {
 /* gf_cold_poke - gf_cold.work runs in this turn. */
 void gf_cold_poke(struct gf_cold *cold);
 
-/* gf_cold_keyspace - one of the keyspaces with keys of a partition; NULL if there is none, or it may
- * not be touched now. `index` is below GF_COLD_FORMS for each database, and ascends with those. */
+/* gf_cold_keyspace - one of the keyspaces with keys of a partition; NULL if there is none, or it
+ * may not be touched now. `index` is below GF_COLD_FORMS for each database, and ascends with
+ * those. */
 #define GF_COLD_FORMS 3u
 struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
                                      uint32_t index);
