@@ -1,8 +1,9 @@
 /* The clock of work on a fiber, and the pauses of its commands. See slice.h. */
+#include "shards/execution/requests/slice_pace.h"
+
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/execution/requests/execute.h"
-#include "shards/execution/requests/slice_pace.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/worker.h"
 
