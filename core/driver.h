@@ -36,7 +36,8 @@ enum gf_file_flag {
     /* Past the system's cache, where the file system can: then, and so always, offsets and sizes
      * of operations and the address of `data` are multiples of GF_FILE_BLOCK. */
     GF_FILE_DIRECT = 1u << 2,
-    GF_FILE_SYNC = 1u << 3, /* opening syncs what an earlier process has written to it */
+    GF_FILE_SYNC = 1u << 3,      /* opening syncs what an earlier process has written to it */
+    GF_FILE_SCATTERED = 1u << 4, /* many small reads at once, which must not wait for other files */
 };
 #define GF_FILE_BLOCK 4096u
 

@@ -7,7 +7,7 @@
  * Failure: an operation whose result is known before the wait (an error of a start call, a
  * cancelled one) goes to the `ready` list, whose dones are called at the end of `run`, in order.
  *
- * Files are read and written by a thread of their own: see driver_posix_thread.h.
+ * Files are read and written by threads of their own: see driver_posix_thread.h.
  *
  * On close: the operations in flight are queued in `ready` as cancelled, and the close behind them.
  * The descriptor is closed when the close's turn comes: after all events of the batch, so no event
@@ -24,6 +24,7 @@
 #include "core/driver.h"
 #include "core/driver_posix.h"
 
+#define SCATTERED_THREADS 8u
 #define EVENTS_MAX 256
 #define NS_PER_S 1000000000ull
 #define NS_PER_MS 1000000ull
@@ -48,6 +49,8 @@ struct epoll_driver {
     bool has_pwait2;           /* the kernel knows timeouts finer than a millisecond */
     char *buffer;              /* owned; what a recv reads into, recv_buffer_size bytes */
     struct gf_op_thread files;
+    struct gf_op_thread scattered[SCATTERED_THREADS]; /* for GF_FILE_SCATTERED */
+    uint32_t scattered_count;                         /* of those, the ones that were ever needed */
     struct gf_op_thread removals; /* on its own: they take longer than anything else */
 };
 
@@ -373,16 +376,44 @@ static void epoll_close(struct gf_driver *driver, int handle, bool linger, struc
 
 /* ---- Files ---- */
 
+static int epoll_file_open(struct gf_driver *driver, const char *path, uint32_t flags)
+{
+    int handle = gf_posix_file_open(driver, path, flags);
+
+    if (handle >= 0)
+        gf_posix_handle_at(&epoll_of(driver)->posix, handle)->is_scattered =
+            flags & GF_FILE_SCATTERED;
+    return handle;
+}
+
+/* For a scattered file: an idle thread, or a new one, or the least busy. */
+static struct gf_op_thread *thread_for(struct epoll_driver *epoll, int handle)
+{
+    struct gf_op_thread *best = NULL;
+
+    if (!gf_posix_handle_at(&epoll->posix, handle)->is_scattered)
+        return &epoll->files;
+    for (uint32_t i = 0; i < epoll->scattered_count; i++) {
+        if (!best || epoll->scattered[i].pending_count < best->pending_count)
+            best = &epoll->scattered[i];
+    }
+    if (best && (best->pending_count == 0 || epoll->scattered_count == SCATTERED_THREADS))
+        return best;
+    best = &epoll->scattered[epoll->scattered_count++];
+    gf_op_thread_init(best, &epoll->posix);
+    return best;
+}
+
 static void epoll_file_read_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
 {
     gf_posix_file_begin(&epoll_of(driver)->posix, handle, op, GF_POSIX_FILE_READ);
-    gf_op_thread_post(&epoll_of(driver)->files, &op->op);
+    gf_op_thread_post(thread_for(epoll_of(driver), handle), &op->op);
 }
 
 static void epoll_file_write_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
 {
     gf_posix_file_begin(&epoll_of(driver)->posix, handle, op, GF_POSIX_FILE_WRITE);
-    gf_op_thread_post(&epoll_of(driver)->files, &op->op);
+    gf_op_thread_post(thread_for(epoll_of(driver), handle), &op->op);
 }
 
 static void epoll_file_remove_start(struct gf_driver *driver, struct gf_remove_op *op)
@@ -487,6 +518,8 @@ static uint32_t epoll_run(struct gf_driver *driver, uint64_t timeout_ns)
         count += epoll_event_serve(epoll, &events[i]);
     count += epoll_rested(epoll);
     gf_op_thread_collect(&epoll->files);
+    for (uint32_t i = 0; i < epoll->scattered_count; i++)
+        gf_op_thread_collect(&epoll->scattered[i]);
     gf_op_thread_collect(&epoll->removals);
     gf_op_thread_collect(&epoll->posix.tasks);
     epoll_closes_run(epoll);
@@ -506,6 +539,8 @@ static void epoll_destroy(struct gf_driver *driver)
     GF_ASSERT(gf_list_empty(&epoll->sends));
     GF_ASSERT(gf_list_empty(&epoll->resting));
     gf_op_thread_deinit(&epoll->files);
+    for (uint32_t i = 0; i < epoll->scattered_count; i++)
+        gf_op_thread_deinit(&epoll->scattered[i]);
     gf_op_thread_deinit(&epoll->removals);
     close(epoll->epoll_fd);
     gf_posix_deinit(&epoll->posix);
@@ -536,7 +571,7 @@ static const struct gf_driver_ops epoll_ops = {
     .addresses = gf_posix_addresses,
     .file_read = gf_posix_file_read,
     .file_replace = gf_posix_file_replace,
-    .file_open = gf_posix_file_open,
+    .file_open = epoll_file_open,
     .file_size = gf_posix_file_size,
     .file_allocate = gf_posix_file_allocate,
     .file_read_at = epoll_file_read_at,

@@ -42,6 +42,7 @@ struct gf_posix_handle {
     union {
         bool linger;  /* of `closing` */
         bool flushes; /* of a file: its disk needs a command of its own to keep what was written */
+        bool is_scattered; /* of a file, with epoll: GF_FILE_SCATTERED */
     };
     uint8_t watch;      /* enum gf_sweep_watch, of `reader` */
     uint16_t period;    /* of gf_coalesce */

@@ -406,7 +406,8 @@ static int nameless_open(const struct gf_cold_file *file, const char *folder)
     if (error != GF_OK)
         return error;
     (void)snprintf(path, sizeof(path), "%s/cold-%08x", folder, (unsigned)file->seed);
-    handle = driver->ops->file_open(driver, path, GF_FILE_WRITE | GF_FILE_CREATE | GF_FILE_DIRECT);
+    handle = driver->ops->file_open(
+        driver, path, GF_FILE_WRITE | GF_FILE_CREATE | GF_FILE_DIRECT | GF_FILE_SCATTERED);
     if (handle < 0)
         return handle;
     error = driver->ops->file_remove(driver, path);
