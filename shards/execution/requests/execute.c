@@ -468,7 +468,9 @@ static inline struct gf_worker *plain_owner_of(const struct gf_conn *conn,
                     !ahead->located || worker->homes[ahead->partition] == GF_NOT_HERE))
         return NULL;
     owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
-    if (GF_UNLIKELY(!owner || !gf_locks_free(&owner->locks, ahead->partition) ||
+    if (GF_UNLIKELY(!owner ||
+                    (!gf_locks_idle(&owner->locks) &&
+                     !gf_locks_free_key(&owner->locks, ahead->partition, ahead->key_hash)) ||
                     !gf_admit_may_skip(worker->attention | conn->attention | owner->attention,
                                        ahead->command, ahead->parsed.words_count) ||
                     gf_command_is_strict(ahead->command) || ahead->parsed.size > GF_CONN_IN_LARGE))

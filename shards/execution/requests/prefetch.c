@@ -27,8 +27,8 @@ struct elements {
 struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t partition,
                                          uint32_t db)
 {
-    return gf_locks_free(&owner->locks, partition) ? owner->partitions[partition]->databases[db]
-                                                   : NULL;
+    return gf_locks_let_tidy(&owner->locks, partition) ? owner->partitions[partition]->databases[db]
+                                                       : NULL;
 }
 
 /* What the key with this hash most likely holds, when there is more to it than the object; else
@@ -38,6 +38,13 @@ static const struct gf_object *big_object(const struct gf_keyspace *keyspace, ui
     const struct gf_object *object = gf_keyspace_guess(keyspace, hash);
 
     return object && gf_object_is_structure(object) ? object : NULL;
+}
+
+/* No command can have paused in the middle of a value of its partition. */
+static bool is_unlocked(const struct gf_server *server, const struct gf_ahead *ahead)
+{
+    return gf_locks_free(&server->workers[server->router.owners[ahead->partition]].locks,
+                         ahead->partition);
 }
 
 /* The first step for the element that a command names. */
@@ -117,6 +124,8 @@ void gf_prefetch_commands(const struct gf_worker *worker, const struct gf_ahead 
             continue;
         if (last == NULL || last->key_hash != ahead->key_hash) {
             object = big_object(ahead->keyspace, ahead->key_hash);
+            if (object && !is_unlocked(worker->server, ahead))
+                object = NULL;
             last = ahead;
         }
         if (object)
