@@ -136,8 +136,12 @@ gf_stub_load(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *stub
     struct gf_stub_store *store = keyspace->heap->stubs;
     struct gf_value value;
 
-    if (store->load(store, keyspace, stub, idle_ms, &value))
-        return gf_stub_fill(keyspace, hash, stub, &value);
+    if (store->load(store, keyspace, stub, idle_ms, &value)) {
+        struct gf_object *object = gf_stub_fill(keyspace, hash, stub, &value);
+
+        store->loaded(store);
+        return object;
+    }
     gf_keyspace_going(keyspace, stub, GF_EVENT_EVICTED);
     gf_keyspace_remove(keyspace, hash, stub);
     return NULL;

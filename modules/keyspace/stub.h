@@ -37,6 +37,8 @@ struct gf_stub_store {
      * GF_STUB_NOT_USED if this read is no use. */
     bool (*load)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                  const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value);
+    /* The value of that `load` has replaced its stub. */
+    void (*loaded)(struct gf_stub_store *store);
     /* Appends what gf_payload_write wrote. */
     bool (*save)(struct gf_stub_store *store, const struct gf_object *stub, struct gf_chain *out);
     /* Pauses the command, if it can pause, until these values are in memory. false: they cannot

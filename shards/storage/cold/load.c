@@ -87,13 +87,21 @@ static bool store_save(struct gf_stub_store *store, const struct gf_object *stub
     return true;
 }
 
+static int64_t data_size_here(void)
+{
+    return atomic_load_explicit(&gf_core_here()->memory.bytes[GF_MEMORY_DATA],
+                                memory_order_relaxed);
+}
+
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                        const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value)
 {
     struct gf_cold *cold = cold_of(store);
-    struct gf_cold_read *read = value_read(cold, keyspace, stub, ret_value);
+    struct gf_cold_read *read;
     bool stays;
 
+    gf_worker_of(gf_core_here())->cold->data_size_before = data_size_here();
+    read = value_read(cold, keyspace, stub, ret_value);
     if (!read)
         return false;
     gf_cold_file_lock(&cold->file);
@@ -110,6 +118,29 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     else if (gf_core_here() == cold->worker->core)
         gf_cold_poke(cold);
     return true;
+}
+
+/* The owner will free the value. Left in the borrower's account, mere reads would shift the two
+ * accounts without end, and those decide which core spills and how large its log may be. */
+static void store_loaded(struct gf_stub_store *store)
+{
+    struct gf_cold *cold = cold_of(store);
+    const struct gf_cold *here = gf_worker_of(gf_core_here())->cold;
+    int64_t size = data_size_here() - here->data_size_before;
+
+    if (here == cold)
+        return;
+    gf_memory_add(GF_MEMORY_DATA, -size);
+    gf_memory_add(GF_MEMORY_BUFFERS, size);
+    atomic_fetch_add_explicit(&cold->unbooked_size, size, memory_order_relaxed);
+}
+
+static void loads_book(struct gf_cold *cold)
+{
+    int64_t size = atomic_exchange_explicit(&cold->unbooked_size, 0, memory_order_relaxed);
+
+    gf_memory_add(GF_MEMORY_DATA, size);
+    gf_memory_add(GF_MEMORY_BUFFERS, -size);
 }
 
 /* ---- guests ---------------------------------------------------------------------------------- */
@@ -163,6 +194,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     size_t size = 0;
     bool has_more;
 
+    loads_book(cold);
     gf_list_init(&busy);
     for (uint32_t i = 0; i < STEP_GUESTS && size < STEP_SIZE && (guest = guest_pop(cold)); i++) {
         struct gf_cold_key key = gf_cold_key_of(cold->worker, guest->record.key);
@@ -189,11 +221,13 @@ void gf_cold_load_init(struct gf_cold *cold)
     gf_list_init(&cold->guests);
     cold->file.store.copy = store_copy;
     cold->file.store.load = store_load;
+    cold->file.store.loaded = store_loaded;
     cold->file.store.save = store_save;
 }
 
 void gf_cold_load_deinit(struct gf_cold *cold)
 {
+    loads_book(cold);
     for (struct gf_cold_read *guest; (guest = guest_pop(cold));)
         gf_cold_read_release(guest);
 }

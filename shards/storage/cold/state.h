@@ -57,6 +57,10 @@ struct gf_cold {
     uint32_t reading_count;
     size_t reading_size;
 
+    /* load.c */
+    int64_t data_size_before;      /* this core's account when its present load began */
+    _Atomic int64_t unbooked_size; /* bytes of its values that other cores have loaded */
+
     /* spill.c */
     struct gf_evictor evictor;
     uint32_t keyspaces_used; /* one more than the highest index of gf_cold_keyspace with keys */
