@@ -459,10 +459,10 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     progress = worker->heap->stubs ? spill(worker, is_urgent) : PROGRESS_NONE;
     if (progress != PROGRESS_NONE)
         return progress;
+    worker->maxmemory.has_reclaimed = true; /* other nodes must hold back during a round, too */
     if ((worker->maxmemory.evictor.policy == GF_NOEVICTION || !has_keys(worker)) &&
         gf_defrag_brings_room(worker))
         return PROGRESS_LATER;
-    worker->maxmemory.has_reclaimed = true;
     if (worker->maxmemory.shortage) {
         gf_shortage_look(worker);
         return may_evict(worker) && gf_shortage_has_keys(worker) ? PROGRESS_LATER : PROGRESS_NONE;
@@ -685,7 +685,8 @@ void gf_maxmemory_check(struct gf_worker *worker)
     room = look(worker);
     share_room(worker, room);
     set_waiting(worker, must_wait(worker, room) && !gf_loading_is_on(worker) &&
-                            (worker->maxmemory.has_garbage || has_keys(worker)));
+                            (worker->maxmemory.has_garbage || has_keys(worker) ||
+                             (worker->maxmemory.is_waiting && gf_defrag_brings_room(worker))));
     if (room < node_reserve(worker))
         gf_background_poke(worker);
 }
