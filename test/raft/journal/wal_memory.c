@@ -275,6 +275,12 @@ void gf_wal_cancel(struct gf_wal *wal)
     wal->canceled = true;
 }
 
+void gf_wal_hold(struct gf_wal *wal, bool is_held)
+{
+    (void)wal;
+    GF_ASSERT(!is_held); /* no owner in these tests pauses */
+}
+
 struct gf_segments *gf_wal_segments(struct gf_wal *wal)
 {
     static struct gf_segments none;
