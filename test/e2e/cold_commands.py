@@ -180,6 +180,11 @@ class OneCore(Ways, unittest.TestCase):
             with self.subTest(commands[0][0]):
                 self.assertIn("OOM", str(self.client.pipeline(commands)[-1])[:200])
                 self.assertEqual(ask(self.client, [("EXISTS", "new")]), [0])
+        script = "redis.call('SET', 'new', 1) for i = 0, 399 do redis.call('STRLEN', 'k' .. i) end return redis.call('DEL', 'new')"
+        self.assertEqual(ask(self.client, [("EVAL", script, 0)]), [1])   # it has written, so it runs to its end
+        self.await_disk(len(keys) + 1, ["k1"])
+        self.assertEqual(ask(self.client, [("CONFIG", "SET", "import-mode", "yes"), ("BITOP", "OR", "k0", *keys),
+                                           ("CONFIG", "SET", "import-mode", "no")])[1], 50000)
         self.assertEqual(ask(self.client, [("STRLEN", "k1"), ("DEL", *keys)]), [50000, len(keys)])
         self.check_reads()
 

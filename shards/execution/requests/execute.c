@@ -306,7 +306,9 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
         if (!object || !gf_object_is_stub(object))
             return false;
     }
-    return gf_cold_command_would_block(worker, command);
+    /* A borrower cannot wait. It has checked its keys, but making room may have sent one back. */
+    return gf_cold_command_would_block(worker, command) &&
+           gf_cold_command_is_local(worker, command);
 }
 
 /* Always inlined: in gf_execute, most fields of `run` are constants. */

@@ -4,6 +4,7 @@
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/call.h"
+#include "shards/execution/scripts/eval.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
@@ -98,6 +99,8 @@ bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
 
     wait_add_call(&wait, call);
     wait_add_held(&wait, call->db);
+    if (batch->run && batch->run->wrote)
+        return wait_run(&wait, false);
     return wait_run(&wait, call->in_script || !(call->command->flags & GF_WRITE));
 }
 

@@ -17,7 +17,8 @@ struct gf_call;
 bool gf_job_page_in(struct gf_batch *batch);
 
 /* gf_call_page_in - the values that the call needs. Of writes, only those of a script can be
- * refused: any other may be the second half of a transaction. */
+ * refused: any other may be the second half of a transaction. A script that has written is not
+ * refused either. */
 bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call);
 
 /* gf_batch_page_in - the value of one key, whether it fits or not. Its object moves. */

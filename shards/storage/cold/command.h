@@ -17,6 +17,9 @@ struct gf_cold_command {
  * this core's, or lent to it. */
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
 
+/* gf_cold_command_is_local - none of its keys is borrowed. */
+bool gf_cold_command_is_local(const struct gf_worker *worker, struct gf_cold_command command);
+
 /* gf_cold_command_page_in - gf_page_in_add for each value that it needs. */
 void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in);
 

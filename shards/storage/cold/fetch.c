@@ -250,6 +250,8 @@ uint64_t gf_fetch_add_ahead(struct gf_worker *worker, struct gf_fetch *fetch,
 
 bool gf_fetch_fits(const struct gf_worker *worker, const struct gf_fetch *fetch)
 {
+    if (gf_source_clock_is_on(&worker->source_clock))
+        return true; /* a copy of another server must take all that the other has done */
     return worker->settings.maxmemory == 0 || fetch->size <= READING_SIZE_MAX ||
            fetch->size <= worker->settings.maxmemory / COMMAND_PART;
 }
