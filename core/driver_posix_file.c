@@ -6,6 +6,8 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -94,18 +96,20 @@ void gf_posix_random(struct gf_driver *driver, void *bytes, size_t size)
     }
 }
 
+/* Without stdio: an allocation can make the allocator free pages with its delay, and then the purge
+ * for which this figure is asked no longer gets at them. */
 uint64_t gf_posix_resident_size(struct gf_driver *driver)
 {
-    FILE *file = fopen("/proc/self/statm", "re");
-    uint64_t pages = 0;
+    int handle = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    char text[64] = {0}; /* pages: all, then the resident ones */
+    const char *resident;
 
     (void)driver;
-    if (!file)
+    if (handle < 0)
         return 0;
-    if (fscanf(file, "%*s %lu", &pages) != 1) /* size, then resident */
-        pages = 0;
-    fclose(file);
-    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    resident = read(handle, text, sizeof(text) - 1) > 0 ? strchr(text, ' ') : NULL;
+    close(handle);
+    return resident ? strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
 /* The main thread is never pinned, so it has the CPUs of the process. */
