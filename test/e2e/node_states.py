@@ -202,7 +202,7 @@ class OneNode(States, unittest.TestCase):
     @unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
     def test_a_transaction_waits_for_room_without_its_keys(self):
         """It is admitted, and then its user is too large for the log."""
-        rules = [f"~{random.Random(number).randbytes(120).hex()}" for number in range(4000)]
+        rules = [f"~{random.Random(number).randbytes(480).hex()}" for number in range(1000)]
         ways = (("async", ("PING",)), ("async", ("FLUSHALL",)), ("sync", ("PING",)), ("sync", ("SET", "own", 1)))
         for cores, (durability, last) in ((cores, way) for cores in (1, 2) for way in ways):
             disk = mount(self, types.SimpleNamespace(directory=tempfile.mkdtemp()), 16)
