@@ -372,10 +372,15 @@ static const struct gf_bucket *bucket_draw(const struct gf_table *table, uint64_
     return bucket;
 }
 
-static uint32_t sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy, uint64_t *seed,
-                       uint64_t now_ms, struct gf_victim *ret_victims, uint32_t count,
-                       bool wants_values)
+struct filter {
+    enum gf_eviction_policy policy;
+    bool wants_values; /* as in gf_evictor */
+};
+
+static uint32_t sample(struct gf_keyspace *keyspace, struct filter filter, uint64_t *seed,
+                       uint64_t now_ms, struct gf_victim *ret_victims, uint32_t count)
 {
+    enum gf_eviction_policy policy = filter.policy;
     uint32_t lines = gf_table_lines(&keyspace->table);
     uint32_t sampled = 0;
 
@@ -388,7 +393,8 @@ static uint32_t sample(struct gf_keyspace *keyspace, enum gf_eviction_policy pol
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (!may_evict(policy, object) || (wants_values && !gf_stub_suits(keyspace, object)))
+            if (!may_evict(policy, object) ||
+                (filter.wants_values && !gf_stub_suits(keyspace, object)))
                 continue;
             ret_victims[sampled++] =
                 (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
@@ -403,14 +409,15 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
                             uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
                             uint32_t count)
 {
-    return sample(keyspace, policy, seed, now_ms, ret_victims, count, false);
+    return sample(keyspace, (struct filter){.policy = policy}, seed, now_ms, ret_victims, count);
 }
 
 uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                                    uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
                                    uint32_t count)
 {
-    return sample(keyspace, policy, seed, now_ms, ret_victims, count, true);
+    return sample(keyspace, (struct filter){.policy = policy, .wants_values = true}, seed, now_ms,
+                  ret_victims, count);
 }
 
 static void eviction_note(struct gf_keyspace *keyspace, uint64_t hash,
