@@ -6,8 +6,6 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -16,6 +14,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/text.h"
 
 #define NS_PER_S 1000000000ull
 #define NS_PER_US 1000ull
@@ -101,15 +100,21 @@ void gf_posix_random(struct gf_driver *driver, void *bytes, size_t size)
 uint64_t gf_posix_resident_size(struct gf_driver *driver)
 {
     int handle = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-    char text[64] = {0}; /* pages: all, then the resident ones */
-    const char *resident;
+    char text[64];
+    struct gf_bytes rest = {.data = text};
+    uint64_t pages;
+    ssize_t size;
 
     (void)driver;
     if (handle < 0)
         return 0;
-    resident = read(handle, text, sizeof(text) - 1) > 0 ? strchr(text, ' ') : NULL;
+    size = read(handle, text, sizeof(text));
     close(handle);
-    return resident ? strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
+    rest.size = size > 0 ? (size_t)size : 0;
+    (void)gf_text_cut(&rest, ' '); /* all pages; the resident ones follow */
+    if (!gf_bytes_parse_u64(gf_text_cut(&rest, ' '), &pages))
+        return 0;
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 /* The main thread is never pinned, so it has the CPUs of the process. */

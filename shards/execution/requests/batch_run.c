@@ -201,7 +201,7 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-/* The prefetch has left out partitions that were locked whole, and databases that did not exist yet. */
+/* The prefetch has left out wholly locked partitions, and databases that did not exist yet. */
 static inline void part_locate(struct gf_worker *worker, const struct gf_batched *part,
                                struct gf_located *keys)
 {
