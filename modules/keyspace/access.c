@@ -36,6 +36,7 @@
 #define MEAN_KEYS 256u    /* evicted keys in the moving mean of idle times */
 #define SAMPLE_TRIES 8u   /* random buckets looked at for each that is used, when many are empty */
 #define SAMPLE_DRAWS 128u /* for one such bucket, in a table that is mostly holes */
+#define VALUE_BUCKETS 4u  /* drawn together in a search for values, since most keys are stubs */
 
 static uint32_t lru_ticks(uint64_t now_ms)
 {
@@ -372,15 +373,18 @@ static const struct gf_bucket *bucket_draw(const struct gf_table *table, uint64_
     return bucket;
 }
 
-struct filter {
-    enum gf_eviction_policy policy;
-    bool wants_values; /* as in gf_evictor */
-};
-
-static uint32_t sample(struct gf_keyspace *keyspace, struct filter filter, uint64_t *seed,
-                       uint64_t now_ms, struct gf_victim *ret_victims, uint32_t count)
+static struct gf_victim victim_of(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                                  const struct gf_object *object, uint64_t now_ms)
 {
-    enum gf_eviction_policy policy = filter.policy;
+    return (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
+                              .score = object_score(keyspace, policy, object, now_ms),
+                              .keyspace = keyspace};
+}
+
+uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                            uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
+                            uint32_t count)
+{
     uint32_t lines = gf_table_lines(&keyspace->table);
     uint32_t sampled = 0;
 
@@ -393,31 +397,53 @@ static uint32_t sample(struct gf_keyspace *keyspace, struct filter filter, uint6
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (!may_evict(policy, object) ||
-                (filter.wants_values && !gf_stub_suits(keyspace, object)))
-                continue;
-            ret_victims[sampled++] =
-                (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
-                                   .score = object_score(keyspace, policy, object, now_ms),
-                                   .keyspace = keyspace};
+            if (may_evict(policy, object))
+                ret_victims[sampled++] = victim_of(keyspace, policy, object, now_ms);
         }
     }
     return sampled;
 }
 
-uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
-                            uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
-                            uint32_t count)
+/* The objects of some random buckets, whose cache misses overlap. Returns their number. */
+static uint32_t objects_draw(const struct gf_table *table, uint64_t *seed,
+                             const struct gf_object *ret_objects[VALUE_BUCKETS * GF_BUCKET_SLOTS])
 {
-    return sample(keyspace, (struct filter){.policy = policy}, seed, now_ms, ret_victims, count);
+    const struct gf_bucket *buckets[VALUE_BUCKETS];
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < VALUE_BUCKETS; i++) {
+        buckets[i] = bucket_draw(table, seed);
+        gf_prefetch(buckets[i]);
+    }
+    for (uint32_t i = 0; i < VALUE_BUCKETS; i++) {
+        for (uint32_t used = buckets[i] ? gf_bucket_used(buckets[i]) : 0; used; used &= used - 1) {
+            ret_objects[count] = gf_bucket_object(buckets[i], (uint32_t)__builtin_ctz(used));
+            gf_prefetch(ret_objects[count++]);
+        }
+    }
+    return count;
 }
 
 uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                                    uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
                                    uint32_t count)
 {
-    return sample(keyspace, (struct filter){.policy = policy, .wants_values = true}, seed, now_ms,
-                  ret_victims, count);
+    uint32_t sampled = 0;
+
+    GF_ASSERT(!policy_is_volatile(policy));
+    if (gf_table_lines(&keyspace->table) == 0)
+        return 0;
+    for (uint32_t drawn = 0; drawn < count * SAMPLE_TRIES && sampled < count;
+         drawn += VALUE_BUCKETS) {
+        const struct gf_object *objects[VALUE_BUCKETS * GF_BUCKET_SLOTS];
+        uint32_t objects_count = objects_draw(&keyspace->table, seed, objects);
+
+        for (uint32_t i = 0; i < objects_count && sampled < count; i++) {
+            if (!gf_object_is_stub(objects[i]) && gf_stub_suits(keyspace, objects[i]))
+                ret_victims[sampled++] = victim_of(keyspace, policy, objects[i], now_ms);
+        }
+    }
+    return sampled;
 }
 
 static void eviction_note(struct gf_keyspace *keyspace, uint64_t hash,
