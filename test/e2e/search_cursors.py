@@ -7,16 +7,17 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_proxy import Proxy                                                   # noqa: E402
-from search_server import COUNT, PATIENT, Case, ask, ask_all, cursors_count, key  # noqa: E402
-from spread_nodes import Spread, share                                            # noqa: E402
-from support.fixture import eventually, run, start_server                         # noqa: E402
-from support.resp import plain                                                    # noqa: E402
+from cluster_proxy import Proxy                                                            # noqa: E402
+from search_server import COUNT, PATIENT, TIMEOUT, Case, ask, ask_all, cursors_count, key  # noqa: E402
+from spread_nodes import Spread, share                                                     # noqa: E402
+from support.fixture import eventually, run, start_server                                  # noqa: E402
+from support.resp import plain                                                             # noqa: E402
 
 SMALL = (*PATIENT, "--search-max-memory", "200kb")
 START = "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 3"
 SORTED = f"FT.AGGREGATE i * LOAD * SORTBY 2 @n DESC MAX {COUNT} WITHCURSOR COUNT 3"
 GROUPS = "FT.AGGREGATE i * LOAD 1 large GROUPBY 2 @n @large"
+BY_SUM = f"{GROUPS} REDUCE SUM 1 @n AS s SORTBY 2 @s DESC MAX {COUNT} APPLY 0 AS large WITHCURSOR"
 BY_KEY = sorted(range(COUNT), key=key)
 
 
@@ -62,6 +63,28 @@ class OneNode(LargeRows):
         self.assertEqual(numbers(ask(self.client, f"{GROUPS} WITHCURSOR"), self.client), list(range(COUNT)))
         self.assertRegex(ask(self.client, f"{GROUPS}{' GROUPBY 1 @n' * 32} WITHCURSOR"), b"memory.*stages")
         self.assertEqual(cursors_count(self.client), 0)
+
+    def test_each_pass_has_the_work_of_a_query(self):
+        self.addCleanup(ask, self.client, "CONFIG SET search-max-steps 2000000000")
+        self.check("CONFIG SET search-max-steps 100000", b"OK")
+        self.assertEqual(numbers(ask(self.client, BY_SUM), self.client), list(reversed(range(COUNT))))
+        self.check("CONFIG SET search-max-steps 1000", b"OK")
+        self.assertIn(b"too much work", ask(self.client, BY_SUM))
+
+    def test_a_late_read_answers_the_rows_that_it_has(self):
+        timeouts = itertools.cycle((4, 16, 64, 256))   # one is enough for a pass, and not for all
+
+        def ends_early():
+            replies = [ask(self.client, f"{BY_SUM} TIMEOUT {next(timeouts)}")]
+            while replies[-1] != TIMEOUT and replies[-1][1] != 0:
+                self.assertGreater(len(replies[-1][0]), 1)
+                replies.append(ask(self.client, f"FT.CURSOR READ i {replies[-1][1]}"))
+            if replies[-1] == TIMEOUT:
+                return False
+            self.assertEqual([int(row[1]) for reply in replies for row in reply[0][1:]], list(reversed(range(COUNT))))
+            return len(replies) > 1
+
+        self.assertTrue(eventually(ends_early, 120))
 
     def test_the_nearest_are_larger_than_a_query_may_be(self):
         ask_all(self.client, "FT.DROPINDEX i", "FLUSHALL")

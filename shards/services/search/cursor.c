@@ -292,14 +292,20 @@ void gf_cursor_take(struct gf_origin *origin)
         gf_budget_close(&origin->runner.work.budget, GF_BUDGET_NO_BYTES);
 }
 
+bool gf_cursor_is_wanted(const struct gf_search_cursor *cursor)
+{
+    return cursor->is_wanted;
+}
+
 bool gf_cursor_lacks_rows(const struct gf_origin *origin)
 {
     const struct gf_search_cursor *cursor = origin->cursor;
     const struct gf_aggregate_result *result = &cursor->scroll.result;
+    bool is_late = origin->timeout_ms > 0 && gf_origin_age_ms(origin) >= origin->timeout_ms;
 
     if (!cursor->is_wanted)
         return !cursor->scroll.has_ended;
-    return !cursor->scroll.has_ended && result->rows_left < cursor->portion_count &&
+    return !cursor->scroll.has_ended && result->rows_left < (is_late ? 1 : cursor->portion_count) &&
            result->rows.size - result->offset < origin->runner.size_max / PORTION_SHARES;
 }
 

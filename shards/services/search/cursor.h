@@ -29,6 +29,9 @@ struct gf_cursor_call {
     uint64_t id;
 };
 
+/* gf_cursor_is_wanted - false for that of a large query without WITHCURSOR. */
+bool gf_cursor_is_wanted(const struct gf_search_cursor *cursor);
+
 /* gf_cursor_unknown_text - the error if the user has no such cursor. */
 const char *gf_cursor_unknown_text(enum gf_cursor_verb verb);
 
@@ -53,7 +56,8 @@ void gf_cursor_resume(struct gf_origin *origin, uint64_t count);
 void gf_cursor_ask(struct gf_origin *origin, struct gf_buf *question);
 void gf_cursor_take(struct gf_origin *origin);
 
-/* gf_cursor_lacks_rows - whether the next portion needs another step. */
+/* gf_cursor_lacks_rows - whether the next portion needs another step. After the timeout, one row is
+ * enough. */
 bool gf_cursor_lacks_rows(const struct gf_origin *origin);
 
 /* gf_cursor_reply - the next portion, unless the work has failed. */

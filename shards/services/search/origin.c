@@ -26,15 +26,20 @@ static const char *why_late(const struct gf_origin *origin)
                : "Timeout limit was reached";
 }
 
+uint64_t gf_origin_age_ms(const struct gf_origin *origin)
+{
+    return (origin->conn->worker->core->now_ns - origin->since_ns) / 1000000u;
+}
+
 static const char *why_stop(struct gf_runner *runner)
 {
     struct gf_origin *origin = gf_container(runner, struct gf_origin, runner);
     const struct gf_worker *worker = runner->task.worker;
-    uint64_t age_ms = (worker->core->now_ns - origin->since_ns) / 1000000u;
+    uint64_t age_ms = gf_origin_age_ms(origin);
 
     if (origin->is_complete)
         return NULL;
-    if (origin->timeout_ms > 0 && age_ms >= origin->timeout_ms)
+    if (origin->timeout_ms > 0 && age_ms - origin->untimed_ms >= origin->timeout_ms)
         return why_late(origin);
     if (age_ms < GRACE_MS && origin->conn->state <= GF_CONN_DRAINING)
         return NULL;

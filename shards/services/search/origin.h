@@ -30,6 +30,7 @@ struct gf_origin {
     struct gf_link link;            /* gf_searches.queue */
     uint64_t since_ns;
     uint64_t timeout_ms; /* 0: none */
+    uint64_t untimed_ms; /* its age when the timeout began to count */
     bool outlives_client;
     bool may_scroll;  /* its plan allows a scroll */
     bool is_large;    /* it needs one, for its portions or for lack of memory */
@@ -38,6 +39,8 @@ struct gf_origin {
     struct gf_chain out;
     struct gf_bytes words[]; /* copies, and their bytes */
 };
+
+uint64_t gf_origin_age_ms(const struct gf_origin *origin);
 
 /* gf_origin_start - for a session command. `main` begins after this call has returned. */
 struct gf_origin *gf_origin_start(struct gf_exec *x, void (*main)(struct gf_origin *origin));

@@ -132,10 +132,21 @@ static void memory_renew(struct gf_runner *runner)
     runner->work.budget.bytes_left = runner->size_max;
 }
 
-/* Each step frees its memory, but all of them share the work of one query. */
+/* The next row of a cursor may take any number of passes, and some clients take an empty portion
+ * for the end. So each step has the time and the work of a query. Without WITHCURSOR, all share
+ * them. */
+static void step_allow(struct gf_origin *origin)
+{
+    if (!origin->cursor || !gf_cursor_is_wanted(origin->cursor))
+        return;
+    origin->untimed_ms = gf_origin_age_ms(origin);
+    origin->runner.work.budget.steps_left = origin->conn->worker->settings.search_max_steps;
+}
+
 void gf_search_portion(struct gf_origin *origin)
 {
     while (gf_work_ok(&origin->runner.work) && origin->cursor && gf_cursor_lacks_rows(origin)) {
+        step_allow(origin);
         memory_renew(&origin->runner);
         attempts_run(origin);
     }
@@ -156,6 +167,7 @@ static bool lacks_memory(const struct gf_origin *origin)
  * more than the result. */
 static void large_run(struct gf_origin *origin)
 {
+    step_allow(origin);
     if (origin->cursor)
         gf_cursor_return(origin, origin->conn->worker);
     gf_work_deinit(&origin->runner.work);
