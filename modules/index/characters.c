@@ -18,9 +18,6 @@
 #define LETTER_APOSTROPHE 0x2bc
 #define TURNED_COMMA 0x2bb
 #define ACUTE 0x301
-#define ELLIPSIS 0x2026
-#define NON_JOINER 0x200c
-#define JOINER 0x200d
 #define LAO_OFFSET 0x80 /* from the like character of Thai */
 #define SARA_AA 0xe32
 #define SARA_AM 0xe33
@@ -142,11 +139,17 @@ size_t gf_character_lower(struct gf_bytes *rest, char to[GF_CHARACTER_SIZE_MAX])
 struct cluster {
     int32_t codes[CODES_MAX];
     ptrdiff_t count;
+    bool is_of_word; /* otherwise only Unicode's own order counts */
 };
 
 static int32_t as_thai(int32_t code)
 {
     return is_within(code, 0xe80, 0xeff) ? code - LAO_OFFSET : code;
+}
+
+static int32_t class_of(int32_t code)
+{
+    return utf8proc_get_property(code)->combining_class;
 }
 
 /* Unicode leaves some vowels of Thai and Lao unordered, but people type a tone on either side. */
@@ -156,11 +159,12 @@ static int32_t order_of(int32_t code)
 
     if (thai == 0xe31 || is_within(thai, 0xe34, 0xe37) || code == 0xebb || thai == NIKHAHIT)
         return ORDER_BEFORE_TONES;
-    return thai == SARA_AM ? ORDER_LAST : utf8proc_get_property(code)->combining_class;
+    return thai == SARA_AM ? ORDER_LAST : class_of(code);
 }
 
 static void cluster_add(struct cluster *cluster, int32_t code, utf8proc_option_t options)
 {
+    int32_t (*order)(int32_t code) = cluster->is_of_word ? order_of : class_of;
     int32_t *codes = cluster->codes;
     ptrdiff_t room = CODES_MAX - cluster->count;
     ptrdiff_t count = utf8proc_decompose_char(code, codes + cluster->count, room,
@@ -171,7 +175,7 @@ static void cluster_add(struct cluster *cluster, int32_t code, utf8proc_option_t
         ptrdiff_t at = cluster->count++;
         int32_t added = codes[at];
 
-        for (; at > 0 && order_of(added) != 0 && order_of(codes[at - 1]) > order_of(added); at--)
+        for (; at > 0 && order(added) != 0 && order(codes[at - 1]) > order(added); at--)
             codes[at] = codes[at - 1];
         codes[at] = added;
     }
@@ -219,7 +223,7 @@ static void marks_take(struct cluster *cluster, struct gf_bytes *rest)
             return;
         if (ends_flag || ends_syllable || gf_character_kind(code) == GF_CHARACTER_MARK)
             cluster_add(cluster, code, 0);
-        else if (!halves_join(cluster, code))
+        else if (!cluster->is_of_word || !halves_join(cluster, code))
             return;
         *rest = after;
     }
@@ -235,18 +239,6 @@ static int32_t as_typed(int32_t code)
     if (is_within(code, 0x201c, 0x201f))
         return '"';
     return utf8proc_category(code) == UTF8PROC_CATEGORY_ZS ? ' ' : code;
-}
-
-/* FT.TAGVALS shows tags, so they keep the invisible characters that shape emoji and letters. */
-static void tag_code_add(struct cluster *cluster, int32_t code)
-{
-    const utf8proc_property_t *property = utf8proc_get_property(code);
-    bool has_other_width = property->decomp_type == UTF8PROC_DECOMP_TYPE_WIDE ||
-                           property->decomp_type == UTF8PROC_DECOMP_TYPE_NARROW || code == ELLIPSIS;
-    bool shapes = code == JOINER || code == NON_JOINER || code > UINT16_MAX;
-
-    if (property->category != UTF8PROC_CATEGORY_CF || shapes)
-        cluster_add(cluster, lower(as_typed(code)), has_other_width ? UTF8PROC_COMPAT : 0);
 }
 
 /* The vowel signs of Hebrew and Arabic, which most writers leave out. */
@@ -291,7 +283,7 @@ static void codes_fold(const struct cluster *from, enum gf_fold fold, struct clu
         if (code == DOT_ABOVE && to->count == 1 && to->codes[0] == 'i')
             continue; /* of the Turkish capital I */
         if (fold == GF_FOLD_TAG)
-            tag_code_add(to, code);
+            cluster_add(to, lower(code), 0);
         else
             word_code_add(to, code);
     }
@@ -317,6 +309,7 @@ size_t gf_cluster_fold(struct gf_bytes *rest, enum gf_fold fold, char to[GF_CLUS
     if (code < 0)
         return character_write(code, to);
     read.count = folded.count = 0;
+    read.is_of_word = folded.is_of_word = fold == GF_FOLD_WORD;
     cluster_add(&read, code, 0);
     marks_take(&read, rest);
     if (fold == GF_FOLD_ACCENTS)

@@ -17,11 +17,11 @@ enum gf_character_kind {
     GF_CHARACTER_PUNCTUATION,
 };
 
-/* Which spellings count as the same. */
+/* Which spellings count as the same. A tag may name a tenant, so it must not equal a look-alike. */
 enum gf_fold {
     GF_FOLD_ACCENTS, /* composed and decomposed ones: NFC */
-    GF_FOLD_TAG,     /* also case, width, and the typographic forms of ASCII marks */
-    GF_FOLD_WORD,    /* also ligatures and all other compatibility forms: NFKC and case folding */
+    GF_FOLD_TAG,     /* also upper and lower case */
+    GF_FOLD_WORD,    /* also what only looks the same, NFKC, and full case folding */
 };
 
 /* gf_next_character - takes a code point off `rest`, which is not empty. A byte that is not UTF-8

@@ -220,12 +220,12 @@ static const char *group_open(struct gf_synonyms_update *update)
 static const char *group_add(struct gf_synonyms *group, struct gf_bytes word)
 {
     struct gf_budget budget = {.steps_left = UINT64_MAX};
-    char room[GF_TAG_ROOM_SIZE];
+    char room[GF_TERM_SIZE_MAX];
     struct gf_bytes term =
         word.size <= TYPED_SIZE_MAX ? gf_synonym_term(word, &budget, room) : word;
 
     if (term.size == 0 && has_good_size(word)) /* such as a lone arrow, which Redis accepts */
-        term = gf_tag_term(word, false, &budget, room);
+        term = gf_term_fold(word, room);
     if (!has_good_size(term))
         return BAD_SIZE;
     if (gf_synonyms_find(group, term) == 0)

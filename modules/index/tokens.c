@@ -234,12 +234,15 @@ bool gf_next_word(struct gf_word_reader *reader, char room[GF_TERM_SIZE_MAX])
 
 /* ---- tags ---------------------------------------------------------------------------------- */
 
-/* Takes a character off `rest`. */
+/* Takes a character off `rest`. A zero-width space ends a word, but is no white space. */
 static bool blank_take(struct gf_bytes *rest)
 {
-    return is_ascii(rest->data[0])
-               ? is_space(ascii_take(rest, true))
-               : gf_character_kind(gf_next_character(rest)) == GF_CHARACTER_BLANK;
+    int32_t code;
+
+    if (is_ascii(rest->data[0]))
+        return is_space(ascii_take(rest, true));
+    code = gf_next_character(rest);
+    return code != GF_ZERO_WIDTH_SPACE && gf_character_kind(code) == GF_CHARACTER_BLANK;
 }
 
 struct gf_bytes gf_tag_trim(struct gf_bytes tag, struct gf_budget *budget)

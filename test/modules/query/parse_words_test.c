@@ -119,11 +119,63 @@ Test(query_words, tags_fold_less_than_words)
 {
     expect_found("x^\u00a0Cafe\u0301\u3000", "@g:{CAFÉ} @c:{Café} @c:{Café\u00a0}", true);
     expect_found("Café", "@c:{Cafe\u0301*} -@c:{café} -@g:{cafe}", true);
-    expect_found("\ufeffO’Neil\u00a0Ｊr", "@g:{o\\'neil jr} -@c:{O\\'Neil Jr}", true);
     expect_found("O’Neil", "@g:{o\\’neil} @c:{O\\’Neil}", true);
-    expect_found("น\u0e4d\u0e49\u0e32", "@g:{น้ำ} @c:{น้ำ} @g:{น้*} น้*", true);
-    expect_found("Oʼer…", "@g:{o\\'er...}", true);
+    expect_found("น\u0e4d\u0e49\u0e32", "น้*", true);
     expect_found("Maße^m²^東京都", "@g:{masse|m2|東京}", false);
+}
+
+Test(query_words, a_tag_is_found_in_each_canonical_form)
+{
+    static const char *const forms[][2] = {
+        {"É", "E\u0301"}, {"ệ", "e\u0302\u0323"}, {"한", "\u1112\u1161\u11ab"}, {"ガ", "カ\u3099"},
+        {"Å", "\u212b"},  {"İ", "I\u0307"},       {"\u095b", "ज\u093c"},        {"≠", "=\u0338"},
+    };
+    static const char *const patterns[] = {"x%sy", "x%s*", "*%sy", "*%s*", "w'?%s*'", "\"x%sy\""};
+    char text[32], query[32], pattern[32];
+
+    for (size_t i = 0; i < 2 * GF_COUNT(forms); i++) {
+        (void)snprintf(text, sizeof(text), "x%sy", forms[i / 2][i % 2]);
+        for (size_t j = 0; j < 2 * GF_COUNT(patterns); j++) {
+            (void)snprintf(pattern, sizeof(pattern), "@%c:{%s}", "gc"[j % 2], patterns[j / 2]);
+            (void)snprintf(query, sizeof(query), pattern, forms[i / 2][1 - i % 2]);
+            cr_expect(strstr(search(text, query, "NOCONTENT,DIALECT,2"), ":1"), "%s", query);
+        }
+    }
+    query_put(&fixture, "k,t,Cafe\u0301^Café");
+    cr_expect_str_eq(query_run(&fixture, &gf_tagvals_engine, GF_BYTES("c")),
+                     "*1\r\n$5\r\nCafé\r\n");
+}
+
+Test(query_words, a_tag_differs_from_its_look_alikes)
+{
+    static const char *const cases[][2] = {
+        {"o’neil", "o'neil"},
+        {"a–b", "a-b"},
+        {"a\u00a0b", "a b"},
+        {"ａ", "a"},
+        {"a…", "a..."},
+        {"a\u00adb", "ab"},
+        {"\ufeffa", "a"},
+        {"a\u200b", "a"},
+        {"a\u200e", "a"},
+        {"ё", "е"},
+        {"ı", "i"},
+        {"٣", "3"},
+        {"ｶ", "カ"},
+        {"แ", "เเ"},
+        {"ที่", "ท\u0e48\u0e35"},
+        {"ทำ", "ท\u0e4d\u0e32"},
+    };
+    char query[64];
+
+    for (size_t i = 0; i < 2 * GF_COUNT(cases); i++) {
+        const char *own = cases[i / 2][i % 2], *other = cases[i / 2][1 - i % 2];
+
+        (void)snprintf(query, sizeof(query), "@g:{\"%s\"} @c:{\"%s\"}", own, own);
+        expect_found(own, query, true);
+        (void)snprintf(query, sizeof(query), "@g:{\"%s\"} | @c:{\"%s\"}", own, own);
+        expect_found(other, query, false);
+    }
 }
 
 Test(query_words, each_part_of_a_run_is_found)
