@@ -70,7 +70,7 @@ void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool 
     uint32_t *logged = &worker->access.logged;
 
     for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (row != row_at(i))
+        if (!gf_option_find(row, 1, gf_bytes_of(names[i]))) /* row_at would search all rows */
             continue;
         *logged = is_logged ? *logged | (1u << i) : *logged & ~(1u << i);
         digest_renew(worker);
