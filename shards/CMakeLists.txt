@@ -563,6 +563,7 @@ gf_library(shards
   base/settings/directive.c
   base/settings/foreign.c
   base/settings/help.c
+  base/settings/indexes_text.c
   base/settings/loader.c
   base/settings/notify_flags.c
   base/settings/old_line.c

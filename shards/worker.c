@@ -43,6 +43,7 @@
 #include "shards/execution/script_store/script_record.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/inbox.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/server.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
@@ -87,7 +88,7 @@ static const struct gf_request_hooks request_hooks = {
 static uint64_t keyless_size(const struct gf_worker *keeper)
 {
     return gf_libraries_size(keeper) + gf_script_record_size(keeper) +
-           strlen(keeper->settings.user) + strlen(keeper->settings.search_indexes);
+           strlen(keeper->settings.user) + gf_indexes_text_of(&keeper->settings)->size;
 }
 
 static void keyless_rewrite(struct gf_worker *keeper)

@@ -4,6 +4,7 @@
 import os
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -35,6 +36,21 @@ class Everywhere:
         self.must("FT.SYNUPDATE i g " + " ".join(terms), "FT.SYNUPDATE i g baby")
         self.assertEqual(ask(self.other, "FT.SYNDUMP i")[::2], [term.encode() for term in terms] + [b"baby"])
         self.assertEqual(self.total("i synonym254"), COUNT)
+
+    def test_updates_that_pause_lose_no_other_change(self):
+        clients = [self.enterContext(node.client(60)) for node in self.nodes * 2]
+        self.must("FT.SYNUPDATE i long " + " ".join(f"{n:020}" for n in range(250)), "CONFIG SET command-slice-elements 50")
+        self.addCleanup(self.must, "CONFIG SET command-slice-elements 0")
+
+        def change(n):
+            lines = [line for k in range(5) for line in (f"FT.SYNUPDATE i g w{n}x{k} baby", f"FT.ALIASADD a{n}x{k} i",
+                                                         f"FT.SEARCH a{n}x{k} w{n}x{k} LIMIT 0 0")]
+            return ask_all(clients[n], *lines)
+
+        with ThreadPoolExecutor(4) as pool:
+            self.assertEqual(list(pool.map(change, range(4))), [[b"OK", b"OK", [COUNT]] * 5] * 4)
+        for n in range(20):
+            self.assertEqual(self.total(f"a{n // 5}x{n % 5} w{n // 5}x{n % 5}"), COUNT)
 
     def test_synonyms_last_as_long_as_their_index(self):
         self.assertEqual(self.total("i child"), 0)

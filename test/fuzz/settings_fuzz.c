@@ -164,20 +164,24 @@ static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes
     gf_free(GF_MEMORY_OTHER, text_twice);
 }
 
-/* The line as it is decoded in place has the same words, and it can be extended. */
+/* The line as it is decoded has the same words, and it can be extended. */
 static void assert_synonyms_read(const struct gf_definition *it)
 {
-    struct gf_synonyms *synonyms = gf_synonyms_line_acquire(NULL, it->line);
+    struct gf_synonyms_line line = {.setting = it->line, .index = it->words[0]};
     struct gf_synonyms_update update = {.words = it->words + 1, .count = it->words_count / 2};
     struct gf_buf text = {0};
+    struct gf_synonyms *synonyms;
+    size_t offset;
 
+    gf_synonyms_line_find(&line);
+    synonyms = gf_synonyms_line_acquire(NULL, &line);
     gf_synonyms_line_read(synonyms, NULL);
     for (uint32_t i = 0; synonyms && i < synonyms->words_count; i++)
         GF_ASSERT(gf_bytes_equal(synonyms->words[i], it->words[i + 1]));
     while (gf_synonyms_update_step(&update))
         continue;
-    if (!update.error && !gf_synonyms_line_add(&text, it->line, it->words[0], update.group))
-        GF_ASSERT(text.size >= it->line.size);
+    if (!update.error && !gf_synonyms_line_add(&line, update.group, &text, &offset))
+        GF_ASSERT(offset <= it->line.size);
     gf_buf_deinit(&text);
     gf_synonyms_release(update.group);
     gf_synonyms_release(synonyms);

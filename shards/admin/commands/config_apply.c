@@ -5,6 +5,7 @@
 #include "shards/admin/commands/acl_command.h"
 #include "shards/admin/commands/config_log.h"
 #include "shards/base/partitions/release.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/base/stats/usage.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/slow_event.h"
@@ -20,19 +21,38 @@
 /* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
 #define WORD_SIZE_MAX UINT32_MAX
 
-void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
-                          struct gf_bytes value, uint64_t version)
+/* Returns false if a later version has come first. */
+static bool version_raise(struct gf_worker *worker, const struct gf_option *row, uint64_t version)
 {
     size_t count;
     uint64_t *latest = &worker->settings_versions[row - gf_settings_rows(&count)];
+
+    if (*latest > version)
+        return false;
+    *latest = version;
+    return true;
+}
+
+void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
+                          struct gf_bytes value, uint64_t version)
+{
     char why[512];
     int error;
 
-    if (*latest > version)
+    if (!version_raise(worker, row, version))
         return;
-    *latest = version;
     error = gf_settings_set(&worker->settings, row, value, why, sizeof(why));
     GF_ASSERT(error == GF_OK);
+    gf_config_log_add(worker, row);
+}
+
+void gf_worker_set_indexes(struct gf_worker *worker, struct gf_indexes_text *text, uint64_t version)
+{
+    const struct gf_option *row = gf_settings_find(GF_BYTES("search-indexes"));
+
+    if (!version_raise(worker, row, version))
+        return;
+    gf_indexes_text_put(&worker->settings, gf_indexes_text_acquire(text));
     gf_config_log_add(worker, row);
 }
 

@@ -9,6 +9,7 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "shards/admin/commands/config_apply.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/base/settings/replicaof.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/splice.h"
@@ -33,8 +34,12 @@ static void setting_copy(struct gf_settings *to, const struct gf_settings *from,
 {
     char number[GF_SETTINGS_VALUE_SIZE];
     char why[512];
-    int error = gf_settings_set(to, row, gf_settings_value(from, row, number), why, sizeof(why));
+    int error = GF_OK;
 
+    if (gf_settings_is_indexes(row))
+        gf_indexes_text_put(to, gf_indexes_text_acquire(gf_indexes_text_of(from)));
+    else
+        error = gf_settings_set(to, row, gf_settings_value(from, row, number), why, sizeof(why));
     GF_ASSERT(error == GF_OK);
 }
 
@@ -145,6 +150,18 @@ void gf_config_log_rewrite(struct gf_worker *keeper)
     }
 }
 
+/* A replay cannot pause, so it copies the text only once. */
+static bool indexes_splice(struct gf_settings *logged, struct gf_bytes splice)
+{
+    struct gf_bytes pieces[3];
+
+    if (!gf_indexes_text_allows(splice) ||
+        !gf_splice_read(splice, gf_indexes_text_bytes(gf_indexes_text_of(logged)), pieces))
+        return false;
+    gf_indexes_text_put(logged, gf_indexes_text_create(pieces, GF_COUNT(pieces), NULL));
+    return true;
+}
+
 /* Without an earlier record, the log's front is cut off, and a rewrite brings the whole value. */
 static bool splice_replay(struct gf_worker *keeper, const struct gf_option *row,
                           struct gf_bytes splice)
@@ -157,6 +174,8 @@ static bool splice_replay(struct gf_worker *keeper, const struct gf_option *row,
 
     if (!gf_config_log_find(keeper, row))
         return true;
+    if (gf_settings_is_indexes(row))
+        return indexes_splice(logged, splice);
     is_valid = gf_splice_apply(splice, gf_settings_value(logged, row, number), &value) &&
                gf_settings_set(logged, row, gf_buf_bytes(&value), why, sizeof(why)) == GF_OK;
     gf_buf_deinit(&value);

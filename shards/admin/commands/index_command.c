@@ -3,47 +3,100 @@
  * Each change is an edit of the setting `search-indexes` (shared_state.h).
  */
 #include "core/text.h"
+#include "modules/index/synonyms.h"
 #include "modules/trait.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/services/indexes/edit.h"
 #include "shards/services/indexes/indexes.h"
-#include "shards/services/indexes/synonyms_line.h"
 #include "shards/services/search/origin.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/admin/commands/shared_state.h"
 #include "shards/worker.h"
 
-#define OPTION_NAME "search-indexes"
-
 struct indexes_change {
-    struct gf_shared_edit shared; /* first */
-    void (*run)(struct gf_indexes_edit *edit);
+    struct gf_shared_edit shared;              /* first */
+    void (*run)(struct gf_indexes_edit *edit); /* NULL: `task` makes the edit */
     struct gf_indexes_edit edit;
+    struct gf_link link; /* gf_indexes.edits, of the keeper */
+    struct gf_task task;
+    struct gf_indexes_text *base; /* the setting when `task` began; held while that runs */
 };
 
-static bool change_prepare(struct gf_shared_edit *shared)
-{
-    struct indexes_change *it = gf_container(shared, struct indexes_change, shared);
-
-    return it->edit.synonyms.words && gf_synonyms_update_step(&it->edit.synonyms);
-}
+/* ---- on the keeper --------------------------------------------------------------------------- */
 
 static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *shared)
 {
     struct indexes_change *it = gf_container(shared, struct indexes_change, shared);
 
-    it->edit.worker = keeper;
     if (gf_worker_follows(keeper))
         gf_indexes_edit_fail(&it->edit, "ERR only the leader can change the cluster's indexes");
-    else
+    else if (it->run)
         it->run(&it->edit);
     if (!it->edit.error[0])
-        gf_shared_propose(shared, OPTION_NAME, gf_buf_bytes(&it->edit.setting));
+        gf_shared_propose_indexes(shared, it->edit.setting);
     return true; /* "already exists" is a promise, too */
 }
+
+static void synonyms_add(struct gf_task *task)
+{
+    struct indexes_change *it = gf_container(task, struct indexes_change, task);
+
+    it->base = gf_indexes_text_acquire(gf_indexes_text_of(&task->worker->settings));
+    gf_indexes_edit_add_synonyms(&it->edit, &task->pace);
+}
+
+/* Edits take turns, so that none makes another begin again. */
+static void changes_advance(struct gf_worker *keeper)
+{
+    for (struct gf_link *link; (link = gf_list_peek_front(&keeper->indexes->edits));) {
+        struct indexes_change *it = gf_container(link, struct indexes_change, link);
+
+        if (!it->run) {
+            gf_task_start(keeper, &it->task);
+            return;
+        }
+        gf_list_remove(link);
+        gf_shared_edit_decide(keeper, &it->shared);
+    }
+}
+
+/* The map or another leader may have brought a new setting during a pause. */
+static void synonyms_add_done(struct gf_task *task)
+{
+    struct indexes_change *it = gf_container(task, struct indexes_change, task);
+    struct gf_worker *keeper = task->worker;
+    bool is_stale = it->base && it->base != gf_indexes_text_of(&keeper->settings);
+
+    if (!it->base)
+        gf_indexes_edit_fail(&it->edit, "OOM no memory for the change");
+    gf_indexes_text_release(it->base);
+    it->base = NULL;
+    if (is_stale) {
+        gf_indexes_edit_reset(&it->edit);
+    } else {
+        gf_list_remove(&it->link);
+        gf_shared_edit_decide(keeper, &it->shared);
+    }
+    changes_advance(keeper);
+}
+
+static void change_prepare(struct gf_worker *keeper, struct gf_shared_edit *shared)
+{
+    struct indexes_change *it = gf_container(shared, struct indexes_change, shared);
+    bool is_first = gf_list_empty(&keeper->indexes->edits);
+
+    it->edit.worker = keeper;
+    it->task = (struct gf_task){.main = synonyms_add, .done = synonyms_add_done};
+    gf_list_push_back(&keeper->indexes->edits, &it->link);
+    if (is_first)
+        changes_advance(keeper);
+}
+
+/* ---- at home --------------------------------------------------------------------------------- */
 
 static void denial_log(const struct gf_indexes_edit *edit, struct gf_conn *conn)
 {
@@ -78,8 +131,7 @@ static void change_deinit(struct gf_fanout_command *fanout)
 {
     struct indexes_change *it = gf_container(fanout, struct indexes_change, shared.fanout);
 
-    gf_buf_deinit(&it->edit.setting);
-    gf_synonyms_release(it->edit.synonyms.group);
+    gf_indexes_edit_reset(&it->edit);
     gf_shared_edit_deinit(&it->shared);
 }
 
@@ -123,9 +175,6 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
     it = gf_container(shared, struct indexes_change, shared);
     it->run = run;
     it->edit = edit_of(x, shared->words);
-    if (run == gf_indexes_edit_add_synonyms)
-        it->edit.synonyms = (struct gf_synonyms_update){.words = it->edit.words + 1,
-                                                        .count = it->edit.words_count - 1};
     gf_shared_edit_start(shared);
 }
 
@@ -200,7 +249,7 @@ static void ft_aliasdel(struct gf_exec *x)
 
 static void ft_synupdate(struct gf_exec *x)
 {
-    change_start(x, gf_indexes_edit_add_synonyms);
+    change_start(x, NULL);
 }
 
 /* On the fiber of a query. The list is held, since its index may go during a pause. */
@@ -211,6 +260,7 @@ static void synonyms_dump(struct gf_origin *origin)
                                    .command = origin->order.command,
                                    .words = origin->order.words + 1,
                                    .words_count = 1};
+    const struct gf_schema *schema;
     struct gf_synonyms *synonyms;
 
     if (!gf_indexes_edit_permit_reading(&edit)) {
@@ -218,8 +268,9 @@ static void synonyms_dump(struct gf_origin *origin)
         gf_runner_fail(&origin->runner, edit.error);
         return;
     }
-    synonyms = gf_synonyms_acquire(gf_indexes_find_synonyms(edit.worker, edit.words[0]));
-    gf_synonyms_line_read(synonyms, origin->runner.work.budget.pace);
+    schema = gf_schema_acquire(gf_indexes_find(edit.worker, edit.words[0])->schema);
+    synonyms = gf_indexes_read_synonyms(edit.worker, schema->name, origin->runner.work.budget.pace);
+    gf_schema_release(schema);
     gf_synonyms_dump(synonyms, &origin->reply, origin->runner.work.budget.pace);
     gf_synonyms_release(synonyms);
 }

@@ -6,6 +6,7 @@
 #include "shards/admin/commands/config_apply.h"
 #include "shards/base/placement/shared.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/base/settings/scope.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/requests/session.h"
@@ -15,7 +16,6 @@
 #include "shards/worker.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
-#define NEXT_TURN_NS 1u
 
 /* ---- for the map ----------------------------------------------------------------------------- */
 
@@ -125,15 +125,17 @@ static void edit_apply(struct gf_worker *worker, const struct gf_change *change)
 
     if (edit->version == 0)
         return;
-    for (uint32_t i = 2; i < edit->set_count; i += 2)
+    if (edit->indexes)
+        gf_worker_set_indexes(worker, edit->indexes, edit->version);
+    for (uint32_t i = 2; !edit->indexes && i < edit->set_count; i += 2)
         gf_worker_set_option(worker, gf_settings_find(edit->set[i]), edit->set[i + 1],
                              edit->version);
     edit->kind->apply_settings(worker);
 }
 
-static void edit_decide(struct gf_worker *keeper, struct gf_change *change)
+void gf_shared_edit_decide(struct gf_worker *keeper, struct gf_shared_edit *edit)
 {
-    struct gf_shared_edit *edit = gf_container(change, struct gf_shared_edit, change);
+    struct gf_change *change = &edit->change;
     bool is_promise = edit->kind->decide(keeper, edit);
 
     if (keeper->layout.logs_shared_state) {
@@ -143,6 +145,13 @@ static void edit_decide(struct gf_worker *keeper, struct gf_change *change)
     }
     edit_apply(keeper, change);
     gf_change_spread(keeper, change);
+}
+
+static void edit_arrive(struct gf_worker *keeper, struct gf_change *change)
+{
+    struct gf_shared_edit *edit = gf_container(change, struct gf_shared_edit, change);
+
+    (edit->kind->prepare ?: gf_shared_edit_decide)(keeper, edit);
 }
 
 /* A transaction holds keys, and cannot wait. */
@@ -192,29 +201,14 @@ struct gf_shared_edit *gf_shared_edit_create(struct gf_exec *x,
     return edit;
 }
 
-static void edit_prepare(struct gf_timer *timer)
-{
-    struct gf_shared_edit *edit = gf_container(timer, struct gf_shared_edit, fanout.rest);
-    struct gf_worker *home = edit->fanout.worker;
-
-    if (edit->kind->prepare && edit->kind->prepare(edit)) {
-        gf_timer_start(home->core, timer, NEXT_TURN_NS);
-        return;
-    }
-    home->catalog->changes_live--;
-    gf_change_start(home, &edit->change);
-}
-
 void gf_shared_edit_start(struct gf_shared_edit *edit)
 {
-    edit->change = (struct gf_change){.decide = edit_decide,
+    edit->change = (struct gf_change){.decide = edit_arrive,
                                       .apply = edit_apply,
                                       .done = edit_done,
                                       .scope = edit->fanout.worker->catalog->scope};
     gf_fanout_command_hold(&edit->fanout);
-    edit->fanout.worker->catalog->changes_live++; /* so a shutdown waits for the slices, too */
-    edit->fanout.rest.fired = edit_prepare;
-    edit_prepare(&edit->fanout.rest);
+    gf_change_start(edit->fanout.worker, &edit->change);
 }
 
 void gf_shared_edit_deinit(struct gf_shared_edit *edit)
@@ -227,6 +221,13 @@ void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct g
     GF_ASSERT(edit->set_count < GF_COUNT(edit->set));
     edit->set[edit->set_count++] = gf_bytes_of(option);
     edit->set[edit->set_count++] = value;
+}
+
+void gf_shared_propose_indexes(struct gf_shared_edit *edit, struct gf_indexes_text *text)
+{
+    GF_ASSERT(!has_values(edit));
+    edit->indexes = text;
+    gf_shared_propose(edit, "search-indexes", gf_indexes_text_bytes(text));
 }
 
 bool gf_shared_edits_meet_other_options(const struct gf_worker *keeper)

@@ -50,12 +50,13 @@ bool gf_shared_awaits_log(const struct gf_worker *worker);
 
 #define GF_SHARED_EDIT_OPTIONS_MAX 3
 
+struct gf_indexes_text;
 struct gf_shared_edit;
 
 struct gf_shared_edit_kind {
     struct gf_fanout_command_kind fanout; /* its `deinit` calls gf_shared_edit_deinit */
-    /* At home: a slice of the work that needs no setting. Returns whether more is left. Or NULL. */
-    bool (*prepare)(struct gf_shared_edit *edit);
+    /* On the keeper: calls gf_shared_edit_decide, at once or later. NULL: at once. */
+    void (*prepare)(struct gf_worker *keeper, struct gf_shared_edit *edit);
     /* On the keeper: calls gf_shared_propose for each new value. Returns whether the answer is a
      * promise, which must wait until all earlier edits are committed too. */
     bool (*decide)(struct gf_worker *keeper, struct gf_shared_edit *edit);
@@ -72,7 +73,8 @@ struct gf_shared_edit {
     uint32_t words_count;
     struct gf_bytes set[2 + 2 * GF_SHARED_EDIT_OPTIONS_MAX]; /* a CONFIG SET of the new values */
     uint32_t set_count;
-    uint64_t version; /* of the settings; 0: this node changes nothing now */
+    struct gf_indexes_text *indexes; /* the only new value, which the cores share; or NULL */
+    uint64_t version;                /* of the settings; 0: this node changes nothing now */
     uint64_t patient_until_ns;
 };
 
@@ -80,10 +82,12 @@ struct gf_shared_edit {
 struct gf_shared_edit *gf_shared_edit_create(struct gf_exec *x,
                                              const struct gf_shared_edit_kind *kind);
 void gf_shared_edit_start(struct gf_shared_edit *edit);
+void gf_shared_edit_decide(struct gf_worker *keeper, struct gf_shared_edit *edit);
 void gf_shared_edit_deinit(struct gf_shared_edit *edit);
 
 /* gf_shared_propose - in `decide`. `value` is valid for the option, and lasts until `deinit`. */
 void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct gf_bytes value);
+void gf_shared_propose_indexes(struct gf_shared_edit *edit, struct gf_indexes_text *text);
 
 /* gf_shared_edits_meet_other_options - a node that takes the new value may have been started with
  * other options than the keeper, such as another requirepass. */

@@ -28,7 +28,7 @@ void gf_splice_write(struct gf_buf *splice, struct gf_bytes before, struct gf_by
     gf_buf_add(splice, gf_text_skip(gf_text_head(after, after.size - tail), head));
 }
 
-bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_buf *after)
+bool gf_splice_read(struct gf_bytes splice, struct gf_bytes before, struct gf_bytes ret_pieces[3])
 {
     uint64_t size, head, tail;
 
@@ -36,8 +36,19 @@ bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_b
         !gf_bytes_parse_u64(gf_text_cut(&splice, ' '), &head) || head > size ||
         !gf_bytes_parse_u64(gf_text_cut(&splice, ' '), &tail) || tail > size - head)
         return false;
-    gf_buf_add(after, gf_text_head(before, head));
-    gf_buf_add(after, splice);
-    gf_buf_add(after, gf_text_skip(before, size - tail));
+    ret_pieces[0] = gf_text_head(before, head);
+    ret_pieces[1] = splice;
+    ret_pieces[2] = gf_text_skip(before, size - tail);
+    return true;
+}
+
+bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_buf *after)
+{
+    struct gf_bytes pieces[3];
+
+    if (!gf_splice_read(splice, before, pieces))
+        return false;
+    for (size_t i = 0; i < GF_COUNT(pieces); i++)
+        gf_buf_add(after, pieces[i]);
     return true;
 }

@@ -13,5 +13,7 @@
  * and the last `tail` stay, and `middle` replaces those between. */
 void gf_splice_write(struct gf_buf *splice, struct gf_bytes before, struct gf_bytes after);
 
-/* gf_splice_apply - appends the new text. false: the splice is malformed, or for another size. */
+/* gf_splice_read - the new text's head, middle and tail, borrowed. false: the splice is malformed,
+ * or for another size. gf_splice_apply - the same, but it appends them. */
+bool gf_splice_read(struct gf_bytes splice, struct gf_bytes before, struct gf_bytes ret_pieces[3]);
 bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_buf *after);

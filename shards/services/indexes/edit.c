@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 
+#include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/indexes.h"
@@ -13,11 +15,20 @@
 /* At each change, each core reads the whole setting in one go. */
 #define SETTING_SIZE_MAX (1u << 20)
 #define NAMES_MAX 2048u
+#define FOLD_STEPS 256u /* of a gf_synonyms_update_step */
 #define TOO_MANY "ERR there can be 2048 indexes and aliases, defined in 1 MB"
 
 void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error)
 {
     snprintf(edit->error, sizeof(edit->error), "%s", error);
+}
+
+void gf_indexes_edit_reset(struct gf_indexes_edit *edit)
+{
+    gf_indexes_text_release(edit->setting);
+    edit->setting = NULL;
+    edit->error[0] = '\0';
+    edit->is_denied = false;
 }
 
 static bool schema_permit(struct gf_indexes_edit *edit, const struct gf_schema *schema,
@@ -62,10 +73,11 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
     struct gf_bytes rest = gf_bytes_of(edit->worker->settings.search_indexes);
     bool is_written = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_INDEX);
     struct gf_definition it = {.wants_names_only = true};
+    struct gf_buf text = {0};
     uint32_t others_count = 0;
 
     if (is_written)
-        gf_definition_write(&edit->setting, kind, words, count);
+        gf_definition_write(&text, kind, words, count);
     while (gf_definition_next(&rest, &it)) {
         bool has_name = gf_bytes_equal(it.words[0], words[0]);
         bool is_synonyms = gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS);
@@ -74,15 +86,18 @@ static void setting_put(struct gf_indexes_edit *edit, const char *kind,
         bool goes = kind ? has_name && !is_synonyms : has_name || is_its_alias;
 
         if (!goes) {
-            gf_buf_add(&edit->setting, it.line);
-            gf_buf_add_text(&edit->setting, ";");
+            gf_buf_add(&text, it.line);
+            gf_buf_add_text(&text, ";");
             others_count += !has_name && !is_synonyms;
         }
     }
     if (kind && !is_written)
-        gf_definition_write(&edit->setting, kind, words, count);
-    if (kind && (others_count >= NAMES_MAX || edit->setting.size > SETTING_SIZE_MAX))
+        gf_definition_write(&text, kind, words, count);
+    if (kind && (others_count >= NAMES_MAX || text.size > SETTING_SIZE_MAX))
         gf_indexes_edit_fail(edit, TOO_MANY);
+    else
+        edit->setting = gf_indexes_text_create(&(struct gf_bytes){text.data, text.size}, 1, NULL);
+    gf_buf_deinit(&text);
 }
 
 /* ---- indexes --------------------------------------------------------------------------------- */
@@ -134,7 +149,7 @@ void gf_indexes_edit_drop(struct gf_indexes_edit *edit)
 
 void gf_indexes_edit_drop_all(struct gf_indexes_edit *edit)
 {
-    edit->setting.size = 0;
+    edit->setting = gf_indexes_text_create(NULL, 0, NULL);
 }
 
 /* ---- aliases --------------------------------------------------------------------------------- */
@@ -180,16 +195,44 @@ void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit)
 
 /* ---- synonyms -------------------------------------------------------------------------------- */
 
-void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit)
+static const char *group_add(struct gf_indexes_edit *edit, struct gf_synonyms_line *line,
+                             const struct gf_synonyms *group)
 {
-    struct gf_bytes old = gf_bytes_of(edit->worker->settings.search_indexes);
+    struct gf_buf added = {0};
+    const char *error;
+    size_t offset;
+
+    gf_synonyms_line_find(line);
+    error = gf_synonyms_line_add(line, group, &added, &offset);
+    if (!error && line->setting.size + added.size > SETTING_SIZE_MAX)
+        error = TOO_MANY;
+    if (!error) {
+        const struct gf_bytes pieces[] = {gf_text_head(line->setting, offset), gf_buf_bytes(&added),
+                                          gf_text_skip(line->setting, offset)};
+
+        edit->setting = gf_indexes_text_create(pieces, GF_COUNT(pieces), line->pace);
+    }
+    gf_buf_deinit(&added);
+    return error;
+}
+
+void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit, struct gf_pace *pace)
+{
+    struct gf_synonyms_update update = {.words = edit->words + 1, .count = edit->words_count - 1};
+    struct gf_synonyms_line line = {
+        .setting = gf_indexes_text_bytes(gf_indexes_text_of(&edit->worker->settings)),
+        .pace = pace};
     const struct gf_schema *schema = schema_find(edit);
-    const char *error = edit->synonyms.error;
 
     if (!schema)
         return;
-    if (!error)
-        error = gf_synonyms_line_add(&edit->setting, old, schema->name, edit->synonyms.group);
-    if (error || edit->setting.size > SETTING_SIZE_MAX)
-        gf_indexes_edit_fail(edit, error ? error : TOO_MANY);
+    line.index = gf_schema_acquire(schema)->name;
+    while (gf_synonyms_update_step(&update))
+        gf_pace_step(pace, FOLD_STEPS);
+    if (!update.error)
+        update.error = group_add(edit, &line, update.group);
+    if (update.error)
+        gf_indexes_edit_fail(edit, update.error);
+    gf_synonyms_release(update.group);
+    gf_schema_release(schema);
 }

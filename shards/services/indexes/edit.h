@@ -2,9 +2,10 @@
 #pragma once
 
 #include "modules/index/schema.h"
-#include "modules/index/synonyms.h"
 
 struct gf_command;
+struct gf_indexes_text;
+struct gf_pace;
 struct gf_worker;
 
 struct gf_indexes_edit {
@@ -13,10 +14,9 @@ struct gf_indexes_edit {
     const struct gf_command *command;
     const struct gf_bytes *words; /* of the request, behind the command's name */
     uint32_t words_count;
-    struct gf_synonyms_update synonyms; /* of FT.SYNUPDATE: read to its end before the edit */
-    struct gf_buf setting;              /* out, unless there is an error; owned */
-    char error[GF_SCHEMA_ERROR_SIZE];   /* out: the whole reply; or empty */
-    bool is_denied;                     /* out: the error is that the index has keys of others */
+    struct gf_indexes_text *setting;  /* out, unless there is an error; held */
+    char error[GF_SCHEMA_ERROR_SIZE]; /* out: the whole reply; or empty */
+    bool is_denied;                   /* out: the error is that the index has keys of others */
 };
 
 void gf_indexes_edit_create(struct gf_indexes_edit *edit);
@@ -26,7 +26,13 @@ void gf_indexes_edit_drop_all(struct gf_indexes_edit *edit);
 void gf_indexes_edit_add_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_update_alias(struct gf_indexes_edit *edit);
 void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit);
-void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit);
+
+/* gf_indexes_edit_add_synonyms - it pauses, and builds on the setting that it began with. The
+ * caller holds that. */
+void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit, struct gf_pace *pace);
+
+/* gf_indexes_edit_reset - frees what an edit has put out. It can then run again. */
+void gf_indexes_edit_reset(struct gf_indexes_edit *edit);
 
 /* gf_indexes_edit_permit - the user may write all keys that the index of this name or alias covers,
  * or there is none. Otherwise the edit fails. The functions above check that themselves. */

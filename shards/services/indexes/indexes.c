@@ -6,6 +6,7 @@
 #include "core/hash.h"
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "shards/base/settings/indexes_text.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/definition.h"
@@ -22,7 +23,8 @@ struct gf_index_name {
     struct gf_key_node node; /* first */
     struct gf_index_name *older;
     struct gf_instance *instance;
-    struct gf_synonyms *synonyms; /* held; NULL for an alias */
+    struct gf_synonyms *synonyms; /* held; or NULL */
+    uint64_t changes_count;       /* gf_indexes.changes_count when a query last looked for them */
     char text[];
 };
 
@@ -65,11 +67,41 @@ struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_by
     return names_find(&worker->indexes->names, name);
 }
 
-struct gf_synonyms *gf_indexes_find_synonyms(const struct gf_worker *worker, struct gf_bytes name)
+/* A new list points into the setting, which is held here until the list is complete. */
+static struct gf_synonyms *synonyms_renew(struct gf_indexes *indexes, struct gf_bytes index,
+                                          struct gf_pace *pace)
 {
-    const struct gf_instance *instance = gf_indexes_find(worker, name);
+    struct gf_indexes_text *setting = gf_indexes_text_acquire(indexes->setting);
+    struct gf_synonyms_line line = {
+        .setting = gf_indexes_text_bytes(setting), .index = index, .pace = pace};
+    uint64_t changes_count = indexes->changes_count;
+    struct gf_synonyms *synonyms;
+    struct gf_index_name *name;
 
-    return instance ? name_find(&worker->indexes->names, instance->schema->name)->synonyms : NULL;
+    gf_synonyms_line_find(&line);
+    name = name_find(&indexes->names, index);
+    synonyms = gf_synonyms_line_acquire(name ? name->synonyms : NULL, &line);
+    if (name && name->changes_count < changes_count) {
+        gf_synonyms_release(name->synonyms);
+        name->synonyms = gf_synonyms_acquire(synonyms);
+        name->changes_count = changes_count;
+    }
+    gf_synonyms_line_read(synonyms, pace);
+    gf_indexes_text_release(setting);
+    return synonyms;
+}
+
+struct gf_synonyms *gf_indexes_read_synonyms(const struct gf_worker *worker, struct gf_bytes name,
+                                             struct gf_pace *pace)
+{
+    const struct gf_index_name *known = name_find(&worker->indexes->names, name);
+    struct gf_synonyms *synonyms;
+
+    if (known && known->changes_count != worker->indexes->changes_count)
+        return synonyms_renew(worker->indexes, name, pace);
+    synonyms = known ? gf_synonyms_acquire(known->synonyms) : NULL;
+    gf_synonyms_line_read(synonyms, pace);
+    return synonyms;
 }
 
 struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,
@@ -170,9 +202,6 @@ static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
         struct gf_instance *instance;
 
         it.wants_names_only = gf_synonyms_line_is_next(rest);
-        if (known && !known->synonyms && gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS))
-            known->synonyms =
-                gf_synonyms_line_acquire(gf_indexes_find_synonyms(worker, it.words[0]), it.line);
         if (known)
             continue;
         instance = gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) ? names_find(&names, it.words[1])
@@ -183,16 +212,35 @@ static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
     names_replace(worker->indexes, names);
 }
 
+/* Returns whether an index or alias has changed. */
+static bool setting_take(struct gf_indexes *indexes, struct gf_indexes_text *setting)
+{
+    uint64_t old_hash = indexes->setting_hash;
+
+    if (indexes->setting == setting)
+        return false;
+    gf_indexes_text_release(indexes->setting);
+    indexes->setting = gf_indexes_text_acquire(setting);
+    indexes->changes_count++;
+    indexes->setting_hash = 1;
+    for (struct gf_bytes rest = gf_indexes_text_bytes(setting); rest.size > 0;) {
+        struct gf_bytes line = gf_text_cut(&rest, ';');
+
+        if (!gf_synonyms_line_is_next(line))
+            indexes->setting_hash = gf_hash64(line.data, line.size, indexes->setting_hash);
+    }
+    return indexes->setting_hash != old_hash;
+}
+
 void gf_indexes_apply_settings(struct gf_worker *worker)
 {
-    struct gf_bytes setting = gf_bytes_of(worker->settings.search_indexes);
+    struct gf_indexes_text *setting = gf_indexes_text_of(&worker->settings);
     struct gf_indexes *indexes = worker->indexes;
     uint64_t serial = indexes->serial;
 
-    if (!indexes->has_left && indexes->setting_hash != hash_of(setting)) {
-        indexes->setting_hash = hash_of(setting);
+    if (!indexes->has_left && setting_take(indexes, setting)) {
         gf_readiness_look(worker); /* a start that is over does not wait for a new index */
-        definitions_apply(worker, setting);
+        definitions_apply(worker, gf_indexes_text_bytes(setting));
         gf_readiness_look(worker);
     }
     for (struct gf_instance *it = NULL;
@@ -255,6 +303,7 @@ void gf_indexes_init(struct gf_worker *worker)
 {
     worker->indexes = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*worker->indexes));
     gf_tasks_init(&worker->indexes->tasks, worker);
+    gf_list_init(&worker->indexes->edits);
     gf_list_init(&worker->indexes->instances);
     gf_list_init(&worker->indexes->linker.due);
     worker->indexes->lookouts =
@@ -276,5 +325,6 @@ void gf_indexes_deinit(struct gf_worker *worker)
     gf_tasks_deinit(&worker->indexes->tasks);
     gf_free(GF_MEMORY_OTHER, worker->indexes->lookouts);
     gf_free(GF_MEMORY_OTHER, worker->indexes->stamps);
+    gf_indexes_text_release(worker->indexes->setting);
     gf_free(GF_MEMORY_OTHER, worker->indexes);
 }

@@ -17,16 +17,19 @@ struct gf_index_names {
 
 struct gf_indexes {
     struct gf_tasks tasks;
-    struct gf_list instances; /* gf_instance.link; dropped ones, too, until they are freed */
+    struct gf_list instances;        /* gf_instance.link; dropped ones, too, until they are freed */
+    struct gf_list edits;            /* on the keeper: those that wait, behind the one that runs */
+    struct gf_indexes_text *setting; /* that the names follow; held; NULL at first */
     struct gf_index_names names;
     struct gf_coverage *coverage; /* held; NULL without an index */
     struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
     struct gf_linker linker;
     uint64_t serial; /* of the newest instance */
     uint64_t ticks_count;
-    uint64_t hold_seen_ns; /* backlog.h */
-    uint64_t setting_hash; /* of the setting that they were made from */
-    uint64_t backlog_size; /* of all instances */
+    uint64_t hold_seen_ns;  /* backlog.h */
+    uint64_t setting_hash;  /* of `setting`, without its synonyms */
+    uint64_t changes_count; /* of `setting` */
+    uint64_t backlog_size;  /* of all instances */
     uint64_t backlog_size_max;
     uint64_t stamp;         /* counts the changes that writers have made */
     uint64_t *stamps;       /* of the last one, by the hash of its key (marks.c); or NULL; owned */
@@ -49,7 +52,11 @@ bool gf_indexes_are_quiet(const struct gf_worker *worker);
 
 /* gf_indexes_find - by name or alias; or NULL. Acquire it to keep it over a pause. */
 struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name);
-struct gf_synonyms *gf_indexes_find_synonyms(const struct gf_worker *worker, struct gf_bytes name);
+
+/* gf_indexes_read_synonyms - the list of an index, not of an alias; or NULL. The caller releases
+ * it. It pauses after a change of the setting, and `name` must outlast that. */
+struct gf_synonyms *gf_indexes_read_synonyms(const struct gf_worker *worker, struct gf_bytes name,
+                                             struct gf_pace *pace);
 
 /* gf_indexes_next - the instances that are not dropped, the newest first; from NULL to NULL. */
 struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,

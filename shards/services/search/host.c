@@ -5,11 +5,11 @@
 
 #include "modules/aggregate/index_filter.h"
 #include "modules/index/statistics.h"
+#include "modules/index/synonyms.h"
 #include "modules/keyspace/stub.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
-#include "shards/services/indexes/synonyms_line.h"
 #include "shards/services/indexes/marks.h"
 #include "shards/services/search/layout.h"
 
@@ -225,17 +225,17 @@ struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_s
                                      const struct gf_schema *schema)
 {
     const struct gf_worker *worker = runner->task.worker;
-    struct gf_synonyms *synonyms = gf_indexes_find_synonyms(worker, schema->name);
+    struct gf_synonyms *synonyms =
+        gf_indexes_read_synonyms(worker, schema->name, runner->work.budget.pace);
     struct gf_search_request request = {.words = order->words,
                                         .words_count = order->words_count,
                                         .schema = schema,
-                                        .synonyms = gf_synonyms_acquire(synonyms),
+                                        .synonyms = synonyms,
                                         .has_old_parts = gf_host_has_old_parts(worker),
                                         .dialect = order->dialect,
                                         .parts_count = order->parts_count};
     struct gf_search_plan *plan;
 
-    gf_synonyms_line_read(synonyms, runner->work.budget.pace);
     plan = order->engine->parse(&runner->work, &request);
     gf_synonyms_release(synonyms);
     return plan;

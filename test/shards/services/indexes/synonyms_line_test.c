@@ -16,19 +16,37 @@ static void teardown(void)
 
 TestSuite(synonyms_line, .fini = teardown);
 
+static struct gf_pace *line_pace;
+
+static struct gf_synonyms *list_acquire(struct gf_synonyms *old, const char *text)
+{
+    struct gf_synonyms_line line = {.setting = gf_bytes_of(text), .index = GF_BYTES("i")};
+
+    gf_synonyms_line_find(&line);
+    return gf_synonyms_line_acquire(old, &line);
+}
+
 static const char *add(const char *text)
 {
     struct gf_bytes words[8], rest = gf_bytes_of(text), index = gf_text_cut(&rest, ',');
     struct gf_synonyms_update update = {.words = words};
-    struct gf_buf next = {0};
+    struct gf_synonyms_line line = {
+        .setting = gf_buf_bytes(&setting), .index = index, .pace = line_pace};
+    struct gf_buf added = {0}, next = {0};
     const char *error;
+    size_t offset;
 
     while (rest.size > 0)
         words[update.count++] = gf_text_cut(&rest, ',');
     cr_assert(!gf_synonyms_update_step(&update) && !update.error);
-    error = gf_synonyms_line_add(&next, gf_buf_bytes(&setting), index, update.group);
+    gf_synonyms_line_find(&line);
+    error = gf_synonyms_line_add(&line, update.group, &added, &offset);
+    gf_buf_add(&next, gf_text_head(line.setting, offset));
+    gf_buf_add(&next, gf_buf_bytes(&added));
+    gf_buf_add(&next, gf_text_skip(line.setting, offset));
     gf_buf_deinit(error ? &next : &setting);
     setting = error ? setting : next;
+    gf_buf_deinit(&added);
     gf_synonyms_release(update.group);
     return error;
 }
@@ -56,7 +74,27 @@ Test(synonyms_line, a_group_and_an_index_have_limits)
     cr_expect(!add("i,g,w1,last") && !add("i,g,last") && !add("j,g,last"));
     cr_expect(strstr(add("i,g,more"), "256"));
     cr_expect(strstr(add("j,g,more"), "16384"));
-    cr_expect_null(gf_synonyms_line_acquire(NULL, GF_BYTES("synonyms i g unended")));
+    cr_expect_null(list_acquire(NULL, "synonyms i g unended"));
+}
+
+static uint32_t pauses_count;
+
+static void pause_count(struct gf_pace *pace)
+{
+    pauses_count++;
+    pace->left = 100;
+}
+
+Test(synonyms_line, an_update_pauses_within_a_long_line)
+{
+    struct gf_pace pace = {.pause = pause_count};
+
+    gf_buf_add_text(&setting, "synonyms i");
+    for (uint32_t i = 0; i < 1000; i++)
+        gf_text_format(&setting, " %u x y ", i);
+    line_pace = &pace;
+    cr_expect_null(add("i,999,z"));
+    cr_expect_geq(pauses_count, 80);
 }
 
 static void other_read(struct gf_pace *pace)
@@ -68,15 +106,15 @@ static void other_read(struct gf_pace *pace)
 
 Test(synonyms_line, a_line_is_read_once_and_by_those_who_can_pause)
 {
-    struct gf_bytes line = GF_BYTES("synonyms i %25g a%20b x  h x ");
+    const char *line = "synonyms i %25g a%20b x  h x ";
     struct gf_pace pace = {.left = 3, .pause = other_read};
 
-    synonyms = gf_synonyms_line_acquire(NULL, line);
+    synonyms = list_acquire(NULL, line);
     cr_expect_eq(synonyms->words_count, 0);
     gf_synonyms_line_read(synonyms, &pace);
     cr_expect(!pace.pause && gf_bytes_is(synonyms->words[0], "%g"));
     cr_expect_eq(gf_synonyms_find(synonyms, GF_BYTES("a b")), 1);
     cr_expect_eq(synonyms->terms[gf_synonyms_find(synonyms, GF_BYTES("x"))].next, 5);
-    cr_expect_eq(gf_synonyms_line_acquire(synonyms, line), synonyms);
+    cr_expect_eq(list_acquire(synonyms, line), synonyms);
     gf_synonyms_release(synonyms);
 }
