@@ -1,7 +1,6 @@
 /* The census is a hash table of pages, so its first entries are a fair sample. See defrag.h. */
 #include "core/defrag.h"
 
-#include <pthread.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -50,19 +49,6 @@ void *gf_defrag_block(struct gf_defrag_walk *walk, void *block)
         return block;
     gf_free(GF_MEMORY_DATA, block);
     return copy;
-}
-
-/* tidy: allow mutable - the allocator's pages are those of the whole process */
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-
-void gf_defrag_enter(void)
-{
-    pthread_mutex_lock(&mutex);
-}
-
-void gf_defrag_leave(void)
-{
-    pthread_mutex_unlock(&mutex);
 }
 
 struct gf_census *gf_census_create(size_t size)

@@ -34,10 +34,6 @@ void *gf_defrag_copy(struct gf_defrag_walk *walk, const void *block);
 
 struct gf_census;
 
-/* gf_defrag_enter, gf_defrag_leave - a lock under which threads agree on a census and its use. */
-void gf_defrag_enter(void);
-void gf_defrag_leave(void);
-
 /* gf_census_create - for pages of `size` bytes in all. NULL: no memory, or another allocator. */
 struct gf_census *gf_census_create(size_t size);
 void gf_census_destroy(struct gf_census *census);

@@ -29,6 +29,7 @@
 #include "shards/shutdown.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/salvage_folder.h"
+#include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/footprint.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
@@ -276,6 +277,7 @@ static void server_free_configuration(struct gf_server *server)
     gf_tls_destroy(server->tls);
     gf_salvage_folder_close(server->salvage);
     gf_free(GF_MEMORY_OTHER, server->roster);
+    gf_rounds_destroy(server->rounds);
     gf_identity_destroy(server->identity);
     gf_buf_deinit(&server->access);
     gf_buf_deinit(&server->edits.users);
@@ -291,6 +293,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
 
     *server = (struct gf_server){.tls = gf_tls_create()};
     server->roster = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*server->roster));
+    server->rounds = gf_rounds_create();
     gf_settings_copy(&server->settings, settings);
     server->cores_count = cores;
     server->make_driver = server_make_driver;

@@ -34,6 +34,7 @@
 
 struct gf_build;
 struct gf_daemon;
+struct gf_rounds;
 
 struct gf_server {
     struct gf_settings settings;          /* as started; workers have their own copies        */
@@ -66,6 +67,7 @@ struct gf_server {
     struct gf_identity *identity;   /* the rest of that (peers/identity.h); or NULL; owned */
     struct gf_beacon *beacon;       /* in a cluster, while its threads run; or NULL; owned */
     struct gf_roster *roster;       /* its replicas; all atomic; owned */
+    struct gf_rounds *rounds;       /* of memory/defrag.h; owned */
     struct gf_tls *tls;             /* has a lock of its own; owned */
     struct gf_buf access;           /* the file of clients/access.h, at the start */
     struct gf_baseline_edits edits; /* of its configuration, which that file lacks */

@@ -151,7 +151,7 @@ void gf_background_destroy(struct gf_background *background)
     if (!background)
         return;
     gf_core_defer_cancel(background->worker->core, &background->work);
-    gf_defrag_destroy(background->defrag);
+    gf_defrag_stop(background->worker);
     gf_free(GF_MEMORY_OTHER, (void *)background->included);
     gf_free(GF_MEMORY_OTHER, background);
 }

@@ -30,27 +30,35 @@
 
 enum phase {
     PHASE_IDLE,    /* there is no round */
+    PHASE_BEGIN,   /* one core prepares it */
     PHASE_CENSUS,  /* blocks are counted */
     PHASE_MOVE,    /* blocks leave the victims; then the plugs are freed */
     PHASE_COLLECT, /* each thread frees its pages that other threads have emptied */
 };
 
-/* tidy: allow mutable - the allocator's pages are those of the whole process */
-static struct {
-    enum phase phase;
-    uint64_t serial;          /* of the phase */
-    uint32_t cores_left;      /* that have not finished it */
-    struct gf_census *census; /* owned; stays if the process stops in a round */
-    bool is_retry;            /* no new holes have called for the round */
-    bool is_awaited;          /* by writes */
+struct stage {
+    _Alignas(uint64_t) uint32_t serial; /* of the phase */
+    uint16_t phase;
+    uint16_t is_retry; /* no new holes have called for the round */
+};
+
+/* No core waits for another. The one that has stored PHASE_BEGIN, or has brought cores_left to 0,
+ * is alone until it stores the next stage. Only that core writes the plain fields. */
+struct gf_rounds {
+    _Atomic struct stage stage;
+    _Atomic uint32_t cores_left;    /* that have not finished the phase */
+    _Atomic uint32_t cores_stopped; /* for good */
+    _Atomic bool is_awaited;        /* by writes */
+    _Atomic int64_t outside_floor;  /* what of `outside` the last round in vain could not win */
+    _Atomic uint64_t rest_until_ns;
+    _Atomic uint64_t retry_ns;
+    _Atomic uint64_t begin_ns;
+
+    struct gf_census *census; /* owned */
     uint32_t vain_count;      /* rounds in a row that have moved blocks, and not helped */
-    uint64_t begin_ns;
-    int64_t outside_before; /* gf_maxmemory.outside at the beginning */
+    int64_t outside_before;   /* gf_maxmemory.outside at the beginning */
     int64_t data_before;
-    int64_t outside_floor; /* what of `outside` the last round in vain could not win */
-    uint64_t rest_until_ns;
-    uint64_t retry_ns;
-} rounds;
+};
 
 /* How far a core has come in a phase. */
 struct position {
@@ -64,8 +72,7 @@ struct position {
 struct gf_defrag {
     struct gf_worker *worker;
     struct gf_timer timer;    /* started during a round */
-    uint64_t serial;          /* as in `rounds` ... */
-    enum phase phase;         /* ... when this core last looked */
+    struct stage stage;       /* when this core last looked */
     struct gf_census *census; /* borrowed until at.is_done */
     struct position at;
     struct gf_defrag_walk walk;
@@ -74,7 +81,7 @@ struct gf_defrag {
     bool is_blocked;  /* by a lock, for this slice */
 };
 
-/* ---- Rounds; under gf_defrag_enter ---- */
+/* ---- Rounds ---- */
 
 static int64_t worth_size(const struct gf_worker *worker)
 {
@@ -85,10 +92,15 @@ static int64_t worth_size(const struct gf_worker *worker)
 
 static void phase_enter(const struct gf_worker *worker, enum phase phase)
 {
-    GF_ASSERT(rounds.cores_left == 0);
-    rounds.phase = phase;
-    rounds.serial++;
-    rounds.cores_left = phase == PHASE_IDLE ? 0 : worker->server->cores_count;
+    struct gf_rounds *rounds = worker->server->rounds;
+    struct stage stage = rounds->stage;
+
+    GF_ASSERT(stage.phase != PHASE_IDLE);
+    GF_ASSERT(rounds->cores_left == 0);
+    rounds->cores_left = phase == PHASE_IDLE ? 0 : worker->server->cores_count;
+    stage.serial++;
+    stage.phase = (uint16_t)phase;
+    rounds->stage = stage;
 }
 
 /* The pages of garbage come back by themselves. */
@@ -99,68 +111,95 @@ static bool may_have_holes(const struct gf_worker *worker)
                (int64_t)gf_footprint_usual_outside_size(worker) + worth_size(worker);
 }
 
-static void round_consider(struct gf_worker *worker, bool is_urgent)
+static bool has_new_holes(const struct gf_worker *worker)
 {
-    int64_t outside = worker->maxmemory.outside;
-    uint64_t now_ns = worker->core->now_ns, limit = worker->settings.maxmemory;
-    uint64_t size;
+    struct gf_rounds *rounds = worker->server->rounds;
+    int64_t outside = worker->maxmemory.outside, floor = rounds->outside_floor;
 
-    if (rounds.phase != PHASE_IDLE)
-        return;
-    if (rounds.outside_floor > outside + worth_size(worker))
-        rounds.outside_floor = outside;
-    rounds.is_retry = outside < rounds.outside_floor + worth_size(worker);
-    if (!may_have_holes(worker) || gf_loading_is_on(worker) ||
-        (rounds.is_retry ? now_ns < rounds.retry_ns : now_ns < rounds.rest_until_ns && !is_urgent))
-        return;
-    size = (uint64_t)(gf_server_memory(worker->server) + outside);
-    if (size < limit - limit / SHORT_PART && !is_urgent)
-        return;
-    rounds.census = gf_census_create(size);
-    if (!rounds.census)
-        return;
-    rounds.is_awaited = false;
-    rounds.begin_ns = now_ns;
-    rounds.outside_before = outside;
-    rounds.data_before = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    if (floor > outside + worth_size(worker))
+        (void)atomic_compare_exchange_strong(&rounds->outside_floor, &floor, outside);
+    return outside >= floor + worth_size(worker);
+}
+
+static uint64_t resident_size(const struct gf_worker *worker)
+{
+    return (uint64_t)(gf_server_memory(worker->server) + worker->maxmemory.outside);
+}
+
+static bool round_is_due(const struct gf_worker *worker, bool is_urgent)
+{
+    const struct gf_rounds *rounds = worker->server->rounds;
+    uint64_t now_ns = worker->core->now_ns, limit = worker->settings.maxmemory;
+    bool has_rested = has_new_holes(worker) ? is_urgent || now_ns >= rounds->rest_until_ns
+                                            : now_ns >= rounds->retry_ns;
+
+    return has_rested && may_have_holes(worker) && !gf_loading_is_on(worker) &&
+           (is_urgent || resident_size(worker) >= limit - limit / SHORT_PART);
+}
+
+/* Begins a round if one is due. Returns the stage that it has found, or the one of that round. */
+static struct stage round_consider(struct gf_worker *worker, bool is_urgent)
+{
+    struct gf_rounds *rounds = worker->server->rounds;
+    struct stage found = rounds->stage, begin = {.serial = found.serial + 1, .phase = PHASE_BEGIN};
+    struct gf_census *census;
+
+    if (found.phase != PHASE_IDLE || !round_is_due(worker, is_urgent))
+        return found;
+    begin.is_retry = !has_new_holes(worker);
+    census = gf_census_create(resident_size(worker));
+    if (!census || !atomic_compare_exchange_strong(&rounds->stage, &found, begin)) {
+        gf_census_destroy(census);
+        return found;
+    }
+    rounds->census = census;
+    rounds->is_awaited = false;
+    rounds->begin_ns = worker->core->now_ns;
+    rounds->outside_before = worker->maxmemory.outside;
+    rounds->data_before = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     phase_enter(worker, PHASE_CENSUS);
+    return begin;
 }
 
 static void round_end(struct gf_worker *worker, int64_t outside_floor)
 {
+    struct gf_rounds *rounds = worker->server->rounds;
     uint64_t now_ns = gf_core_clock_ns(worker->core);
-    uint64_t wasted_ns = outside_floor > 0 ? now_ns - rounds.begin_ns + GF_BACKGROUND_TICK_NS : 0;
+    uint64_t wasted_ns = outside_floor > 0 ? now_ns - rounds->begin_ns + GF_BACKGROUND_TICK_NS : 0;
 
-    gf_census_destroy(rounds.census);
-    rounds.census = NULL;
-    rounds.outside_floor = outside_floor;
-    rounds.rest_until_ns = now_ns + REST_TIMES * wasted_ns;
-    rounds.retry_ns = now_ns + RETRY_TIMES * wasted_ns;
+    gf_census_destroy(rounds->census);
+    rounds->census = NULL;
+    rounds->outside_floor = outside_floor;
+    rounds->rest_until_ns = now_ns + REST_TIMES * wasted_ns;
+    rounds->retry_ns = now_ns + RETRY_TIMES * wasted_ns;
     phase_enter(worker, PHASE_IDLE);
-    round_consider(worker, false);
+    (void)round_consider(worker, false);
 }
 
 /* What clients have deleted meanwhile has made new holes. */
 static bool round_has_helped(const struct gf_worker *worker)
 {
-    int64_t deleted = rounds.data_before - gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    const struct gf_rounds *rounds = worker->server->rounds;
+    int64_t deleted = rounds->data_before - gf_server_memory_of(worker->server, GF_MEMORY_DATA);
 
-    return rounds.outside_before - worker->maxmemory.outside + (deleted > 0 ? deleted : 0) >
+    return rounds->outside_before - worker->maxmemory.outside + (deleted > 0 ? deleted : 0) >
            worth_size(worker) / GAIN_PART;
 }
 
-static void phase_end(struct gf_worker *worker)
+static void phase_end(struct gf_worker *worker, enum phase phase)
 {
-    GF_ASSERT(rounds.phase != PHASE_IDLE);
-    if (rounds.phase == PHASE_MOVE) {
+    struct gf_rounds *rounds = worker->server->rounds;
+
+    GF_ASSERT(phase >= PHASE_CENSUS);
+    if (phase == PHASE_MOVE) {
         phase_enter(worker, PHASE_COLLECT);
-    } else if (rounds.phase == PHASE_COLLECT) {
+    } else if (phase == PHASE_COLLECT) {
         gf_memory_release_at_once(false);
-        rounds.vain_count = round_has_helped(worker) ? 0 : rounds.vain_count + 1;
-        round_end(worker, rounds.vain_count < VAIN_MAX ? 0 : worker->maxmemory.outside);
-    } else if ((int64_t)gf_census_choose(rounds.census, worker->settings.maxmemory / MOVED_PART) <
-               worth_size(worker)) {
-        round_end(worker, rounds.outside_before);
+        rounds->vain_count = round_has_helped(worker) ? 0 : rounds->vain_count + 1;
+        round_end(worker, rounds->vain_count < VAIN_MAX ? 0 : worker->maxmemory.outside);
+    } else if (gf_census_choose(rounds->census, worker->settings.maxmemory / MOVED_PART) <
+               (size_t)worth_size(worker)) {
+        round_end(worker, rounds->outside_before);
     } else {
         gf_memory_release_at_once(true);
         phase_enter(worker, PHASE_MOVE);
@@ -175,7 +214,7 @@ static void *block_visit(struct gf_defrag_walk *walk, const void *block, size_t 
     uint64_t plugs_count = defrag->plugs.count;
     void *other;
 
-    if (defrag->phase == PHASE_CENSUS) {
+    if (defrag->stage.phase == PHASE_CENSUS) {
         gf_census_count(defrag->census, block, size);
         return NULL;
     }
@@ -262,7 +301,7 @@ static bool phase_step(struct gf_defrag *defrag)
 {
     struct gf_worker *worker = defrag->worker;
 
-    if (defrag->phase == PHASE_COLLECT) {
+    if (defrag->stage.phase == PHASE_COLLECT) {
         if (worker->core->count > 1)
             gf_memory_purge();
         return true;
@@ -277,21 +316,23 @@ static bool phase_step(struct gf_defrag *defrag)
     return false;
 }
 
-/* Under gf_defrag_enter: takes up the current phase, and plans the next slice. */
+/* Takes up the current phase, and plans the next slice. */
 static void round_follow(struct gf_defrag *defrag)
 {
+    const struct gf_rounds *rounds = defrag->worker->server->rounds;
+    struct stage stage = rounds->stage;
     bool hurries;
 
-    if (defrag->serial != rounds.serial) {
+    if (defrag->stage.serial != stage.serial) {
+        GF_ASSERT(defrag->at.is_done);
         GF_ASSERT(defrag->plugs.count == 0);
-        defrag->serial = rounds.serial;
-        defrag->phase = rounds.phase;
-        defrag->census = rounds.census;
-        defrag->at = (struct position){.is_done = rounds.phase == PHASE_IDLE};
+        defrag->stage = stage;
+        defrag->at = (struct position){.is_done = stage.phase < PHASE_CENSUS};
+        defrag->census = defrag->at.is_done ? NULL : rounds->census;
         walk_seek(defrag, 0);
     }
-    hurries = rounds.is_awaited && !defrag->at.is_done && !defrag->is_blocked;
-    if (rounds.phase != PHASE_IDLE && gf_timer_is_idle(&defrag->timer))
+    hurries = rounds->is_awaited && !defrag->at.is_done && !defrag->is_blocked;
+    if (stage.phase != PHASE_IDLE && gf_timer_is_idle(&defrag->timer))
         gf_timer_start(defrag->worker->core, &defrag->timer, hurries ? 1 : PERIOD_NS);
 }
 
@@ -305,27 +346,28 @@ static void slice_fired(struct gf_timer *timer)
     defrag->is_blocked = false;
     while (!defrag->at.is_done && !defrag->is_blocked && gf_core_clock_ns(worker->core) < end_ns)
         defrag->at.is_done = phase_step(defrag);
-    if (defrag->phase == PHASE_COLLECT) {
+    if (defrag->stage.phase == PHASE_COLLECT) {
         worker->maxmemory.measured_ns = 0;
         gf_maxmemory_check(worker);
     }
-    gf_defrag_enter();
-    if (defrag->at.is_done && !was_done && --rounds.cores_left == 0)
-        phase_end(worker);
+    if (defrag->at.is_done && !was_done && --worker->server->rounds->cores_left == 0)
+        phase_end(worker, defrag->stage.phase);
     round_follow(defrag);
-    gf_defrag_leave();
 }
 
 static void round_join(struct gf_worker *worker)
 {
     struct gf_defrag **defrag = &worker->background->defrag;
+    struct stage stage = worker->server->rounds->stage;
 
-    if (rounds.phase == PHASE_IDLE)
+    if (stage.phase == PHASE_IDLE)
         return;
     if (!*defrag) {
         *defrag = gf_alloc(GF_MEMORY_OTHER, sizeof(**defrag));
-        **defrag = (struct gf_defrag){
-            .worker = worker, .timer.fired = slice_fired, .walk.visit = block_visit};
+        **defrag = (struct gf_defrag){.worker = worker,
+                                      .timer.fired = slice_fired,
+                                      .at.is_done = true,
+                                      .walk.visit = block_visit};
     }
     round_follow(*defrag);
 }
@@ -333,35 +375,52 @@ static void round_join(struct gf_worker *worker)
 /* Also without a limit: it may have been lifted during a round, which needs every core. */
 void gf_defrag_tick(struct gf_worker *worker)
 {
-    gf_defrag_enter();
-    round_consider(worker, false);
+    (void)round_consider(worker, false);
     round_join(worker);
-    gf_defrag_leave();
 }
 
 bool gf_defrag_brings_room(struct gf_worker *worker)
 {
-    bool is_awaited;
+    struct gf_rounds *rounds = worker->server->rounds;
+    struct stage stage;
 
     if (!may_have_holes(worker) ||
         (uint64_t)gf_server_memory(worker->server) + gf_footprint_usual_outside_size(worker) >
             worker->settings.maxmemory)
         return false;
-    gf_defrag_enter();
-    round_consider(worker, true);
-    is_awaited = rounds.phase != PHASE_IDLE && !rounds.is_retry;
-    rounds.is_awaited = is_awaited;
-    is_awaited &= worker->core->now_ns < rounds.begin_ns + PATIENCE_NS;
+    stage = round_consider(worker, true);
     round_join(worker);
-    gf_defrag_leave();
-    return is_awaited;
+    if (stage.phase == PHASE_IDLE || stage.is_retry)
+        return false;
+    rounds->is_awaited = true;
+    return worker->core->now_ns < rounds->begin_ns + PATIENCE_NS;
 }
 
-void gf_defrag_destroy(struct gf_defrag *defrag)
+void gf_defrag_stop(struct gf_worker *worker)
 {
-    if (!defrag)
+    struct gf_rounds *rounds = worker->server->rounds;
+    struct gf_defrag *defrag = worker->background->defrag;
+    struct stage stage;
+
+    if (defrag) {
+        gf_timer_stop(worker->core, &defrag->timer);
+        (void)gf_plugs_free(&defrag->plugs, UINT64_MAX);
+        gf_free(GF_MEMORY_OTHER, defrag);
+    }
+    if (++rounds->cores_stopped < worker->server->cores_count)
         return;
-    gf_timer_stop(defrag->worker->core, &defrag->timer);
-    (void)gf_plugs_free(&defrag->plugs, UINT64_MAX);
-    gf_free(GF_MEMORY_OTHER, defrag);
+    stage = rounds->stage;
+    if (stage.phase > PHASE_CENSUS)
+        gf_memory_release_at_once(false);
+    gf_census_destroy(rounds->census);
+}
+
+struct gf_rounds *gf_rounds_create(void)
+{
+    return gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_rounds));
+}
+
+void gf_rounds_destroy(struct gf_rounds *rounds)
+{
+    gf_free(GF_MEMORY_OTHER, rounds);
 }

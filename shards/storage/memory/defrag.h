@@ -4,8 +4,8 @@
  * After visits and loans, one page holds blocks of several cores. So all cores go through a round
  * together, and the last one to finish a phase begins the next:
  *
- *     IDLE -> CENSUS -> MOVE -> COLLECT -> IDLE
- *                '-- too few holes ---------^
+ *     IDLE -> BEGIN -> CENSUS -> MOVE -> COLLECT -> IDLE
+ *                         '-- too few holes ---------^
  *
  * A round moves only a part of the data, because the copies may need new pages before the old ones
  * are free. Rounds follow each other while they help. Nothing of this is logged.
@@ -14,10 +14,14 @@
 
 #include <stdbool.h>
 
-struct gf_defrag;
 struct gf_worker;
 
-void gf_defrag_destroy(struct gf_defrag *defrag);
+/* What the cores of a node share; it outlives them. */
+struct gf_rounds *gf_rounds_create(void);
+void gf_rounds_destroy(struct gf_rounds *rounds);
+
+/* gf_defrag_stop - the core ends. The last one drops a round that is under way. */
+void gf_defrag_stop(struct gf_worker *worker);
 
 /* gf_defrag_tick - joins a round that another core has begun, or begins one. */
 void gf_defrag_tick(struct gf_worker *worker);
