@@ -25,7 +25,8 @@ struct page {
 struct gf_census {
     size_t entries_count;
     uint32_t victim_ranks; /* pages of a lower rank are victims */
-    struct page *pages;    /* behind this struct */
+    bool moves_all;
+    struct page *pages; /* behind this struct */
 };
 
 void *gf_defrag_copy(struct gf_defrag_walk *walk, const void *block)
@@ -51,16 +52,19 @@ void *gf_defrag_block(struct gf_defrag_walk *walk, void *block)
     return copy;
 }
 
-struct gf_census *gf_census_create(size_t size)
+struct gf_census *gf_census_create(size_t size, bool moves_all)
 {
     size_t count = ENTRIES_MIN + 2 * (size / PAGE_BYTES);
-    struct gf_census *census = NULL;
+    struct gf_census *census;
 
-#ifndef GF_SYSTEM_ALLOC
-    census = gf_alloc_zero_try(GF_MEMORY_DATA, sizeof(*census) + count * sizeof(struct page));
+#ifdef GF_SYSTEM_ALLOC
+    if (!moves_all)
+        return NULL;
 #endif
+    census = gf_alloc_zero_try(GF_MEMORY_DATA, sizeof(*census) + count * sizeof(struct page));
     if (census)
-        *census = (struct gf_census){.entries_count = count, .pages = (void *)(census + 1)};
+        *census = (struct gf_census){
+            .entries_count = count, .moves_all = moves_all, .pages = (void *)(census + 1)};
     return census;
 }
 
@@ -124,8 +128,8 @@ size_t gf_census_choose(struct gf_census *census, size_t moved_size_max)
         victims_size += counts[rank] * weight;
         moved_size += counts[rank] * weight * (rank / LOTS + 1) / LEVELS;
     }
-    census->victim_ranks = rank;
-    return holes_size;
+    census->victim_ranks = census->moves_all ? 0 : rank;
+    return census->moves_all ? SIZE_MAX : holes_size;
 }
 
 static bool is_on_victim(const struct gf_census *census, const void *block)
@@ -138,7 +142,7 @@ static bool is_on_victim(const struct gf_census *census, const void *block)
 void *gf_census_replace(const struct gf_census *census, struct gf_plugs *plugs, const void *block,
                         size_t size)
 {
-    if (!is_on_victim(census, block))
+    if (!census->moves_all && !is_on_victim(census, block))
         return NULL;
     for (uint32_t i = 0; i < PLUGS_AT_ONCE; i++) {
         void *other = gf_alloc_try(GF_MEMORY_DATA, size);

@@ -34,8 +34,12 @@ void *gf_defrag_copy(struct gf_defrag_walk *walk, const void *block);
 
 struct gf_census;
 
-/* gf_census_create - for pages of `size` bytes in all. NULL: no memory, or another allocator. */
-struct gf_census *gf_census_create(size_t size);
+/* gf_census_create - for pages of `size` bytes in all.
+ *
+ * moves_all  for tests: every block counts as on a victim. That works with any allocator
+ * Returns    NULL: no memory, or another allocator than mimalloc
+ */
+struct gf_census *gf_census_create(size_t size, bool moves_all);
 void gf_census_destroy(struct gf_census *census);
 
 /* gf_census_count - any thread, at the same time as others. */

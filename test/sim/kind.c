@@ -35,6 +35,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"pieces", &kind->pieces},
                  {"tls", &kind->tls},
                  {"users", &kind->users},
+                 {"defrag", &kind->defrag},
                  {"cold", &kind->cold}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {

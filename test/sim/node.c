@@ -88,6 +88,7 @@ bool sim_node_start(struct sim_node *node, const struct gf_settings *settings)
     char why[512];
     int error;
 
+    own.defrag_eager = world->kind.defrag;
     if (world->kind.cold)
         sim_stubs_configure(node, &own);
     node->started = 0;

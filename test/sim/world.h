@@ -108,6 +108,7 @@ struct sim_kind {
     bool tls;              /* most clients use TLS */
     bool users;            /* users are changed and deleted: rights.h */
     bool cold;             /* values go to disk: stubs.h */
+    bool defrag;           /* elements of collections move all the time: `--defrag-eager` */
     uint32_t segment_size; /* of its log */
 };
 

@@ -133,7 +133,11 @@ static bool round_is_due(const struct gf_worker *worker, bool is_urgent)
     bool has_rested = has_new_holes(worker) ? is_urgent || now_ns >= rounds->rest_until_ns
                                             : now_ns >= rounds->retry_ns;
 
-    return has_rested && may_have_holes(worker) && !gf_loading_is_on(worker) &&
+    if (gf_loading_is_on(worker))
+        return false;
+    if (worker->settings.defrag_eager && now_ns >= rounds->begin_ns + GF_BACKGROUND_TICK_NS)
+        return true;
+    return has_rested && may_have_holes(worker) &&
            (is_urgent || resident_size(worker) >= limit - limit / SHORT_PART);
 }
 
@@ -147,7 +151,7 @@ static struct stage round_consider(struct gf_worker *worker, bool is_urgent)
     if (found.phase != PHASE_IDLE || !round_is_due(worker, is_urgent))
         return found;
     begin.is_retry = !has_new_holes(worker);
-    census = gf_census_create(resident_size(worker));
+    census = gf_census_create(resident_size(worker), worker->settings.defrag_eager);
     if (!census || !atomic_compare_exchange_strong(&rounds->stage, &found, begin)) {
         gf_census_destroy(census);
         return found;

@@ -25,6 +25,7 @@ struct options {
     bool compare; /* likewise */
     bool batches; /* likewise */
     bool cold;    /* likewise */
+    bool defrag;  /* likewise */
     bool keep_going;
 };
 
@@ -43,6 +44,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     world.kind.crashes = !sim_one_in(&world, 10) || options->episode;
     world.kind.pieces = !options->episode && world.seed % 2 == 1;
     world.kind.cold = options->cold;
+    world.kind.defrag = options->defrag;
     sim_cluster_init(&cluster, &world, options->log || options->trace);
     if (options->witness)
         sim_cluster_draw_witnesses(&cluster);
@@ -72,11 +74,12 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
         return;
     while (fgets(line, sizeof(line), errors))
         printf("%s", line);
-    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s%s%s%s%s --log\n", options->program,
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s%s%s%s%s%s --log\n", options->program,
            seed, options->episode ? " --episode " : "", options->episode ? options->episode : "",
            options->witness ? " --witness" : "", options->copies ? " --copies" : "",
            options->tls ? " --tls" : "", options->compare ? " --compare" : "",
-           options->batches ? " --batches" : "", options->cold ? " --cold" : "");
+           options->batches ? " --batches" : "", options->cold ? " --cold" : "",
+           options->defrag ? " --defrag" : "");
 }
 
 /* In a process of its own, because what crashed nodes have allocated would change the next run.
@@ -142,6 +145,8 @@ static bool options_parse(struct options *options, char **words)
             options->batches = true;
         else if (strcmp(*words, "--cold") == 0)
             options->cold = true;
+        else if (strcmp(*words, "--defrag") == 0)
+            options->defrag = true;
         else if (strcmp(*words, "--keep-going") == 0)
             options->keep_going = true;
         else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
@@ -164,7 +169,7 @@ int main(int argc, char **argv)
     if (argc < 1 || !options_parse(&options, argv + 1)) {
         fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
                         "[--log] [--trace] [--episode NAME] [--witness] [--copies] [--tls] "
-                        "[--compare] [--batches] [--cold]\n");
+                        "[--compare] [--batches] [--cold] [--defrag]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -8,4 +8,6 @@ target_link_libraries(sim_types PRIVATE sim_types_world sim_nodes sim_world)
 set_target_properties(sim_types PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 gf_add_test(sim_types BUILDS debug LIMIT 900 LABELS sim soak COMMAND sim_types --seeds 1..9)
+gf_add_test(sim_types_defrag BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim_types --seeds 4..4 --defrag)
 sim_plants(sim_types sim_types_world)

@@ -68,7 +68,7 @@ Test(defrag, leaves_locked_values_where_they_are, .timeout = 60)
     static struct gf_driver_ops ops;
     struct gf_claim key = {.partitions = &held, .hashes = &hashes[HELD], .count = 1, .holds = true};
     struct gf_claim whole = {.partitions = &away, .count = 1, .holds = true};
-    struct gf_census *census = gf_census_create(0);
+    struct gf_census *census = gf_census_create(0, false);
     uintptr_t before[HASHES];
 
     if (!census)
