@@ -31,6 +31,7 @@ struct gf_background {
     /* For gf_expiry_reclaim. */
     uint64_t between_commands_ms; /* the Unix time of the last slice or tick */
     uint64_t reclaim_rests_until_ns;
+    uint64_t stale_buckets;  /* read in vain, since it last caught up */
     uint32_t next_reclaimed; /* modulo owned_count, an index into worker->owned */
 };
 

@@ -20,6 +20,8 @@
 #define SIZE_PER_BUCKET 64       /* ... or frees so many bytes for each */
 #define RECLAIM_PARTITIONS 256u  /* looked at in one step */
 #define RECLAIM_REST_NS 2000000u /* after a step that did not pay, which takes about 50 us */
+#define STALE_BUCKETS 65536u     /* read in vain before eviction gets its turn: about 13 ms */
+#define STALE_NS 1000000000u     /* without a step: those are forgotten */
 #define ANNOUNCE_TICKS 10u
 #define REPLAY_BUCKETS_MIN 8u
 #define REPLAY_BUCKET_SIZE 256u /* bytes of the log that take about as long as a bucket */
@@ -208,24 +210,51 @@ static bool can_evict(const struct gf_worker *worker)
                                       : gf_pressure_has_keys(worker->server);
 }
 
+static uint64_t core_buckets_count(const struct gf_worker *worker)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = searchable_find(worker, worker->owned[i]);
+
+        for (uint32_t db = 0; partition && db < partition->databases_count; db++) {
+            if (partition->databases[db])
+                count += gf_table_lines(gf_keyspace_table(partition->databases[db]));
+        }
+    }
+    return count;
+}
+
+/* A step has only renewed stale deadlines. Expired keys may lie behind them. But clients that renew
+ * short expiries can make deadlines stale as fast, so the search must give way: soon to eviction,
+ * and to the refusal of writes after a whole pass. */
+static bool stale_search_goes_on(struct gf_worker *worker, uint64_t buckets)
+{
+    uint64_t stale_buckets = worker->background->stale_buckets += buckets;
+
+    return stale_buckets < STALE_BUCKETS ||
+           (!can_evict(worker) && stale_buckets < STALE_BUCKETS + core_buckets_count(worker));
+}
+
 bool gf_expiry_reclaim(struct gf_worker *worker)
 {
     struct gf_background *background = worker->background;
     struct search search = {.worker = worker, .limit_ms = background->between_commands_ms};
-    bool goes_on;
+    uint64_t now_ns = worker->core->now_ns;
+    bool has_caught_up, goes_on;
 
-    if (worker->core->now_ns < background->reclaim_rests_until_ns || !may_reclaim(worker))
+    if (now_ns < background->reclaim_rests_until_ns || !may_reclaim(worker))
         return false;
     core_search(&search);
-    /* The deadlines were stale, and are renewed now. Expired keys may lie behind them. */
-    if (!search.has_found && search.buckets >= SLICE_BUCKETS)
-        return true;
-    /* Where the other choice is to refuse writes, every key is worth its search. */
-    goes_on = can_evict(worker) ? search_pays(&search, search.buckets + search.purge_buckets)
-                                : search.has_found;
-    if (!goes_on)
-        background->reclaim_rests_until_ns = worker->core->now_ns + RECLAIM_REST_NS;
-    return search.has_found;
+    has_caught_up = !search.has_found && search.buckets < SLICE_BUCKETS;
+    if (has_caught_up || now_ns > background->reclaim_rests_until_ns + STALE_NS)
+        background->stale_buckets = 0;
+    if (!search.has_found)
+        goes_on = !has_caught_up && stale_search_goes_on(worker, search.buckets);
+    else /* Where the other choice is to refuse writes, every key is worth its search. */
+        goes_on = !can_evict(worker) || search_pays(&search, search.buckets + search.purge_buckets);
+    background->reclaim_rests_until_ns = now_ns + (goes_on ? 0 : RECLAIM_REST_NS);
+    return search.has_found || goes_on;
 }
 
 size_t gf_expiry_reclaim_key(struct gf_worker *worker, uint16_t partition,

@@ -40,7 +40,8 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
  *
  * Called by  the background, or a command that needs room. That command may have read the clock
  *            and hold no lock, so only what had expired by gf_background.between_commands_ms goes
- * Returns    whether it has removed anything, or has spent the slice on stale deadlines
+ * Returns    whether it has removed anything, or has spent the slice on stale deadlines and
+ *            has not done so for too long
  */
 bool gf_expiry_reclaim(struct gf_worker *worker);
 

@@ -12,6 +12,7 @@
 #include "support/pair_fixture.h"
 
 #define MANY 20000u
+#define RENEWED 200u /* some in each segment of the table */
 #define FAR_MS (UINT64_C(1) << 44)
 #define COLD_SIZE UINT64_C(100000)
 
@@ -152,6 +153,38 @@ Test(expiry, stale_deadlines_lead_to_no_eviction)
     put_many(50);
     reclaim_all(GF_ALLKEYS_LRU, 200);
     cr_expect_eq(gf_keyspace_count(keyspace), MANY + 1);
+}
+
+/* Each step finds all deadlines due, and no key expired. Returns whether the search gives way. */
+static bool reclaim_ends_beside_renewals(enum gf_eviction_policy policy)
+{
+    put("early", FAR_MS);
+    put("late", FAR_MS);
+    put_many(50);
+    gf_evictor_init(&worker->maxmemory.evictor, policy, GF_EVICT_SAMPLES_DEFAULT);
+    gf_eviction_count(worker);
+    for (uint64_t step = 1; step < 1000; step++) {
+        char name[16];
+
+        for (uint32_t i = 0; i < RENEWED; i++) {
+            snprintf(name, sizeof(name), "%u", i);
+            put(name, 1000 * step + 1);
+        }
+        worker->background->between_commands_ms = 1000 * step;
+        if (!gf_expiry_reclaim(worker))
+            return step > 2;
+    }
+    return false;
+}
+
+Test(expiry, renewed_expiries_do_not_starve_eviction)
+{
+    cr_expect(reclaim_ends_beside_renewals(GF_ALLKEYS_LRU));
+}
+
+Test(expiry, renewed_expiries_do_not_keep_a_write_from_its_refusal)
+{
+    cr_expect(reclaim_ends_beside_renewals(GF_NOEVICTION));
 }
 
 /* Too few and too small to pay for their search, unless they have bytes on disk. */
