@@ -13,12 +13,13 @@
 
 #define STEP_BLOCKS 128 /* between two looks at the clock */
 #define STEP_KEYS 32
-#define STEP_PLUGS 4            /* each may return a page to the system */
-#define PERIOD_NS 1000000u      /* of slices, while no write waits */
-#define LOCK_WAITS 100u         /* periods of one walk; then it passes over what is locked */
-#define PATIENCE_NS 5000000000u /* writes wait no longer for one round */
-#define REST_TIMES 8u           /* the time of a round in vain, until the next ... */
-#define RETRY_TIMES 256u        /* ... and until one for which no new holes call */
+#define STEP_PLUGS 4             /* each may return a page to the system */
+#define PERIOD_NS 1000000u       /* of slices, while no write waits */
+#define LOCK_WAITS 100u          /* periods of one walk; then it passes over what is locked */
+#define LOCK_WAITS_AWAITED 1000u /* ... if writes would be refused for that */
+#define STALLED_TICKS_MAX 50u    /* without a slice on any core; then writes wait no longer */
+#define REST_TIMES 8u            /* the time of a round in vain, until the next ... */
+#define RETRY_TIMES 256u         /* ... and until one for which no new holes call */
 #define WORTH_SIZE_MIN (1 << 20)
 #define GAIN_PART 8 /* of worth_size: a round that wins less was in vain */
 #define VAIN_MAX 2u /* such rounds in a row: buffers, too, change what is resident */
@@ -48,8 +49,12 @@ struct gf_rounds {
     _Atomic struct stage stage;
     _Atomic uint32_t cores_left;    /* that have not finished the phase */
     _Atomic uint32_t cores_stopped; /* for good */
+    _Atomic uint64_t slices_count;  /* so far, of all cores */
+    _Atomic bool has_skipped;       /* something that was locked */
+    _Atomic bool was_hasty;         /* ... while no write waited */
     _Atomic bool is_awaited;        /* by writes */
     _Atomic int64_t outside_floor;  /* what of `outside` the last round in vain could not win */
+    _Atomic int64_t outside_max;    /* counts towards the limit, while rounds follow each other */
     _Atomic uint64_t rest_until_ns;
     _Atomic uint64_t retry_ns;
     _Atomic uint64_t begin_ns;
@@ -77,8 +82,10 @@ struct gf_defrag {
     struct position at;
     struct gf_defrag_walk walk;
     struct gf_plugs plugs;
-    bool has_stopped; /* the scan, at the key of at.hash */
-    bool is_blocked;  /* by a lock, for this slice */
+    uint64_t slices_seen;   /* gf_rounds.slices_count at the last tick */
+    uint32_t stalled_ticks; /* in a row, at which that had not grown */
+    bool has_stopped;       /* the scan, at the key of at.hash */
+    bool is_blocked;        /* by a lock, for this slice */
 };
 
 /* ---- Rounds ---- */
@@ -158,6 +165,7 @@ static struct stage round_consider(struct gf_worker *worker, bool is_urgent)
     }
     rounds->census = census;
     rounds->is_awaited = false;
+    rounds->has_skipped = rounds->was_hasty = false;
     rounds->begin_ns = worker->core->now_ns;
     rounds->outside_before = worker->maxmemory.outside;
     rounds->data_before = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
@@ -165,6 +173,7 @@ static struct stage round_consider(struct gf_worker *worker, bool is_urgent)
     return begin;
 }
 
+/* A round that has passed over locked values has not shown what can be won. */
 static void round_end(struct gf_worker *worker, int64_t outside_floor)
 {
     struct gf_rounds *rounds = worker->server->rounds;
@@ -173,9 +182,12 @@ static void round_end(struct gf_worker *worker, int64_t outside_floor)
 
     gf_census_destroy(rounds->census);
     rounds->census = NULL;
-    rounds->outside_floor = outside_floor;
+    rounds->outside_floor = rounds->was_hasty ? 0 : outside_floor;
     rounds->rest_until_ns = now_ns + REST_TIMES * wasted_ns;
-    rounds->retry_ns = now_ns + RETRY_TIMES * wasted_ns;
+    rounds->retry_ns = now_ns + (rounds->has_skipped ? REST_TIMES : RETRY_TIMES) * wasted_ns;
+    if (outside_floor > 0 || worker->maxmemory.outside <= rounds->outside_max ||
+        !round_is_due(worker, false))
+        rounds->outside_max = INT64_MAX;
     phase_enter(worker, PHASE_IDLE);
     (void)round_consider(worker, false);
 }
@@ -190,6 +202,19 @@ static bool round_has_helped(const struct gf_worker *worker)
            worth_size(worker) / GAIN_PART;
 }
 
+/* Only a part of `outside` counts towards the limit, so the first rounds may win nothing that
+ * counts. Writes then get half of the gain, and the rest brings the process back to its limit. */
+static void gain_share(const struct gf_worker *worker)
+{
+    struct gf_rounds *rounds = worker->server->rounds;
+    int64_t gain = rounds->outside_before - worker->maxmemory.outside;
+    int64_t usual = (int64_t)gf_footprint_usual_outside_size(worker);
+    int64_t counted = gf_defrag_counted_size(worker, rounds->outside_before) - gain / 2;
+
+    if (rounds->is_awaited && gain > 0)
+        rounds->outside_max = counted > usual ? counted : usual;
+}
+
 static void phase_end(struct gf_worker *worker, enum phase phase)
 {
     struct gf_rounds *rounds = worker->server->rounds;
@@ -199,6 +224,7 @@ static void phase_end(struct gf_worker *worker, enum phase phase)
         phase_enter(worker, PHASE_COLLECT);
     } else if (phase == PHASE_COLLECT) {
         gf_memory_release_at_once(false);
+        gain_share(worker);
         rounds->vain_count = round_has_helped(worker) ? 0 : rounds->vain_count + 1;
         round_end(worker, rounds->vain_count < VAIN_MAX ? 0 : worker->maxmemory.outside);
     } else if (gf_census_choose(rounds->census, worker->settings.maxmemory / MOVED_PART) <
@@ -231,7 +257,14 @@ static void *block_visit(struct gf_defrag_walk *walk, const void *block, size_t 
 /* Returns false when the walk has waited enough. */
 static bool lock_await(struct gf_defrag *defrag)
 {
-    defrag->is_blocked = defrag->at.waits < LOCK_WAITS;
+    struct gf_rounds *rounds = defrag->worker->server->rounds;
+    bool is_awaited = rounds->is_awaited;
+
+    defrag->is_blocked = defrag->at.waits < (is_awaited ? LOCK_WAITS_AWAITED : LOCK_WAITS);
+    if (!defrag->is_blocked)
+        rounds->has_skipped = true;
+    if (!defrag->is_blocked && !is_awaited)
+        rounds->was_hasty = true;
     defrag->at.waits += defrag->is_blocked;
     return defrag->is_blocked;
 }
@@ -354,6 +387,8 @@ static void slice_fired(struct gf_timer *timer)
         worker->maxmemory.measured_ns = 0;
         gf_maxmemory_check(worker);
     }
+    if (!was_done)
+        worker->server->rounds->slices_count++;
     if (defrag->at.is_done && !was_done && --worker->server->rounds->cores_left == 0)
         phase_end(worker, defrag->stage.phase);
     round_follow(defrag);
@@ -376,16 +411,38 @@ static void round_join(struct gf_worker *worker)
     round_follow(*defrag);
 }
 
+static bool round_stalls(const struct gf_defrag *defrag)
+{
+    return defrag->stage.phase != PHASE_IDLE &&
+           defrag->slices_seen == defrag->worker->server->rounds->slices_count;
+}
+
 /* Also without a limit: it may have been lifted during a round, which needs every core. */
 void gf_defrag_tick(struct gf_worker *worker)
 {
+    struct gf_defrag *defrag = worker->background->defrag;
+
+    if (defrag) {
+        defrag->stalled_ticks = round_stalls(defrag) ? defrag->stalled_ticks + 1 : 0;
+        defrag->slices_seen = worker->server->rounds->slices_count;
+    }
     (void)round_consider(worker, false);
     round_join(worker);
+}
+
+int64_t gf_defrag_counted_size(const struct gf_worker *worker, int64_t outside)
+{
+    int64_t size_max = (int64_t)gf_footprint_outside_size_max(worker);
+    int64_t won_max = worker->server->rounds->outside_max;
+
+    size_max = won_max < size_max ? won_max : size_max;
+    return outside < size_max ? outside : size_max;
 }
 
 bool gf_defrag_brings_room(struct gf_worker *worker)
 {
     struct gf_rounds *rounds = worker->server->rounds;
+    const struct gf_defrag *defrag;
     struct stage stage;
 
     if (!may_have_holes(worker) ||
@@ -397,7 +454,8 @@ bool gf_defrag_brings_room(struct gf_worker *worker)
     if (stage.phase == PHASE_IDLE || stage.is_retry)
         return false;
     rounds->is_awaited = true;
-    return worker->core->now_ns < rounds->begin_ns + PATIENCE_NS;
+    defrag = worker->background->defrag;
+    return !defrag || defrag->stalled_ticks < STALLED_TICKS_MAX || !round_stalls(defrag);
 }
 
 void gf_defrag_stop(struct gf_worker *worker)
@@ -421,7 +479,10 @@ void gf_defrag_stop(struct gf_worker *worker)
 
 struct gf_rounds *gf_rounds_create(void)
 {
-    return gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_rounds));
+    struct gf_rounds *rounds = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*rounds));
+
+    rounds->outside_max = INT64_MAX;
+    return rounds;
 }
 
 void gf_rounds_destroy(struct gf_rounds *rounds)

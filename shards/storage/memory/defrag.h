@@ -13,6 +13,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct gf_worker;
 
@@ -27,5 +28,9 @@ void gf_defrag_stop(struct gf_worker *worker);
 void gf_defrag_tick(struct gf_worker *worker);
 
 /* gf_defrag_brings_room - nothing else can be freed. Returns whether writes should wait for a
- * round, which it begins if need be. */
+ * round, which it begins if need be. They should until rounds are in vain, or one stands still. */
 bool gf_defrag_brings_room(struct gf_worker *worker);
+
+/* gf_defrag_counted_size - how many of these bytes beyond the accounts count towards the limit. It
+ * is at most gf_footprint_outside_size_max, and less after rounds that writes have waited for. */
+int64_t gf_defrag_counted_size(const struct gf_worker *worker, int64_t outside);

@@ -198,7 +198,7 @@ static int64_t node_room(const struct gf_worker *worker)
     const struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t limit = memory_limit(worker);
     int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
-    int64_t outside = at_most(memory->outside, (int64_t)gf_footprint_outside_size_max(worker));
+    int64_t outside = gf_defrag_counted_size(worker, memory->outside);
     int64_t spare;
 
     if (memory->blind)
@@ -326,7 +326,7 @@ static bool is_crowded(const struct gf_worker *worker)
 static bool waits_for_others(const struct gf_worker *worker)
 {
     return worker->core->now_ns < worker->background->writes_wait_until_ns ||
-           gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT);
+           gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT | GF_SHORTAGE_HOLES);
 }
 
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
@@ -460,13 +460,12 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     if (progress != PROGRESS_NONE)
         return progress;
     worker->maxmemory.has_reclaimed = true; /* other nodes must hold back during a round, too */
+    gf_shortage_look(worker);
     if ((worker->maxmemory.evictor.policy == GF_NOEVICTION || !has_keys(worker)) &&
         gf_defrag_brings_room(worker))
         return PROGRESS_LATER;
-    if (worker->maxmemory.shortage) {
-        gf_shortage_look(worker);
+    if (worker->maxmemory.shortage)
         return may_evict(worker) && gf_shortage_has_keys(worker) ? PROGRESS_LATER : PROGRESS_NONE;
-    }
     return may_evict(worker) ? evict(worker, missing, is_urgent) : PROGRESS_NONE;
 }
 

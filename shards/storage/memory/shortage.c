@@ -5,6 +5,7 @@
 #include "raft/need.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
+#include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
@@ -134,6 +135,16 @@ static bool is_waited_for(const struct gf_worker *worker, uint64_t lag_ms)
              (GF_NODE_BAD_DISK | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY | GF_NODE_BROKEN));
 }
 
+/* Of a node without keys to evict. */
+static uint8_t full_flags(struct gf_worker *worker)
+{
+    if (!gf_maxmemory_is_exceeded(worker) || !may_hold_unevictable(worker))
+        return 0;
+    if (!gf_defrag_brings_room(worker))
+        return GF_SHORTAGE_MEMORY;
+    return worker->maxmemory.is_waiting ? GF_SHORTAGE_MEMORY | GF_SHORTAGE_HOLES : 0;
+}
+
 static struct gf_need need_find(struct gf_worker *worker)
 {
     uint64_t missing = gf_maxmemory_missing_size(worker);
@@ -151,8 +162,7 @@ static struct gf_need need_find(struct gf_worker *worker)
         worker->maxmemory.overflow.state == GF_OVERFLOW_HALTED)
         return need;
     if (keys == 0) {
-        if (gf_maxmemory_is_exceeded(worker) && may_hold_unevictable(worker))
-            need.flags |= GF_SHORTAGE_MEMORY;
+        need.flags |= full_flags(worker);
         return need;
     }
     amount = (double)(missing < most ? missing : most) / ASKED_PART * AMOUNT_UNIT / (double)keys *
@@ -180,6 +190,8 @@ static void needs_take(struct gf_worker *worker, uint64_t own_amount)
             need = gf_needs_of_group(shortage->replicas, id, GF_SHORTAGE_DISK);
             need.amount = need.amount > own_amount ? need.amount : own_amount;
         }
+        if (need.flags & GF_SHORTAGE_HOLES)
+            need.flags &= (uint8_t)~GF_SHORTAGE_MEMORY;
         it->is_asked = need.amount > 0;
         size += (double)need.amount / AMOUNT_UNIT * (double)it->evictable;
         flags |= it->evictable > 0 ? need.flags : need.flags & ~GF_SHORTAGE_WAIT;
@@ -210,7 +222,7 @@ static void look_fired(struct gf_timer *timer)
         worker->attention |= GF_ATTENTION_DISK;
     if (shortage->owed_size > 0 || need.amount > 0)
         gf_background_poke(worker);
-    if (need.amount > 0)
+    if (need.amount > 0 || (need.flags & GF_SHORTAGE_HOLES))
         gf_shortage_look(worker);
 }
 

@@ -6,6 +6,7 @@
  *   is near its limit, and may evict  bytes for each key   evicts that from the shared partitions
  *   is far over it                    GF_SHORTAGE_WAIT     lets writes wait
  *   is over it, and may not evict     GF_SHORTAGE_MEMORY   refuses growth with OOM
+ *   is far over it, for its holes     GF_SHORTAGE_HOLES    lets writes wait for defrag.h
  *   needs its disk for the rewrites   GF_SHORTAGE_ROOM     lets writes wait
  *   has only its disk's reserve left  GF_SHORTAGE_DISK     refuses growth with MISCONF, if the
  *                                                          partition has no majority without it
@@ -33,6 +34,7 @@ enum gf_shortage_flag {
     GF_SHORTAGE_MEMORY = 1u << 1,
     GF_SHORTAGE_DISK = 1u << 2,
     GF_SHORTAGE_ROOM = 1u << 3,
+    GF_SHORTAGE_HOLES = 1u << 4, /* comes with MEMORY, for leaders that do not know it */
 };
 
 /* gf_shortage_start - the core's log is open. gf_shortage_stop - fine if it has not started. */
