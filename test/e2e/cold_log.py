@@ -20,7 +20,6 @@ from support.resp import Closed
 from support.server import SANITIZED, free_port
 
 LIMIT = int(os.environ.get("GF_COLD_MB", 32)) << 20
-BUFFERS = 4 << 20   # of fixed sizes, which show under so small a limit
 KEYS = range(int(os.environ.get("GF_COLD_KEYS", 6000)))
 CHANGED = KEYS[:400]
 # The values compress so well that one entry of a rewrite holds a whole partition.
@@ -64,7 +63,7 @@ class Case(unittest.TestCase):
             self.assertGreater(figure(node, "cold_keys"), len(KEYS) / 4)
             self.assertEqual(figure(node, "cold_blocking_reads"), 0)
             if not SANITIZED:
-                self.assertLess(node.peak_rss_bytes(), 1.05 * LIMIT + BUFFERS)
+                self.assertLess(node.peak_rss_bytes(), 1.05 * LIMIT)
 
 
 class Single(Case):

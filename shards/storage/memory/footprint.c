@@ -25,7 +25,9 @@
 /* Parts of maxmemory, for all cores together. */
 #define OUTSIDE_PART 4
 #define OUTSIDE_PART_MAX 2
-#define TURN_PART 16 /* up to TURN_SIZE for each core */
+#define HOLES_PART 16 /* count beside the code, while values can go to disk */
+#define BURST_PART 16 /* up to BURST_SIZE for each core */
+#define TURN_PART 16  /* up to TURN_SIZE for each core */
 #define RECEIVE_PART 32
 #define REQUESTS_PART 32
 #define SPARSE_PART 128
@@ -40,6 +42,7 @@
 
 #define SMALL_COPIES_SIZE (256 * KIB)
 #define TURN_SIZE (2 * MIB)
+#define BURST_SIZE (1536 * KIB) /* values that are read ahead, and the copies of their entry */
 #define FREED_SIZE_MIN (128 * KIB) /* two of the allocator's pages */
 #define FREED_SIZE_MAX (64 * MIB)
 #define FREED_DATA_SIZE_MAX (16 * MIB)
@@ -87,11 +90,23 @@ uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
     uint64_t limit = worker->settings.maxmemory;
     uint64_t size = gf_footprint_usual_outside_size(worker);
 
+    if (gf_pressure_may_spill(worker))
+        size += limit / HOLES_PART;
     if (size > limit / OUTSIDE_PART_MAX)
         size = limit / OUTSIDE_PART_MAX;
     if (size + WORKING_SIZE > limit)
         size = limit > WORKING_SIZE ? limit - WORKING_SIZE : 0;
     return size > limit / OUTSIDE_PART ? size : limit / OUTSIDE_PART;
+}
+
+int64_t gf_footprint_burst_size(const struct gf_worker *worker)
+{
+    uint64_t size = worker->core->count * BURST_SIZE;
+    uint64_t size_max = worker->settings.maxmemory / BURST_PART;
+
+    if (!gf_pressure_may_spill(worker) || !worker->memory_hooks->has_log(worker))
+        return 0;
+    return (int64_t)(size < size_max ? size : size_max);
 }
 
 /* This core's share of a part of maxmemory; SIZE_MAX without a limit. */

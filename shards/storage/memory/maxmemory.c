@@ -206,7 +206,8 @@ static int64_t node_room(const struct gf_worker *worker)
     if (memory->has_garbage)
         outside = at_least(outside, memory->outside - memory->outside_before);
     spare = at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
-    return room - at_most(spare, limit / SPARE_PART_MAX) - outside;
+    return room - at_most(spare, limit / SPARE_PART_MAX) - outside -
+           gf_footprint_burst_size(worker);
 }
 
 /* While cores read their logs, they ask each other only to move values to disk. */
