@@ -147,13 +147,18 @@ void *gf_census_replace(const struct gf_census *census, struct gf_plugs *plugs, 
     for (uint32_t i = 0; i < PLUGS_AT_ONCE; i++) {
         void *other = gf_alloc_try(GF_MEMORY_DATA, size);
 
-        if (!other || (!is_on_victim(census, other) && gf_alloc_size(other) == size))
+        if (other && gf_alloc_size(other) != size) {
+            gf_free(GF_MEMORY_DATA, other);
+            return NULL;
+        }
+        if (!other || !is_on_victim(census, other))
             return other;
-        gf_memory_add(GF_MEMORY_DATA, -(int64_t)gf_alloc_size(other));
+        gf_memory_add(GF_MEMORY_DATA, -(int64_t)size);
         *(void **)other = plugs->first;
         plugs->first = other;
         plugs->count++;
     }
+    plugs->are_lacking = true;
     return NULL;
 }
 

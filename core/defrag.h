@@ -55,9 +55,11 @@ size_t gf_census_choose(struct gf_census *census, size_t moved_size_max);
 struct gf_plugs {
     void *first; /* each begins with a pointer to the next; owned */
     uint64_t count;
+    bool are_lacking; /* a block has stayed, and should be offered again; the caller clears it */
 };
 
-/* gf_census_replace - as gf_defrag_walk.visit: a block on a victim gets one elsewhere. */
+/* gf_census_replace - as gf_defrag_walk.visit: a block on a victim gets one elsewhere. One
+ * call takes a bounded number of plugs, and a page of small blocks may need several calls. */
 void *gf_census_replace(const struct gf_census *census, struct gf_plugs *plugs, const void *block,
                         size_t size);
 

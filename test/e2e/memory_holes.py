@@ -49,7 +49,7 @@ class Room(unittest.TestCase):
         self.start("--maxmemory", str(LIMIT))
         self.make_holes(50000)
         dumps = self.dumps()
-        self.fill("used_memory", 0.83)
+        self.fill("used_memory", 0.86)
         self.assertLess(self.figure("used_memory_rss"), 1.1 * LIMIT)   # a round may be under way
         self.client.call("CONFIG", "SET", "maxmemory", 0)
         self.assertTrue(self.dumps() == dumps)

@@ -296,15 +296,21 @@ static bool key_visit(void *context, struct gf_object *object)
     return !defrag->has_stopped;
 }
 
-/* Returns true at the keyspace's end. */
+/* Returns true at the keyspace's end. A step is repeated until the holes of victims are plugged:
+ * one block that stayed would keep its page, while the others open a new one. */
 static bool keyspace_step(struct gf_defrag *defrag, struct gf_keyspace *keyspace)
 {
-    uint64_t cursor = gf_cursor_of(defrag->at.hash);
+    struct gf_defrag_walk walk = defrag->walk;
+    uint64_t hash = defrag->at.hash, cursor = gf_cursor_of(hash);
 
     defrag->walk.budget = STEP_BLOCKS;
-    defrag->has_stopped = false;
+    defrag->has_stopped = defrag->plugs.are_lacking = false;
     cursor = gf_keyspace_scan_while(keyspace, cursor, STEP_KEYS, 0, key_visit, defrag);
-    if (defrag->has_stopped)
+    if (defrag->plugs.are_lacking) {
+        defrag->at.hash = hash;
+        defrag->walk = walk;
+    }
+    if (defrag->has_stopped || defrag->plugs.are_lacking)
         return false;
     walk_seek(defrag, cursor << GF_CURSOR_SHIFT);
     return cursor == 0;
