@@ -106,7 +106,7 @@ static uint32_t column_of(void *context, struct gf_bytes name)
     if (plan->output != &plan->documents)
         return gf_work_fail(work, "Property `%.*s` not loaded nor in pipeline",
                             GF_WORK_QUOTE(name));
-    indexed.field = gf_schema_find(plan->base.request.schema, name);
+    indexed.field = gf_work_field(work, plan->base.request.schema, name);
     if (indexed.field && is_in_index(indexed.field) && !plan->loads_all) {
         indexed.source = gf_content_source(&plan->content, name);
         return column_add(&plan->documents, work, indexed);

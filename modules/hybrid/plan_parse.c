@@ -165,7 +165,7 @@ static void field_parse(struct parser *parser)
 
     if (!gf_text_take(&name, "@"))
         gf_aggregate_refuse(parser->work, "VSIM", "The name of the field must begin with @");
-    field = gf_schema_find(parser->plan->base.request.schema, name);
+    field = gf_work_field(parser->work, parser->plan->base.request.schema, name);
     if (!field || field->type != GF_FIELD_VECTOR)
         gf_work_fail(parser->work, "Bad arguments for VSIM: `%.*s` is not a VECTOR field",
                      GF_WORK_QUOTE(name));

@@ -29,10 +29,9 @@ static struct fields fields_of(const void *record, uint32_t count)
 
 static struct fields fields_stored(const struct gf_index_change *change)
 {
-    const struct gf_index *index = change->index;
-    const struct gf_index_record *record = gf_index_doc_at(index, change->doc)->record;
+    const struct gf_index_record *record = gf_index_doc_at(change->index, change->doc)->record;
 
-    return fields_of(record, record->digest != 0 ? index->schema->fields_count : 0);
+    return fields_of(record, record->fields_count);
 }
 
 /* Returns the field's first section. */
@@ -244,6 +243,7 @@ bool gf_columns_write(struct gf_index_change *change, const struct gf_extract *e
         old_terms_remove(change, fresh);
         record_replace(change, record);
         record->digest = digest;
+        record->fields_count = (uint16_t)index->schema->fields_count;
         record->score = extract->score;
     } else {
         columns_remove(change, fresh);

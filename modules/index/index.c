@@ -8,40 +8,62 @@
 
 /* ---- the whole index ----------------------------------------------------------------------- */
 
-static bool columns_init(struct gf_index *index)
+/* Fills in the columns from `first` on. Without memory it leaves nothing to free. */
+static bool columns_init(struct gf_index_column *columns, uint32_t first,
+                         const struct gf_schema *schema, uint64_t seed)
 {
-    uint32_t section = 1;
-
-    for (uint32_t i = 0; i < index->schema->fields_count; i++) {
-        struct gf_index_column *column = &index->columns[i];
-
-        column->field = &index->schema->fields[i];
-        column->section = section;
-        section += gf_field_has_sort_text(column->field) ? 2 : 1;
-        gf_terms_init(&column->terms);
-        if (column->field->type != GF_FIELD_VECTOR)
+    for (uint32_t i = first; i < schema->fields_count; i++) {
+        gf_terms_init(&columns[i].terms);
+        if (schema->fields[i].type != GF_FIELD_VECTOR)
             continue;
-        column->vectors = gf_vectors_create(&column->field->vector, index->seed);
-        if (!column->vectors)
-            return false;
+        columns[i].vectors = gf_vectors_create(&schema->fields[i].vector, seed);
+        if (columns[i].vectors)
+            continue;
+        while (i-- > first)
+            gf_vectors_destroy(columns[i].vectors, NULL);
+        return false;
     }
+    return true;
+}
+
+bool gf_index_extend(struct gf_index *index, const struct gf_schema *schema)
+{
+    uint32_t kept_count = index->schema ? index->schema->fields_count : 0;
+    struct gf_index_column *columns =
+        gf_alloc_zero_try(GF_MEMORY_DATA, schema->fields_count * sizeof(*columns));
+
+    GF_ASSERT(schema->fields_count > kept_count);
+    if (!columns || !columns_init(columns, kept_count, schema, index->seed)) {
+        gf_free(GF_MEMORY_DATA, columns);
+        return false;
+    }
+    for (uint32_t i = 0, section = 1; i < schema->fields_count; i++) {
+        if (i < kept_count)
+            columns[i] = index->columns[i];
+        columns[i].field = &schema->fields[i];
+        columns[i].section = section;
+        section += gf_field_has_sort_text(columns[i].field) ? 2 : 1;
+    }
+    gf_free(GF_MEMORY_DATA, index->columns);
+    gf_schema_release(index->schema);
+    index->columns = columns;
+    index->failures = (struct gf_index_statistics){0}; /* those documents will be put again */
+    index->schema = gf_schema_acquire(schema);
     return true;
 }
 
 struct gf_index *gf_index_create(const struct gf_schema *schema, uint64_t seed)
 {
-    size_t columns_size = schema->fields_count * sizeof(struct gf_index_column);
-    struct gf_index *index = gf_alloc_zero_try(GF_MEMORY_DATA, sizeof(*index) + columns_size);
+    struct gf_index *index = gf_alloc_zero_try(GF_MEMORY_DATA, sizeof(*index));
 
     if (!index)
         return NULL;
-    index->schema = gf_schema_acquire(schema);
     index->seed = seed;
     index->docs.item_size = sizeof(struct gf_index_doc);
     index->occurrences.size = sizeof(uint64_t);
-    if (columns_init(index))
+    if (gf_index_extend(index, schema))
         return index;
-    gf_index_destroy(index, NULL);
+    gf_free(GF_MEMORY_DATA, index);
     return NULL;
 }
 
@@ -99,6 +121,7 @@ void gf_index_destroy(struct gf_index *index, struct gf_pace *pace)
     gf_rows_deinit(&index->occurrences, pace);
     gf_stemmer_deinit(&index->stemmer);
     gf_schema_release(index->schema);
+    gf_free(GF_MEMORY_DATA, index->columns);
     gf_free(GF_MEMORY_DATA, index);
 }
 

@@ -23,6 +23,10 @@ void gf_index_destroy(struct gf_index *index, struct gf_pace *pace);
 
 const struct gf_schema *gf_index_schema(const struct gf_index *index);
 
+/* gf_index_extend - takes a schema that extends its own. A document lacks the new fields until it
+ * is put again. It never pauses. Returns false without memory, and keeps the old schema then. */
+bool gf_index_extend(struct gf_index *index, const struct gf_schema *schema);
+
 /* gf_index_put - adds or updates a document. A rejected or failed extract removes it.
  * Returns false if the budget has ended: the key is then not in the index, and may be put again.
  *

@@ -24,6 +24,7 @@ struct gf_index_record {
     uint64_t expire_ms; /* as in the tree of expiries; or 0 */
     uint32_t frequency_max;
     float score;
+    uint16_t fields_count; /* that have sections; later ones came with gf_index_extend */
     char sections[];
 };
 
@@ -74,7 +75,7 @@ struct gf_index {
     struct gf_rows occurrences; /* of one field: a term id << 32 | a position */
     struct gf_stemmer stemmer;
 
-    struct gf_index_column columns[]; /* one for each field */
+    struct gf_index_column *columns; /* one for each field; owned */
 };
 
 /* A document on its way in or out. */
@@ -113,6 +114,16 @@ static inline struct gf_bytes gf_index_section(const struct gf_index *index, uin
     while (place-- > 0)
         gf_section_next(&at);
     return gf_section_next(&at);
+}
+
+/* gf_index_field_section - the first section of a field, or with `offset` 1 its sort text. */
+static inline struct gf_bytes gf_index_field_section(const struct gf_index *index,
+                                                     const struct gf_field *field, uint32_t doc,
+                                                     uint32_t offset)
+{
+    if (field->number >= gf_index_doc_at(index, doc)->record->fields_count)
+        return GF_BYTES("");
+    return gf_index_section(index, doc, index->columns[field->number].section + offset);
 }
 
 /* gf_index_change_require - ends the budget if an allocation has failed. Returns whether it is

@@ -67,7 +67,7 @@ bool gf_index_sort_text(const struct gf_index *index, const struct gf_field *fie
 
     if (!gf_field_has_sort_text(field))
         return false;
-    section = gf_index_section(index, doc, index->columns[field->number].section + 1);
+    section = gf_index_field_section(index, field, doc, 1);
     if (section.size > 0)
         *ret_text = gf_text_skip(section, 1);
     return section.size > 0;

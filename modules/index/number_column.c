@@ -83,8 +83,7 @@ void gf_number_column_remove(struct gf_index_change *change, struct gf_index_col
 bool gf_index_number(const struct gf_index *index, const struct gf_field *field, uint32_t doc,
                      uint32_t at, double *ret_number)
 {
-    return number_at(gf_index_section(index, doc, index->columns[field->number].section), at,
-                     ret_number);
+    return number_at(gf_index_field_section(index, field, doc, 0), at, ret_number);
 }
 
 bool gf_index_is_multivalued(const struct gf_index *index, const struct gf_field *field)

@@ -55,7 +55,7 @@ struct gf_occurrences gf_occurrences_in(struct gf_bytes section)
 struct gf_occurrences gf_index_occurrences(const struct gf_index *index,
                                            const struct gf_field *field, uint32_t doc)
 {
-    return gf_occurrences_in(gf_index_section(index, doc, index->columns[field->number].section));
+    return gf_occurrences_in(gf_index_field_section(index, field, doc, 0));
 }
 
 /* Reads the word that ends with the entry. The record's header is before the first entry. */

@@ -257,7 +257,8 @@ struct gf_schema *gf_schema_create(const struct gf_bytes *words, uint32_t count,
 
 static bool action_read(struct gf_schema_reader *reader)
 {
-    (void)gf_args_skip_if(&reader->args, "SKIPINITIALSCAN"); /* the index is built anew anyway */
+    (void)gf_args_skip_if(&reader->args,
+                          "SKIPINITIALSCAN"); /* old documents get the fields anyway */
     if (!gf_args_skip_if(&reader->args, "SCHEMA"))
         return gf_schema_fail(reader, "ALTER must be followed by SCHEMA");
     if (!gf_args_skip_if(&reader->args, "ADD"))
@@ -303,6 +304,18 @@ void gf_schema_release(const struct gf_schema *schema)
 }
 
 /* ---- questions ----------------------------------------------------------------------------- */
+
+bool gf_schema_extends(const struct gf_schema *schema, const struct gf_schema *old)
+{
+    if (schema->words_count <= old->words_count || schema->fields_count <= old->fields_count)
+        return false;
+    for (uint32_t i = 0; i < old->words_count; i++) {
+        if (!gf_bytes_equal(schema->words[i], old->words[i]))
+            return false;
+    }
+    return schema->fields[old->fields_count].locator.identifier.data ==
+           schema->words[old->words_count].data;
+}
 
 const struct gf_field *gf_schema_find(const struct gf_schema *schema, struct gf_bytes name)
 {

@@ -1,7 +1,7 @@
 /* The definition of an index, as FT.CREATE and FT.ALTER give it.
  *
  * A schema never changes, so all cores may read one at once. Its views point into its own copy of
- * the words. FT.ALTER makes a new schema, for which a new index is built.
+ * the words. FT.ALTER makes a new schema, whose first fields are those of the old one.
  */
 #pragma once
 
@@ -91,6 +91,9 @@ struct gf_schema *gf_schema_create(const struct gf_bytes *words, uint32_t count,
 /* gf_schema_alter - the same, from a schema and the words after FT.ALTER and the name. */
 struct gf_schema *gf_schema_alter(const struct gf_schema *schema, const struct gf_bytes *words,
                                   uint32_t count, char error[GF_SCHEMA_ERROR_SIZE]);
+
+/* gf_schema_extends - whether gf_schema_alter could have made it of `old`. */
+bool gf_schema_extends(const struct gf_schema *schema, const struct gf_schema *old);
 
 /* Any core may call these. The last release frees the schema; NULL is ignored. */
 struct gf_schema *gf_schema_acquire(const struct gf_schema *schema);

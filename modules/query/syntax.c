@@ -234,7 +234,7 @@ void gf_syntax_field(struct gf_syntax *s)
     struct gf_bytes name = gf_syntax_until(s, ":|=!<>(){}[] \t\r\n");
 
     s->scope.name = name;
-    s->scope.field = gf_schema_find(schema, gf_syntax_unescape(s, name));
+    s->scope.field = gf_work_field(s->work, schema, gf_syntax_unescape(s, name));
     gf_work_step(s->work, schema->fields_count / 8);
     if (name.size == 0)
         gf_syntax_fail(s);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/alloc_paced.h"
+#include "modules/index/schema.h"
 
 #define BLOCK_SIZE 8000u           /* enough for all of a small query */
 #define SMALL_MAX (BLOCK_SIZE / 4) /* a larger allocation gets a block of its own */
@@ -33,6 +34,16 @@ void gf_work_rewind(struct gf_work *work, struct gf_work_mark mark)
 void gf_work_deinit(struct gf_work *work)
 {
     gf_work_rewind(work, (struct gf_work_mark){0});
+}
+
+const struct gf_field *gf_work_field(struct gf_work *work, const struct gf_schema *schema,
+                                     struct gf_bytes name)
+{
+    const struct gf_field *field = gf_schema_find(schema, name);
+
+    if (field && field->number >= work->fields_count)
+        work->fields_count = field->number + 1;
+    return field;
 }
 
 bool gf_work_fail(struct gf_work *work, const char *format, ...)

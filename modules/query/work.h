@@ -5,7 +5,10 @@
  */
 #pragma once
 
+#include "core/bytes.h"
 #include "modules/budget.h"
+
+struct gf_schema;
 
 #define GF_WORK_ERROR_MAX 256
 #define GF_WORK_QUOTE_MAX 64
@@ -21,6 +24,7 @@ struct gf_work {
     struct gf_work_block *blocks;  /* owned; newest first */
     char *free;                    /* where the next small allocation goes */
     size_t free_size;              /* bytes at `free` */
+    uint32_t fields_count;         /* gf_work_field has found none beyond so many */
     char error[GF_WORK_ERROR_MAX]; /* read it with gf_work_error */
 };
 
@@ -43,6 +47,11 @@ bool gf_work_fail(struct gf_work *work, const char *format, ...)
 
 /* gf_work_error - one line for the client, also for a budget that has ended; NULL if all is ok. */
 const char *gf_work_error(const struct gf_work *work);
+
+/* gf_work_field - gf_schema_find, for a field that the query will read from the index. After
+ * FT.ALTER, only such a query waits until all documents have that field. */
+const struct gf_field *gf_work_field(struct gf_work *work, const struct gf_schema *schema,
+                                     struct gf_bytes name);
 
 /* gf_work_alloc - `count` zeroed elements, aligned to 8 bytes; or NULL. It may pause. */
 void *gf_work_alloc(struct gf_work *work, size_t count, size_t size);

@@ -70,7 +70,8 @@ static void return_read(struct gf_find *find, struct gf_args *args)
 
 static void filter_add(struct gf_find *find, struct gf_args *args, enum gf_field_type type)
 {
-    const struct gf_field *field = gf_schema_find(find->plan.request.schema, gf_args_next(args));
+    const struct gf_field *field =
+        gf_work_field(find->plan.work, find->plan.request.schema, gf_args_next(args));
     struct gf_query_tree *tree = &find->selection->tree;
     const struct gf_bytes *words = args->words + args->index;
     uint32_t count = type == GF_FIELD_GEO ? 4 : 2;
@@ -150,7 +151,8 @@ static void column_resolve(struct gf_find *find, struct gf_find_column *column)
 static void sortby_resolve(struct gf_find *find)
 {
     struct gf_find_column *column = &find->sort_column;
-    const struct gf_field *field = gf_schema_find(find->plan.request.schema, column->name);
+    const struct gf_field *field =
+        gf_work_field(find->plan.work, find->plan.request.schema, column->name);
 
     column_resolve(find, column);
     find->sort_field = field;

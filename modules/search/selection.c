@@ -150,7 +150,7 @@ struct gf_text_fields gf_selection_next_texts(const struct gf_search_plan *plan,
     struct gf_text_fields texts = {0};
 
     while (gf_args_left(&names) > 0 && gf_work_step(plan->work, schema->fields_count))
-        gf_text_fields_add(&texts, gf_schema_find(schema, gf_args_next(&names)));
+        gf_text_fields_add(&texts, gf_work_field(plan->work, schema, gf_args_next(&names)));
     return names.count > 0 ? texts : GF_TEXT_FIELDS_ALL;
 }
 

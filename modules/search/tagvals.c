@@ -14,7 +14,7 @@ struct tagvals {
 static struct gf_search_plan *tagvals_parse(struct gf_work *work,
                                             const struct gf_search_request *request)
 {
-    const struct gf_field *field = gf_schema_find(request->schema, request->words[2]);
+    const struct gf_field *field = gf_work_field(work, request->schema, request->words[2]);
     struct tagvals *tagvals;
 
     if (!field || field->type != GF_FIELD_TAG)

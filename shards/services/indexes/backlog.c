@@ -61,7 +61,7 @@ static void hold_look(struct gf_instance *instance)
 {
     struct gf_worker *worker = instance->worker;
     struct gf_server *server = worker->server;
-    uint64_t place = instance->id % GF_INDEX_HOLDS;
+    uint64_t place = instance->name_hash % GF_INDEX_HOLDS;
     bool holds = !instance->is_dropped && must_hold(instance);
 
     if (holds == instance->backlog.holds)
@@ -120,7 +120,7 @@ static uint32_t types_of(const struct gf_command *command)
 static bool is_held_by(const struct gf_conn *conn, const struct gf_instance *instance)
 {
     const struct gf_server *server = conn->worker->server;
-    uint64_t place = instance->id % GF_INDEX_HOLDS;
+    uint64_t place = instance->name_hash % GF_INDEX_HOLDS;
     uint64_t released_ns = atomic_load(&server->index_released_ns[place]);
 
     if (gf_bulk_is_pending(server, conn->session.id))

@@ -12,6 +12,7 @@ struct gf_coverage_prefix {
     struct gf_key_node node;         /* first; in the table unless `is_repeated` */
     struct gf_coverage_prefix *next; /* with the same bytes */
     struct gf_instance *instance;
+    const struct gf_schema *schema; /* held, for the bytes: the instance may get another */
     uint8_t type;
     bool is_repeated;
 };
@@ -81,6 +82,7 @@ static void prefix_add(struct gf_coverage *coverage, struct gf_instance *instanc
     *prefix = (struct gf_coverage_prefix){
         .node = {.hash = hash_of(text), .key = text},
         .instance = instance,
+        .schema = gf_schema_acquire(instance->schema),
         .type = instance->schema->is_json ? GF_TYPE_JSON : GF_TYPE_HASH,
         .is_repeated = first != NULL,
     };
@@ -130,6 +132,8 @@ void gf_coverage_release(struct gf_coverage *coverage)
         if (!coverage->prefixes[i].is_repeated)
             gf_key_table_remove(&coverage->table, &coverage->prefixes[i].node);
     }
+    for (uint32_t i = 0; i < coverage->prefixes_count; i++)
+        gf_schema_release(coverage->prefixes[i].schema);
     gf_free(GF_MEMORY_OTHER, coverage->prefixes);
     gf_free(GF_MEMORY_OTHER, coverage->sizes);
     gf_free(GF_MEMORY_OTHER, coverage);

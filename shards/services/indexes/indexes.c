@@ -181,8 +181,13 @@ static struct gf_instance *instance_for(struct gf_worker *worker, const struct g
     if (gf_bytes_is(it->kind, GF_DEFINITION_INDEX))
         schema = gf_schema_create(it->words, it->words_count, error);
     if (schema && gf_index_filter_check(schema, error)) {
-        struct gf_instance *instance = gf_instance_create(worker, schema, hash_of(it->line));
+        struct gf_instance *instance;
 
+        if (old && gf_schema_extends(schema, old->schema)) {
+            gf_instance_extend(old, schema, hash_of(it->line));
+            return old;
+        }
+        instance = gf_instance_create(worker, schema, hash_of(it->line));
         instance->skips_scan = schema->skips_initial_scan && !old && may_skip_scan(worker);
         return instance;
     }
@@ -256,7 +261,7 @@ struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker)
     struct gf_indexes_figures sum = {0};
 
     for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
-        sum.building_count += it->is_building;
+        sum.building_count += it->is_building || it->is_backfilling;
         sum.pending_count += gf_backlog_pending_count(&it->backlog);
         sum.unlinked_count += it->backlog.unlinked_count;
     }

@@ -1,6 +1,7 @@
 /* Decides when an instance's writer runs, and when its readers do. See instance.h. */
 #include "shards/services/indexes/instance.h"
 
+#include "core/hash.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/indexes/lookout.h"
@@ -25,7 +26,8 @@ static bool is_behind(const struct gf_instance *instance, bool counts_away)
 {
     const struct gf_worker *worker = instance->worker;
 
-    if (!instance->index || instance->is_building || gf_index_retired_count(instance->index) > 0 ||
+    if (!instance->index || instance->is_building || instance->is_backfilling ||
+        gf_index_retired_count(instance->index) > 0 ||
         gf_index_first_expire_ms(instance->index) <= gf_core_now_ms(worker->core))
         return true;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
@@ -71,10 +73,21 @@ static void readers_answer(struct gf_instance *instance, uint64_t pass,
     }
 }
 
+/* A reader waits for a backfill outside the line, where it would keep those behind it. */
 enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
-                                         bool takes_starved)
+                                         uint32_t fields_count, bool takes_starved)
 {
-    return gf_instance_enter_until(instance, task, takes_starved, UINT64_MAX);
+    do {
+        enum gf_instance_entry entry =
+            gf_instance_enter_until(instance, task, takes_starved, UINT64_MAX);
+
+        if (entry != GF_INSTANCE_ENTERED || fields_count <= instance->filled_count)
+            return entry;
+        gf_instance_leave(instance);
+        if (instance->backfill_is_starved)
+            return GF_INSTANCE_STARVED;
+    } while (gf_task_await(task));
+    return GF_INSTANCE_CANCELLED;
 }
 
 enum gf_instance_entry gf_instance_enter_until(struct gf_instance *instance, struct gf_task *task,
@@ -119,7 +132,8 @@ double gf_instance_progress(const struct gf_instance *instance)
 
     for (uint32_t i = 0; i < count; i++)
         sum += gf_marks_progress(&instance->marks[i]);
-    return (count > 0 ? sum / count : 1) * (instance->is_building ? PROGRESS_MAX : 1);
+    return (count > 0 ? sum / count : 1) *
+           (instance->is_building || instance->is_backfilling ? PROGRESS_MAX : 1);
 }
 
 /* ---- the writer ------------------------------------------------------------------------------ */
@@ -255,6 +269,8 @@ struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf
     *instance = (struct gf_instance){
         .schema = schema,
         .id = id,
+        .name_hash = gf_hash64(schema->name.data, schema->name.size, 0),
+        .filled_count = schema->fields_count,
         .worker = worker,
         .serial = ++worker->indexes->serial,
         .marks = gf_alloc(GF_MEMORY_OTHER, worker->owned_count * sizeof(struct gf_marks)),
@@ -268,6 +284,17 @@ struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf
     gf_list_push_back(&worker->indexes->instances, &instance->link);
     gf_instance_begin_build(instance);
     return instance;
+}
+
+/* The next pass extends the index. */
+void gf_instance_extend(struct gf_instance *instance, const struct gf_schema *schema, uint64_t id)
+{
+    GF_ASSERT(!instance->is_dropped);
+    gf_schema_release(instance->schema);
+    instance->schema = schema;
+    instance->id = id;
+    instance->is_backfilling = true;
+    gf_instance_look_soon(instance);
 }
 
 void gf_instance_drop(struct gf_instance *instance)

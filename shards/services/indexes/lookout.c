@@ -116,8 +116,8 @@ static void key_offer(const struct stretch *stretch, struct gf_marks *marks, str
     if (marks->cursor > lookout->cursor &&
         gf_cursor_of(gf_keyspace_hash(lookout->worker->server->hash_seed, key)) < marks->cursor)
         return;
-    if (marks == stretch->driver || gf_dict_count(&marks->pending) < PENDING_MAX)
-        gf_marks_add_pending(marks, key);
+    if (marks == stretch->driver || gf_dict_count(gf_marks_scanned(marks)) < PENDING_MAX)
+        gf_marks_add_scanned(marks, key);
     else
         marks->walk++;
 }

@@ -43,6 +43,7 @@ void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct 
     gf_dict_init(&marks->postponed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->deferred, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->backfill, GF_DICT_KEYS, seed);
 }
 
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
@@ -53,6 +54,7 @@ void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
     gf_dict_free_paced(&marks->postponed, pace);
     gf_dict_free_paced(&marks->pending, pace);
     gf_dict_free_paced(&marks->deferred, pace);
+    gf_dict_free_paced(&marks->backfill, pace);
 }
 
 static bool key_add(struct gf_dict *keys, struct gf_bytes key)
@@ -74,6 +76,16 @@ void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key)
 void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key)
 {
     marks->is_void |= !key_add(&marks->postponed, key);
+}
+
+struct gf_dict *gf_marks_scanned(struct gf_marks *marks)
+{
+    return marks->is_backfilling ? &marks->backfill : &marks->pending;
+}
+
+void gf_marks_add_scanned(struct gf_marks *marks, struct gf_bytes key)
+{
+    marks->is_void |= !key_add(gf_marks_scanned(marks), key);
 }
 
 static bool bulk_join(struct gf_marks *marks)
@@ -109,15 +121,22 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
         gf_instance_look_soon(marks->instance);
 }
 
-/* Keys that were marked before may stay: to read one again does no harm. */
-void gf_marks_begin(struct gf_marks *marks)
+void gf_marks_scan(struct gf_marks *marks)
 {
     const struct gf_lookout *lookout = marks->lookout;
     bool has_keys = gf_keyspace_count(lookout->keyspace) > 0;
 
-    marks->stamp = ++marks->instance->worker->indexes->stamp;
     marks->walk = has_keys ? lookout->walk + (lookout->cursor != 0) : 0;
     marks->cursor = 0;
+    marks->lacks_fields = false;
+}
+
+/* Keys that were marked before may stay: to read one again does no harm. */
+void gf_marks_begin(struct gf_marks *marks)
+{
+    gf_marks_scan(marks);
+    marks->stamp = ++marks->instance->worker->indexes->stamp;
+    marks->is_backfilling = false;
     marks->has_overflowed = false;
     marks->is_void = false;
     marks->defers_all = false;
@@ -151,7 +170,9 @@ bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition 
 
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition)
 {
-    return gf_marks_are_valid(marks, partition) && !gf_marks_are_scanning(marks) &&
+    return gf_marks_are_valid(marks, partition) && !marks->lacks_fields &&
+           (marks->is_backfilling ||
+            (!gf_marks_are_scanning(marks) && gf_dict_count(&marks->backfill) == 0)) &&
            marks->bulk_slots == 0 &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
 }

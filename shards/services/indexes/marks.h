@@ -23,11 +23,14 @@ struct gf_marks {
     struct gf_dict pending;      /* scanned, expired, or left out for lack of memory */
     struct gf_dict postponed;    /* from `bulk`: indexed between queries */
     struct gf_dict deferred;     /* by a preview, until the partition is served */
+    struct gf_dict backfill;     /* scanned while `is_backfilling` */
     const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
     uint64_t stamp;              /* gf_indexes.stamp when the scan began */
     uint64_t walk;               /* of the lookout: it brings the keys ... */
     uint64_t cursor;             /* ... from here on */
     bool is_hidden;              /* the index hides the partition, because it is a preview */
+    bool is_backfilling;         /* no pass waits for the walk, or for the keys that it brings */
+    bool lacks_fields;           /* the index has been extended, and no walk has begun since */
     bool defers_all;             /* a document of this preview has kept the core for too long */
     bool is_void;                /* they lack keys, and must begin anew */
     bool is_fresh; /* they have begun anew: the partition's documents must go before others come */
@@ -46,12 +49,16 @@ void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key);
 void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key);
 void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key);
+void gf_marks_add_scanned(struct gf_marks *marks, struct gf_bytes key);
 
 /* gf_marks_stamp - the writer reads the key with this hash anew. */
 void gf_marks_stamp(struct gf_marks *marks, uint64_t hash);
 
 /* gf_marks_add_changed - on the core that has the partition, in the middle of a write. */
 void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key);
+
+/* gf_marks_scanned - where the keys of a walk go: `pending` or `backfill`. */
+struct gf_dict *gf_marks_scanned(struct gf_marks *marks);
 
 /* gf_marks_are_scanning - a walk has yet to bring keys. gf_marks_progress - from 0 to 1. */
 bool gf_marks_are_scanning(const struct gf_marks *marks);
@@ -62,7 +69,10 @@ double gf_marks_progress(const struct gf_marks *marks);
 /* gf_marks_begin - all keys of the lookout's keyspace are to be indexed anew. */
 void gf_marks_begin(struct gf_marks *marks);
 
-/* gf_marks_are_valid - they tell all that the index lacks. gf_marks_are_done - that is nothing. */
+/* gf_marks_scan - a whole walk is to bring the keys, but the documents stay meanwhile. */
+void gf_marks_scan(struct gf_marks *marks);
+
+/* gf_marks_are_valid - they tell all that the index lacks. gf_marks_are_done - that is nothing, apart from a backfill. */
 bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition);
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition);
 

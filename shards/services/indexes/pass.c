@@ -20,6 +20,7 @@
 #define DROP_DOCUMENTS 64u  /* between two looks at the budget */
 #define BACKLOG_KEYS 64u    /* more marks in one partition: the writer falls behind */
 #define OVERDRAFT_PART 32u  /* of maxmemory */
+#define BACKFILL_PART 64u   /* the same for a backfill: it leaves room for writes */
 #define KEY_STEPS 8u        /* for a lookup */
 #define EVICTION_NS 200000u /* between two looks at whether eviction has caught up */
 
@@ -38,6 +39,7 @@ struct pass {
     bool is_starved;
     bool has_backlog;
     bool has_postponed;
+    bool may_backfill; /* the core has too many keys to add fields while queries wait */
     uint64_t seed;
 
     /* Of the partition in turn. */
@@ -68,7 +70,7 @@ static bool marks_hold(const struct gf_marks *marks)
 /* Writes stop by what is resident, and the index only by what is accounted, with an overdraft. So
  * the last writes that a full server has taken still fit into the index. `copied` bytes of a
  * document do not count: its allowance limits them. */
-static bool has_room(struct gf_worker *worker, size_t copied)
+static bool has_room(struct gf_worker *worker, uint32_t overdraft_part, size_t copied)
 {
     uint64_t limit = worker->settings.maxmemory;
     bool may_evict = !(worker->attention & GF_ATTENTION_PAUSE);
@@ -77,7 +79,7 @@ static bool has_room(struct gf_worker *worker, size_t copied)
         return true;
     return !worker->headroom.is_exhausted &&
            (limit == 0 ||
-            (uint64_t)gf_server_memory(worker->server) <= limit + limit / OVERDRAFT_PART + copied);
+            (uint64_t)gf_server_memory(worker->server) <= limit + limit / overdraft_part + copied);
 }
 
 static bool retired_sweep(struct pass *pass)
@@ -88,13 +90,21 @@ static bool retired_sweep(struct pass *pass)
     return true;
 }
 
-static bool room_make(struct pass *pass)
+static bool room_make(struct pass *pass, uint32_t overdraft_part)
 {
-    while (!has_room(pass->task->worker, pass->extract.values.capacity)) {
+    while (!has_room(pass->task->worker, overdraft_part, pass->extract.values.capacity)) {
         if (!pass_step(pass, KEY_STEPS) || !retired_sweep(pass))
             return false;
     }
     return true;
+}
+
+static void eviction_await(struct pass *pass)
+{
+    while (pass->task->worker->maxmemory.is_waiting && pass_step(pass, 1)) {
+        if (!retired_sweep(pass))
+            gf_task_wait(pass->task, EVICTION_NS);
+    }
 }
 
 /* It may evict, so no key is open. Writes free as many documents as they add, or retired ones could
@@ -107,11 +117,8 @@ static bool room_await(struct pass *pass)
         return true; /* the index keeps nothing of it */
     if (pass->instance->backlog.takes_changes || worker->settings.maxmemory != 0)
         (void)retired_sweep(pass);
-    while (worker->maxmemory.is_waiting && pass_step(pass, 1)) {
-        if (!retired_sweep(pass))
-            gf_task_wait(pass->task, EVICTION_NS);
-    }
-    return room_make(pass);
+    eviction_await(pass);
+    return room_make(pass, OVERDRAFT_PART);
 }
 
 /* While there is garbage, no key is evicted and no write is refused (memory/maxmemory.h). */
@@ -153,7 +160,7 @@ static bool document_put(struct pass *pass, struct gf_bytes key)
 /* Returns whether the key is a document. `extracts`: its fields are read, too. */
 static bool key_read(struct pass *pass, struct gf_bytes name, bool extracts)
 {
-    const struct gf_schema *schema = pass->instance->schema;
+    const struct gf_schema *schema = pass->filter.schema;
     struct gf_task_key key = {.key = name,
                               .partition = pass->marks->partition,
                               .now_ms = gf_core_now_ms(pass->task->worker->core)};
@@ -180,6 +187,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
 
     gf_backlog_note(pass->instance);
     (void)gf_dict_remove(&pass->marks->pending, key);
+    (void)gf_dict_remove(&pass->marks->backfill, key);
     is_document = key_read(pass, key, !pass->is_starved);
     (void)gf_dict_remove(&pass->marks->postponed, key); /* only now it has its stamp */
     if (is_document) {
@@ -283,6 +291,15 @@ static void keys_handle(struct pass *pass, key_handler *handle, bool are_changes
     gf_dict_free_paced(&pass->keys, &pass->task->pace);
 }
 
+/* A build that is under way stays one. */
+static void fields_add(const struct pass *pass, struct gf_marks *marks)
+{
+    if (pass->may_backfill && !pass->is_preview && !marks->is_fresh &&
+        !gf_marks_are_scanning(marks))
+        marks->is_backfilling = true;
+    gf_marks_scan(marks);
+}
+
 static void changes_take(void *context, struct gf_partition *partition)
 {
     struct pass *pass = context;
@@ -295,6 +312,8 @@ static void changes_take(void *context, struct gf_partition *partition)
     if (marks->is_void || marks->has_overflowed ||
         (pass->is_preview && !marks->is_hidden && !marks->is_fresh))
         gf_marks_begin(marks);
+    if (marks->lacks_fields)
+        fields_add(pass, marks);
     pass->begins_anew = marks->is_fresh;
     marks->is_fresh = false;
     marks->keys_count = gf_keyspace_count(marks->lookout->keyspace);
@@ -440,13 +459,17 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
         return false;
     keys_take(pass, &marks->deferred);
     keys_handle(pass, key_index, false);
-    if (!pass->is_starved)
-        partition_scan(pass, SCAN_KEYS_MIN + changes_count);
+    if (!marks->is_backfilling) {
+        keys_take(pass, &marks->backfill); /* of one that was broken off */
+        keys_handle(pass, key_index, false);
+        if (!pass->is_starved)
+            partition_scan(pass, SCAN_KEYS_MIN + changes_count);
+    }
     if (!pass->is_starved && marks_hold(marks)) {
         keys_take(pass, &marks->pending);
         keys_handle(pass, key_index, false);
     }
-    return marks_hold(marks) && !gf_marks_are_scanning(marks) &&
+    return marks_hold(marks) && (marks->is_backfilling || !gf_marks_are_scanning(marks)) &&
            gf_dict_count(&marks->pending) == 0;
 }
 
@@ -540,6 +563,32 @@ static bool preview_go_on(struct pass *pass, struct gf_marks *marks)
     return true;
 }
 
+/* One key, or one stretch of the walk. Returns false if it can do nothing now. */
+static bool backfill_go_on(struct pass *pass, struct gf_marks *marks)
+{
+    struct gf_instance *instance = pass->instance;
+
+    if (!marks->is_backfilling || !marks_hold(marks) || pass->is_starved ||
+        instance->backfill_is_starved)
+        return false;
+    pass->marks = marks;
+    if (gf_dict_count(&marks->backfill) == 0) {
+        marks->is_backfilling = gf_marks_are_scanning(marks);
+        return marks->is_backfilling && partition_visit(pass, scan_go_on);
+    }
+    eviction_await(pass);
+    instance->backfill_is_starved = !room_make(pass, BACKFILL_PART);
+    if (instance->backfill_is_starved)
+        return false;
+    key_pick(pass, &marks->backfill, key_index);
+    return true;
+}
+
+static bool chore_go_on(struct pass *pass, struct gf_marks *marks)
+{
+    return marks->is_hidden ? preview_go_on(pass, marks) : backfill_go_on(pass, marks);
+}
+
 /* They get as much time as others have had since they were put off, so they end under any load. */
 static uint64_t chores_end_ns(uint64_t now_ns, uint64_t put_off_ns)
 {
@@ -574,11 +623,12 @@ static void chores_run(struct pass *pass, uint64_t put_off_ns)
     struct gf_worker *worker = instance->worker;
     uint64_t now_ns = gf_core_clock_ns(worker->core);
     uint64_t end_ns = chores_end_ns(now_ns, put_off_ns);
-    uint32_t place = worker->layout.splits_keys ? 0 : worker->owned_count;
+    uint32_t place =
+        worker->layout.splits_keys || instance->is_backfilling ? 0 : worker->owned_count;
 
     instance->backlog.takes_changes = false;
     while (now_ns < end_ns) {
-        while (place < worker->owned_count && !preview_go_on(pass, &instance->marks[place]))
+        while (place < worker->owned_count && !chore_go_on(pass, &instance->marks[place]))
             place++;
         if ((!retired_sweep(pass) && place == worker->owned_count) || !pass_step(pass, KEY_STEPS))
             return;
@@ -605,6 +655,51 @@ static void expired_mark(struct pass *pass)
     }
 }
 
+static uint64_t keys_count(const struct gf_instance *instance)
+{
+    const struct gf_worker *worker = instance->worker;
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_marks *marks = &instance->marks[i];
+
+        count += gf_locks_is_away(&worker->locks, marks->partition) || !marks->lookout->keyspace
+                     ? marks->keys_count
+                     : gf_keyspace_count(marks->lookout->keyspace);
+    }
+    return count;
+}
+
+/* Gives the index the instance's schema. Returns false without memory. */
+static bool index_prepare(struct pass *pass)
+{
+    struct gf_instance *instance = pass->instance;
+
+    if (!instance->index)
+        instance->index = gf_index_create(instance->schema, instance->worker->server->hash_seed);
+    if (!instance->index || gf_index_schema(instance->index) == instance->schema)
+        return instance->index != NULL;
+    if (!gf_index_extend(instance->index, instance->schema))
+        return false;
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++)
+        instance->marks[i].lacks_fields = true;
+    pass->may_backfill = keys_count(instance) > instance->backlog.changes_max;
+    return true;
+}
+
+/* After a whole pass. FT.ALTER may have come again meanwhile. */
+static void backfill_look(struct gf_instance *instance)
+{
+    const struct gf_schema *schema = gf_index_schema(instance->index);
+
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
+        if (instance->marks[i].is_backfilling || !marks_hold(&instance->marks[i]))
+            return;
+    }
+    instance->filled_count = schema->fields_count;
+    instance->is_backfilling = schema != instance->schema;
+}
+
 enum gf_pass_result gf_pass_run(struct gf_instance *instance)
 {
     struct gf_worker *worker = instance->worker;
@@ -614,11 +709,11 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     bool is_whole = true;
 
     instance->chores_ns = 0;
-    if (!instance->index)
-        instance->index = gf_index_create(instance->schema, worker->server->hash_seed);
-    if (!instance->index || !gf_index_filter_init(&pass.filter, instance->schema, &pass.task->pace))
+    instance->backfill_is_starved = false;
+    if (!index_prepare(&pass) ||
+        !gf_index_filter_init(&pass.filter, instance->schema, &pass.task->pace))
         return GF_PASS_STARVED;
-    pass.is_starved = instance->is_starved && !room_make(&pass);
+    pass.is_starved = instance->is_starved && !room_make(&pass, OVERDRAFT_PART);
     gf_allowance_look(&instance->allowance, worker);
     if (put_off_ns != 0)
         postponed_index(&pass, put_off_ns);
@@ -629,6 +724,8 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
         chores_run(&pass, put_off_ns);
     if (pass.has_postponed)
         instance->chores_ns = gf_core_clock_ns(worker->core);
+    if (is_whole && !pass.is_starved && instance->is_backfilling)
+        backfill_look(instance);
     gf_backlog_end(instance);
     gf_task_fetch_end(pass.task);
     gf_extract_deinit(&pass.extract);

@@ -4,8 +4,8 @@
  * Of a bulk write (clients/bulk.h) it takes only the deletions at once. The other keys are
  * postponed, and each later pass begins with some of them. Until then they keep their old entries.
  *
- * It ends with a short time for chores, whose end no reader needs: it frees retired documents, and
- * indexes previews (lookout.h).
+ * It ends with a short time for chores, whose end no reader needs: it frees retired documents,
+ * takes backfills further (instance.h), and indexes previews (lookout.h).
  *
  * Without memory a pass only removes documents. The keys that it leaves out stay pending.
  */

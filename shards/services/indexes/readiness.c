@@ -72,7 +72,8 @@ static bool preview_look(struct gf_worker *worker, uint32_t place)
         const struct gf_marks *marks = &it->marks[place];
 
         if (it->is_starved ||
-            (gf_marks_are_valid(marks, worker->partitions[id]) && !gf_marks_are_scanning(marks) &&
+            (gf_marks_are_valid(marks, worker->partitions[id]) && !marks->lacks_fields &&
+             !gf_marks_are_scanning(marks) &&
              gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) <= FEW_MARKS))
             continue;
         is_indexed = false;

@@ -51,8 +51,8 @@ static void steps_return(struct gf_host *host)
 static struct gf_index *index_enter(struct gf_search_host *callbacks)
 {
     struct gf_host *host = host_of(callbacks);
-    enum gf_instance_entry result =
-        gf_instance_enter(host->instance, &host->runner->task, host->takes_starved);
+    enum gf_instance_entry result = gf_instance_enter(
+        host->instance, &host->runner->task, host->runner->work.fields_count, host->takes_starved);
 
     if (result == GF_INSTANCE_ENTERED) {
         host->stamp = host->instance->worker->indexes->stamp;
@@ -98,7 +98,7 @@ static bool key_may_have_changed(struct gf_search_host *callbacks)
 /* A write since the match may have taken the open key out of the index's FILTER. */
 static bool key_is_rejected(struct gf_host *host)
 {
-    const struct gf_schema *schema = host->instance->schema;
+    const struct gf_schema *schema = host->schema;
 
     return schema->filter.data && gf_schema_takes(schema, host->key.object) &&
            key_may_have_changed(&host->host) &&
@@ -164,7 +164,7 @@ static void key_close(struct gf_search_host *callbacks)
 static bool user_admit(struct gf_host *host, const struct gf_search_order *order)
 {
     const struct gf_worker *worker = host->runner->task.worker;
-    const struct gf_schema *schema = host->instance->schema;
+    const struct gf_schema *schema = host->schema;
 
     host->user = gf_permit_limits_of(worker, order->user);
     if (!host->user)
@@ -244,8 +244,7 @@ struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_s
 static void engine_run(struct gf_host *host, const struct gf_search_order *order,
                        struct gf_search_plan *given, struct gf_buf *answer)
 {
-    struct gf_search_plan *plan =
-        given ? given : gf_host_parse(host->runner, order, host->instance->schema);
+    struct gf_search_plan *plan = given ? given : gf_host_parse(host->runner, order, host->schema);
 
     if (!plan)
         return;
@@ -279,11 +278,12 @@ void gf_host_answer(struct gf_runner *runner, const struct gf_search_order *orde
         gf_runner_fail(runner, GF_SEARCH_UNSETTLED);
         return;
     }
-    gf_instance_acquire(host.instance);
+    host.schema = gf_schema_acquire(gf_instance_acquire(host.instance)->schema);
     if (user_admit(&host, order))
         engine_run(&host, order, plan, answer);
     gf_task_fetch_end(&runner->task);
     gf_user_release(host.user);
+    gf_schema_release(host.schema);
     gf_instance_release(host.instance);
     if (gf_work_ok(&runner->work) && worker->record.on && !order->skips_log)
         log_await(runner);

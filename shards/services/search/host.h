@@ -26,8 +26,9 @@ struct gf_search_order {
 struct gf_host {
     struct gf_search_host host;
     struct gf_runner *runner;
-    struct gf_instance *instance; /* held */
-    struct gf_user *user;         /* held; NULL: it may do everything */
+    struct gf_instance *instance;   /* held */
+    const struct gf_schema *schema; /* held: FT.ALTER replaces that of the instance */
+    struct gf_user *user;           /* held; NULL: it may do everything */
     struct gf_rights_request rights;
     struct gf_task_key key;  /* between `open` and `close` */
     uint64_t stamp;          /* gf_indexes.stamp at `enter`; 0 before */

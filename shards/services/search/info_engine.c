@@ -45,14 +45,11 @@ static enum gf_instance_entry index_enter(struct gf_host *host)
                                    worker->core->now_ns + patience_ns);
 }
 
-static void unfinished_count(const struct gf_host *host, struct gf_index_statistics *own)
+static void unscanned_count(const struct gf_host *host, struct gf_index_statistics *own)
 {
     double progress = gf_instance_progress(host->instance);
-    double docs_count;
+    double docs_count = (double)own->figures[GF_INDEX_DOCS];
 
-    if (host->instance->index && !host->host.may_read)
-        gf_index_add_statistics(host->instance->index, own);
-    docs_count = (double)own->figures[GF_INDEX_DOCS];
     own->figures[GF_INDEX_UNSCANNED] =
         1 + (uint64_t)(docs_count * (1 - progress) / (progress + PROGRESS_MIN));
 }
@@ -81,9 +78,11 @@ static void figures_count(struct gf_host *host, struct gf_index_statistics *own)
         gf_instance_leave(host->instance);
     } else if (entry == GF_INSTANCE_DROPPED) {
         gf_runner_fail(host->runner, GF_SEARCH_UNSETTLED);
-    } else {
-        unfinished_count(host, own);
+    } else if (host->instance->index && !host->host.may_read) {
+        gf_index_add_statistics(host->instance->index, own);
     }
+    if (entry != GF_INSTANCE_ENTERED || host->instance->is_backfilling)
+        unscanned_count(host, own);
     if (!host->host.may_read)
         own->figures[GF_INDEX_PENDING] = gf_backlog_pending_count(&host->instance->backlog);
 }

@@ -80,6 +80,7 @@ void gf_runner_renew(struct gf_runner *runner)
     runner->size_max = size_max_of(worker);
     runner->task.budget.end = GF_BUDGET_OPEN;
     runner->work.error[0] = '\0';
+    runner->work.fields_count = 0;
     runner->work.budget = (struct gf_budget){.pace = &runner->task.pace,
                                              .steps_left = worker->settings.search_max_steps,
                                              .bytes_left = runner->size_max};

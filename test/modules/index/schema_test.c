@@ -66,6 +66,24 @@ Test(index_schema, an_altered_one_keeps_the_options_and_fields)
     gf_schema_release(schema);
 }
 
+/* A node may see a drop and a new definition as one change. */
+Test(index_schema, only_further_fields_extend_one)
+{
+    static const char *const lines[] = {"i SCHEMA t TAG u TEXT",   "i SCHEMA t TAG SORTABLE u TEXT",
+                                        "i SCHEMA t TAG SORTABLE", "i SCHEMA t TEXT u TEXT",
+                                        "j SCHEMA t TAG u TEXT",   "i SCHEMA t TAG"};
+    char error[GF_SCHEMA_ERROR_SIZE];
+    struct gf_schema *old = fixture_schema(GF_BYTES("i SCHEMA t TAG"), error);
+
+    for (uint32_t i = 0; i < GF_COUNT(lines); i++) {
+        struct gf_schema *schema = fixture_schema(gf_bytes_of(lines[i]), error);
+
+        cr_expect_eq(gf_schema_extends(schema, old), i == 0, "%s", lines[i]);
+        gf_schema_release(schema);
+    }
+    gf_schema_release(old);
+}
+
 Test(index_schema, every_language_has_a_stemmer)
 {
     struct gf_budget budget = gf_budget_unlimited(NULL);

@@ -53,6 +53,22 @@ static void index_replace(struct sim_side nodes)
     indexes_create(nodes);
 }
 
+/* The field repeats an old one, so the answers stay as they are. A core backfills only if it has
+ * more keys than search-max-pending. */
+static void index_alter(struct sim_side nodes, uint32_t round)
+{
+    uint64_t chosen = sim_below(nodes.first->node.world, SIM_DOCUMENTS_INDEXES);
+    char request[96];
+
+    for (uint32_t i = 0; i < 9; i++) {
+        snprintf(request, sizeof(request), "SET {d%u}%u x", round, i);
+        sim_side_insist(nodes, request, "OK");
+    }
+    snprintf(request, sizeof(request), "FT.ALTER %s SCHEMA ADD %sn AS n%u NUMERIC",
+             sim_documents_indexes[chosen].name, chosen == 0 ? "" : "$.", round);
+    sim_side_insist_either(nodes, request, "OK", "Duplicate");
+}
+
 /* A node joins in the first round. Then a node is drained, and gets partitions again. */
 static void partitions_move(uint32_t round)
 {
@@ -110,6 +126,7 @@ static void round_play(uint32_t round)
     load.pause_max_ns = cluster->timeout_ns / 4;
     if (sim_one_in(world, 2))
         index_replace(load.written);
+    index_alter(load.written, round);
     sim_load_stop(&load);
 
     load.faults_left = 1 + sim_below(world, 3);
@@ -153,6 +170,8 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
     load.written = load.victims = nodes;
     sim_documents_init(&load);
     indexes_create(nodes);
+    if (sim_one_in(cluster->world, 2))
+        sim_side_insist(nodes, "CONFIG SET search-max-pending 8", "OK");
     for (uint32_t round = 0; round < ROUNDS; round++) {
         if (round > 0 && sim_one_in(cluster->world, 3))
             flush_play(load.written);
