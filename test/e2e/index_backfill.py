@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Queries go on while the documents get the fields of an FT.ALTER."""
+"""Queries go on while the documents get the fields of an FT.ALTER, and while those of a SWAPDB are indexed."""
 
 import os
 import sys
@@ -126,6 +126,62 @@ class Alter(Layouts, Case):
         self.assertEqual(self.count("@n:[1 1]"), COUNT - 1)
         self.must("CONFIG", "SET", "maxmemory", 0)
         self.assertEqual(self.count("@m:[1 1]"), COUNT - 1)
+
+
+class Swap(Layouts, Case):
+    n = 0
+
+    def prepare(self):
+        """The databases have half of their keys in common. The field n is the first number of the database."""
+        for name in "ij":
+            self.assertTrue(eventually(lambda: self.client.call("FT.CREATE", name, "SCHEMA", "n", "NUMERIC", "t", "TEXT") == OK, 30))
+        for db in (1, 0):
+            self.client.pipeline([("SELECT", db), *(("HSET", i + db * COUNT // 2, "n", db, "t", WORDS) for i in range(COUNT))])
+        self.assertEqual(self.count(), COUNT)
+
+    def is_overtaken(self, node):
+        """Whether a query that began after the swap was answered before all keys were indexed."""
+        self.n = 1 - self.n
+        counts = []
+        with node.client(60) as writer, ThreadPoolExecutor() as pool:
+            reply = pool.submit(writer.call, "SWAPDB", 0, 1)
+            while not reply.done():
+                if self.must("HGET", COUNT - 1, "n") == b"%d" % self.n:
+                    count, *found = self.must("FT.SEARCH", "i", "*", "RETURN", 1, "n")
+                    self.assertEqual(found[1::2], [[b"n", b"%d" % self.n]] * min(count, 10))
+                    self.assertEqual(self.count(f"-@n:[{self.n} {self.n}]"), 0)
+                    counts.append(count)
+            self.assertEqual(reply.result(), OK)
+        self.assertEqual([self.count(f"@n:[{self.n} {self.n}]", name) for name in "ij"], [COUNT, COUNT])
+        return min(counts, default=COUNT) < COUNT
+
+    def check_on(self, nodes):
+        self.prepare()
+        self.slow_down(nodes, 8)
+        for node in nodes:
+            self.assertTrue(any(self.is_overtaken(node) for _ in range(5)))
+        for swaps in ([("SWAPDB", 1, 0)], [("SWAPDB", 0, 1)] * 2, [("MULTI",), ("SWAPDB", 0, 1), ("SWAPDB", 1, 2), ("EXEC",)]):
+            self.assertEqual(plain(self.client.pipeline([*swaps, counting("*")])[-1]), [COUNT], swaps)
+
+    def test_a_drop_lets_the_reply_go(self):
+        self.start()
+        self.prepare()
+        self.slow_down([self.server], 8)
+        with self.server.client(60) as writer:
+            writer.send("SWAPDB", 0, 1)
+            self.assertTrue(eventually(lambda: self.must("HGET", COUNT - 1, "n") == b"1", 30, pause=0))
+            self.client.pipeline([("FT.DROPINDEX", "j"), ("FT.DROPINDEX", "i", "DD")])
+            self.assertEqual(writer.read(), OK)
+        self.assertEqual(self.must("DBSIZE"), 0)
+
+    def test_lack_of_memory_lets_the_reply_go(self):
+        self.start()
+        self.prepare()
+        self.must("CONFIG", "SET", "maxmemory", 1)
+        self.must("SWAPDB", 0, 1)
+        self.assertIn("OOM the index is incomplete", str(self.client.call(*counting("*"))))
+        self.must("CONFIG", "SET", "maxmemory", 0)
+        self.assertEqual(self.count("@n:[1 1]"), COUNT)
 
 
 if __name__ == "__main__":

@@ -66,7 +66,7 @@ void gf_events_stamp(struct gf_event_bus *bus, bool is_on)
 
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink)
 {
-    GF_ASSERT(sink->take != NULL || sink->cleared != NULL);
+    GF_ASSERT(sink->take != NULL || sink->cleared != NULL || sink->swapped != NULL);
     gf_list_push_back(&bus->sinks, &sink->link);
     bus->events.wanted = wanted_now(bus);
 }

@@ -38,6 +38,11 @@ static uint64_t slot_make(uint64_t client, enum gf_bulk_state state, uint64_t co
     return hash_of(client) << HASH_SHIFT | (uint64_t)state << STATE_SHIFT | count;
 }
 
+static bool is_swap(const struct gf_command *command)
+{
+    return (command->flags & GF_ALL_KEYS) && (command->traits & GF_NAMES_DATABASES);
+}
+
 void gf_bulk_weigh(struct gf_bulk *bulk, const struct gf_run *run)
 {
     struct gf_bulk_tally *tally = &bulk->tallies[place_of(run->client)];
@@ -49,7 +54,7 @@ void gf_bulk_weigh(struct gf_bulk *bulk, const struct gf_run *run)
         *tally = (struct gf_bulk_tally){.client = run->client, .now_ms = now_ms};
     for (uint32_t i = 0; i < run->words_count && tally->size <= BULK_SIZE; i++)
         tally->size += WORD_SIZE + run->words[i].size;
-    bulk->client = tally->size > BULK_SIZE ? run->client : 0;
+    bulk->client = tally->size > BULK_SIZE || is_swap(run->command) ? run->client : 0;
 }
 
 bool gf_bulk_join(struct gf_server *server, uint64_t client, uint64_t *slots)
@@ -65,6 +70,17 @@ bool gf_bulk_join(struct gf_server *server, uint64_t client, uint64_t *slots)
     } while (next != old && !atomic_compare_exchange_weak(slot, &old, next));
     *slots |= bit;
     return true;
+}
+
+void gf_bulk_share(struct gf_server *server, uint64_t joined, uint64_t *slots)
+{
+    for (uint64_t rest = joined & ~*slots; rest != 0; rest &= rest - 1) {
+        uint64_t count =
+            atomic_fetch_add(&server->bulk_slots[__builtin_ctzll(rest)], 1) & COUNT_MASK;
+
+        GF_ASSERT(count > 0 && count < COUNT_MASK);
+    }
+    *slots |= joined;
 }
 
 void gf_bulk_leave(struct gf_server *server, uint64_t *slots)

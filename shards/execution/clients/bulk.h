@@ -1,8 +1,9 @@
 /* Holds the reply to a bulk write until the indexes have it. So no query needs to wait for it.
  *
  * A *bulk write* is a transaction, script or command over several keys, from its second megabyte
- * on. Its client gets a slot, which all cores of the node see. Whoever puts off a part of the work
- * *joins* the slot, and leaves it when that is done. Until then the client's output stays here.
+ * on. SWAPDB is one, too. Its client gets a slot, which all cores of the node see. Whoever puts off
+ * a part of the work *joins* the slot, and leaves it when that is done. Until then the client's
+ * output stays here.
  *
  *   HELD    the output of all connections with the client's id waits
  *   OPEN    circuits are exempt: a transaction over nodes needs their answers to free its locks
@@ -46,6 +47,9 @@ void gf_bulk_weigh(struct gf_bulk *bulk, const struct gf_run *run);
 bool gf_bulk_join(struct gf_server *server, uint64_t client, uint64_t *slots);
 void gf_bulk_leave(struct gf_server *server, uint64_t *slots);
 bool gf_bulk_is_any_forced(const struct gf_server *server, uint64_t slots);
+
+/* gf_bulk_share - adds to `slots` those that another has joined. Their states stay. */
+void gf_bulk_share(struct gf_server *server, uint64_t joined, uint64_t *slots);
 
 /* gf_bulk_is_pending - the client has a slot that is not forced. Only then gf_bulk_set acts. */
 bool gf_bulk_is_pending(const struct gf_server *server, uint64_t client);

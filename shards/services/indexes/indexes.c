@@ -1,6 +1,7 @@
 /* Makes a core's instances and names follow the setting. See indexes.h. */
 #include "shards/services/indexes/indexes.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/hash.h"
@@ -268,6 +269,39 @@ struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker)
     return sum;
 }
 
+/* ---- SWAPDB ---------------------------------------------------------------------------------- */
+
+static int ids_compare(const void *a, const void *b)
+{
+    return *(const uint16_t *)a - *(const uint16_t *)b;
+}
+
+/* The partition may be borrowed. */
+static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *partition,
+                              uint32_t a, uint32_t b)
+{
+    const struct gf_server *server =
+        gf_container(sink, struct gf_indexes, sink)->tasks.worker->server;
+    uint16_t id = (uint16_t)partition->id;
+    const struct gf_worker *owner = &server->workers[server->router.owners[id]];
+    const uint16_t *found = bsearch(&id, owner->owned, owner->owned_count, sizeof(id), ids_compare);
+
+    GF_ASSERT(found != NULL);
+    if (a == 0 || b == 0)
+        gf_lookout_swap(&owner->indexes->lookouts[found - owner->owned],
+                        partition->databases[a + b]);
+}
+
+/* No pass may come for them: the last index has gone, or a second SWAPDB has undone the first. */
+static void swaps_look(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (!gf_locks_is_away(&worker->locks, worker->owned[i]) &&
+            worker->indexes->lookouts[i].swap_slots != 0)
+            (void)gf_lookout_renew(&worker->indexes->lookouts[i]);
+    }
+}
+
 /* ---- start and end --------------------------------------------------------------------------- */
 
 /* Many instances take turns. That delays no query, because a reader looks for itself. */
@@ -277,6 +311,7 @@ void gf_indexes_tick(struct gf_worker *worker)
     uint32_t period = 1 + indexes->names.table.count / TICK_INSTANCES;
     uint64_t turn = indexes->ticks_count++;
 
+    swaps_look(worker);
     for (struct gf_link *link = gf_list_peek_front(&indexes->instances); link;
          link = gf_list_next(&indexes->instances, link)) {
         struct gf_instance *it = gf_container(link, struct gf_instance, link);
@@ -311,6 +346,8 @@ void gf_indexes_init(struct gf_worker *worker)
     gf_list_init(&worker->indexes->edits);
     gf_list_init(&worker->indexes->instances);
     gf_list_init(&worker->indexes->linker.due);
+    worker->indexes->sink.swapped = databases_swapped;
+    gf_events_add(&worker->events, &worker->indexes->sink);
     worker->indexes->lookouts =
         gf_alloc(GF_MEMORY_OTHER, worker->owned_count * sizeof(struct gf_lookout));
     for (uint32_t i = 0; i < worker->owned_count; i++)
@@ -323,8 +360,11 @@ void gf_indexes_deinit(struct gf_worker *worker)
     struct gf_link *link;
 
     gf_indexes_leave(worker);
-    for (uint32_t i = 0; i < worker->owned_count; i++)
+    gf_events_remove(&worker->events, &worker->indexes->sink);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        gf_bulk_leave(worker->server, &worker->indexes->lookouts[i].swap_slots);
         gf_lookout_deinit(&worker->indexes->lookouts[i]);
+    }
     while ((link = gf_list_peek_front(&worker->indexes->instances)))
         gf_instance_destroy(gf_container(link, struct gf_instance, link));
     gf_tasks_deinit(&worker->indexes->tasks);

@@ -1,6 +1,7 @@
 /* The indexes of one core: an instance for each definition in the setting `search-indexes`. */
 #pragma once
 
+#include "shards/base/partitions/events.h"
 #include "shards/base/partitions/key_table.h"
 #include "shards/services/indexes/instance.h"
 #include "shards/services/indexes/linker.h"
@@ -24,7 +25,8 @@ struct gf_indexes {
     struct gf_coverage *coverage; /* held; NULL without an index */
     struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
     struct gf_linker linker;
-    uint64_t serial; /* of the newest instance */
+    struct gf_event_sink sink; /* hears of SWAPDB */
+    uint64_t serial;           /* of the newest instance */
     uint64_t ticks_count;
     uint64_t hold_seen_ns;  /* backlog.h */
     uint64_t setting_hash;  /* of `setting`, without its synonyms */

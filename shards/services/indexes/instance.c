@@ -73,6 +73,15 @@ static void readers_answer(struct gf_instance *instance, uint64_t pass,
     }
 }
 
+static bool has_swap(const struct gf_instance *instance)
+{
+    for (uint32_t i = 0; i < instance->worker->owned_count; i++) {
+        if (instance->marks[i].swap_slots != 0)
+            return true;
+    }
+    return false;
+}
+
 /* A reader waits for a backfill outside the line, where it would keep those behind it. */
 enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
                                          uint32_t fields_count, bool takes_starved)
@@ -81,10 +90,11 @@ enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf
         enum gf_instance_entry entry =
             gf_instance_enter_until(instance, task, takes_starved, UINT64_MAX);
 
-        if (entry != GF_INSTANCE_ENTERED || fields_count <= instance->filled_count)
+        if (entry != GF_INSTANCE_ENTERED ||
+            (fields_count <= instance->filled_count && !(takes_starved && has_swap(instance))))
             return entry;
         gf_instance_leave(instance);
-        if (instance->backfill_is_starved)
+        if (instance->backfill_is_starved && !takes_starved)
             return GF_INSTANCE_STARVED;
     } while (gf_task_await(task));
     return GF_INSTANCE_CANCELLED;

@@ -6,6 +6,7 @@
  *
  * FT.ALTER extends the index in place. The old documents get the new fields in a *backfill*: a walk
  * whose keys are indexed between queries. Only a reader that names such a field waits for its end.
+ * The keys that SWAPDB brings are backfilled, too. Readers miss them until its reply.
  */
 #pragma once
 
@@ -92,13 +93,15 @@ void gf_instance_release(struct gf_instance *instance);
  * stays as it is until gf_instance_leave.
  *
  * fields_count   it also waits until all documents have so many fields of the schema
- * takes_starved  enter also if documents are missing for lack of memory; `is_starved` then tells
+ * takes_starved  enter also if documents are missing for lack of memory; `is_starved` then tells.
+ *                Such a reader is to see all others, so it waits for the backfill of a SWAPDB
  */
 enum gf_instance_entry gf_instance_enter(struct gf_instance *instance, struct gf_task *task,
                                          uint32_t fields_count, bool takes_starved);
 void gf_instance_leave(struct gf_instance *instance);
 
-/* gf_instance_enter_until - the same, but it waits for no backfill, and only until the core's `now_ns` is `end_ns`. */
+/* gf_instance_enter_until - the same, but it waits for no backfill, and only until the core's
+ * `now_ns` is `end_ns`. */
 enum gf_instance_entry gf_instance_enter_until(struct gf_instance *instance, struct gf_task *task,
                                                bool takes_starved, uint64_t end_ns);
 

@@ -71,7 +71,7 @@ bool gf_lookout_is_ahead(const struct gf_lookout *lookout)
     return lookout->keyspace != partition_of(lookout)->databases[0];
 }
 
-uint32_t gf_lookout_renew(struct gf_lookout *lookout)
+static uint32_t keyspace_observe(struct gf_lookout *lookout)
 {
     const struct gf_indexes *indexes = lookout->worker->indexes;
     uint32_t count = 0;
@@ -94,6 +94,44 @@ uint32_t gf_lookout_renew(struct gf_lookout *lookout)
          (it = gf_indexes_next(indexes, it)) && it->serial > lookout->serial; count++)
         gf_marks_begin(&it->marks[lookout->place]);
     lookout->serial = indexes->serial;
+    return count;
+}
+
+void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keyspace)
+{
+    const struct gf_worker *here = gf_worker_of(gf_core_here());
+    struct gf_instance *any;
+
+    lookout->swapped = NULL;
+    if (here->bulk.client != 0 &&
+        gf_bulk_join(here->server, here->bulk.client, &lookout->swap_slots))
+        lookout->swapped = keyspace;
+    if (here == lookout->worker && (any = gf_indexes_next(here->indexes, NULL)))
+        gf_instance_look_soon(any); /* its pass makes all others begin, too */
+}
+
+/* Marks that an earlier SWAPDB has left incomplete hold the reply to this one, too. */
+static void swap_pass_on(struct gf_lookout *lookout)
+{
+    const struct gf_worker *worker = lookout->worker;
+
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+        struct gf_marks *marks = &it->marks[lookout->place];
+
+        if (lookout->keyspace == lookout->swapped && (marks->is_fresh || marks->swap_slots != 0)) {
+            gf_bulk_share(worker->server, lookout->swap_slots, &marks->swap_slots);
+            marks->is_backfilling = it->is_backfilling = true;
+        }
+    }
+    gf_bulk_leave(worker->server, &lookout->swap_slots);
+}
+
+uint32_t gf_lookout_renew(struct gf_lookout *lookout)
+{
+    uint32_t count = keyspace_observe(lookout);
+
+    if (lookout->swap_slots != 0)
+        swap_pass_on(lookout);
     return count;
 }
 

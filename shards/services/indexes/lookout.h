@@ -3,6 +3,8 @@
  * Whatever replaces that keyspace (a flush, SWAPDB, a move, a rebuild) needs no call: the next
  * writer finds another one there, and all indexes begin anew.
  *
+ * The reply to SWAPDB is held (clients/bulk.h), so that build can be a backfill (instance.h).
+ *
  * During a preview (ownership/preview.h) it observes the keys that are about to be served. They
  * keep their keyspace in the hand-over, so nothing begins anew then.
  *
@@ -25,9 +27,18 @@ struct gf_lookout {
     uint64_t serial; /* of the newest instance that it knows */
     uint64_t walk;   /* the number of the walk that is under way or next; from 1 */
     uint64_t cursor; /* of that walk */
+
+    /* These go with the partition when it is lent. */
+    uint64_t swap_slots; /* of the SWAPDBs that no marks know of yet */
+    const struct gf_keyspace
+        *swapped; /* that the last has brought, if it has a slot; only to be compared */
 };
 
 void gf_lookout_deinit(struct gf_lookout *lookout);
+
+/* gf_lookout_swap - on the core that has the partition: SWAPDB is about to bring this keyspace,
+ * which may be NULL. */
+void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keyspace);
 
 /* The rest is called while the partition is on its own core. */
 

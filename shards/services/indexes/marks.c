@@ -48,6 +48,7 @@ void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct 
 
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
 {
+    gf_marks_end_backfill(marks);
     gf_bulk_leave(marks->instance->worker->server, &marks->bulk_slots);
     gf_dict_free_paced(&marks->changed, pace);
     gf_dict_free_paced(&marks->bulk, pace);
@@ -121,6 +122,12 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
         gf_instance_look_soon(marks->instance);
 }
 
+void gf_marks_end_backfill(struct gf_marks *marks)
+{
+    marks->is_backfilling = false;
+    gf_bulk_leave(marks->instance->worker->server, &marks->swap_slots);
+}
+
 void gf_marks_scan(struct gf_marks *marks)
 {
     const struct gf_lookout *lookout = marks->lookout;
@@ -134,9 +141,9 @@ void gf_marks_scan(struct gf_marks *marks)
 /* Keys that were marked before may stay: to read one again does no harm. */
 void gf_marks_begin(struct gf_marks *marks)
 {
+    gf_marks_end_backfill(marks);
     gf_marks_scan(marks);
     marks->stamp = ++marks->instance->worker->indexes->stamp;
-    marks->is_backfilling = false;
     marks->has_overflowed = false;
     marks->is_void = false;
     marks->defers_all = false;

@@ -24,6 +24,7 @@ struct gf_marks {
     struct gf_dict postponed;    /* from `bulk`: indexed between queries */
     struct gf_dict deferred;     /* by a preview, until the partition is served */
     struct gf_dict backfill;     /* scanned while `is_backfilling` */
+    uint64_t swap_slots;         /* of the SWAPDBs whose replies wait for the backfill */
     const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
     uint64_t stamp;              /* gf_indexes.stamp when the scan began */
     uint64_t walk;               /* of the lookout: it brings the keys ... */
@@ -60,6 +61,9 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key);
 /* gf_marks_scanned - where the keys of a walk go: `pending` or `backfill`. */
 struct gf_dict *gf_marks_scanned(struct gf_marks *marks);
 
+/* gf_marks_end_backfill - from now on, readers wait for what is left of it, and no reply does. */
+void gf_marks_end_backfill(struct gf_marks *marks);
+
 /* gf_marks_are_scanning - a walk has yet to bring keys. gf_marks_progress - from 0 to 1. */
 bool gf_marks_are_scanning(const struct gf_marks *marks);
 double gf_marks_progress(const struct gf_marks *marks);
@@ -72,7 +76,8 @@ void gf_marks_begin(struct gf_marks *marks);
 /* gf_marks_scan - a whole walk is to bring the keys, but the documents stay meanwhile. */
 void gf_marks_scan(struct gf_marks *marks);
 
-/* gf_marks_are_valid - they tell all that the index lacks. gf_marks_are_done - that is nothing, apart from a backfill. */
+/* gf_marks_are_valid - they tell all that the index lacks. gf_marks_are_done - that is nothing,
+ * apart from a backfill. */
 bool gf_marks_are_valid(const struct gf_marks *marks, const struct gf_partition *partition);
 bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *partition);
 

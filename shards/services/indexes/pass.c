@@ -294,8 +294,7 @@ static void keys_handle(struct pass *pass, key_handler *handle, bool are_changes
 /* A build that is under way stays one. */
 static void fields_add(const struct pass *pass, struct gf_marks *marks)
 {
-    if (pass->may_backfill && !pass->is_preview && !marks->is_fresh &&
-        !gf_marks_are_scanning(marks))
+    if (pass->may_backfill && !marks->is_fresh && !gf_marks_are_scanning(marks))
         marks->is_backfilling = true;
     gf_marks_scan(marks);
 }
@@ -314,6 +313,8 @@ static void changes_take(void *context, struct gf_partition *partition)
         gf_marks_begin(marks);
     if (marks->lacks_fields)
         fields_add(pass, marks);
+    if (pass->is_preview)
+        gf_marks_end_backfill(marks);
     pass->begins_anew = marks->is_fresh;
     marks->is_fresh = false;
     marks->keys_count = gf_keyspace_count(marks->lookout->keyspace);
@@ -431,6 +432,15 @@ static bool bulk_sort(struct pass *pass)
     return true;
 }
 
+/* Queries may miss the documents of a SWAPDB only while its reply waits. That must not be for
+ * memory. */
+static bool swap_is_overdue(const struct gf_instance *instance, const struct gf_marks *marks)
+{
+    return marks->swap_slots != 0 &&
+           (instance->is_starved || instance->backfill_is_starved ||
+            gf_bulk_is_any_forced(instance->worker->server, marks->swap_slots));
+}
+
 /* A scan gets as many keys as the writes, so it ends in a storm of them, too. Returns whether the
  * index has all that the partition had before. */
 static bool partition_index(struct pass *pass, struct gf_marks *marks)
@@ -438,6 +448,8 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
     const struct gf_worker *worker = pass->task->worker;
     uint64_t changes_count;
 
+    if (swap_is_overdue(pass->instance, marks))
+        gf_marks_end_backfill(marks);
     if (!gf_locks_is_away(&worker->locks, marks->partition) &&
         gf_marks_are_done(marks, worker->partitions[marks->partition]))
         return true;
@@ -573,8 +585,10 @@ static bool backfill_go_on(struct pass *pass, struct gf_marks *marks)
         return false;
     pass->marks = marks;
     if (gf_dict_count(&marks->backfill) == 0) {
-        marks->is_backfilling = gf_marks_are_scanning(marks);
-        return marks->is_backfilling && partition_visit(pass, scan_go_on);
+        if (gf_marks_are_scanning(marks))
+            return partition_visit(pass, scan_go_on);
+        gf_marks_end_backfill(marks);
+        return false;
     }
     eviction_await(pass);
     instance->backfill_is_starved = !room_make(pass, BACKFILL_PART);
@@ -627,6 +641,7 @@ static void chores_run(struct pass *pass, uint64_t put_off_ns)
         worker->layout.splits_keys || instance->is_backfilling ? 0 : worker->owned_count;
 
     instance->backlog.takes_changes = false;
+    instance->backfill_is_starved = false;
     while (now_ns < end_ns) {
         while (place < worker->owned_count && !chore_go_on(pass, &instance->marks[place]))
             place++;
@@ -709,7 +724,6 @@ enum gf_pass_result gf_pass_run(struct gf_instance *instance)
     bool is_whole = true;
 
     instance->chores_ns = 0;
-    instance->backfill_is_starved = false;
     if (!index_prepare(&pass) ||
         !gf_index_filter_init(&pass.filter, instance->schema, &pass.task->pace))
         return GF_PASS_STARVED;
