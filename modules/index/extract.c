@@ -13,6 +13,8 @@
 #define EXTRACT_SIZE_MAX (64u << 20)
 #define STEPS_MIN (1u << 20) /* for the paths of any document, and ... */
 #define STEPS_PER_BYTE 16u   /* ... more for a large one */
+#define TERMS_FACTOR 14u     /* index bytes for a byte of short, distinct words; prose takes 2 */
+#define FIELD_SIZE 256u      /* index bytes beside that, such as the links of a vector */
 #define PRESENT GF_BYTES("+")
 
 #define TOO_LARGE "The indexed values of a document are limited to 64 MB"
@@ -297,6 +299,27 @@ bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
         (reading.budget.end == GF_BUDGET_NO_BYTES && room < EXTRACT_SIZE_MAX))
         return gf_budget_close(budget, reading.budget.end);
     return gf_budget_take(budget, extract->values.size);
+}
+
+uint64_t gf_extract_index_size(const struct gf_schema *schema, const struct gf_object *object,
+                               uint64_t now_ms)
+{
+    struct gf_exec x = {.now_ms = now_ms};
+    struct gf_hash hash = {.x = &x, .object = (struct gf_object *)object};
+    uint64_t size = (uint64_t)schema->fields_count * FIELD_SIZE;
+    struct gf_dict_entry entry;
+    char text[GF_PACKED_TEXT_MAX];
+
+    if (schema->is_json)
+        return size + gf_object_bytes(object).size * TERMS_FACTOR;
+    for (uint32_t i = 0; i < schema->fields_count; i++) {
+        const struct gf_field *field = &schema->fields[i];
+
+        if (gf_hash_get(&hash, field->locator.identifier, &entry))
+            size += gf_packed_text(&entry.value, text).size *
+                    (field->type == GF_FIELD_VECTOR ? 1 : TERMS_FACTOR);
+    }
+    return size;
 }
 
 void gf_extract_depend(struct gf_extract *extract, const struct gf_locator *locator,

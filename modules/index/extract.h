@@ -27,6 +27,11 @@ bool gf_extract_read(struct gf_extract *extract, const struct gf_schema *schema,
                      const struct gf_object *object, uint64_t now_ms, struct gf_budget *budget);
 void gf_extract_deinit(struct gf_extract *extract);
 
+/* gf_extract_index_size - bytes that the value may take in an index, judged by its sizes alone. It
+ * errs on the high side. */
+uint64_t gf_extract_index_size(const struct gf_schema *schema, const struct gf_object *object,
+                               uint64_t now_ms);
+
 /* gf_extract_depend - the extract also expires with this field, if the object is a hash. */
 void gf_extract_depend(struct gf_extract *extract, const struct gf_locator *locator,
                        const struct gf_object *object, uint64_t now_ms);

@@ -62,21 +62,47 @@ class Previews(Case):
 
 
 class FullTargets(Case):
-    def drain(self, policy):
-        """The keys of one partition fit on any other node, but their index does not."""
-        cluster = self.enterContext(Spread(*OPTIONS, "--maxmemory-policy", policy, partitions=8, copies_count=1, start=False))
-        for node in cluster.nodes:
-            node.options = [*node.options, "--maxmemory", "1gb" if node is cluster[2] else "64mb"]
+    def fill_up(self, policy, limits=("64mb", "64mb", "1gb"), copies_count=1, dim=1024):
+        """The keys of one partition of the third node fit into 64 MB, but their index does not."""
+        cluster = self.enterContext(Spread(*OPTIONS, "--maxmemory-policy", policy, size=len(limits), partitions=8,
+                                           copies_count=copies_count, start=False))
+        for node, limit in zip(cluster.nodes, limits):
+            node.options = [*node.options, "--maxmemory", limit]
         cluster.start()
         cluster.wait_settled()
         self.use(cluster[0])
-        fields = " ".join(f"v AS v{i} VECTOR FLAT 6 TYPE FLOAT32 DIM 1024 DISTANCE_METRIC L2" for i in range(12))
+        fields = " ".join(f"v AS v{i} VECTOR FLAT 6 TYPE FLOAT32 DIM {dim} DISTANCE_METRIC L2" for i in range(12))
         self.assertTrue(eventually(lambda: self.client.call("FT.CREATE", "i", "SCHEMA", *fields.split()) == OK, 30))
-        tag = cluster.key_on(cluster[2])
-        self.client.pipeline([("HSET", f"{{{tag}}}{i}", "v", b"%04d" % i * 1024) for i in range(1500)])
-        self.assertEqual(self.count(), 1500)
+        tag, self.total = cluster.key_on(cluster[2]), 1500 * 1024 // dim
+        self.client.pipeline([("HSET", f"{{{tag}}}{i}", "v", b"%04d" % i * dim) for i in range(self.total)])
+        self.assertEqual(self.count(), self.total)
+        return cluster
+
+    def drain(self, policy, **layout):
+        cluster = self.fill_up(policy, **layout)
         self.must("CLUSTER", "DRAIN", cluster[2].name)
         return cluster
+
+    def test_documents_that_are_too_large_for_a_preview_count_too(self):
+        cluster = self.drain("noeviction", dim=8192)
+        self.assertTrue(eventually(lambda: self.count() and "its target has no memory" in cluster[2].log(), 40))
+        self.assertEqual(self.count(), self.total)
+
+    def check_copies(self, dim):
+        """Queries never fail: the drain waits, and says why."""
+        def says_why():
+            return any(b"no memory to index" in node.call("CLUSTER", "STATUS").value for node in cluster.nodes)
+
+        cluster = self.drain("noeviction", limits=("64mb", "64mb", "1gb", "64mb"), copies_count=3, dim=dim)
+        self.assertTrue(eventually(lambda: self.count() and says_why(), 40))
+        self.assertEqual(self.count(), self.total)
+        self.assertGreater(share(cluster[2]), 0)
+
+    def test_with_copies(self):
+        self.check_copies(1024)
+
+    def test_with_copies_of_large_documents(self):
+        self.check_copies(8192)
 
     def test_a_partition_stays_if_its_index_does_not_fit(self):
         cluster = self.drain("noeviction")

@@ -59,13 +59,14 @@ struct gf_map_node {
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
     bool is_given_up; /* it has been down for cluster-replace-after, or is going for good */
     /* Only the map's leader has these (ownership/room.h): */
-    uint64_t room_size;   /* for an outsized partition */
-    uint64_t ease_size;   /* for partitions that need not move */
-    uint64_t excess_size; /* that it is to give to nodes with such room */
-    bool is_tight;        /* further copies would fill it */
-    bool is_broken;       /* and loading: it cannot apply its log */
-    bool has_full_disk;   /* and is full: it can serve no write that needs memory */
-    bool has_full_memory; /* and counts as that: it applies no entries, so it can serve nothing */
+    uint64_t room_size;    /* for an outsized partition */
+    uint64_t ease_size;    /* for partitions that need not move */
+    uint64_t excess_size;  /* that it is to give to nodes with such room */
+    bool is_tight;         /* further copies would fill it */
+    bool is_broken;        /* and loading: it cannot apply its log */
+    bool has_full_disk;    /* and is full: it can serve no write that needs memory */
+    bool has_full_memory;  /* and counts as that: it applies no entries, so it can serve nothing */
+    bool lacks_index_room; /* it has lately refused to own a partition (ownership/preview.h) */
 };
 
 /* The nodes that are to keep a partition's log. This is a wish: the log itself says who its members

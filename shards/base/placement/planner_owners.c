@@ -34,6 +34,21 @@ struct planner {
     bool has_changed;
 };
 
+/* Failed queries are the lesser evil only if the owner cannot serve, and no heir can index. */
+static bool needs_any_heir(const struct planner *planner, const struct gf_map_partition *it)
+{
+    const struct gf_map_node *owner = &planner->map->nodes[it->owner];
+
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        uint16_t node = it->copies.nodes[i];
+
+        if (planner->nodes[node].is_able && !planner->map->nodes[node].lacks_index_room &&
+            !gf_map_copies_lack(&it->copies, i))
+            return false;
+    }
+    return owner->is_leaving || owner->is_broken || owner->has_full_disk;
+}
+
 /* A drained node is better than an owner that is about to stop, or is broken. An owner with a full
  * disk keeps a partition that no other could write to, or the last node to fill would own all. */
 static bool may_take_over(const struct planner *planner, const struct gf_map_partition *it,
@@ -44,6 +59,8 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
     const struct gf_map_node *owner = &planner->map->nodes[it->owner];
 
     if (number == it->owner || gf_map_copies_lack(&it->copies, index) || node->has_full_memory)
+        return false;
+    if (node->lacks_index_room && !needs_any_heir(planner, it))
         return false;
     if (owner->has_full_disk && !owner->has_full_memory && gf_map_node_takes(owner) &&
         !gf_majority_has_disks(planner->map, &it->copies))
@@ -363,7 +380,8 @@ static struct node node_judge(const struct gf_cluster_map *map, uint16_t number)
     uint32_t count = node->excess_size > 0 ? movable_count(map, number) : UINT32_MAX;
 
     return (struct node){.is_able = goes_on && !node->is_loading,
-                         .is_fit = goes_on && !node->is_loading && count > 1,
+                         .is_fit =
+                             goes_on && !node->is_loading && !node->lacks_index_room && count > 1,
                          .vacates = !goes_on || count == 0};
 }
 

@@ -95,7 +95,8 @@ static bool may_lead(const struct gf_cluster_map *map, uint32_t id, uint16_t nod
     const struct gf_map_partition *it = &map->partitions[id];
 
     return node != it->owner && gf_pin_has_keys(it, node) && gf_pin_may_serve(&map->nodes[node]) &&
-           map->nodes[node].excess_size == 0 && !map->nodes[it->owner].has_full_disk;
+           map->nodes[node].excess_size == 0 && !map->nodes[node].lacks_index_room &&
+           !map->nodes[it->owner].has_full_disk;
 }
 
 /* With copies: the next owner on the partition's way to its pin; or GF_NO_NODE. */

@@ -18,6 +18,7 @@ enum cause {
     QUEUED,      /* nothing is in its way but other steps */
     NO_ROOM,     /* on `node`, or on any other that could take it */
     TOO_LARGE,   /* the same, for an outsized partition */
+    NO_INDEX,    /* `node` has a copy, but no room to index it */
     NO_EASE,     /* it need not move, and all nodes that could take it are 3/4 full */
     NO_NODE,     /* could take it */
     UNFIT,       /* `node` does not serve */
@@ -76,6 +77,9 @@ static void reason_write(const struct gf_cluster_map *map, struct reason it, str
         gf_text_format(text, "partition %u needs %llu MB and %s has room for %llu MB", it.partition,
                        (unsigned long long)(map->partitions[it.partition].outsize >> 20),
                        node->name, (unsigned long long)(node->room_size >> 20));
+    else if (it.cause == NO_INDEX)
+        gf_text_format(text, "%s has no memory to index another partition: raise its maxmemory",
+                       node->name);
     else if (it.cause == UNFIT)
         gf_text_format(text, "%s %s", node->name, state_of(node));
     else if (it.cause == MAY_RETURN)
@@ -136,6 +140,8 @@ static struct reason step_judge(const struct gf_cluster_map *map, uint32_t id)
 
     if (map->copies_count == 0 && it->move != 0 && map->nodes[it->target].is_full)
         return (struct reason){NO_ROOM, it->target, id};
+    if (it->move != 0 && map->nodes[it->target].lacks_index_room)
+        return (struct reason){NO_INDEX, it->target, id};
     if (map->copies_count > 0 && gf_majority_is_lost(map, id))
         return (struct reason){.cause = NO_MAJORITY, .partition = id};
     for (uint32_t i = 0; i < it->copies.count; i++) {
@@ -151,13 +157,16 @@ static struct reason step_judge(const struct gf_cluster_map *map, uint32_t id)
 static struct reason heirs_judge(const struct gf_cluster_map *map, uint32_t id)
 {
     const struct gf_map_partition *it = &map->partitions[id];
+    struct reason best = {.cause = NO_HEIR};
 
     for (uint32_t i = 0; i < it->copies.count; i++) {
-        if (it->copies.nodes[i] != it->owner && gf_pin_has_keys(it, it->copies.nodes[i]) &&
-            gf_pin_may_serve(&map->nodes[it->copies.nodes[i]]))
-            return (struct reason){.cause = QUEUED};
+        uint16_t to = it->copies.nodes[i];
+
+        if (to != it->owner && gf_pin_has_keys(it, to) && gf_pin_may_serve(&map->nodes[to]))
+            best = first_of(
+                best, (struct reason){map->nodes[to].lacks_index_room ? NO_INDEX : QUEUED, to, id});
     }
-    return (struct reason){.cause = NO_HEIR};
+    return best;
 }
 
 static bool is_outage(const struct gf_cluster_map *map)
@@ -210,6 +219,8 @@ static struct reason pin_judge(const struct gf_cluster_map *map, uint32_t id)
         return (struct reason){.cause = UNFIT, .node = to};
     if (reason.cause != NOTHING_LEFT)
         return reason;
+    if (map->nodes[to].lacks_index_room && it->owner != to)
+        return (struct reason){NO_INDEX, to, id};
     if (!gf_cluster_map_fits(map, id, to) && !gf_pin_has_keys(it, to))
         return (struct reason){TOO_LARGE, to, id};
     if (!gf_pin_has_room(map, id, to) || map->nodes[to].excess_size > 0)

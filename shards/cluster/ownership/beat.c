@@ -48,6 +48,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_node_limit_save(&beat->node.limit, &saver);
     gf_save_u64(&saver, beat->work);
     gf_save_bytes(&saver, beat->rates);
+    gf_save_u64(&saver, beat->node.lacks_index_room);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -79,6 +80,7 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->node.limit = gf_node_limit_load(loader);
     beat->work = (uint32_t)gf_load_up_to(loader, GF_WORK_ALL);
     beat->rates = gf_load_bytes(loader);
+    beat->node.lacks_index_room = gf_load_up_to(loader, 1);
 }
 
 /* A later release may add fields at the end. */

@@ -29,7 +29,8 @@ struct gf_beat {
     struct gf_bytes holdings; /* holdings.h; borrowed */
     struct gf_missed missed;
     bool has_strays; /* gf_strays_are_several */
-    /* The beats of release 0.2 lack these five, memory.loaded_count and node.limit. */
+    /* The beats of release 0.2 lack these five, memory.loaded_count, node.limit and
+     * node.lacks_index_room. */
     uint32_t work;         /* metering.h */
     struct gf_bytes rates; /* holdings.h; borrowed */
     uint8_t speaks;        /* the newest version of its release */

@@ -212,6 +212,7 @@ static void copies_tell(struct gf_worker *worker, struct gf_beat *beat)
     beat->node.is_loading = !report->has_caught_up;
     beat->node.is_full = atomic_load(&worker->server->disk[GF_DISK_FULL]) > 0 ||
                          (beat->memory.is_limited && beat->memory.free_size == 0);
+    beat->node.lacks_index_room = report->is_full;
     beat->asks_to_stop =
         atomic_load(&worker->server->is_leaving) && !gf_map_group_needs_self(worker);
     beat->deposed_version = gf_copies_deposed_version(worker);

@@ -235,22 +235,29 @@ static bool ends_preview(const struct gf_worker *worker, const struct delivery *
            gf_preview_keys(worker, delivery->partition).keyspace;
 }
 
-/* `size` bytes would leave no room for the node's clients, and eviction will not make any. */
-static bool lacks_room(struct gf_worker *worker, size_t size)
+bool gf_move_in_would_fill(struct gf_worker *worker, uint64_t size)
 {
     uint64_t limit = worker->settings.maxmemory;
     uint64_t cold_size = gf_pressure_may_spill(worker) ? gf_cold_room_size(worker) : 0;
 
-    if (limit == 0 || (worker->settings.maxmemory_policy != GF_NOEVICTION &&
-                       (!worker->maxmemory.spared.has_any || gf_pressure_has_keys(worker->server))))
+    return limit != 0 && gf_maxmemory_free_size(worker) + cold_size < size + limit / SPARED_PART;
+}
+
+/* The delivery would fill the node, and eviction will not make room. */
+static bool lacks_room(struct gf_worker *worker, const struct delivery *delivery)
+{
+    if (ends_preview(worker, delivery) && gf_preview_lacks_room(worker))
+        return true;
+    if (worker->settings.maxmemory_policy != GF_NOEVICTION &&
+        (!worker->maxmemory.spared.has_any || gf_pressure_has_keys(worker->server)))
         return false;
-    return gf_maxmemory_free_size(worker) + cold_size < size + limit / SPARED_PART;
+    return gf_move_in_would_fill(worker, delivery->size);
 }
 
 /* Returns false: the delivery is refused, or waits like a write while memory is being freed. */
 static bool room_find(struct gf_worker *worker, struct delivery *delivery)
 {
-    bool is_full = lacks_room(worker, delivery->size);
+    bool is_full = lacks_room(worker, delivery);
 
     if (delivery->size == 0 && !ends_preview(worker, delivery))
         return true;

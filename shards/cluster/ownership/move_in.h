@@ -31,6 +31,9 @@ void gf_move_in_receive(struct gf_conn *conn, const struct gf_bytes *words, uint
 
 /* The rest runs on the partition's core. */
 
+/* gf_move_in_would_fill - `size` more bytes would leave no room for the node's clients. */
+bool gf_move_in_would_fill(struct gf_worker *worker, uint64_t size);
+
 /* gf_move_in_preview - what the latest move has brought so far. */
 struct gf_preview_keys gf_move_in_preview(const struct gf_worker *worker, uint16_t partition);
 

@@ -43,6 +43,7 @@ enum phase {
 struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
+    uint64_t owed_size;
     struct gf_weights weights;
     uint32_t work;
     bool is_drained;
@@ -60,6 +61,7 @@ struct order {
     uint16_t self;
     uint64_t *held; /* as gf_ownership.held; owned */
     uint64_t lease_end_ns;
+    uint64_t owed_size;  /* of all cores, by their last reports */
     uint64_t generation; /* of requests */
     uint32_t flags;      /* of the node */
     bool is_draining;
@@ -219,6 +221,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
                                            .may_begin = order->may_begin,
                                            .holdings = ownership->holdings};
 
+    worker->nodes->others_owed_size = order->owed_size - report->owed_size;
     *report = (struct core_report){.suspects = worker->directory->suspects};
     worker->directory->suspects = (struct gf_node_set){0};
     if (worker->nodes->has_left)
@@ -238,6 +241,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     report->weights = gf_weighing_look(worker, ownership->holdings);
     report->work = gf_metering_look(worker, ownership->holdings);
     report->is_indexing = worker->request_hooks->is_indexing(worker);
+    report->owed_size = gf_preview_owed_size(worker);
     report->has_refused = worker->nodes->has_refused;
     worker->nodes->has_refused = false;
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
@@ -419,8 +423,11 @@ static void indexes_advance(struct gf_ownership *ownership)
     const struct gf_worker *worker = ownership->worker;
 
     ownership->awaits_index = false;
-    for (uint16_t core = 0; core < worker->core->count; core++)
+    ownership->order.owed_size = 0;
+    for (uint16_t core = 0; core < worker->core->count; core++) {
         ownership->awaits_index |= ownership->cores[core].is_indexing;
+        ownership->order.owed_size += ownership->cores[core].owed_size;
+    }
     if (!ownership->awaits_index && worker->directory->is_settled)
         atomic_store(&worker->server->searchable_version, ownership->order.map.version);
 }

@@ -10,6 +10,9 @@
 #include "shards/execution/requests/partition_task.h"
 #include "shards/server.h"
 #include "shards/storage/log/serving.h"
+#include "shards/storage/memory/eviction.h"
+#include "shards/storage/memory/reclaim.h"
+#include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
 struct question {
@@ -32,7 +35,8 @@ struct gf_preview_keys gf_preview_keys(const struct gf_worker *worker, uint16_t 
 {
     uint64_t move = worker->nodes ? worker->nodes->previews[partition].move : 0;
 
-    if (move == 0 || !is_coming(worker->directory, partition, move))
+    if (move == 0 || worker->nodes->previews[partition].is_refused ||
+        !is_coming(worker->directory, partition, move))
         return (struct gf_preview_keys){0};
     if (!worker->nodes->copies)
         return gf_move_in_preview(worker, partition);
@@ -42,13 +46,56 @@ struct gf_preview_keys gf_preview_keys(const struct gf_worker *worker, uint16_t 
                                     !gf_serving_followed(worker, partition)};
 }
 
-void gf_preview_report(struct gf_worker *worker, uint16_t partition, bool is_indexed)
+uint64_t gf_preview_owed_size(const struct gf_worker *worker)
+{
+    uint64_t size = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        size += worker->nodes->previews[worker->owned[i]].owed_size;
+    return size;
+}
+
+static bool may_evict(const struct gf_worker *worker)
+{
+    return worker->settings.maxmemory_policy != GF_NOEVICTION &&
+           (gf_eviction_takes_all(worker) || gf_pressure_has_keys(worker->server) ||
+            gf_shortage_has_keys(worker));
+}
+
+bool gf_preview_lacks_room(struct gf_worker *worker)
+{
+    return !may_evict(worker) && gf_move_in_would_fill(worker, gf_preview_owed_size(worker) +
+                                                                   worker->nodes->others_owed_size);
+}
+
+/* With copies. Memory that is being freed may be enough, so the owner waits for that. Once the map
+ * has given the partition to this node, it is too late. */
+static void room_look(struct gf_worker *worker, uint16_t partition, struct gf_preview *preview)
+{
+    if (worker->directory->map.partitions[partition].move != preview->move ||
+        !gf_preview_keys(worker, partition).keyspace || !gf_preview_lacks_room(worker))
+        return;
+    preview->is_indexed = false;
+    if (gf_reclaim_is_pending(worker->server))
+        return;
+    preview->is_refused = worker->nodes->has_refused = true;
+    gf_incident_log(
+        worker, GF_INCIDENT_PEER,
+        "cluster: this node refuses partition %u: it has no memory to index it, and may not evict",
+        partition);
+}
+
+void gf_preview_report(struct gf_worker *worker, uint16_t partition,
+                       struct gf_preview_report report)
 {
     struct gf_preview *preview = &worker->nodes->previews[partition];
 
-    preview->is_indexed = is_indexed;
+    preview->is_indexed = report.is_indexed && !preview->is_refused;
     if (worker->directory->states[partition] == GF_PARTITION_SERVED)
         *preview = (struct gf_preview){0};
+    preview->owed_size = report.owed_size;
+    if (worker->nodes->copies && report.has_documents)
+        room_look(worker, partition, preview);
 }
 
 /* The map that begins the move may not be here yet. */

@@ -233,7 +233,7 @@ static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *
            a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
            a->is_loading != b->is_loading || a->is_full != b->is_full ||
            a->is_broken != b->is_broken || a->has_full_disk != b->has_full_disk ||
-           a->has_full_memory != b->has_full_memory;
+           a->has_full_memory != b->has_full_memory || a->lacks_index_room != b->lacks_index_room;
 }
 
 /* It counts only if the node has the partition's latest wish. */

@@ -21,6 +21,7 @@ struct gf_nodes {
     struct gf_copies *copies;       /* NULL without logs; owned */
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */
+    uint64_t others_owed_size;      /* gf_preview_owed_size of the other cores, a round ago */
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */
     bool has_refused;               /* a move to this core, since the last round */
     bool has_left;

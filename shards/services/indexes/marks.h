@@ -24,6 +24,7 @@ struct gf_marks {
     struct gf_dict postponed;    /* from `bulk`: indexed between queries */
     struct gf_dict deferred;     /* by a preview, until the partition is served */
     struct gf_dict backfill;     /* scanned while `is_backfilling` */
+    uint64_t deferred_size;      /* bytes that `deferred` may take in the index */
     uint64_t swap_slots;         /* of the SWAPDBs whose replies wait for the backfill */
     const struct gf_dict *taken; /* the keys that the pass works through now; or NULL */
     uint64_t stamp;              /* gf_indexes.stamp when the scan began */

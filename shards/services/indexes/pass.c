@@ -332,6 +332,7 @@ static void partition_forget(struct pass *pass)
     struct gf_pace *pace = &pass->task->pace;
     bool is_empty;
 
+    marks->deferred_size = 0;
     gf_dict_free_paced(&marks->deferred, pace);
     do {
         is_empty =
@@ -471,6 +472,7 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
         return false;
     keys_take(pass, &marks->deferred);
     keys_handle(pass, key_index, false);
+    marks->deferred_size = 0;
     if (!marks->is_backfilling) {
         keys_take(pass, &marks->backfill); /* of one that was broken off */
         keys_handle(pass, key_index, false);
@@ -494,45 +496,50 @@ static void pause_skip(struct gf_pace *pace)
 
 /* Nothing locks the key, so it is read in one step. Returns false if it is too large for that, or
  * has a failure, which its owner still counts. */
-static bool preview_read(struct pass *pass, struct gf_object *found, uint64_t now_ms)
+static bool preview_read(struct pass *pass, const struct gf_object *object, uint64_t now_ms,
+                         uint32_t *ret_steps)
 {
-    struct gf_keyspace *keyspace = pass->marks->lookout->keyspace;
-    struct gf_object *object = pass->marks->defers_all ? NULL : gf_stub_open(keyspace, found);
     struct gf_pace pace = {.left = PREVIEW_STEPS_MAX, .pause = pause_skip};
     struct gf_budget budget = gf_budget_unlimited(&pace);
 
-    if (!object ||
-        (pass->instance->schema->is_json && gf_object_bytes(object).size > PREVIEW_SIZE_MAX)) {
-        gf_stub_close(keyspace, found, object);
+    if (pass->marks->defers_all ||
+        (pass->instance->schema->is_json && gf_object_bytes(object).size > PREVIEW_SIZE_MAX))
         return false;
-    }
     budget.bytes_left = PREVIEW_SIZE_MAX;
     gf_index_filter_read(&pass->filter, &pass->extract, object, now_ms, &budget);
-    gf_stub_close(keyspace, found, object);
     pass->marks->defers_all = pace.left == 0;
-    gf_allowance_begin(&pass->instance->allowance, &pass->task->pace);
-    gf_pace_step(&pass->task->pace, PREVIEW_STEPS_MAX - pace.left);
+    *ret_steps = PREVIEW_STEPS_MAX - pace.left;
     return gf_budget_is_open(&budget) && !pass->extract.failure;
 }
 
-/* The overdraft of has_room is left to the partitions that are served. */
+/* The overdraft of has_room is left to the partitions that are served. A key that is deferred again
+ * keeps its first estimate. */
 static void preview_index(struct pass *pass, struct gf_bytes key)
 {
     struct gf_worker *worker = pass->task->worker;
+    struct gf_marks *marks = pass->marks;
     bool fits = (worker->attention & GF_ATTENTION_PAUSE) || gf_worker_has_room(worker, 0);
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
     uint64_t now_ms = gf_core_now_ms(worker->core);
-    struct gf_object *object =
-        gf_keyspace_peek_key(pass->marks->lookout->keyspace, hash, key, now_ms);
+    struct gf_keyspace *keyspace = marks->lookout->keyspace;
+    struct gf_object *found = gf_keyspace_peek_key(keyspace, hash, key, now_ms);
+    bool was_deferred = gf_dict_remove(&marks->deferred, key);
 
-    (void)gf_dict_remove(&pass->marks->changed, key);
-    (void)gf_dict_remove(&pass->marks->pending, key);
-    (void)gf_dict_remove(&pass->marks->deferred, key);
-    if (object && gf_schema_takes(pass->instance->schema, object)) {
-        if (fits && preview_read(pass, object, now_ms) && room_await(pass) &&
-            document_put(pass, key))
+    (void)gf_dict_remove(&marks->changed, key);
+    (void)gf_dict_remove(&marks->pending, key);
+    if (found && gf_schema_takes(pass->instance->schema, found)) {
+        struct gf_object *object = gf_stub_open(keyspace, found);
+        uint64_t size = object ? gf_extract_index_size(pass->filter.schema, object, now_ms) : 0;
+        uint32_t steps_count = 0;
+        bool is_read = object && fits && preview_read(pass, object, now_ms, &steps_count);
+
+        gf_stub_close(keyspace, found, object);
+        gf_allowance_begin(&pass->instance->allowance, &pass->task->pace);
+        gf_pace_step(&pass->task->pace, steps_count);
+        if (is_read && room_await(pass) && document_put(pass, key))
             return;
-        gf_marks_add_deferred(pass->marks, key);
+        gf_marks_add_deferred(marks, key);
+        marks->deferred_size += was_deferred ? 0 : size;
     }
     gf_index_retire(pass->instance->index, key, &pass->task->pace);
 }

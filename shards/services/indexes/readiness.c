@@ -1,6 +1,7 @@
 /* Finds the builds that others wait for. See readiness.h. */
 #include "shards/services/indexes/readiness.h"
 
+#include "modules/index/lookup.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/preview.h"
 #include "shards/server.h"
@@ -82,10 +83,27 @@ static bool preview_look(struct gf_worker *worker, uint32_t place)
     return is_indexed;
 }
 
+/* What a preview has deferred is also owed after the hand-over, until it is indexed. */
+static void preview_report(struct gf_worker *worker, uint32_t place)
+{
+    uint16_t id = worker->owned[place];
+    struct gf_preview_report report = {.is_indexed = preview_look(worker, place)};
+
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+        const struct gf_marks *marks = &it->marks[place];
+
+        report.owed_size += marks->deferred_size;
+        report.has_documents |=
+            marks->is_hidden && (marks->deferred_size > 0 ||
+                                 (it->index && gf_index_partition_docs(it->index, id)->count > 0));
+    }
+    gf_preview_report(worker, id, report);
+}
+
 bool gf_readiness_is_indexing(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++)
-        gf_preview_report(worker, worker->owned[i], preview_look(worker, i));
+        preview_report(worker, i);
     worker->indexes->awaits_partitions = !worker->directory->is_settled;
     gf_readiness_look(worker);
     return is_rebuilding(worker);

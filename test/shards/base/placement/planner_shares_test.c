@@ -658,3 +658,32 @@ Test(planner_shares, too_few_partitions_are_told_with_the_number_to_have)
     cr_expect(strstr(text.data, "65 cores") && strstr(text.data, "--partitions 512"));
     gf_buf_deinit(&text);
 }
+
+Test(planner_shares, node_that_cannot_index_is_the_last_heir_of_a_node_that_stops)
+{
+    uint32_t owned_count;
+
+    found_equal(3, 3, "");
+    owned_count = gf_cluster_map_owned(&map, 2);
+    map.nodes[2].lacks_index_room = map.nodes[0].is_leaving = true;
+    (void)settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
+    cr_expect_leq(gf_cluster_map_owned(&map, 2), owned_count);
+    map.nodes[1].is_leaving = true;
+    (void)settle();
+    cr_expect_eq(gf_cluster_map_owned(&map, 2), PARTITIONS);
+}
+
+Test(planner_shares, move_to_a_node_that_cannot_index_waits)
+{
+    uint16_t to;
+
+    found_equal(3, 3, "");
+    to = map.partitions[7].owner == 0 ? 1 : 0;
+    map.nodes[to].lacks_index_room = true;
+    pin(7, to);
+    waits_expect("has no memory to index");
+    map.nodes[to].lacks_index_room = false;
+    waits_expect("");
+    cr_expect_eq(map.partitions[7].owner, to);
+}

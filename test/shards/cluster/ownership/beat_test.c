@@ -7,7 +7,7 @@
 #include "shards/cluster/transport/resp.h"
 
 #define PARTITIONS 64
-#define HEALTH_SIZE 8 /* the last fields, which release 0.2 does not send */
+#define HEALTH_SIZE 9 /* the last fields, which release 0.2 does not send */
 
 static struct gf_buf request;
 static struct gf_beat parsed;
@@ -69,12 +69,14 @@ Test(beat, without_its_last_fields_is_of_version_2)
     beat.speaks = 3;
     beat.flags = GF_NODE_BROKEN;
     beat.memory.loaded_count = 7;
+    beat.node.lacks_index_room = true;
     bytes = written();
     cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
     cr_expect(parsed.speaks == 3 && parsed.node.is_broken && parsed.memory.loaded_count == 7);
+    cr_expect(parsed.node.lacks_index_room);
     bytes.size -= HEALTH_SIZE;
     cr_assert(gf_beat_parse(&parsed, bytes, PARTITIONS));
-    cr_expect(parsed.speaks == 2 && !parsed.node.is_broken);
+    cr_expect(parsed.speaks == 2 && !parsed.node.is_broken && !parsed.node.lacks_index_room);
     cr_expect_eq(parsed.memory.loaded_count, GF_ROOM_UNCOUNTED);
 }
 
