@@ -133,6 +133,7 @@ struct gf_server {
     _Atomic uint32_t index_holds_count;                 /* the sum of ... */
     _Atomic uint32_t index_holds[GF_INDEX_HOLDS];       /* ... instances that hold back writers */
     _Atomic uint64_t index_released_ns[GF_INDEX_HOLDS]; /* when the last of them let go */
+    _Atomic uint32_t index_swaps_count; /* partitions whose indexes are behind a SWAPDB */
 
     _Atomic uint64_t bulk_slots[GF_BULK_SLOTS]; /* of clients/bulk.h */
 

@@ -163,6 +163,17 @@ class Swap(Layouts, Case):
         for swaps in ([("SWAPDB", 1, 0)], [("SWAPDB", 0, 1)] * 2, [("MULTI",), ("SWAPDB", 0, 1), ("SWAPDB", 1, 2), ("EXEC",)]):
             self.assertEqual(plain(self.client.pipeline([*swaps, counting("*")])[-1]), [COUNT], swaps)
 
+    def test_a_write_during_the_build_is_found(self):
+        self.start()
+        self.prepare()
+        self.slow_down([self.server], 8)
+        with self.server.client(60) as writer:
+            writer.send("SWAPDB", 0, 1)
+            self.assertTrue(eventually(lambda: self.must("HGET", COUNT - 1, "n") == b"1", 30, pause=0))
+            replies = self.client.pipeline([*(("HSET", COUNT + i, "n", 2) for i in range(20)), counting("@n:[2 2]")])
+            self.assertEqual(plain(replies[-1]), [20])
+            self.assertEqual(writer.read(), OK)
+
     def test_a_drop_lets_the_reply_go(self):
         self.start()
         self.prepare()

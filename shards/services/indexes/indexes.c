@@ -248,6 +248,7 @@ void gf_indexes_apply_settings(struct gf_worker *worker)
         gf_readiness_look(worker); /* a start that is over does not wait for a new index */
         definitions_apply(worker, gf_indexes_text_bytes(setting));
         gf_readiness_look(worker);
+        gf_events_want(&worker->events, &indexes->sink, indexes->coverage ? GF_EVENT_CHANGED : 0);
     }
     for (struct gf_instance *it = NULL;
          (it = gf_indexes_next(indexes, it)) && it->serial > serial;) {
@@ -276,29 +277,45 @@ static int ids_compare(const void *a, const void *b)
     return *(const uint16_t *)a - *(const uint16_t *)b;
 }
 
-/* The partition may be borrowed. */
-static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *partition,
-                              uint32_t a, uint32_t b)
+static const struct gf_server *server_of(struct gf_event_sink *sink)
 {
-    const struct gf_server *server =
-        gf_container(sink, struct gf_indexes, sink)->tasks.worker->server;
-    uint16_t id = (uint16_t)partition->id;
+    return gf_container(sink, struct gf_indexes, sink)->tasks.worker->server;
+}
+
+/* The partition may be borrowed. */
+static struct gf_lookout *lookout_of(const struct gf_server *server, uint16_t id)
+{
     const struct gf_worker *owner = &server->workers[server->router.owners[id]];
     const uint16_t *found = bsearch(&id, owner->owned, owner->owned_count, sizeof(id), ids_compare);
 
     GF_ASSERT(found != NULL);
+    return &owner->indexes->lookouts[found - owner->owned];
+}
+
+static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *partition,
+                              uint32_t a, uint32_t b)
+{
     if (a == 0 || b == 0)
-        gf_lookout_swap(&owner->indexes->lookouts[found - owner->owned],
+        gf_lookout_swap(lookout_of(server_of(sink), (uint16_t)partition->id),
                         partition->databases[a + b]);
 }
 
-/* No pass may come for them: the last index has gone, or a second SWAPDB has undone the first. */
+static void key_changed(struct gf_event_sink *sink, const struct gf_event *event)
+{
+    const struct gf_server *server = server_of(sink);
+
+    if (GF_LIKELY(atomic_load_explicit(&server->index_swaps_count, memory_order_relaxed) == 0) ||
+        event->db != 0 || !event->x)
+        return;
+    gf_lookout_hear(lookout_of(server, (uint16_t)gf_router_partition(&server->router, event->key)),
+                    event->key);
+}
+
 static void swaps_look(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (!gf_locks_is_away(&worker->locks, worker->owned[i]) &&
-            worker->indexes->lookouts[i].swap_slots != 0)
-            (void)gf_lookout_renew(&worker->indexes->lookouts[i]);
+        if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
+            gf_lookout_tick(&worker->indexes->lookouts[i]);
     }
 }
 
@@ -346,7 +363,8 @@ void gf_indexes_init(struct gf_worker *worker)
     gf_list_init(&worker->indexes->edits);
     gf_list_init(&worker->indexes->instances);
     gf_list_init(&worker->indexes->linker.due);
-    worker->indexes->sink.swapped = databases_swapped;
+    worker->indexes->sink =
+        (struct gf_event_sink){.take = key_changed, .swapped = databases_swapped};
     gf_events_add(&worker->events, &worker->indexes->sink);
     worker->indexes->lookouts =
         gf_alloc(GF_MEMORY_OTHER, worker->owned_count * sizeof(struct gf_lookout));

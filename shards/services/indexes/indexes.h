@@ -25,7 +25,7 @@ struct gf_indexes {
     struct gf_coverage *coverage; /* held; NULL without an index */
     struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
     struct gf_linker linker;
-    struct gf_event_sink sink; /* hears of SWAPDB */
+    struct gf_event_sink sink; /* hears of SWAPDB, and of the writes after it */
     uint64_t serial;           /* of the newest instance */
     uint64_t ticks_count;
     uint64_t hold_seen_ns;  /* backlog.h */

@@ -106,8 +106,24 @@ void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keysp
     if (here->bulk.client != 0 &&
         gf_bulk_join(here->server, here->bulk.client, &lookout->swap_slots))
         lookout->swapped = keyspace;
+    if (lookout->swapped && !lookout->is_swapping) {
+        lookout->is_swapping = true;
+        atomic_fetch_add(&here->server->index_swaps_count, 1);
+    }
     if (here == lookout->worker && (any = gf_indexes_next(here->indexes, NULL)))
         gf_instance_look_soon(any); /* its pass makes all others begin, too */
+}
+
+void gf_lookout_hear(struct gf_lookout *lookout, struct gf_bytes key)
+{
+    struct gf_coverage_walk walk = {.coverage = lookout->coverage, .key = key, .types = UINT32_MAX};
+
+    if (!lookout->is_swapping)
+        return;
+    if (!lookout->keyspace) /* the next pass is an ordinary build then */
+        lookout->swapped = NULL;
+    for (struct gf_instance *it; lookout->keyspace && (it = gf_coverage_next(&walk));)
+        gf_marks_add_changed(&it->marks[lookout->place], key);
 }
 
 /* Marks that an earlier SWAPDB has left incomplete hold the reply to this one, too. */
@@ -128,11 +144,31 @@ static void swap_pass_on(struct gf_lookout *lookout)
 
 uint32_t gf_lookout_renew(struct gf_lookout *lookout)
 {
-    uint32_t count = keyspace_observe(lookout);
+    uint32_t count;
 
+    if (lookout->coverage != lookout->worker->indexes->coverage)
+        lookout->swapped = NULL; /* a new index has not heard of the writes since */
+    count = keyspace_observe(lookout);
     if (lookout->swap_slots != 0)
         swap_pass_on(lookout);
     return count;
+}
+
+void gf_lookout_tick(struct gf_lookout *lookout)
+{
+    const struct gf_worker *worker = lookout->worker;
+
+    /* No pass may come: the last index has gone, or a second SWAPDB has undone the first. */
+    if (lookout->swap_slots != 0)
+        (void)gf_lookout_renew(lookout);
+    if (!lookout->is_swapping)
+        return;
+    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+        if (it->marks[lookout->place].swap_slots != 0)
+            return;
+    }
+    lookout->is_swapping = false;
+    atomic_fetch_sub(&worker->server->index_swaps_count, 1);
 }
 
 /* ---- walking --------------------------------------------------------------------------------- */

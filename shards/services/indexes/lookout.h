@@ -3,7 +3,9 @@
  * Whatever replaces that keyspace (a flush, SWAPDB, a move, a rebuild) needs no call: the next
  * writer finds another one there, and all indexes begin anew.
  *
- * The reply to SWAPDB is held (clients/bulk.h), so that build can be a backfill (instance.h).
+ * The reply to SWAPDB is held (clients/bulk.h), so that build can be a backfill (instance.h). An
+ * observer does not hear of a hash before the walk has found it, so key events mark writes
+ * meanwhile.
  *
  * During a preview (ownership/preview.h) it observes the keys that are about to be served. They
  * keep their keyspace in the hand-over, so nothing begins anew then.
@@ -30,8 +32,9 @@ struct gf_lookout {
 
     /* These go with the partition when it is lent. */
     uint64_t swap_slots; /* of the SWAPDBs that no marks know of yet */
-    const struct gf_keyspace
-        *swapped; /* that the last has brought, if it has a slot; only to be compared */
+    bool is_swapping;    /* until their backfills end; counts in gf_server.index_swaps_count */
+    /* What the last has brought, if that can be backfilled. It is only compared. */
+    const struct gf_keyspace *swapped;
 };
 
 void gf_lookout_deinit(struct gf_lookout *lookout);
@@ -40,7 +43,12 @@ void gf_lookout_deinit(struct gf_lookout *lookout);
  * which may be NULL. */
 void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keyspace);
 
+/* gf_lookout_hear - on that core, too: a command has changed this key of database 0. */
+void gf_lookout_hear(struct gf_lookout *lookout, struct gf_bytes key);
+
 /* The rest is called while the partition is on its own core. */
+
+void gf_lookout_tick(struct gf_lookout *lookout);
 
 /* gf_lookout_is_current - it observes the keyspace that the partition has, or is to get. */
 bool gf_lookout_is_current(const struct gf_lookout *lookout);
