@@ -125,6 +125,8 @@ static bool chunks_reserve(struct gf_chunks *chunks)
 {
     size_t wanted = chunks->reserved_count < CHUNKS_MIN ? CHUNKS_MIN : chunks->reserved_count;
 
+    if (gf_reserve_is_open())
+        wanted = 1;
     for (uint32_t count = wanted < CHUNKS_MAX ? (uint32_t)wanted : CHUNKS_MAX; count; count /= 2) {
         struct gf_reservation *reservation = reservation_create(count);
 

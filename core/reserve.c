@@ -30,6 +30,9 @@ static _Thread_local size_t promised_here;
 /* tidy: allow mutable - each thread's own count */
 static _Thread_local size_t refusals_here;
 
+/* tidy: allow mutable - how often each thread has opened the reserve, and not closed it */
+static _Thread_local size_t openings_here;
+
 static size_t size_round(size_t size)
 {
     return size < NO_CAP_SIZE ? (size + STEP_SIZE - 1) / STEP_SIZE * STEP_SIZE : NO_CAP_SIZE;
@@ -142,6 +145,8 @@ void gf_reserve_release(void)
 
 void gf_reserve_open(void)
 {
+    if (openings_here++ > 0)
+        return;
     pthread_mutex_lock(&reserve.lock);
     (void)mapping_resize(0); /* cannot fail */
 }
@@ -150,9 +155,17 @@ void gf_reserve_close(void)
 {
     size_t size = wanted_size();
 
+    GF_ASSERT(openings_here > 0);
+    if (--openings_here > 0)
+        return;
     while (!mapping_resize(size))
         size = (size - size / 16 - 1) / STEP_SIZE * STEP_SIZE;
     pthread_mutex_unlock(&reserve.lock);
+}
+
+bool gf_reserve_is_open(void)
+{
+    return openings_here > 0;
 }
 
 size_t gf_reserve_refusals(void)

@@ -38,9 +38,12 @@ bool gf_reserve_promise(size_t size, size_t spare_size);
 void gf_reserve_release(void);
 
 /* gf_reserve_open - the caller may allocate from the whole reserve, until gf_reserve_close sets
- * aside what is left. Other threads wait meanwhile if they need the reserve. */
+ * aside what is left. Other threads wait meanwhile if they need the reserve. The two nest. */
 void gf_reserve_open(void);
 void gf_reserve_close(void);
+
+/* gf_reserve_is_open - to this thread, which should take no more than it needs. */
+bool gf_reserve_is_open(void);
 
 /* gf_reserve_refusals - how often the system has refused memory to this thread. It tells why
  * something has failed that gives no reason. gf_reserve_note_refusal - counts one. */

@@ -109,6 +109,11 @@ static struct gf_object *object_make(struct gf_keyspace *keyspace, const struct 
 
     GF_ASSERT(gf_object_is_stub(stub));
     GF_ASSERT(value->type == gf_object_type(stub));
+    if (!object) {
+        gf_reserve_open();
+        object = gf_object_create(&keyspace->heap->slab, &draft);
+        gf_reserve_close();
+    }
     if (!object)
         gf_reserve_give_up(draft.key.size + draft.bytes.size);
     GF_ASSERT(!gf_object_goes(object));

@@ -6,6 +6,7 @@ import contextlib
 import os
 import resource
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -133,6 +134,25 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.client.call("DBSIZE"), resp.number(taken))
         self.client.call("FLUSHALL", "SYNC")
         self.check_serves()
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
+class ColdValues(unittest.TestCase):
+    def test_none_is_lost_for_lack_of_memory(self):
+        server = self.enterContext(Limited())
+        server.start(f"--as={1024 * MEGABYTE}", "--durability", "none", "--maxmemory", "32mb", "--cold-size", "512mb",
+                     "--cold-dir", self.enterContext(tempfile.TemporaryDirectory()))
+        client = self.enterContext(server.client(60))
+        sizes = [200] * 5000 + [400000] * 500
+        for key, size in enumerate(sizes):
+            client.call("SETRANGE", key, size - 1, "x")
+        client.call("CONFIG", "SET", "maxmemory", 0)   # so all that is read would stay
+        client.call("BLPOP", "nothing", 0.3)
+        limit(server, resource.RLIMIT_AS, mapped_size(server))
+        for key in reversed(range(len(sizes))):
+            self.assertEqual(client.call("STRLEN", key), resp.number(sizes[key]))
+        self.assertIn("OOM", str(client.call("BITOP", "OR", "all", *range(len(sizes)))))
+        self.assertEqual(client.call("DBSIZE"), resp.number(len(sizes)))
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer needs its address space")

@@ -6,10 +6,12 @@
  * and nobody has to tell this file whether a command has changed the value.
  *
  * Failure: a cache without a log loses the key. Any other node ends, since its log has the value.
+ * A lack of memory is no failure: the value is made from the reserve (core/reserve.h), as a guest.
  */
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/log.h"
+#include "core/reserve.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/uses.h"
 #include "shards/storage/cold/state.h"
@@ -46,6 +48,25 @@ static void value_lose(struct gf_cold *cold, int error)
     gf_cold_file_unlock(&cold->file);
 }
 
+/* false: its type does not accept what it has saved. */
+static bool value_make(const struct gf_keyspace *keyspace, struct gf_bytes payload,
+                       struct gf_value *ret_value)
+{
+    const struct gf_keyspace_context *context = gf_keyspace_context_of(keyspace);
+    size_t refusals;
+    bool is_made;
+
+    if (gf_payload_read(context, payload, NULL, ret_value))
+        return true;
+    refusals = gf_reserve_refusals();
+    gf_reserve_open();
+    is_made = gf_payload_read(context, payload, NULL, ret_value);
+    gf_reserve_close();
+    if (!is_made && gf_reserve_refusals() != refusals)
+        gf_reserve_give_up(payload.size);
+    return is_made;
+}
+
 /* The stub's record, and with a `keyspace` its value. NULL: it is lost. */
 static struct gf_cold_read *value_read(struct gf_cold *cold, const struct gf_keyspace *keyspace,
                                        const struct gf_object *stub, struct gf_value *ret_value)
@@ -54,9 +75,8 @@ static struct gf_cold_read *value_read(struct gf_cold *cold, const struct gf_key
     int error = read->error;
 
     GF_ASSERT(error != GF_OK || gf_object_key_is(stub, read->record.key));
-    if (error == GF_OK && keyspace &&
-        !gf_payload_read(gf_keyspace_context_of(keyspace), read->record.payload, NULL, ret_value))
-        error = GF_ENOMEM; /* the bytes are what the type has saved */
+    if (error == GF_OK && keyspace && !value_make(keyspace, read->record.payload, ret_value))
+        error = GF_ECORRUPT;
     if (error == GF_OK)
         return read;
     gf_cold_read_release(read);
@@ -93,19 +113,26 @@ static int64_t data_size_here(void)
                                 memory_order_relaxed);
 }
 
+/* Under a cap, values that stay would use up the reserve. */
+static bool has_headroom(struct gf_worker *worker)
+{
+    return !gf_reserve_is_capped() || (!worker->headroom.is_exhausted && gf_headroom_renew(worker));
+}
+
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                        const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value)
 {
+    struct gf_worker *here = gf_worker_of(gf_core_here());
     struct gf_cold *cold = cold_of(store);
     struct gf_cold_read *read;
-    bool stays;
+    bool stays = has_headroom(here);
 
-    gf_worker_of(gf_core_here())->cold->data_size_before = data_size_here();
+    here->cold->data_size_before = data_size_here();
     read = value_read(cold, keyspace, stub, ret_value);
     if (!read)
         return false;
     gf_cold_file_lock(&cold->file);
-    stays = idle_ms < cold->stay_idle_ms;
+    stays &= idle_ms < cold->stay_idle_ms;
     if (!stays) {
         read->host = keyspace;
         gf_list_push_back(&cold->guests, &read->link);

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/reserve.h"
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "shards/server.h"
@@ -56,7 +57,10 @@ void gf_page_in_add_key(struct gf_page_in *in, uint32_t db, struct gf_bytes key)
 
 bool gf_page_in_fits(const struct gf_page_in *in, uint64_t other_size)
 {
-    return !in->top || gf_fetch_fits(in->worker, &(struct gf_fetch){.size = in->size + other_size});
+    /* Under a cap: the records and their values, and room for a reply. */
+    return !in->top ||
+           (gf_fetch_fits(in->worker, &(struct gf_fetch){.size = in->size + other_size}) &&
+            (in->size <= 2 * WINDOW_SIZE || gf_reserve_promise(2 * in->size, in->size)));
 }
 
 static void key_pop(struct gf_page_in *in)

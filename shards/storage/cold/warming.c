@@ -97,7 +97,8 @@ void gf_warming_step(struct gf_cold *cold)
         batch_end(cold);
     if (warming->wanted.size == 0)
         gf_buf_deinit(&warming->wanted);
-    else if (warming->spent_size < TICK_SIZE && !cold->worker->memory_is_over)
+    else if (warming->spent_size < TICK_SIZE && !cold->worker->memory_is_over &&
+             !cold->worker->headroom.is_exhausted)
         batch_begin(cold);
 }
 
