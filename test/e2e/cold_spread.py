@@ -149,6 +149,20 @@ class Commands(Case):
             self.assertEqual(self.total("cold_blocking_reads"), 0, command)
 
 
+class Bounds(Case):
+    def test_writes_over_nodes_stay_within_the_memory(self):
+        cluster = self.start("--cold-size", "256mb", cores=(1, 2, 1))
+        keys = [*self.fill(keys_of(2 * LIMIT, self.tag_on(cluster[1]))), *self.fill([self.tag_on(cluster[2])])]
+        self.assertIn("OOM", str(self.client.call("BITOP", "OR", "new", *keys)))
+        answers = ask(self.client, [("MULTI",), *(("SETRANGE", key, 0, "x") for key in keys), ("EXEC",)])
+        self.assertEqual(set(answers[-1]), {SIZE})
+        self.assertEqual(set(self.ask(("GETRANGE", key, 0, 0) for key in keys)), {b"x"})
+        self.assertEqual(self.ask([("DEL", "new", *keys)]), [len(keys)])
+        self.assertEqual(self.total("cold_blocking_reads"), 0)
+        if not SANITIZED:
+            self.assertLess(max(map(peak_of, cluster)), 1.5 * LIMIT)
+
+
 class Search(Case):
     COUNT = 600
 

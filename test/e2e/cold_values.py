@@ -7,9 +7,11 @@ import random
 import tempfile
 import unittest
 
+from big_keys import peak_of
 from spread_load import ask
 from spread_nodes import info
 from support.fixture import run, start_server
+from support.server import SANITIZED
 
 SIZE = 8000
 
@@ -69,6 +71,38 @@ class Costs(Node):
         for key in range(100):
             answers = self.ask([("GET", key), ("SETRANGE", key, 0, "x"), ("GET", key), ("DEL", key), ("GET", key)])
             self.assertEqual(answers, [value_of(key), SIZE, b"x" + value_of(key)[1:], 1, None])
+
+
+class Bounds(Node):
+    """Three times the memory in one script or transaction."""
+    KEYS = range(1000)
+    LOOP = "for key = 0, 999 do redis.call(ARGV[1], key, unpack(ARGV, 2)) end return 1"
+
+    def setUp(self):
+        self.start("256mb")
+        self.ask(("SETRANGE", key, 99999, "x") for key in self.KEYS)
+
+    def check(self, size):
+        if not SANITIZED:
+            self.assertLess(peak_of(self.server), 48 << 20)
+        self.assertEqual(set(self.ask(("STRLEN", key) for key in self.KEYS)), {size})
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
+    def test_a_script_lets_its_values_go_as_it_proceeds(self):
+        for first in "", "redis.call('SET', 'a', 1) ", "redis.call('DBSIZE') ":   # the last gets all keys
+            for call in ("STRLEN",), ("SETRANGE", 100000, "y"):
+                self.assertEqual(self.ask([("EVAL", first + self.LOOP, 0, *call)]), [1])
+        self.check(100001)
+
+    def test_so_does_a_transaction_of_another_server(self):
+        self.ask([("CONFIG", "SET", "import-mode", "yes")])
+        answers = ask(self.client, [("MULTI",), *(("SETRANGE", key, 100000, "y") for key in self.KEYS), ("EXEC",)])
+        self.assertEqual(set(answers[-1]), {100001})
+        self.assertEqual(self.ask([("EVAL", self.LOOP, len(self.KEYS), *self.KEYS, "SETRANGE", 100001, "z"),
+                                   ("BITOP", "OR", "a", *self.KEYS[:150])]), [1, 100002])
+        for command in ("MGET", *self.KEYS[:500]), ("BITOP", "OR", "a", *self.KEYS):
+            self.assertIn("OOM", str(self.client.call(*command))[:200])
+        self.check(100002)
 
 
 class File(Node):

@@ -2,6 +2,8 @@
 #include "shards/cluster/routing/copies.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/parcel.h"
@@ -9,6 +11,7 @@
 #include "shards/cluster/routing/steps.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
+#include "shards/storage/cold/command.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
@@ -18,6 +21,7 @@
 #define PURGE_PART 64    /* of maxmemory: larger copies go back to the system at once */
 #define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
 #define PIECES_SIZE_MAX (4 * (size_t)GF_COPY_SIZE_MAX) /* bytes; no honest node sends as many */
+#define COLD_LIMITS 2u   /* times gf_page_in_limit: a copy has no record beside it */
 #define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
 
 /* One key that the command has asked for. */
@@ -44,6 +48,7 @@ struct copies {
     struct copy *changed;
     struct copy **changed_end;
     int64_t size;        /* its share of gf_maxmemory.copied */
+    uint64_t cold_size;  /* bytes of those values that may come from a disk */
     struct gf_buf error; /* of a @get or @put: the reply of the command */
 };
 
@@ -131,6 +136,18 @@ static void clock_follow(struct copies *copies, uint64_t owner_ms)
         copies->x->now_ms = owner_ms;
 }
 
+/* Without values on disk, the memory of their nodes bounds the copies. */
+static bool cold_copies_fit(struct copies *copies, size_t size)
+{
+    const struct gf_worker *worker = copies->c->batch->hold.worker;
+    bool must_run = gf_cold_is_copying(worker, copies->call->command->flags);
+
+    if (!worker->cold || size > worker->heap->stubs->size_max)
+        return true;
+    copies->cold_size += size;
+    return copies->cold_size / (must_run ? 1 : COLD_LIMITS) <= gf_page_in_limit(worker, must_run);
+}
+
 static bool whole_store(struct copies *copies, const struct gf_parcel *parcel,
                         struct gf_parcel_place place)
 {
@@ -142,7 +159,7 @@ static bool whole_store(struct copies *copies, const struct gf_parcel *parcel,
         return false;
     object = gf_parcel_find(&place);
     copies_book(copies, object ? (int64_t)gf_parcel_memory(&place, object) : 0);
-    return true;
+    return cold_copies_fit(copies, parcel->bytes.size);
 }
 
 /* It does not pause, so all that the core allocates meanwhile is the copy's. */

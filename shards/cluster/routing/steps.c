@@ -154,8 +154,8 @@ static bool get_step(const struct step *step)
     if (step->count < 3 || !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
         !is_held(step, step->words[2]))
         return false;
-    if (step->worker->cold)
-        gf_batch_page_in(step->batch, (uint32_t)db, step->words[2]);
+    if (step->worker->cold && !gf_batch_page_in(step->batch, (uint32_t)db, step->words[2]))
+        return answer_error(step, GF_MSG_OOM);
     late_key_treat(step, step->words[2], false, gf_late_keys_before);
     place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
     place.pace = gf_hold_pace_init(&pace, &step->batch->hold);

@@ -11,6 +11,7 @@
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/server.h"
+#include "shards/storage/cold/page_in.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
@@ -67,6 +68,14 @@ static void records_unlist(struct gf_undo *undo)
     }
 }
 
+static bool has_room(const struct gf_undo *undo, size_t size, bool may_lose)
+{
+    const struct gf_worker *worker = undo->batch->hold.worker;
+
+    return size + (may_lose ? undo->size : 0) <= GF_UNDO_SIZE_MAX &&
+           (!worker->cold || size + undo->size <= gf_page_in_limit(worker, false));
+}
+
 static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
 {
     struct gf_hold *hold = &undo->batch->hold;
@@ -84,10 +93,11 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, boo
     gf_key_table_add(&undo->keys, &record->keyed);
     object = gf_parcel_find(&place);
     record->had_value = object != NULL;
-    if (object && gf_parcel_memory(&place, object) + (may_lose ? undo->size : 0) > GF_UNDO_SIZE_MAX)
+    if (object && !has_room(undo, gf_parcel_memory(&place, object), may_lose))
         return;
     if (object && gf_object_is_stub(object)) {
-        gf_batch_page_in(undo->batch, db, key);
+        if (!gf_batch_page_in(undo->batch, db, key))
+            return;
         object = gf_parcel_find(&place);
         record->had_value = object != NULL; /* a cache may have lost it */
     }

@@ -7,6 +7,7 @@
  *
  * In a cache that evicts, the same holds for the keys of DEL and UNLINK once the records have that
  * size in all. Otherwise other keys would be evicted to keep those that a client wants gone.
+ * With values on disk, it holds for all keys once the records fill a quarter of maxmemory.
  *
  * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
  */

@@ -129,6 +129,7 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
     if (!slice)
         return true;
     in.no_touch = slice->inner->no_touch;
+    in.must_run = slice->inner->in_script || gf_cold_is_copying(worker, x->command->flags);
     while (keys->next(keys, &key)) {
         gf_page_in_add_key(&in, x->db, key);
         if (!gf_page_in_fits(&in, 0)) {
@@ -137,7 +138,7 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
         }
     }
     while (!gf_page_in_step(&in)) {
-        while (in.fetch.missing_count > 0)
+        while (gf_page_in_is_waiting(&in))
             gf_slice_pause(slice, LOOK_NS);
     }
     return true;

@@ -18,7 +18,7 @@
 #include "shards/execution/requests/watch.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
-#include "shards/storage/cold/page_in.h"
+#include "shards/storage/cold/command.h"
 #include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
@@ -298,9 +298,12 @@ static bool logs_change(const struct gf_worker *worker, const struct gf_queued *
              gf_config_set_is_shared(queued->words, queued->words_count)));
 }
 
-/* With SORT BY or SWAPDB, it learns only on its way which values it needs. */
+/* With SORT BY or SWAPDB, it learns only on its way which values it needs. One of another server
+ * may need more than fit at once. */
 static bool may_meet_cold(const struct gf_worker *worker, const struct gf_transaction *transaction)
 {
+    if (worker->cold && gf_cold_is_copying(worker, transaction->flags))
+        return true;
     for (uint32_t i = 0; worker->cold && i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
         const struct gf_command *command = queued->command;

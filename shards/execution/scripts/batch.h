@@ -22,6 +22,7 @@ struct gf_batch {
     struct gf_list ran;      /* gf_job.link: jobs that wait for the commit                */
     uint64_t position;       /* of the log, that their answers wait for                   */
     uint64_t cold_size;      /* bytes that its job has read from disk; then no other joins */
+    uint64_t kept_size;      /* those since it last let values go (cold_keys.c)           */
     bool committing;
     struct gf_batch_changes changes;
     struct gf_coordinator *coordinator; /* while its job uses other nodes (over_nodes.h); or NULL */

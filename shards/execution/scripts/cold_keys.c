@@ -1,6 +1,7 @@
 /* Runs a page-in on the fiber of a batch. See cold_keys.h. */
 #include "shards/execution/scripts/cold_keys.h"
 
+#include "modules/row.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/call.h"
@@ -8,6 +9,9 @@
 #include "shards/execution/scripts/job.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
+
+#define KEPT_SIZE_MAX (2u << 20)
+#define KEPT_SIZE_EAGER 100u
 
 struct wait {
     struct gf_page_in in;
@@ -52,25 +56,44 @@ static void wait_add_held(struct wait *wait, uint32_t db)
         for (uint32_t k = 0; k < p->keys_had; k++)
             gf_page_in_add(&wait->in, db, p->key_partitions[k], p->hashes[k]);
     }
+    wait->in.must_run = false;
     if (!gf_page_in_fits(&wait->in, 0))
         (void)gf_page_in_trim(&wait->in, size);
 }
 
-static bool wait_run(struct wait *wait, bool may_refuse)
+static void wait_run(struct wait *wait)
 {
     struct gf_batch *batch = wait->batch;
 
-    if (may_refuse && !gf_page_in_fits(&wait->in, batch->cold_size)) {
-        (void)gf_page_in_trim(&wait->in, 0);
-        return false;
-    }
     batch->cold_size += wait->in.size;
     while (!gf_page_in_step(&wait->in)) {
         gf_batch_stop_collecting(batch);
-        while (wait->in.fetch.missing_count > 0)
+        while (gf_page_in_is_waiting(&wait->in))
             gf_hold_wait(&batch->hold);
     }
-    return true;
+}
+
+/* A hold that only reads shares its keys with other readers, so it cannot let their values go. */
+static bool wait_fits(struct wait *wait)
+{
+    const struct gf_batch *batch = wait->batch;
+
+    if (gf_page_in_fits(&wait->in, batch->hold.txn.terms.reads ? batch->cold_size : 0))
+        return true;
+    (void)gf_page_in_trim(&wait->in, 0);
+    return false;
+}
+
+static void values_let_go(struct gf_batch *batch)
+{
+    struct gf_hold *hold = &batch->hold;
+
+    if (batch->kept_size < (hold->worker->settings.cold_eager ? KEPT_SIZE_EAGER : KEPT_SIZE_MAX) ||
+        hold->txn.terms.reads)
+        return;
+    batch->kept_size = 0;
+    gf_batch_stop_collecting(batch);
+    gf_hold_offer(hold);
 }
 
 bool gf_job_page_in(struct gf_batch *batch)
@@ -79,7 +102,7 @@ bool gf_job_page_in(struct gf_batch *batch)
     const struct gf_call call = gf_job_call(job);
     struct wait wait = wait_of(batch);
 
-    batch->cold_size = 0;
+    batch->cold_size = batch->kept_size = 0;
     if (job->is_over_nodes) /* its participants have the keys */
         return true;
     if (job->transaction) {
@@ -90,25 +113,51 @@ bool gf_job_page_in(struct gf_batch *batch)
         for (uint32_t i = 0; i < job->keys_count; i++)
             gf_page_in_add(&wait.in, call.db, job->keys[i].partition, job->keys[i].hash);
     }
-    return wait_run(&wait, true);
+    if (gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE))
+        (void)gf_page_in_trim(&wait.in, KEPT_SIZE_MAX); /* its calls read the rest */
+    if (!wait_fits(&wait))
+        return false;
+    wait_run(&wait);
+    return true;
+}
+
+/* On a participant, a write or a script's call may be the second half of a transaction. */
+static bool must_run(const struct gf_batch *batch, const struct gf_call *call)
+{
+    if (batch->run)
+        return batch->run->wrote;
+    return !batch->hold.txn.terms.reads && (call->in_script || (call->command->flags & GF_WRITE));
 }
 
 bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
 {
+    const struct gf_command *command = call->command;
+    bool is_split_write = (command->flags & GF_WRITE) && gf_command_is_sum(command);
     struct wait wait = wait_of(batch);
 
+    values_let_go(batch);
+    wait.in.must_run = must_run(batch, call);
     wait_add_call(&wait, call);
+    if (!is_split_write && !wait_fits(&wait)) /* other nodes run their parts */
+        return false;
+    batch->kept_size += wait.in.size;
+    if (command->finds_more && command->finds_more(call->words, call->words_count))
+        batch->kept_size = KEPT_SIZE_MAX; /* it will read for itself */
     wait_add_held(&wait, call->db);
-    if (batch->run && batch->run->wrote)
-        return wait_run(&wait, false);
-    return wait_run(&wait, call->in_script || !(call->command->flags & GF_WRITE));
+    wait_run(&wait);
+    return true;
 }
 
-void gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
+bool gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
 {
     struct wait wait = wait_of(batch);
 
+    values_let_go(batch);
     gf_page_in_add_key(&wait.in, db, key);
+    if (!wait_fits(&wait))
+        return false;
+    batch->kept_size += wait.in.size;
     wait_add_held(&wait, db);
-    (void)wait_run(&wait, false);
+    wait_run(&wait);
+    return true;
 }

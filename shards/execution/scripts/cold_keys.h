@@ -1,7 +1,8 @@
-/* The cold values of a job's keys. Its hold pauses while they are read.
+/* The cold values of a job's keys. Its hold pauses while they are read. A job may use more values
+ * than fit into memory, so before a call those of earlier calls may go out again (cold/offer.h).
  *
- * Called on the fiber, with these keys held, and only with gf_worker.cold. false means that they
- * cannot fit beside what the job has read so far; then nothing is read.
+ * Called on the fiber, with these keys held, and only with gf_worker.cold. Objects of all held keys
+ * may move. false means that the values cannot fit (gf_page_in_fits); then nothing is read.
  */
 #pragma once
 
@@ -16,10 +17,8 @@ struct gf_call;
 /* gf_job_page_in - the declared keys of the job that is about to run. */
 bool gf_job_page_in(struct gf_batch *batch);
 
-/* gf_call_page_in - the values that the call needs. Of writes, only those of a script can be
- * refused: any other may be the second half of a transaction. A script that has written is not
- * refused either. */
+/* gf_call_page_in - the values that the call needs. */
 bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call);
 
-/* gf_batch_page_in - the value of one key, whether it fits or not. Its object moves. */
-void gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key);
+/* gf_batch_page_in - the value of one key. Only a hold that just reads can be refused. */
+bool gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key);

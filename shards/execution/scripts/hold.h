@@ -125,6 +125,9 @@ void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns);
 /* gf_hold_wait - pause until gf_hold_wake. It may return early, so the caller has a loop. */
 void gf_hold_wait(struct gf_hold *hold);
 
+/* gf_hold_offer - pause, and let the values of its keys go to disk (gf_txn_offer). */
+void gf_hold_offer(struct gf_hold *hold);
+
 /* A pace (modules/pace.h) that yields when the hold's slice is over. */
 struct gf_hold_pace {
     struct gf_pace pace;

@@ -4,6 +4,7 @@
 #include "core/core.h"
 #include "shards/execution/scripts/hold_parts.h"
 #include "shards/server.h"
+#include "shards/storage/cold/offer.h"
 #include "shards/worker.h"
 
 #define KEYS_FIRST 64u
@@ -158,6 +159,30 @@ void gf_hold_wake(struct gf_hold *hold)
         gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
     hold->is_waiting = false;
     hold->is_woken = true;
+}
+
+struct offer {
+    struct gf_cold_offer offer;
+    const struct gf_touched *keys; /* they do not change while the fiber waits */
+};
+
+static bool offer_has_key(const struct gf_cold_offer *offer, uint64_t hash)
+{
+    return gf_touched_find(gf_container(offer, struct offer, offer)->keys, hash) != NULL;
+}
+
+void gf_hold_offer(struct gf_hold *hold)
+{
+    struct offer *offers = gf_alloc(GF_MEMORY_OTHER, hold->txn.count * sizeof(*offers));
+
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        offers[i] = (struct offer){.offer.has_key = offer_has_key, .keys = &hold->touched};
+        hold->txn.participants[i].offer = &offers[i].offer;
+    }
+    (void)gf_hold_call(hold, gf_txn_pause);
+    (void)gf_hold_call(hold, gf_txn_offer);
+    gf_hold_resume(hold);
+    gf_free(GF_MEMORY_OTHER, offers);
 }
 
 static void pace_pause(struct gf_pace *pace)

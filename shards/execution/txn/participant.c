@@ -206,6 +206,8 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
     case GF_STEP_PAUSE:
         gf_participant_pause(worker, p);
         break;
+    case GF_STEP_OFFER:
+        return gf_participant_offer(worker, p);
     case GF_STEP_BACK_OFF:
         p->has_refused = gf_participant_back_off(worker, p);
         break;

@@ -15,6 +15,7 @@
 #include "shards/storage/log/durable.h"
 #include "shards/storage/log/joint_commit.h"
 
+struct gf_cold_offer;
 struct gf_txn;
 struct gf_worker;
 
@@ -27,6 +28,7 @@ enum gf_txn_step {
     GF_STEP_TAKE,     /* take the partitions of its locks, as soon as they are here     */
     GF_STEP_RUN,      /* run its work, as soon as the partitions are here               */
     GF_STEP_PAUSE,    /* lock the keys that it has, and give the partitions back        */
+    GF_STEP_OFFER,    /* after PAUSE: let the values of its keys go to disk             */
     GF_STEP_BACK_OFF, /* who waits here with a key that it grabs gives everything back  */
     GF_STEP_PREPARE,  /* log the staged changes, and wait for the disk                  */
     GF_STEP_RETRACT,  /* log that what it has prepared does not count; keep the keys    */
@@ -91,6 +93,8 @@ struct gf_participant {
     bool has_refused;        /* BACK_OFF: somebody was in the way */
     uint64_t held_elsewhere; /* LOCK: a filter of the keys that they have (gf_locks_back_off) */
     void *work;              /* for gf_txn_hooks.run */
+
+    struct gf_cold_offer *offer; /* OFFER: borrowed. Afterwards it only says that there was one */
 
     uint64_t *hashes;
     uint16_t *key_partitions;

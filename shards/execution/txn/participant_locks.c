@@ -4,6 +4,8 @@
 #include "modules/keyspace/heap.h"
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/txn/participant_parts.h"
+#include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/offer.h"
 #include "shards/storage/log/archive.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
@@ -323,6 +325,41 @@ void gf_participant_pause(struct gf_worker *worker, struct gf_participant *p)
     say_busy(worker, p);
 }
 
+/* Returns whether the offer has ended. */
+static bool offer_step(struct gf_worker *worker, struct gf_participant *p)
+{
+    if (gf_cold_offer_step(worker, p->offer)) {
+        gf_timer_start(worker->core, &p->timer, GF_COLD_LOOK_NS);
+        return false;
+    }
+    gf_cold_offer_close(p->offer);
+    if (p->has_all)
+        loan_begin(worker, p, 0);
+    return true;
+}
+
+static void offer_fired(struct gf_timer *timer)
+{
+    struct gf_participant *p = gf_container(timer, struct gf_participant, timer);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    if (offer_step(worker, p))
+        gf_participant_go_on(worker, p);
+}
+
+/* Only a partition's own core can write its values to disk. So a loan of all rests meanwhile. */
+bool gf_participant_offer(struct gf_worker *worker, struct gf_participant *p)
+{
+    GF_ASSERT(!p->terms->reads);
+    GF_ASSERT(p->has_taken == p->has_all);
+    if (p->has_all)
+        loan_end(worker, p);
+    p->offer->has_all = p->has_all;
+    p->timer.fired = offer_fired;
+    gf_cold_offer_open(worker, p->offer);
+    return offer_step(worker, p);
+}
+
 /* A transaction may have written here long before it got its last key on another node. For a read
  * over nodes, its keys change now (routing/README.md). */
 static void release_stamp(struct gf_worker *worker, const struct gf_participant *p)
@@ -341,6 +378,9 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
         release_stamp(worker, p);
     if (p->is_pinned)
         gf_heap_unpin(worker->heap);
+    if (p->offer)
+        gf_cold_search_again(worker);
+    p->offer = NULL;
     if (p->has_taken)
         partitions_return(worker, p, 0);
     else if (p->has_whole && p->terms->lends && !p->is_shared)

@@ -22,6 +22,7 @@ bool gf_participant_is_free(const struct gf_worker *worker,
 void gf_participant_unborrow(struct gf_worker *worker, struct gf_participant *participant);
 
 void gf_participant_pause(struct gf_worker *worker, struct gf_participant *participant);
+bool gf_participant_offer(struct gf_worker *worker, struct gf_participant *participant);
 bool gf_participant_back_off(struct gf_worker *worker, const struct gf_participant *participant);
 void gf_participant_release(struct gf_worker *worker, struct gf_participant *participant);
 

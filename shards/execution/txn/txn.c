@@ -124,6 +124,11 @@ void gf_txn_pause(struct gf_txn *txn, gf_txn_done *done)
     gf_txn_send_holders(txn, GF_STEP_PAUSE, done);
 }
 
+void gf_txn_offer(struct gf_txn *txn, gf_txn_done *done)
+{
+    gf_txn_send_holders(txn, GF_STEP_OFFER, done);
+}
+
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done)
 {
     gf_txn_send_holders(txn, GF_STEP_ABORT, done);

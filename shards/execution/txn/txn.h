@@ -49,6 +49,10 @@ bool gf_txn_wants(const struct gf_txn *txn);
 void gf_txn_pause(struct gf_txn *txn, gf_txn_done *done);
 void gf_txn_resume(struct gf_txn *txn, gf_txn_done *done);
 
+/* gf_txn_offer - between those two: each participant opens its `offer`, until the values that were
+ * read once are back on disk, and memory is not short. */
+void gf_txn_offer(struct gf_txn *txn, gf_txn_done *done);
+
 /* gf_txn_round - one round of the steps that the owner has set in `next`. gf_txn_back_off - while
  * that is under way: BACK_OFF goes to all other participants, and joins the round. */
 void gf_txn_round(struct gf_txn *txn, gf_txn_done *done);

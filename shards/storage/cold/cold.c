@@ -98,6 +98,22 @@ void gf_cold_tick(struct gf_worker *worker)
     gf_cold_poke(cold);
 }
 
+bool gf_cold_is_short(struct gf_worker *worker)
+{
+    return worker->shutdown.since_ms == 0 && gf_maxmemory_is_far_over(worker);
+}
+
+/* The background sends nothing out while there is garbage, which the caller may hold up. */
+bool gf_cold_room_is_coming(struct gf_worker *worker)
+{
+    enum gf_spill spill;
+
+    if (!worker->maxmemory.has_garbage)
+        return gf_pressure_may_spill(worker);
+    spill = gf_cold_spill(worker);
+    return spill == GF_SPILL_DONE || spill == GF_SPILL_BUSY;
+}
+
 uint64_t gf_cold_live_size(const struct gf_worker *worker)
 {
     return worker->cold

@@ -104,6 +104,11 @@ bool gf_cold_command_is_local(const struct gf_worker *worker, struct gf_cold_com
     return is_local;
 }
 
+bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags)
+{
+    return (flags & GF_WRITE) && gf_source_clock_is_on(&worker->source_clock);
+}
+
 void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in)
 {
     bool no_touch = in->no_touch;
@@ -112,6 +117,7 @@ void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *
     if (!needs_values(command))
         return;
     keys_init(&keys, command);
+    in->must_run |= gf_cold_is_copying(in->worker, command.row->flags);
     in->no_touch |= (command.row->flags & GF_NO_TOUCH) != 0;
     for (uint32_t i = 0; i < keys.count; i++) {
         if (!is_destination(command.row, keys.indexes[i]))

@@ -20,6 +20,10 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
 /* gf_cold_command_is_local - none of its keys is borrowed. */
 bool gf_cold_command_is_local(const struct gf_worker *worker, struct gf_cold_command command);
 
+/* gf_cold_is_copying - a command with these flags repeats what another server has done, under
+ * REPLICAOF or import-mode. So it must run (page_in.h). */
+bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags);
+
 /* gf_cold_command_page_in - gf_page_in_add for each value that it needs. */
 void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in);
 

@@ -15,7 +15,6 @@
 #define READING_SIZE_MAX (2u << 20)
 #define AHEAD_KEYS 64u
 #define AHEAD_SIZE (1u << 20)
-#define COMMAND_PART 4u /* of maxmemory: a record, its value and the reply are three copies */
 
 /* ---- one record ------------------------------------------------------------------------------ */
 
@@ -246,14 +245,6 @@ uint64_t gf_fetch_add_ahead(struct gf_worker *worker, struct gf_fetch *fetch,
     struct ahead ahead = {.worker = worker, .fetch = fetch};
 
     return gf_keyspace_scan_while(keyspace, cursor, AHEAD_KEYS, 0, ahead_visit, &ahead);
-}
-
-bool gf_fetch_fits(const struct gf_worker *worker, const struct gf_fetch *fetch)
-{
-    if (gf_source_clock_is_on(&worker->source_clock))
-        return true; /* a copy of another server must take all that the other has done */
-    return worker->settings.maxmemory == 0 || fetch->size <= READING_SIZE_MAX ||
-           fetch->size <= worker->settings.maxmemory / COMMAND_PART;
 }
 
 bool gf_fetch_start(struct gf_worker *worker, struct gf_fetch *fetch)

@@ -40,9 +40,6 @@ void gf_fetch_add(struct gf_worker *worker, struct gf_fetch *fetch, const struct
 uint64_t gf_fetch_add_ahead(struct gf_worker *worker, struct gf_fetch *fetch,
                             struct gf_keyspace *keyspace, uint64_t cursor);
 
-/* gf_fetch_fits - one command may bring so much into memory. */
-bool gf_fetch_fits(const struct gf_worker *worker, const struct gf_fetch *fetch);
-
 /* gf_fetch_start - true: all is in memory already. false: `done` follows. */
 bool gf_fetch_start(struct gf_worker *worker, struct gf_fetch *fetch);
 

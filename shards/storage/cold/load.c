@@ -136,6 +136,7 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     if (!stays) {
         read->host = keyspace;
         gf_list_push_back(&cold->guests, &read->link);
+        cold->guests_in++;
     }
     gf_cold_file_unlock(&cold->file);
     if (stays) /* followers are to keep it, too */
@@ -211,6 +212,7 @@ static struct gf_cold_read *guest_pop(struct gf_cold *cold)
     gf_cold_file_lock(&cold->file);
     link = gf_list_pop_front(&cold->guests);
     gf_cold_file_unlock(&cold->file);
+    cold->guests_out += link != NULL;
     return link ? gf_container(link, struct gf_cold_read, link) : NULL;
 }
 
@@ -218,6 +220,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
 {
     struct gf_cold_read *guest;
     struct gf_list busy;
+    uint32_t busy_count = 0;
     size_t size = 0;
     bool has_more;
 
@@ -228,6 +231,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
 
         if (!key.is_free) {
             gf_list_push_back(&busy, &guest->link);
+            busy_count++;
             continue;
         }
         size += gf_stub_place_size(guest->place);
@@ -237,6 +241,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     gf_cold_file_lock(&cold->file);
     has_more = size > 0 && !gf_list_empty(&cold->guests);
     gf_list_splice_back(&cold->guests, &busy);
+    cold->guests_in += busy_count;
     gf_cold_file_unlock(&cold->file);
     if (has_more)
         gf_cold_poke(cold);

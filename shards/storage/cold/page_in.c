@@ -7,10 +7,13 @@
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/worker.h"
 
 #define WINDOW_KEYS 128u /* as many reads as a core has under way */
 #define WINDOW_SIZE (1u << 20)
+#define SMALL_SIZE (2u << 20) /* always fits */
+#define COMMAND_PART 4u       /* of maxmemory: a record, its value and the reply are three copies */
 
 /* Or NULL. */
 static struct gf_object *stub_of(const struct gf_page_in *in, const struct gf_page_in_key *key)
@@ -55,12 +58,20 @@ void gf_page_in_add_key(struct gf_page_in *in, uint32_t db, struct gf_bytes key)
                    gf_keyspace_hash(server->hash_seed, key));
 }
 
+uint64_t gf_page_in_limit(const struct gf_worker *worker, bool must_run)
+{
+    uint64_t limit = worker->settings.maxmemory / (must_run ? 1 : COMMAND_PART);
+
+    if (worker->settings.maxmemory == 0)
+        return UINT64_MAX;
+    return limit > SMALL_SIZE ? limit : SMALL_SIZE;
+}
+
+/* Under a cap, it needs memory for the records and their values, and room for a reply. */
 bool gf_page_in_fits(const struct gf_page_in *in, uint64_t other_size)
 {
-    /* Under a cap: the records and their values, and room for a reply. */
-    return !in->top ||
-           (gf_fetch_fits(in->worker, &(struct gf_fetch){.size = in->size + other_size}) &&
-            (in->size <= 2 * WINDOW_SIZE || gf_reserve_promise(2 * in->size, in->size)));
+    return !in->top || (in->size + other_size <= gf_page_in_limit(in->worker, in->must_run) &&
+                        (in->size <= SMALL_SIZE || gf_reserve_promise(2 * in->size, in->size)));
 }
 
 static void key_pop(struct gf_page_in *in)
@@ -94,7 +105,9 @@ static void key_load(const struct gf_page_in *in, const struct gf_page_in_key *k
 
     if (!stub)
         return;
-    if (key->is_use)
+    if (in->is_large)
+        idle_ms = 0; /* so it is no guest */
+    else if (key->is_use)
         idle_ms = gf_object_unused_ms(&partition->context, stub, gf_core_now_ms(in->worker->core));
     (void)gf_stub_load(partition->databases[key->keyed.db], key->keyed.hash, stub, idle_ms);
 }
@@ -102,6 +115,7 @@ static void key_load(const struct gf_page_in *in, const struct gf_page_in_key *k
 static void window_load(struct gf_page_in *in)
 {
     gf_fetch_hand_over(&in->fetch);
+    in->loaded_size += in->fetch.size;
     for (; in->fetching_count > 0; in->fetching_count--) {
         key_load(in, in->top);
         key_pop(in);
@@ -122,12 +136,44 @@ static void window_fill(struct gf_page_in *in)
     }
 }
 
+static void rest_fired(struct gf_timer *timer)
+{
+    struct gf_page_in *in = gf_container(timer, struct gf_page_in, rest);
+
+    if (gf_cold_is_short(in->worker) && gf_cold_room_is_coming(in->worker))
+        gf_timer_start(in->worker->core, timer, GF_COLD_LOOK_NS);
+    else
+        in->fetch.done(&in->fetch);
+}
+
+/* Returns whether it waits. */
+static bool rest_begin(struct gf_page_in *in)
+{
+    if (in->loaded_size < WINDOW_SIZE)
+        return false;
+    in->loaded_size = 0;
+    if (!gf_cold_is_short(in->worker))
+        return false;
+    in->rest.fired = rest_fired;
+    gf_timer_start(in->worker->core, &in->rest, 0);
+    return true;
+}
+
+bool gf_page_in_is_waiting(const struct gf_page_in *in)
+{
+    return in->fetch.missing_count > 0 || !gf_timer_is_idle(&in->rest);
+}
+
 bool gf_page_in_step(struct gf_page_in *in)
 {
+    GF_ASSERT(!gf_page_in_is_waiting(in));
+    in->is_large |= in->size > gf_page_in_limit(in->worker, false);
     do {
         window_load(in);
         if (!in->top)
             return true;
+        if (rest_begin(in))
+            return false;
         window_fill(in);
     } while (gf_fetch_start(in->worker, &in->fetch));
     return false;

@@ -4,12 +4,14 @@
  *
  * It works on the core that runs the command. The caller has locked the keys, so the values stay
  * until it releases them. Their partitions must be here during each call, as this core's own or on
- * loan. They may go back while the disk works.
+ * loan. They may go back while the disk works. A large page-in also waits for other values to make
+ * room for its own.
  *
  * Only with gf_worker.cold.
  */
 #pragma once
 
+#include "core/timer.h"
 #include "shards/base/partitions/key_table.h"
 #include "shards/storage/cold/fetch.h"
 
@@ -21,23 +23,30 @@ struct gf_page_in_key {
     bool is_use;
 };
 
-/* Zeroed but for the first two fields and `fetch.done`. It must not move while it has keys. */
+/* Zeroed but for the first three fields and `fetch.done`. It must not move while it has keys. */
 struct gf_page_in {
     struct gf_worker *worker;
     bool no_touch; /* the keys that are added do not count as used */
+    bool must_run; /* a refusal would leave half of a script, or of another server's work */
     struct gf_fetch fetch;
     uint64_t size;               /* bytes of the records that are still to be loaded */
     struct gf_page_in_key *top;  /* a stack of their keys; owned */
     uint32_t fetching_count;     /* so many from the top are in `fetch` */
     struct gf_page_in_key first; /* the lowest, which needs no allocation */
     struct gf_key_table others;
+    bool is_large;        /* it has no memory for the records beside their values */
+    uint64_t loaded_size; /* since it last looked at the memory */
+    struct gf_timer rest; /* while it waits for room */
 };
+
+/* gf_page_in_limit - bytes of cold values that one command may need at once. */
+uint64_t gf_page_in_limit(const struct gf_worker *worker, bool must_run);
 
 /* gf_page_in_add - does nothing unless the key is a stub, and is new to the page-in. */
 void gf_page_in_add(struct gf_page_in *in, uint32_t db, uint16_t partition, uint64_t hash);
 void gf_page_in_add_key(struct gf_page_in *in, uint32_t db, struct gf_bytes key);
 
-/* gf_page_in_fits - gf_fetch_fits, if the command needs `other_size` bytes beside these. */
+/* gf_page_in_fits - within the limit, if the command needs `other_size` bytes beside these. */
 bool gf_page_in_fits(const struct gf_page_in *in, uint64_t other_size);
 
 /* gf_page_in_trim - before the first step: forgets the keys that came since it had this size.
@@ -47,3 +56,6 @@ bool gf_page_in_trim(struct gf_page_in *in, uint64_t size);
 /* gf_page_in_step - loads what has been read, and starts the next reads. true: all values are in
  * memory, and the page-in is empty. false: `fetch.done` follows. */
 bool gf_page_in_step(struct gf_page_in *in);
+
+/* gf_page_in_is_waiting - `fetch.done` is yet to come. */
+bool gf_page_in_is_waiting(const struct gf_page_in *in);

@@ -59,6 +59,7 @@ struct gf_cold {
 
     /* load.c */
     int64_t data_size_before;      /* this core's account when its present load began */
+    uint64_t guests_out;           /* how often a guest was taken from its list */
     _Atomic int64_t unbooked_size; /* bytes of its values that other cores have loaded */
 
     /* spill.c */
@@ -72,6 +73,7 @@ struct gf_cold {
     /* Under the file's lock. */
     struct gf_cold_read **fetched; /* buckets by place; owned */
     struct gf_list guests;         /* records whose values are in memory for one use */
+    uint64_t guests_in;            /* how often one was added to that list */
     uint64_t stay_idle_ms;         /* a value stays if it is used again within this time */
     struct gf_cold_figures counts; /* those that only grow */
 };

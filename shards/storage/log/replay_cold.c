@@ -11,8 +11,7 @@
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
-#define LOOK_NS 100000u      /* between two looks at the memory */
-#define GARBAGE_BUDGET 1024u /* of gf_partition_work, at each */
+#define GARBAGE_BUDGET 1024u /* of gf_partition_work, at each look */
 #define FETCH_TRIES 4u       /* a value may go out, or get another place, while others are read */
 #define AHEAD_SIZE (1u << 20)
 #define RANGE_KEYS 64u
@@ -60,19 +59,13 @@ static bool is_short(struct gf_worker *worker)
            (!worker->record.on || worker->maxmemory.is_waiting || !gf_pressure_may_spill(worker));
 }
 
-/* The background sends nothing out while there is garbage, which this very replay may hold up. */
 static bool room_is_coming(struct gf_worker *worker, struct gf_partition *partition)
 {
-    enum gf_spill spill;
-
     if (partition->garbage_count > 0) {
         (void)gf_partition_work(partition, GARBAGE_BUDGET);
         return true;
     }
-    if (!worker->maxmemory.has_garbage)
-        return gf_pressure_may_spill(worker);
-    spill = gf_cold_spill(worker);
-    return spill == GF_SPILL_DONE || spill == GF_SPILL_BUSY;
+    return gf_cold_room_is_coming(worker);
 }
 
 static void overflow_warn(const struct gf_worker *worker, struct gf_replay_fiber *fiber)
@@ -110,7 +103,7 @@ void gf_replay_await_room(struct gf_worker *worker)
             overflow_warn(worker, fiber);
             break;
         }
-        gf_timer_start(worker->core, &fiber->look, LOOK_NS);
+        gf_timer_start(worker->core, &fiber->look, GF_COLD_LOOK_NS);
         if (fiber->pins_heap)
             gf_heap_unpin(worker->heap);
         fiber_wait(worker, fiber);

@@ -691,6 +691,12 @@ void gf_maxmemory_check(struct gf_worker *worker)
         gf_background_poke(worker);
 }
 
+bool gf_maxmemory_is_far_over(struct gf_worker *worker)
+{
+    gf_maxmemory_check(worker);
+    return worker->settings.maxmemory != 0 && must_wait(worker, look(worker));
+}
+
 void gf_maxmemory_expect(struct gf_worker *worker, size_t size)
 {
     worker->maxmemory.expected = at_least(worker->maxmemory.expected, (int64_t)size);

@@ -122,6 +122,9 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns);
 /* gf_maxmemory_check - memory other than data has grown, which no write would notice. */
 void gf_maxmemory_check(struct gf_worker *worker);
 
+/* gf_maxmemory_is_far_over - gf_maxmemory_check; and whether it is so far that writes wait. */
+bool gf_maxmemory_is_far_over(struct gf_worker *worker);
+
 /* gf_maxmemory_expect - requests of `size` bytes keep arriving: evict ahead. */
 void gf_maxmemory_expect(struct gf_worker *worker, size_t size);
 
