@@ -308,6 +308,7 @@ gf_library(shards
   execution/scripts/job.c
   execution/scripts/kill_command.c
   execution/scripts/late_keys.c
+  execution/scripts/sort_job.c
   execution/scripts/touched.c
 
   execution/script_store/catalog.c

@@ -184,18 +184,21 @@ static void store(struct gf_exec *x, const struct sort *sort)
 
 /* ---- the command ---------------------------------------------------------------------------- */
 
+static bool is_collection(const struct gf_object *object)
+{
+    enum gf_type_id type = gf_object_type(object);
+
+    return type == GF_TYPE_LIST || type == GF_TYPE_SET || type == GF_TYPE_ZSET;
+}
+
 /* The collection; false when the key holds another type: the error is answered then. */
 static bool find(struct gf_exec *x, struct gf_object **ret_object)
 {
     struct gf_bytes key = x->args->words[1];
-    enum gf_type_id type;
 
     *ret_object = gf_keyspace_find(x->keyspace, x->key_hash, key, x->now_ms);
     gf_exec_answered(x, key, *ret_object != NULL);
-    if (*ret_object == NULL)
-        return true;
-    type = gf_object_type(*ret_object);
-    if (type == GF_TYPE_LIST || type == GF_TYPE_SET || type == GF_TYPE_ZSET)
+    if (*ret_object == NULL || is_collection(*ret_object))
         return true;
     gf_reply_error(x->reply, GF_MSG_WRONGTYPE);
     return false;
@@ -317,6 +320,51 @@ static bool sort_finds_more(const struct gf_bytes *words, uint32_t count)
             return true;
     }
     return false;
+}
+
+bool gf_sort_has_patterns(const struct gf_command *command, const struct gf_bytes *words,
+                          uint32_t count)
+{
+    return command->finds_more == sort_finds_more && sort_finds_more(words, count);
+}
+
+/* Leaves in `gets` the patterns that name keys, that of BY too. */
+static void patterns_gather(struct sort *sort)
+{
+    uint32_t count = sort->gets_count;
+
+    sort->gets_count = 0;
+    if (!sort->order.unsorted)
+        sort->gets[count++] = sort->order.by;
+    for (uint32_t i = 0; i < count; i++) {
+        if (has_star(sort->gets[i]))
+            sort->gets[sort->gets_count++] = sort->gets[i];
+    }
+}
+
+bool gf_sort_keys_visit(struct gf_exec *x, struct gf_object *object, uint64_t count_max,
+                        bool (*visit)(void *context, struct gf_bytes key), void *context)
+{
+    struct sort sort = {.order = {.limit_count = -1}};
+    struct gf_sort_names names;
+    struct gf_bytes key;
+    bool is_whole;
+
+    if (object == NULL || !is_collection(object))
+        return true;
+    (void)gf_args_next(x->args);
+    is_whole = read_all(x, &sort, x->command->flags & GF_WRITE) &&
+               gf_sort_items_load(x, object, &sort.order, &sort.items, &sort.first, &sort.count) &&
+               gf_sort_value_room(&sort.items, longest_pattern(&sort));
+    if (is_whole)
+        patterns_gather(&sort);
+    names = gf_sort_names_of(x, &sort.items, sort.gets, sort.gets_count, 0, sort.items.rows.count);
+    is_whole &= names.end <= count_max;
+    while (is_whole && names.keys.next(&names.keys, &key))
+        is_whole = visit(context, key);
+    gf_free(GF_MEMORY_OTHER, sort.gets);
+    gf_sort_items_deinit(&sort.items);
+    return is_whole;
 }
 
 static const struct gf_key_spec sort_key_specs[] = {

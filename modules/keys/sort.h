@@ -11,6 +11,7 @@
 
 #include "core/bytes.h"
 #include "modules/keyspace/object.h"
+#include "modules/keyspace/stub.h"
 #include "modules/module.h"
 #include "modules/shapes/packed.h"
 #include "modules/shapes/rows.h"
@@ -104,3 +105,34 @@ void gf_sort_value_find(struct gf_exec *x, struct gf_bytes pattern, struct gf_by
 bool gf_sort_values_page_in(struct gf_exec *x, const struct gf_sort_items *items,
                             const struct gf_bytes *patterns, uint32_t patterns_count,
                             uint64_t first, uint64_t count);
+
+/* Goes through the names that each pattern makes of each of some items. */
+struct gf_sort_names {
+    struct gf_found_keys keys;
+    struct gf_exec *x;
+    const struct gf_sort_items *items;
+    const struct gf_bytes *patterns;
+    uint32_t patterns_count;
+    uint64_t next, end; /* item * patterns_count + pattern */
+};
+
+/* gf_sort_names_of - for `count` items from `first` on. */
+struct gf_sort_names gf_sort_names_of(struct gf_exec *x, const struct gf_sort_items *items,
+                                      const struct gf_bytes *patterns, uint32_t patterns_count,
+                                      uint64_t first, uint64_t count);
+
+/* ---- for a server that locks only the keys that a SORT may use ---- */
+
+/* gf_sort_has_patterns - it is SORT or SORT_RO, and uses keys that it does not name. */
+bool gf_sort_has_patterns(const struct gf_command *command, const struct gf_bytes *words,
+                          uint32_t count);
+
+/* gf_sort_keys_visit - visits all keys that its patterns can name, whatever the order will be.
+ *
+ * x          has `command`, `args`, a `reply` that is discarded, and a `pace`
+ * object     of the key that is sorted; or NULL
+ * visit      may pause. false: no more
+ * Returns    false: the keys are more than `count_max`, there is no memory, or `visit` said so
+ */
+bool gf_sort_keys_visit(struct gf_exec *x, struct gf_object *object, uint64_t count_max,
+                        bool (*visit)(void *context, struct gf_bytes key), void *context);

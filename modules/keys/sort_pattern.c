@@ -102,19 +102,9 @@ void gf_sort_value_find(struct gf_exec *x, struct gf_bytes pattern, struct gf_by
     value_of_key(x, name_of(&parts, element, room), &parts, ret_value);
 }
 
-/* Goes through each pattern for each item. */
-struct names {
-    struct gf_found_keys keys;
-    struct gf_exec *x;
-    const struct gf_sort_items *items;
-    const struct gf_bytes *patterns;
-    uint32_t patterns_count;
-    uint64_t next, end; /* item * patterns_count + pattern */
-};
-
 static bool names_next(struct gf_found_keys *keys, struct gf_bytes *ret_key)
 {
-    struct names *names = gf_container(keys, struct names, keys);
+    struct gf_sort_names *names = gf_container(keys, struct gf_sort_names, keys);
     struct parts parts;
 
     while (names->next < names->end) {
@@ -129,18 +119,25 @@ static bool names_next(struct gf_found_keys *keys, struct gf_bytes *ret_key)
     return false;
 }
 
+struct gf_sort_names gf_sort_names_of(struct gf_exec *x, const struct gf_sort_items *items,
+                                      const struct gf_bytes *patterns, uint32_t patterns_count,
+                                      uint64_t first, uint64_t count)
+{
+    return (struct gf_sort_names){.keys.next = names_next,
+                                  .x = x,
+                                  .items = items,
+                                  .patterns = patterns,
+                                  .patterns_count = patterns_count,
+                                  .next = first * patterns_count,
+                                  .end = (first + count) * patterns_count};
+}
+
 bool gf_sort_values_page_in(struct gf_exec *x, const struct gf_sort_items *items,
                             const struct gf_bytes *patterns, uint32_t patterns_count,
                             uint64_t first, uint64_t count)
 {
     const struct gf_heap *heap = gf_keyspace_context_of(x->keyspace)->heap;
-    struct names names = {.keys.next = names_next,
-                          .x = x,
-                          .items = items,
-                          .patterns = patterns,
-                          .patterns_count = patterns_count,
-                          .next = first * patterns_count,
-                          .end = (first + count) * patterns_count};
+    struct gf_sort_names names = gf_sort_names_of(x, items, patterns, patterns_count, first, count);
 
     return !heap || !heap->stubs || !heap->stubs->page_in || heap->stubs->page_in(x, &names.keys);
 }

@@ -24,6 +24,7 @@
 #include "shards/execution/requests/route.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/words.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/command.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
@@ -50,12 +51,27 @@ bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size)
     return !over_memory(worker, size) || gf_maxmemory_may_queue(worker, size);
 }
 
+/* The command has found its values in memory, and may be unable to wait for the disk. */
+static __attribute__((noinline)) bool run_make_room(struct gf_worker *worker, size_t size)
+{
+    bool has_room;
+
+    gf_cold_keep_guests(worker, true);
+    has_room = gf_maxmemory_admits(worker, size);
+    gf_cold_keep_guests(worker, false);
+    return has_room;
+}
+
 /* Would it grow memory over the limit? While there is none, nothing is added up. */
 static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run *run)
 {
-    return (run->command->flags & GF_GROWS) && GF_UNLIKELY(worker->memory_ceiling != INT64_MAX) &&
-           !run->part && !run->admitted &&
-           !gf_worker_has_room(worker, gf_words_size(run->words, run->words_count));
+    size_t size;
+
+    if (!(run->command->flags & GF_GROWS) || GF_LIKELY(worker->memory_ceiling == INT64_MAX) ||
+        run->part || run->admitted)
+        return false;
+    size = gf_words_size(run->words, run->words_count);
+    return over_memory(worker, size) && !run_make_room(worker, size);
 }
 
 static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
@@ -306,9 +322,7 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
         if (!object || !gf_object_is_stub(object))
             return false;
     }
-    /* A borrower cannot wait. It has checked its keys, but making room may have sent one back. */
-    return gf_cold_command_would_block(worker, command) &&
-           gf_cold_command_is_local(worker, command);
+    return gf_cold_command_would_block(worker, command);
 }
 
 /* Always inlined: in gf_execute, most fields of `run` are constants. */

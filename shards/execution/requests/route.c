@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/keys/sort.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "modules/strict.h"
@@ -209,6 +210,14 @@ static bool start_as_job(struct gf_conn *conn, const struct gf_ahead *ahead,
                                                ahead->parsed.words_count);
 }
 
+/* scripts/sort_job.h. Where keys are split among nodes, it has become a job before. */
+static bool sorts_as_job(const struct gf_worker *worker, const struct gf_ahead *ahead,
+                         const struct gf_bytes *words)
+{
+    return worker->cold && !worker->layout.splits_keys &&
+           gf_sort_has_patterns(ahead->command, words, ahead->parsed.words_count);
+}
+
 /* A command that lists keys may pass who waits for one: not those of its own connection. Behind a
  * job, only another job may be under way; admission has seen to that for commands with one key. */
 static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys)
@@ -256,6 +265,8 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     } else if (!has_keys) {
         /* No keys where its row looks for them: the command itself says what is wrong. */
         (void)gf_execute(conn, worker, ahead, words, 1);
+    } else if (GF_UNLIKELY(plan.keys_count == 0) && sorts_as_job(worker, ahead, words)) {
+        started = start_as_job(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
     } else if (!gf_plan_needs_multi(&plan, ahead->command->flags)) {

@@ -26,7 +26,7 @@
 
 /* ---- on keys ------------------------------------------------------------------------------- */
 
-/* A hot command is checked for room again, because it can still be refused whole.
+/* A hot command or a SORT is checked for room again, because it can still be refused whole.
  *
  * first      its first key; or NULL
  */
@@ -53,7 +53,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
         .slice = &batch->hold.slice,
-        .admitted = !batch->job->is_hot || batch->job->transaction,
+        .admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction,
     };
 
     gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);

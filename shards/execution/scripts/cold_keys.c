@@ -107,16 +107,15 @@ bool gf_job_page_in(struct gf_batch *batch)
         return true;
     if (job->transaction) {
         gf_transaction_find_cold(job->transaction, call.db, &wait.in);
-    } else if (job->is_hot) {
+    } else if (job->is_hot || job->is_sort) {
         wait_add_call(&wait, &call);
     } else {
         for (uint32_t i = 0; i < job->keys_count; i++)
             gf_page_in_add(&wait.in, call.db, job->keys[i].partition, job->keys[i].hash);
     }
-    if (gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE))
-        (void)gf_page_in_trim(&wait.in, KEPT_SIZE_MAX); /* its calls read the rest */
-    if (!wait_fits(&wait))
-        return false;
+    wait.in.must_run = false;
+    if (!wait_fits(&wait)) /* if it must run, each of its calls reads for itself */
+        return gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE);
     wait_run(&wait);
     return true;
 }

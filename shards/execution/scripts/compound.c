@@ -9,6 +9,7 @@
 #include "shards/execution/scripts/call_reply.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/scripts/sort_job.h"
 #include "shards/worker.h"
 
 static void result_take(struct gf_compound *compound, struct gf_chain *chain)
@@ -99,9 +100,9 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
     struct gf_call call = gf_job_call(job);
     enum gf_txn_verdict verdict;
 
-    if (!(call.command->traits & GF_FLUSHES))
+    if (call.command->traits & GF_COMPOUND)
         return gf_compound_run(batch, &call, job->conn);
-    verdict = gf_call_on_keys(batch, &call);
+    verdict = job->is_sort ? gf_sort_job_run(batch, &call) : gf_call_on_keys(batch, &call);
     if (verdict == GF_TXN_GO && call.duration_ns >= batch->hold.worker->notable_ns)
         gf_slow_event_add(job->conn, call.command, call.words, call.words_count, call.duration_ns);
     return verdict;
@@ -126,10 +127,12 @@ void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
     gf_keys_deinit(&keys);
     gf_request_keep_words(request, words, count);
     job->run = job_run;
+    job->is_sort = !(command->traits & (GF_COMPOUND | GF_FLUSHES));
+    job->script.read_only = !(command->flags & GF_WRITE);
     job->is_over_nodes = worker->scripts->over_nodes != NULL;
     if (job->is_over_nodes)
         gf_request_retire(worker, request);
-    worker->scripts->writers++;
+    worker->scripts->writers += !job->script.read_only;
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
     gf_conn_hold(conn);

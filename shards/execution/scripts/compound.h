@@ -16,8 +16,8 @@ struct gf_compound {
     struct gf_buf result;        /* of its last call */
 };
 
-/* gf_compound_start - as a job of its own; also a flush that drops indexes. The connection has
- * nothing outstanding. */
+/* gf_compound_start - as a job of its own; also a flush that drops indexes, and a SORT
+ * (sort_job.h). The connection has nothing outstanding. */
 void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
                        const struct gf_bytes *words, uint32_t count);
 

@@ -25,6 +25,7 @@
 #define GF_HOLD_RESTARTS_PATIENT 63u /* after so many, a stuck hold's patience grows faster */
 
 #define GF_HOLD_LEARNT_MAX 32u
+#define GF_HOLD_KEYS_MAX 65536u /* a hold that touches more takes all */
 
 struct gf_hold_key {
     uint64_t hash;

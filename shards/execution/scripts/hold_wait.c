@@ -11,7 +11,6 @@
 #define LOOK_MAX_NS (32 * MS)
 #define LONG_NS (4 * MS)
 #define TOKEN_SPINS 64u /* turns; most scripts have the token for microseconds */
-#define KEYS_MAX 65536u /* a hold that touches more takes all */
 
 static uint64_t waited_ns(const struct gf_hold *hold)
 {
@@ -260,5 +259,6 @@ enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key 
 
     if (!gf_hold_ask(hold, keys, count))
         return grab_wanted(hold, GF_STEP_GRAB);
-    return hold->touched.count > before && before > KEYS_MAX ? gf_hold_want_all(hold) : GF_TXN_GO;
+    return hold->touched.count > before && before > GF_HOLD_KEYS_MAX ? gf_hold_want_all(hold)
+                                                                     : GF_TXN_GO;
 }

@@ -299,7 +299,7 @@ static bool script_dispatch(struct gf_conn *conn, const struct gf_command *comma
 bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count)
 {
-    if (!(command->traits & (GF_COMPOUND | GF_FLUSHES)))
+    if (command->traits & GF_RUNS_SCRIPT)
         return script_dispatch(conn, command, words, count);
     gf_compound_start(conn, command, words, count);
     return true;

@@ -27,6 +27,7 @@ struct gf_job {
     bool shares;                        /* it needs other cores, and is known to be quick  */
     bool roams;                         /* it is known to use undeclared keys anywhere     */
     bool is_hot;                        /* it has no script (hot_job.c) */
+    bool is_sort;                       /* sort_job.h */
     bool wants_token;                   /* before it begins; over nodes, the cluster's */
     struct gf_hot_note hot;
 

@@ -51,6 +51,10 @@ void gf_cold_tick(struct gf_worker *worker);
 /* gf_cold_spill - gf_memory_hooks.spill. Objects of keys that are not locked may move. */
 enum gf_spill gf_cold_spill(struct gf_worker *worker);
 
+/* gf_cold_keep_guests - meanwhile no value that is in memory comes to need a read: those that go
+ * out are still in the write buffer. */
+void gf_cold_keep_guests(struct gf_worker *worker, bool keeps);
+
 /* For who must not outrun the values that go out. gf_cold_is_short - writes would wait for memory.
  * gf_cold_room_is_coming - more values can go out. It may call gf_cold_spill. */
 #define GF_COLD_LOOK_NS 100000u /* between two such looks */

@@ -90,20 +90,6 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
     return blocks;
 }
 
-bool gf_cold_command_is_local(const struct gf_worker *worker, struct gf_cold_command command)
-{
-    const struct gf_router *router = &worker->server->router;
-    bool is_local = true;
-    struct keys keys;
-
-    keys_init(&keys, command);
-    for (uint32_t i = 0; i < keys.count && is_local; i++)
-        is_local = router->owners[gf_router_partition(router, command.words[keys.indexes[i]])] ==
-                   worker->core->id;
-    keys_deinit(&keys);
-    return is_local;
-}
-
 bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags)
 {
     return (flags & GF_WRITE) && gf_source_clock_is_on(&worker->source_clock);

@@ -216,6 +216,12 @@ static struct gf_cold_read *guest_pop(struct gf_cold *cold)
     return link ? gf_container(link, struct gf_cold_read, link) : NULL;
 }
 
+void gf_cold_keep_guests(struct gf_worker *worker, bool keeps)
+{
+    if (worker->cold)
+        worker->cold->keeps_guests = keeps;
+}
+
 bool gf_cold_guests_leave(struct gf_cold *cold)
 {
     struct gf_cold_read *guest;
@@ -225,6 +231,10 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     bool has_more;
 
     loads_book(cold);
+    if (cold->keeps_guests) {
+        gf_cold_poke(cold);
+        return false;
+    }
     gf_list_init(&busy);
     for (uint32_t i = 0; i < STEP_GUESTS && size < STEP_SIZE && (guest = guest_pop(cold)); i++) {
         struct gf_cold_key key = gf_cold_key_of(cold->worker, guest->record.key);
