@@ -106,6 +106,12 @@ class Room(Case):
         self.wait(lambda: list(map(share, cluster)) == [6, 1, 1] and cluster.is_settled())
         self.check_stays(cluster[0], self.fill(keys_of(LIMIT, self.tag_on(cluster[0]))))
 
+    def test_a_file_does_not_count_for_values_that_stay_in_memory(self):
+        cluster = self.start(own={0: ["--cold-size", "200mb"]})
+        self.wait(lambda: list(map(share, cluster)) == [6, 1, 1] and cluster.is_settled())
+        self.ask(("MSET", *(it for key in range(at, at + 500) for it in (key, "v" * 100))) for at in range(0, 50000, 500))
+        self.wait(lambda: sorted(map(share, cluster)) == [2, 3, 3] and cluster.is_settled())
+
     def test_spared_data_needs_room_in_a_cache_and_other_data_does_not(self):
         cluster = self.start("--maxmemory-policy", "allkeys-lru", "--maxmemory-spared-databases", 0,
                              own={0: ["--maxmemory", 6 * LIMIT]})

@@ -13,6 +13,7 @@
 #include "shards/worker.h"
 
 #define LIMIT_TIMEOUTS 4u /* without a changed limit, until the changes enter the map */
+#define STRETCH_STEP 1.25 /* a smaller change is not worth any moves */
 
 /* In election timeouts. */
 static double time_of(const struct gf_registrar *registrar)
@@ -47,18 +48,47 @@ void gf_balancing_hear(struct gf_registrar *registrar, uint16_t number, struct g
     gf_free(GF_MEMORY_OTHER, rates);
 }
 
+static void stretch_follow(struct gf_registrar *registrar)
+{
+    double *stretch = &registrar->balancing.stretch;
+    double size = 0, resident_size = 0;
+
+    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
+        if (registrar->next.nodes[i].life != registrar->rooms.lives[i])
+            continue;
+        size += (double)registrar->rooms.nodes[i].weighed_size;
+        resident_size += (double)registrar->rooms.nodes[i].resident_size;
+    }
+    if (resident_size > 0 && (size > resident_size * *stretch * STRETCH_STEP ||
+                              size < resident_size * *stretch / STRETCH_STEP))
+        *stretch = size > resident_size ? size / resident_size : 1;
+}
+
+static struct gf_node_limit usable_limit(const struct gf_registrar *registrar, uint16_t number)
+{
+    struct gf_node_limit limit = registrar->balancing.limits[number];
+    uint64_t cold_limit = registrar->rooms.nodes[number].cold_limit;
+    double size = (double)(limit.size - cold_limit) * registrar->balancing.stretch;
+
+    if (cold_limit > 0 && cold_limit < limit.size && size > 0 && size < (double)limit.size)
+        limit.size = (uint64_t)size;
+    return limit;
+}
+
 static void limits_adopt(struct gf_registrar *registrar)
 {
     const struct gf_balancing *balancing = &registrar->balancing;
 
     if (!gf_registrar_is_past(registrar, balancing->limit_ns, LIMIT_TIMEOUTS))
         return;
+    stretch_follow(registrar);
     for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
         const struct gf_map_node *node = &registrar->next.nodes[i];
+        struct gf_node_limit limit = usable_limit(registrar, i);
 
         if (node->life != 0 && node->life == balancing->lives[i] &&
-            limits_differ(&node->limit, &balancing->limits[i]))
-            change(registrar)->nodes[i].limit = balancing->limits[i];
+            limits_differ(&node->limit, &limit))
+            change(registrar)->nodes[i].limit = limit;
     }
 }
 

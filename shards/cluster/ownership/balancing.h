@@ -3,6 +3,9 @@
  *
  * CONFIG SET changes the maxmemory of all nodes, and their beats tell that one by one. So changed
  * limits enter the map together, when none has changed for a while.
+ *
+ * Keys need memory, so a limit counts cold-size only as far as data like the cluster's could use
+ * it. All nodes are judged by the same data, so that equal nodes keep equal shares.
  */
 #pragma once
 
@@ -17,6 +20,7 @@ struct gf_balancing {
     struct gf_node_limit limits[GF_NODES_MAX]; /* as told ... */
     uint64_t lives[GF_NODES_MAX];              /* ... by these */
     uint64_t limit_ns;                         /* when one of them last changed */
+    double stretch; /* bytes of data for each that must stay in memory, roughly; 0: unknown */
     uint64_t looked_ns;
     bool has_advised; /* of more partitions, and that still holds */
 };

@@ -49,6 +49,9 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->work);
     gf_save_bytes(&saver, beat->rates);
     gf_save_u64(&saver, beat->node.lacks_index_room);
+    gf_save_u64(&saver, beat->memory.cold_limit);
+    gf_save_u64(&saver, beat->memory.weighed_size);
+    gf_save_u64(&saver, beat->memory.resident_size);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -60,6 +63,7 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->flags = 0;
     beat->modules = (struct gf_module_list){0};
     beat->memory.loaded_count = GF_ROOM_UNCOUNTED;
+    beat->memory.cold_limit = beat->memory.weighed_size = beat->memory.resident_size = 0;
     beat->work = 0;
     beat->rates = GF_BYTES("");
     if (gf_loader_left(loader) == 0)
@@ -81,6 +85,9 @@ static void health_load(struct gf_beat *beat, struct gf_loader *loader)
     beat->work = (uint32_t)gf_load_up_to(loader, GF_WORK_ALL);
     beat->rates = gf_load_bytes(loader);
     beat->node.lacks_index_room = gf_load_up_to(loader, 1);
+    beat->memory.cold_limit = gf_load_u64(loader);
+    beat->memory.weighed_size = gf_load_u64(loader);
+    beat->memory.resident_size = gf_load_u64(loader);
 }
 
 /* A later release may add fields at the end. */

@@ -18,13 +18,19 @@
 #define FULL_TIMEOUTS 8u    /* of a full disk, until copies go: a rewrite may make room */
 #define RETRY_COUNT 5u      /* of calls that judge the rooms, for each that has the planner try */
 
+static uint64_t cold_limit(const struct gf_settings *settings)
+{
+    bool counts = settings->maxmemory != 0 && settings->maxmemory < INT64_MAX / 2;
+
+    return counts ? settings->cold_size / 100 * GF_COLD_FULL_PERCENT : 0;
+}
+
 struct gf_node_limit gf_node_limit_measure(const struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
     uint64_t size = settings->maxmemory;
-    uint64_t cold_size = settings->cold_size / 100 * GF_COLD_FULL_PERCENT;
 
-    return (struct gf_node_limit){size != 0 && size < INT64_MAX / 2 ? size + cold_size : size,
+    return (struct gf_node_limit){size + cold_limit(settings),
                                   size != 0 && settings->maxmemory_policy != GF_NOEVICTION};
 }
 
@@ -73,6 +79,11 @@ struct gf_node_room gf_node_room_measure(struct gf_worker *worker)
 
     if (worker->settings.maxmemory == 0)
         return room;
+    room.cold_limit = cold_limit(&worker->settings);
+    if (room.cold_limit > 0) {
+        room.weighed_size = weights->size;
+        room.resident_size = weights->resident_size;
+    }
     room.free_size = free_measure(worker, weights, memory_size);
     if (spares)
         room.free_size += data_size - room.data_size;

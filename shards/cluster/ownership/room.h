@@ -24,6 +24,9 @@ struct gf_node_room {
     uint64_t disk_size;      /* with copies: for which its disk has room, rewrites included */
     uint64_t unweighed_size; /* weighing.h */
     uint64_t measured_ns;    /* by the node's own clock */
+    uint64_t cold_limit;     /* the part of its gf_node_limit that is on disk */
+    uint64_t weighed_size;   /* with such a part: of its data, as far as that was weighed ... */
+    uint64_t resident_size;  /* ... and how much of it cannot leave the memory */
     uint32_t loaded_count;   /* of the partitions in data_size; or GF_ROOM_UNCOUNTED */
     bool is_limited;         /* it has a maxmemory, and cannot evict every key */
 };

@@ -7,7 +7,7 @@
 #include "shards/cluster/transport/resp.h"
 
 #define PARTITIONS 64
-#define HEALTH_SIZE 9 /* the last fields, which release 0.2 does not send */
+#define HEALTH_SIZE 12 /* the last fields, which release 0.2 does not send */
 
 static struct gf_buf request;
 static struct gf_beat parsed;
