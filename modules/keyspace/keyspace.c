@@ -201,6 +201,8 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
         tap_lose(keyspace, object);
         if (gf_object_is_stub(object)) {
             keyspace->heap->stubs->release(keyspace->heap->stubs, gf_stub_place(object));
+            atomic_fetch_sub_explicit(&keyspace->heap->stubs->keys_size, gf_object_key(object).size,
+                                      memory_order_relaxed);
             gf_object_forget_block(object);
         } else if (object->flags & GF_OBJECT_POINTER) {
             gf_keyspace_retire(keyspace, gf_object_type(object), gf_object_pointer(object));

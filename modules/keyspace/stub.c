@@ -77,6 +77,8 @@ bool gf_stub_make(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object 
     memcpy(gf_object_value(stub), &place, sizeof(place));
     stub->flags |= GF_OBJECT_BLOCK;
     stub->access = object->access;
+    atomic_fetch_add_explicit(&keyspace->heap->stubs->keys_size, draft.key.size,
+                              memory_order_relaxed);
     object_replace(keyspace, hash, object, stub);
     return true;
 }

@@ -48,6 +48,7 @@ struct gf_stub_store {
     void (*release)(struct gf_stub_store *store, uint64_t place);
     size_t size_min, size_max;  /* of values that go out */
     _Atomic uint64_t live_size; /* of all places that stubs point to */
+    _Atomic uint64_t keys_size; /* bytes of the names of those stubs */
 };
 
 static inline bool gf_object_is_stub(const struct gf_object *object)

@@ -99,6 +99,18 @@ class Running(unittest.TestCase):
         self.assertTrue(eventually(lambda: counters_after_reset() == {"0"}, 60))
         self.assertEqual(info(client, "memory")["cold_keys"], "390")
 
+    def test_it_warns_when_keys_fill_the_memory(self):
+        server = self.enterContext(start_server("--durability", "none", "--cold-size", "32mb", "--cold-eager", "yes", cores=1))
+        client = self.enterContext(server.client(60))
+        keys = [b"%1000d" % key for key in range(1000)]
+        client.pipeline([it for key in keys for it in (("SET", key, "v"), ("EXPIRE", key, 1000))])
+        self.assertTrue(eventually(lambda: info(client, "memory")["cold_keys_bytes"] == "1026000", 60))
+        for limit, warns in (1600000, False), (1500000, True):
+            client.call("CONFIG", "SET", "maxmemory", limit)
+            self.assertEqual(b"two thirds of maxmemory" in client.call("MEMORY", "DOCTOR").value, warns)
+        client.call("DEL", *keys)
+        self.assertEqual(info(client, "memory")["cold_keys_bytes"], "0")
+
     def test_walks_through_slots_read_no_value(self):
         server = self.enterContext(start_server("--durability", "none", *SIZE, "--cold-eager", "yes", "--cluster-enabled",
                                                 "yes", "--cluster-slot-stats-enabled", "yes", cores=1))

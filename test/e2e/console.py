@@ -126,6 +126,9 @@ class OneNode(BrowserCase):
         self.open(self.port)
         self.sees("#facts", "390, 1.5", "94% full")
         self.sees("#health", "Needs attention", "what cold-size can hold")
+        with self.server.client() as client:
+            client.call("CONFIG", "SET", "maxmemory", 15000)
+        self.sees("#health", "The keys of values on disk take")
 
     def test_the_overview_tells_of_a_source(self):
         self.open(self.port)

@@ -132,6 +132,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has nearly filled its cold-size, where writes fail."}
 
+      - alert: GofishColdKeysFillMemory
+        expr: gofish_cold_keys_bytes / (redis_memory_max_bytes > 0) > 2 / 3
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Keys alone are filling the memory of {{ $labels.instance }}. Raise maxmemory."}
+
       - alert: GofishColdDiskFails
         expr: increase(gofish_cold_write_errors_total[15m]) + increase(gofish_cold_read_errors_total[15m]) > 0
         for: 1m

@@ -258,6 +258,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'gofish_cold_keys_bytes{instance="ill"}', values: '68x20'}
+      - {series: 'redis_memory_max_bytes{instance="ill"}', values: '100x20'}
+      - {series: 'gofish_cold_keys_bytes{instance="well"}', values: '65x20'}
+      - {series: 'redis_memory_max_bytes{instance="well"}', values: '100x20'}
+      - {series: 'gofish_cold_keys_bytes{instance="unlimited"}', values: '68x20'}
+      - {series: 'redis_memory_max_bytes{instance="unlimited"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishColdKeysFillMemory
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "Keys alone are filling the memory of ill. Raise maxmemory."}
+
+  - interval: 1m
+    input_series:
       - {series: 'gofish_cold_write_errors_total{instance="ill"}', values: '0+1x20'}
       - {series: 'gofish_cold_read_errors_total{instance="ill"}', values: '0x20'}
       - {series: 'gofish_cold_write_errors_total{instance="ill-reader"}', values: '0x20'}

@@ -101,11 +101,14 @@ static void doctor_add_cold(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_report_core *sum = &report->sum;
     uint64_t limit = sum->cold_file_bytes / 100 * GF_COLD_FULL_PERCENT;
+    uint64_t memory_limit = report->settings->maxmemory;
 
-    if (report->settings->maxmemory == 0)
+    if (memory_limit == 0)
         gf_buf_add_text(text, "No value goes to disk until maxmemory is set.\n");
     if (sum->cold_used_bytes > limit - limit / 10)
         gf_buf_add_text(text, "More than nine tenths of what cold-size can hold are in use.\n");
+    if (memory_limit > 0 && sum->cold_keys_bytes > memory_limit / 3 * 2)
+        gf_buf_add_text(text, "The keys of values on disk take over two thirds of maxmemory.\n");
     if (sum->cold_write_errors + sum->cold_read_errors > 0)
         gf_buf_add_text(text, "The disk of cold-dir has had errors; see the server's log.\n");
 }

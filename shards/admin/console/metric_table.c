@@ -177,6 +177,8 @@ const struct gf_metric gf_metric_table[] = {
     {GAUGE("gofish_cold_used_bytes"), .line = "cold_used_bytes",
      .help = "The values on disk, with their keys and headers."},
     {GAUGE("gofish_cold_keys"), .line = "cold_keys", .help = "Keys whose values are on disk."},
+    {GAUGE("gofish_cold_keys_bytes"), .line = "cold_keys_bytes",
+     .help = "Memory that those keys take."},
     {COUNTER("gofish_cold_spills_total"), .line = "cold_spills",
      .help = "Values that were written to disk."},
     {COUNTER("gofish_cold_spilled_bytes_total"), .line = "cold_spilled_bytes",

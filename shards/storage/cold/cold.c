@@ -14,6 +14,7 @@
 
 #define FILE_SIZE_MIN (1u << 20)
 #define VALUE_SIZE_MIN 128u /* a smaller one is not worth a read */
+#define STUB_SIZE 26u       /* beside its name, with its share of the table */
 #define RETRY_TICKS 10u
 #define SPACE_TRIES 40u /* two seconds in all */
 #define SPACE_REST_NS 50000000u
@@ -141,6 +142,7 @@ struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker)
     figures = cold->counts;
     figures.keys = cold->file.stubs_count;
     gf_cold_file_unlock(&cold->file);
+    figures.keys_size = atomic_load(&cold->file.store.keys_size) + figures.keys * STUB_SIZE;
     figures.file_size = gf_cold_file_size(&cold->file);
     figures.live_size = gf_cold_live_size(worker);
     figures.writes = cold->file.writes;

@@ -19,6 +19,7 @@ struct gf_cold_figures {
     uint64_t file_size;
     uint64_t live_size; /* bytes of the records to which stubs point */
     uint64_t keys;      /* stubs */
+    uint64_t keys_size; /* bytes of memory that they take, about */
     /* Since the start, or gf_cold_figures_reset: */
     uint64_t spills, spilled_size; /* values that went out as new records */
     uint64_t cleaned_size;         /* bytes of the records that the cleaner copied */

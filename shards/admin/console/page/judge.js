@@ -5,6 +5,7 @@ export const NEARLY_FULL = 0.9;
 const CERTIFICATE_WARNING_S = 7 * 86400;
 const BACKUP_WARNING_S = 26 * 3600;
 const COLD_USABLE = 0.8; // GF_COLD_FULL_PERCENT
+const COLD_KEYS_WARNING = 2 / 3; // of maxmemory
 
 const REFUSALS = {
   memory: 'its memory is full, or that of a node with its copies',
@@ -36,12 +37,15 @@ function sourceNote(info) {
 export function ownWarnings(info) {
   const used = info.maxmemory_full_perc / 100;
   const coldErrors = info.cold_write_errors + info.cold_read_errors;
+  const coldKeys = info.maxmemory > 0 ? info.cold_keys_bytes / info.maxmemory : 0;
   const unsaved = info.last_backup_age_sec < 0 ? info.uptime_in_seconds : info.last_backup_age_sec;
   const left = info.tls_server_cert_expires_in_seconds;
   return [
     used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
     coldShare(info) > NEARLY_FULL && info.maxmemory_policy === 'noeviction' &&
       `Values on disk are at ${percent(coldShare(info))} of what cold-size can hold. At the limit, writes fail.`,
+    coldKeys > COLD_KEYS_WARNING &&
+      `The keys of values on disk take ${percent(coldKeys)} of maxmemory, and leave little for hot values.`,
     coldErrors > 0 && `The disk of cold-dir has had ${plural(coldErrors, 'error')}.`,
     info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
     info.source_state && sourceNote(info),
