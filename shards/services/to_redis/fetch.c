@@ -62,7 +62,7 @@ static void marks_leave_out(struct gf_feed *feed, const struct gf_fetched *fetch
     feed->has_met_marks = true;
 }
 
-static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
+static void value_hand_over(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
 {
     struct gf_feed *feed = fetch->feed;
     struct gf_rdb_reader *reader = &fetched->reader;
@@ -91,14 +91,14 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
     gf_rdb_reader_deinit(reader);
 }
 
-static void absence_hand_over(struct gf_fetch *fetch, uint32_t db, struct gf_bytes name)
+static void absence_hand_over(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes name)
 {
     if (gf_fetch_has_database(fetch->feed, db))
         fetch->take(fetch, &(struct gf_fetched){.db = db, .key.name = name});
 }
 
 /* A tree counts as absent, so the replica drops a value that the key had before. */
-static void tree_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes name)
+static void tree_leave_out(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes name)
 {
     struct gf_feed *feed = fetch->feed;
     struct gf_bytes quoted = gf_text_head(name, QUOTED_MAX);
@@ -142,7 +142,8 @@ static bool key_read(struct gf_query *query, struct gf_fetched *fetched)
 }
 
 /* A replica needs no retry: the key has changed, so it is sent again. */
-static void key_take(struct gf_fetch *fetch, struct gf_query *batch, struct gf_fetched *fetched)
+static void key_take(struct gf_feed_fetch *fetch, struct gf_query *batch,
+                     struct gf_fetched *fetched)
 {
     struct gf_feed *feed = fetch->feed;
     struct gf_query retry = {0};
@@ -168,7 +169,7 @@ static void key_take(struct gf_fetch *fetch, struct gf_query *batch, struct gf_f
 }
 
 /* Takes its keys off `names`, and their replies off `sizes`. */
-static void batch_fetch(struct gf_fetch *fetch, uint32_t db, struct gf_bytes *names,
+static void batch_fetch(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes *names,
                         struct gf_query *sizes)
 {
     struct gf_query batch = {.feed = fetch->feed};
@@ -199,8 +200,8 @@ static void database_select(struct gf_feed *feed, uint32_t db)
 
 /* Returns the names of the other keys, which lie in `others`. Without this, each renewal of a lease
  * would cost a DUMP of its whole tree. */
-static struct gf_bytes trees_leave_out(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names,
-                                       struct gf_buf *others)
+static struct gf_bytes trees_leave_out(struct gf_feed_fetch *fetch, uint32_t db,
+                                       struct gf_bytes names, struct gf_buf *others)
 {
     struct gf_query types = {.feed = fetch->feed};
 
@@ -223,7 +224,7 @@ static struct gf_bytes trees_leave_out(struct gf_fetch *fetch, uint32_t db, stru
     return gf_buf_bytes(others);
 }
 
-void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names)
+void gf_fetch_keys(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes names)
 {
     struct gf_query sizes = {.feed = fetch->feed};
     struct gf_buf others = {0};
@@ -243,7 +244,7 @@ void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names)
     gf_buf_deinit(&others);
 }
 
-void gf_fetch_database(struct gf_fetch *fetch, uint32_t db)
+void gf_fetch_database(struct gf_feed_fetch *fetch, uint32_t db)
 {
     uint64_t cursor = 0;
 

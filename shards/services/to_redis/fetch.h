@@ -18,19 +18,19 @@ struct gf_fetched {
 };
 
 /* Embedded in whoever wants the keys. */
-struct gf_fetch {
+struct gf_feed_fetch {
     struct gf_feed *feed;
-    void (*take)(struct gf_fetch *fetch, struct gf_fetched *fetched);
+    void (*take)(struct gf_feed_fetch *fetch, struct gf_fetched *fetched);
     const char *type; /* the walk of a database takes only such keys; or NULL */
     bool has_enough;  /* set by `take`: the walk of a database may end */
 };
 
 /* gf_fetch_keys - `names` is a row of RESP strings. */
-void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names);
+void gf_fetch_keys(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes names);
 
 /* gf_fetch_database - misses no key that is there all the time. It takes none twice, because our
  * SCAN repeats none: Redis would abort on such a file. */
-void gf_fetch_database(struct gf_fetch *fetch, uint32_t db);
+void gf_fetch_database(struct gf_feed_fetch *fetch, uint32_t db);
 
 /* gf_fetch_libraries - the payload of FUNCTION DUMP, which lies in `query`. */
 struct gf_bytes gf_fetch_libraries(struct gf_query *query);

@@ -115,7 +115,7 @@ static void rebuild_write(struct gf_feed *feed, struct gf_fetched *fetched)
                                            gf_bytes_of_u64(text, key.expire_ms)));
 }
 
-static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
+static void key_write(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
 {
     struct gf_resend *resend = gf_container(fetch, struct gf_resend, fetch);
     struct gf_feed *feed = fetch->feed;
@@ -260,7 +260,7 @@ uint64_t gf_resend_rested(struct gf_resend *resend)
 
 void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed)
 {
-    resend->fetch = (struct gf_fetch){.feed = feed, .take = key_write};
+    resend->fetch = (struct gf_feed_fetch){.feed = feed, .take = key_write};
     resend->db = UINT32_MAX;
     resend->lacks_module_values =
         gf_alloc_zero(GF_MEMORY_OTHER, feed->worker->settings.databases * sizeof(bool));

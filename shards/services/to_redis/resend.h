@@ -9,7 +9,7 @@
 #include "shards/services/to_redis/key_queue.h"
 
 struct gf_resend {
-    struct gf_fetch fetch;
+    struct gf_feed_fetch fetch;
     uint32_t db;                   /* that the replica has selected; UINT32_MAX at first */
     struct gf_key_queue resting;   /* each until its time */
     struct gf_key_queue postponed; /* unsent since their time; each goes once it does not rest */

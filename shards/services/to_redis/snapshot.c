@@ -18,14 +18,14 @@
 #define NEWLINE_NS 1000000000u
 
 struct snapshot {
-    struct gf_fetch fetch;
+    struct gf_feed_fetch fetch;
     struct gf_resend *resend;
     uint32_t db; /* of the last key; UINT32_MAX before the first */
 };
 
 /* A walk that sends no key. */
 struct trial {
-    struct gf_fetch fetch;
+    struct gf_feed_fetch fetch;
     uint64_t newline_ns;
 };
 
@@ -52,7 +52,7 @@ static bool database_is_suspect(const struct gf_export_sources *sources, uint32_
 }
 
 /* Bare newlines keep a replica waiting for its reply. */
-static void key_try(struct gf_fetch *fetch, struct gf_fetched *fetched)
+static void key_try(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
 {
     struct trial *trial = gf_container(fetch, struct trial, fetch);
     struct gf_feed *feed = fetch->feed;
@@ -136,7 +136,7 @@ static void filler_write(struct gf_feed *feed)
     gf_feed_flush(feed);
 }
 
-static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
+static void key_write(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
 {
     struct snapshot *snapshot = gf_container(fetch, struct snapshot, fetch);
     struct gf_feed *feed = fetch->feed;
