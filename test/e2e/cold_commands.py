@@ -4,6 +4,7 @@
 A server without cold-size gets the same commands, and says which answers are right.
 """
 
+import re
 import tempfile
 import unittest
 
@@ -164,6 +165,29 @@ class OneCore(Ways, unittest.TestCase):
         self.assertEqual(ask(self.client, [("GET", "s4")]), [b"97"])
         self.check_reads()
 
+    def test_other_keys_are_written_while_a_sort_reads(self):
+        numbers = range(3000)
+        ask(self.client, [("FLUSHALL",), ("RPUSH", "l", *numbers), ("TYPE", "l"),
+                          *(it for i in numbers for it in (("SET", f"w{i}", -i), ("TYPE", f"w{i}")))])
+
+        def has_written_meanwhile():
+            self.await_disk(len(numbers) + 1, ["w0"])
+            self.client.send("SORT", "l", "BY", "w*", "LIMIT", 0, 2, "GET", "w*")
+            counts = []
+            while not counts or counts[-1] < len(numbers) / 2:
+                self.observers[0].call("DEL", "other")
+                counts.append(self.figure("cold_reads") - self.reads)
+            self.assertEqual(plain(self.client.read()), [b"-2999", b"-2998"])
+            return sum(1 < it < len(numbers) / 2 for it in counts) > 1
+
+        self.assertTrue(eventually(has_written_meanwhile, 60))
+        self.check_reads()
+
+    def test_a_sort_of_very_many_keys_takes_all(self):
+        self.fill()
+        self.compare([("SORT_RO", "large", "BY", "s*", "LIMIT", 2997, 3, "ALPHA", *("GET", "s*") * 22)])
+        self.check_reads()
+
     def test_values_that_cannot_fit_are_refused_before_any_change(self):
         keys = [f"k{i}" for i in range(400)]
         ask(self.client, [("FLUSHALL",), ("RPUSH", "l", *range(400)),
@@ -191,6 +215,21 @@ class OneCore(Ways, unittest.TestCase):
 
 class SeveralCores(OneCore):
     CORES = 3
+
+    def test_a_value_is_booked_on_its_own_core_wherever_it_is_read(self):
+        def accounts():
+            return [int(re.search(r"data_bytes=(-?\d+)", it)[1]) for name, it in info(self.client, "cores").items()
+                    if re.fullmatch(r"core\d+", name)]
+
+        keys = [f"k{i}" for i in range(12)]
+        ask(self.client, [("FLUSHALL",), *(it for key in keys for it in (("SADD", key, key * 20000), ("TYPE", key)))])
+        self.await_disk(len(keys), [])
+        before = accounts()
+        self.assertEqual(len(before), self.CORES)
+        for _ in range(30):
+            ask(self.client, [("SINTERCARD", len(keys), *keys)])
+            self.await_disk(len(keys), [])
+        self.assertTrue(eventually(lambda: all(abs(a - b) < 1 << 20 for a, b in zip(before, accounts())), 20))
 
 
 class SeveralNodes(Ways, unittest.TestCase):

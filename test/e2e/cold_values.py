@@ -73,6 +73,18 @@ class Costs(Node):
             self.assertEqual(answers, [value_of(key), SIZE, b"x" + value_of(key)[1:], 1, None])
 
 
+class Guests(Node):
+    def test_making_room_takes_no_value_from_the_command_that_needs_the_room(self):
+        """The script leaves a value in memory until room is needed. SETRANGE takes all room, and BITOP has to make some."""
+        self.start("256mb")
+        self.fill(range(4000))
+        for key in range(100):
+            answers = ask(self.client, [("EVAL", "redis.call('STRLEN', KEYS[1]) for i = 1, 100000 do end", 1, key),
+                                        ("SETRANGE", "{%d}" % key, 400000, "x"), ("BITOP", "NOT", f"not {key}", key)])
+            self.assertEqual(answers[2], SIZE)
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
+
 class Bounds(Node):
     """Three times the memory in one script or transaction."""
     KEYS = range(1000)
