@@ -86,7 +86,7 @@ class Guests(Node):
 
 
 class Bounds(Node):
-    """Three times the memory in one script or transaction."""
+    """Three times the memory in one script, transaction or run of reads."""
     KEYS = range(1000)
     LOOP = "for key = 0, 999 do redis.call(ARGV[1], key, unpack(ARGV, 2)) end return 1"
 
@@ -94,9 +94,9 @@ class Bounds(Node):
         self.start("256mb")
         self.ask(("SETRANGE", key, 99999, "x") for key in self.KEYS)
 
-    def check(self, size):
+    def check(self, size, peak_max=48 << 20):
         if not SANITIZED:
-            self.assertLess(peak_of(self.server), 48 << 20)
+            self.assertLess(peak_of(self.server), peak_max)
         self.assertEqual(set(self.ask(("STRLEN", key) for key in self.KEYS)), {size})
         self.assertEqual(self.figure("cold_blocking_reads"), 0)
 
@@ -106,7 +106,12 @@ class Bounds(Node):
                 self.assertEqual(self.ask([("EVAL", first + self.LOOP, 0, *call)]), [1])
         self.check(100001)
 
-    def test_so_does_a_transaction_of_another_server(self):
+    def test_reads_keep_no_values_while_memory_is_short(self):
+        for _ in range(8):
+            self.ask(("STRLEN", key) for key in self.KEYS)
+        self.check(100000, peak_max=44 << 20)
+
+    def test_a_transaction_of_another_server_lets_its_values_go(self):
         self.ask([("CONFIG", "SET", "import-mode", "yes")])
         answers = ask(self.client, [("MULTI",), *(("SETRANGE", key, 100000, "y") for key in self.KEYS), ("EXEC",)])
         self.assertEqual(set(answers[-1]), {100001})

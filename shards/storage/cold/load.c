@@ -119,13 +119,19 @@ static bool has_headroom(struct gf_worker *worker)
     return !gf_reserve_is_capped() || (!worker->headroom.is_exhausted && gf_headroom_renew(worker));
 }
 
+/* Reads do not wait for memory, so they could keep values faster than others go out. */
+static bool is_overfull(struct gf_worker *worker)
+{
+    return data_size_here() > worker->memory_ceiling && gf_cold_is_short(worker);
+}
+
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                        const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value)
 {
     struct gf_worker *here = gf_worker_of(gf_core_here());
     struct gf_cold *cold = cold_of(store);
     struct gf_cold_read *read;
-    bool stays = has_headroom(here);
+    bool stays = has_headroom(here) && (idle_ms == 0 || !is_overfull(here)); /* 0: page_in.c */
 
     here->cold->data_size_before = data_size_here();
     read = value_read(cold, keyspace, stub, ret_value);
