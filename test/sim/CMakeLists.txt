@@ -181,6 +181,7 @@ add_subdirectory(revisions)
 set(sim_program sim_revisions)
 sim_test(sim_revisions        1..6     3..3)
 sim_test(sim_revisions_epochs 101..108 101..102 --episode single-async ${twice})
+sim_test(sim_revisions_cold   6004..6004 6004..6004 --cold)
 gf_add_test(sim_revisions_seeds BUILDS debug LIMIT 900 LABELS sim soak
             COMMAND sim_revisions --seeds 7..36)
 gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim

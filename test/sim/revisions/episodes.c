@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "modules/keyspace/keyspace.h"
-#include "modules/registry.h"
 #include "shards/base/partitions/partition.h"
 #include "shards/base/placement/directory.h"
 #include "sim/cluster/faults.h"
@@ -15,6 +14,7 @@
 #include "sim/revisions/holders.h"
 #include "sim/revisions/roles.h"
 #include "sim/revisions/timeline.h"
+#include "sim/stubs.h"
 
 #define ROUNDS 2
 #define CLOCK_JUMP_MS INT64_C(3600000)
@@ -108,12 +108,9 @@ static uint64_t key_digest(const struct sim_member *member, const char *name, bo
 
     struct gf_keyspace *keyspace =
         (as_owner ? worker->partitions[id] : worker->replay.partitions[id])->databases[0];
-    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
-    const struct gf_object *object =
-        keyspace ? gf_keyspace_peek(keyspace, gf_keyspace_hash(server->hash_seed, key), key, 0)
-                 : NULL;
+    uint64_t hash = gf_keyspace_hash(server->hash_seed, key);
 
-    return object ? types[gf_object_type(object)]->digest(object, 0) : 0;
+    return keyspace ? sim_stub_digest(keyspace, gf_keyspace_peek_key(keyspace, hash, key, 0)) : 0;
 }
 
 /* The node that serves the key; any node if none does. */
