@@ -55,8 +55,7 @@ bool gf_observer_adopt(const struct gf_observer *observer, struct gf_object *obj
 {
     if (!covers(observer, object))
         return false;
-    if (object->type == GF_TYPE_HASH)
-        object->encoding |= GF_HASH_OBSERVED;
+    gf_observer_heed(object);
     return true;
 }
 

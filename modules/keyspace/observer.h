@@ -37,6 +37,13 @@ void gf_keyspace_changed(struct gf_keyspace *keyspace, struct gf_object *object)
  * keyspace sets this bit, and it is no part of the value. */
 #define GF_HASH_OBSERVED 4u
 
+/* gf_observer_heed - from now on, the observers that cover this key hear of its changes. */
+static inline void gf_observer_heed(struct gf_object *object)
+{
+    if (object->type == GF_TYPE_HASH && !(object->encoding & GF_HASH_OBSERVED))
+        object->encoding |= GF_HASH_OBSERVED;
+}
+
 /* gf_observer_attach - borrows both. A key that exists is observed only after gf_observer_adopt,
  * which returns whether the observer covers it. gf_observer_detach does not call `ended`. */
 void gf_observer_attach(const struct gf_observer *observer, struct gf_keyspace *keyspace,

@@ -3,6 +3,7 @@
 
 import os
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -163,7 +164,7 @@ class Swap(Layouts, Case):
         for swaps in ([("SWAPDB", 1, 0)], [("SWAPDB", 0, 1)] * 2, [("MULTI",), ("SWAPDB", 0, 1), ("SWAPDB", 1, 2), ("EXEC",)]):
             self.assertEqual(plain(self.client.pipeline([*swaps, counting("*")])[-1]), [COUNT], swaps)
 
-    def test_a_write_during_the_build_is_found(self):
+    def test_a_write_during_the_build_is_found_and_its_key_stays_observed(self):
         self.start()
         self.prepare()
         self.slow_down([self.server], 8)
@@ -172,7 +173,11 @@ class Swap(Layouts, Case):
             self.assertTrue(eventually(lambda: self.must("HGET", COUNT - 1, "n") == b"1", 30, pause=0))
             replies = self.client.pipeline([*(("HSET", COUNT + i, "n", 2) for i in range(20)), counting("@n:[2 2]")])
             self.assertEqual(plain(replies[-1]), [20])
+            self.must("CONFIG", "SET", "maxmemory", 1)   # the walk stops, and may not have met these keys
             self.assertEqual(writer.read(), OK)
+        time.sleep(0.3)   # key events end at a tick
+        self.client.pipeline([*(("DEL", COUNT + i) for i in range(20)), ("CONFIG", "SET", "maxmemory", 0)])
+        self.assertEqual(self.count(), COUNT - 20)
 
     def test_a_drop_lets_the_reply_go(self):
         self.start()

@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/observer.h"
 #include "modules/keyspace/stub.h"
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/server.h"
@@ -276,6 +277,8 @@ static void key_find(struct gf_task_key *key)
         keyspace ? gf_keyspace_peek_key(keyspace, key->hash, key->key, key->now_ms) : NULL;
 
     GF_ASSERT(key->task->prefetched_count == 0);
+    if (object) /* after SWAPDB, a write can bring a key into the index before the walk does */
+        gf_observer_heed(object);
     key->keyspace = keyspace;
     key->object = object;
     key->copy = NULL;
