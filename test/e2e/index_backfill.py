@@ -164,6 +164,10 @@ class Swap(Layouts, Case):
         for swaps in ([("SWAPDB", 1, 0)], [("SWAPDB", 0, 1)] * 2, [("MULTI",), ("SWAPDB", 0, 1), ("SWAPDB", 1, 2), ("EXEC",)]):
             self.assertEqual(plain(self.client.pipeline([*swaps, counting("*")])[-1]), [COUNT], swaps)
 
+    def test_one_node_with_one_core(self):
+        self.start(*FEW, cores=1)
+        self.check_on([self.server])
+
     def test_a_write_during_the_build_is_found_and_its_key_stays_observed(self):
         self.start()
         self.prepare()

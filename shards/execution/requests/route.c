@@ -113,7 +113,13 @@ void gf_route_run(struct gf_conn *conn, struct gf_worker *owner, const struct gf
     located.partition = plan->first_partition;
     located.key_hash = plan->first_hash;
     located.located = true;
+    if (GF_UNLIKELY(owner->settings.search_indexes[0]) && (ahead->command->flags & GF_WRITE))
+        gf_bulk_weigh(&owner->bulk, &(struct gf_run){.command = ahead->command,
+                                                     .words = words,
+                                                     .words_count = ahead->parsed.words_count,
+                                                     .client = conn->session.id});
     (void)gf_execute(conn, owner, &located, words, 1);
+    owner->bulk.client = 0;
 }
 
 /* This core, or one that sleeps. NULL: the command cannot run at once. */
