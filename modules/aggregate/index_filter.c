@@ -21,7 +21,7 @@ struct gf_index_filter_column {
 
 static uint32_t column_add(struct gf_index_filter *filter, struct gf_bytes name)
 {
-    const struct gf_field *field = gf_schema_find(filter->schema, name);
+    const struct gf_field *field = gf_work_field(&filter->work, filter->schema, name);
     struct gf_index_filter_column *all =
         gf_work_grow(&filter->work, filter->columns, filter->columns_count, sizeof(*all));
 
@@ -95,6 +95,18 @@ bool gf_index_filter_check(const struct gf_schema *schema, char error[GF_SCHEMA_
     }
     gf_index_filter_deinit(&filter);
     return true;
+}
+
+bool gf_index_filter_stays(const struct gf_schema *schema, const struct gf_schema *old)
+{
+    struct gf_index_filter filter;
+    bool stays;
+
+    if (!gf_index_filter_init(&filter, schema, NULL))
+        return false;
+    stays = filter.work.fields_count <= old->fields_count;
+    gf_index_filter_deinit(&filter);
+    return stays;
 }
 
 /* ---- one key --------------------------------------------------------------------------------- */

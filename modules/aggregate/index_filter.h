@@ -15,6 +15,10 @@ struct gf_index_filter {
 /* gf_index_filter_check - whether the schema's FILTER is valid. If not, it writes the error. */
 bool gf_index_filter_check(const struct gf_schema *schema, char error[GF_SCHEMA_ERROR_SIZE]);
 
+/* gf_index_filter_stays - the FILTER names none of the fields by which `schema` extends `old`. So
+ * it takes the same keys. */
+bool gf_index_filter_stays(const struct gf_schema *schema, const struct gf_schema *old);
+
 /* gf_index_filter_init - false: there is no memory, or the FILTER is invalid.
  * Only the error of `work` is left then. pace may be NULL. */
 bool gf_index_filter_init(struct gf_index_filter *filter, const struct gf_schema *schema,

@@ -128,6 +128,15 @@ class Alter(Layouts, Case):
         self.must("CONFIG", "SET", "maxmemory", 0)
         self.assertEqual(self.count("@m:[1 1]"), COUNT - 1)
 
+    def test_a_field_that_the_filter_names_changes_the_documents(self):
+        self.start(*FEW)
+        self.must("FT.CREATE", "i", "ON", "JSON", "FILTER", '@k=="y"', "SCHEMA", "$.t", "AS", "t", "TEXT")
+        self.client.pipeline([("JSON.SET", i, "$", '{"k":"y","t":"%s"}' % WORDS) for i in range(COUNT)])
+        self.assertEqual(self.count(), 0)
+        self.slow_down([self.server], 8)
+        replies = self.client.pipeline([("FT.ALTER", "i", "SCHEMA", "ADD", "$.k", "AS", "k", "TAG"), counting("*")])
+        self.assertEqual(plain(replies[1]), [COUNT], replies)
+
 
 class Swap(Layouts, Case):
     n = 0

@@ -184,7 +184,8 @@ static struct gf_instance *instance_for(struct gf_worker *worker, const struct g
     if (schema && gf_index_filter_check(schema, error)) {
         struct gf_instance *instance;
 
-        if (old && gf_schema_extends(schema, old->schema)) {
+        if (old && gf_schema_extends(schema, old->schema) &&
+            gf_index_filter_stays(schema, old->schema)) {
             gf_instance_extend(old, schema, hash_of(it->line));
             return old;
         }
