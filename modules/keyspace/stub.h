@@ -18,6 +18,7 @@
 #define GF_STUB_SIZE_BITS 21
 #define GF_STUB_FULL_PERCENT 80u /* of a store may be live; with more, cleaning copies too much */
 #define GF_STUB_NOT_USED UINT64_MAX
+#define GF_STUB_NO_GUEST (UINT64_MAX - 1)
 
 struct gf_exec;
 
@@ -33,8 +34,9 @@ struct gf_stub_store {
     /* Reads the value for a caller who leaves the stub in place. */
     bool (*copy)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                  const struct gf_object *stub, struct gf_value *ret_value);
-    /* Reads the value that replaces the stub. idle_ms is the time since the key's previous use, or
-     * GF_STUB_NOT_USED if this read is no use. */
+    /* Reads the value that replaces the stub. idle_ms is the time since the key's previous use;
+     * GF_STUB_NOT_USED if this read is no use; GF_STUB_NO_GUEST if there is no memory to keep the
+     * record beside the value. */
     bool (*load)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                  const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value);
     /* The value of that `load` has replaced its stub. */

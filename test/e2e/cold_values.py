@@ -5,12 +5,13 @@ import glob
 import os
 import random
 import tempfile
+import time
 import unittest
 
 from big_keys import peak_of
 from spread_load import ask
 from spread_nodes import info
-from support.fixture import run, start_server
+from support.fixture import eventually, run, start_server
 from support.server import SANITIZED
 
 SIZE = 8000
@@ -110,6 +111,17 @@ class Bounds(Node):
         for _ in range(8):
             self.ask(("STRLEN", key) for key in self.KEYS)
         self.check(100000, peak_max=44 << 20)
+
+    def test_values_go_out_during_a_pause_and_no_key_does(self):
+        self.ask([("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), ("CLIENT", "PAUSE", 600000, "WRITE")])
+        spills = self.figure("cold_spills")
+        self.ask(("STRLEN", key) for key in self.KEYS for _ in range(3))
+        self.check(100000)
+        self.assertGreater(self.figure("cold_spills"), spills)
+        self.ask([("CONFIG", "SET", "maxmemory", 1)])
+        self.assertTrue(eventually(lambda: self.figure("cold_keys") == len(self.KEYS), 60))
+        time.sleep(0.2)
+        self.assertEqual(self.ask([("DBSIZE",)]), [len(self.KEYS)])
 
     def test_a_transaction_of_another_server_lets_its_values_go(self):
         self.ask([("CONFIG", "SET", "import-mode", "yes")])

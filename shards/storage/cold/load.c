@@ -131,14 +131,14 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     struct gf_worker *here = gf_worker_of(gf_core_here());
     struct gf_cold *cold = cold_of(store);
     struct gf_cold_read *read;
-    bool stays = has_headroom(here) && (idle_ms == 0 || !is_overfull(here)); /* 0: page_in.c */
+    bool stays = has_headroom(here) && (idle_ms == GF_STUB_NO_GUEST || !is_overfull(here));
 
     here->cold->data_size_before = data_size_here();
     read = value_read(cold, keyspace, stub, ret_value);
     if (!read)
         return false;
     gf_cold_file_lock(&cold->file);
-    stays &= idle_ms < cold->stay_idle_ms;
+    stays &= (idle_ms == GF_STUB_NO_GUEST ? 0 : idle_ms) < cold->stay_idle_ms;
     if (!stays) {
         read->host = keyspace;
         gf_list_push_back(&cold->guests, &read->link);

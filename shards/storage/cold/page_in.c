@@ -106,7 +106,7 @@ static void key_load(const struct gf_page_in *in, const struct gf_page_in_key *k
     if (!stub)
         return;
     if (in->is_large)
-        idle_ms = 0; /* so it is no guest */
+        idle_ms = GF_STUB_NO_GUEST;
     else if (key->is_use)
         idle_ms = gf_object_unused_ms(&partition->context, stub, gf_core_now_ms(in->worker->core));
     (void)gf_stub_load(partition->databases[key->keyed.db], key->keyed.hash, stub, idle_ms);

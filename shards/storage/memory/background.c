@@ -38,11 +38,9 @@ static bool followed_work(struct gf_worker *worker, uint16_t id)
            (gf_partition_work(followed, PARTITION_BUDGET) || gf_expiry_slice(worker, followed));
 }
 
-/* No key may be evicted now, but a replay may be waiting for values to go to disk. */
-static bool may_only_spill(const struct gf_worker *worker, bool paused)
+bool gf_background_only_spills(const struct gf_worker *worker)
 {
-    return worker->cold &&
-           (gf_loading_is_on(worker) || (paused && worker->memory_hooks->follows(worker)));
+    return worker->cold && ((worker->attention & GF_ATTENTION_PAUSE) || gf_loading_is_on(worker));
 }
 
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
@@ -57,7 +55,7 @@ static void background_work_done(struct gf_op *op, int result)
     bool pressed = false;
 
     (void)result; /* always GF_OK */
-    if (may_only_spill(worker, paused) && gf_maxmemory_make_room_ahead(worker, end_ns))
+    if (gf_background_only_spills(worker) && gf_maxmemory_make_room_ahead(worker, end_ns))
         gf_background_poke(worker);
     if (worker->memory_hooks->is_replaying(worker))
         return;

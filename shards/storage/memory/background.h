@@ -47,3 +47,7 @@ void gf_background_tick(struct gf_worker *worker);
 /* gf_background_catch_up - many partitions are back from a loan: repeat a round that missed
  * them. */
 void gf_background_catch_up(struct gf_worker *worker);
+
+/* gf_background_only_spills - no key may be evicted now, but a replay, a script or reads may need
+ * values to go to disk. */
+bool gf_background_only_spills(const struct gf_worker *worker);

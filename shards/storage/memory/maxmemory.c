@@ -214,7 +214,7 @@ static int64_t node_room(const struct gf_worker *worker)
 static bool may_evict(const struct gf_worker *worker)
 {
     return worker->maxmemory.evictor.policy != GF_NOEVICTION &&
-           !worker->memory_hooks->follows(worker) && !(worker->cold && gf_loading_is_on(worker));
+           !worker->memory_hooks->follows(worker) && !gf_background_only_spills(worker);
 }
 
 /* Values go to disk under any policy, and on a follower. */
