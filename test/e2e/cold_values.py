@@ -112,6 +112,11 @@ class Bounds(Node):
             self.ask(("STRLEN", key) for key in self.KEYS)
         self.check(100000, peak_max=44 << 20)
 
+    def test_a_sort_in_a_script_that_has_not_written_is_refused_like_any(self):
+        self.ask([("RPUSH", "list", *self.KEYS[:200])])
+        reply = self.client.call("EVAL_RO", "return redis.call('SORT_RO', 'list', 'BY', '*', 'ALPHA')", 0)
+        self.assertIn("OOM", str(reply)[:200])
+
     def test_values_go_out_during_a_pause_and_no_key_does(self):
         self.ask([("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), ("CLIENT", "PAUSE", 600000, "WRITE")])
         spills = self.figure("cold_spills")

@@ -129,7 +129,7 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
     if (!slice)
         return true;
     in.no_touch = slice->inner->no_touch;
-    in.must_run = slice->inner->in_script || gf_cold_is_copying(worker, x->command->flags);
+    in.must_run = slice->must_run || gf_cold_is_copying(worker, x->command->flags);
     while (keys->next(keys, &key)) {
         gf_page_in_add_key(&in, x->db, key);
         if (!gf_page_in_fits(&in, 0)) {

@@ -59,6 +59,7 @@ struct gf_slice {
     uint64_t end_ns;            /* ... which is over then                           */
     uint64_t duration_ns;       /* of those before                                  */
     struct gf_draft *drafts;    /* that the command has logged; owned               */
+    bool must_run;              /* as in gf_page_in, for the keys that it finds     */
 };
 
 /* One core's commands in slices. */
