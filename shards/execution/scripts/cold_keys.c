@@ -135,7 +135,8 @@ bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
     struct wait wait = wait_of(batch);
 
     values_let_go(batch);
-    batch->hold.slice.must_run = wait.in.must_run = must_run(batch, call);
+    wait.in.must_run = must_run(batch, call);
+    batch->hold.slice.must_run = wait.in.must_run && call->in_script;
     wait_add_call(&wait, call);
     if (!is_split_write && !wait_fits(&wait)) /* other nodes run their parts */
         return false;
