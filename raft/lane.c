@@ -88,7 +88,8 @@ void gf_lane_refill(struct gf_lane *lane)
 
 bool gf_lane_has_room(struct gf_lane *lane)
 {
-    bool has_room = lane->sent - lane->credit < gf_lane_window(lane->set);
+    uint64_t size = lane->sent - lane->credit;
+    bool has_room = size < gf_lane_window(lane->set) && size < gf_vitals_window(lane);
 
     lane->is_starved |= !has_room;
     return has_room;

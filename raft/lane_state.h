@@ -19,6 +19,7 @@ struct gf_lane {
     uint64_t vitals_told;   /* gf_own_vitals.told_count of the last ones that were sent */
     bool has_vitals;
     struct gf_vitals vitals; /* of the peer */
+    uint8_t window_order;    /* that came with them (vitals.c); 0: none */
     /* Bytes of entries since it was opened: */
     uint64_t sent;
     uint64_t credit; /* ... that the peer has found room for */
@@ -44,7 +45,8 @@ struct gf_lane {
     bool scan_is_idle;    /* it has found nothing to send */
 };
 
-/* gf_lane_window - bytes of entries that may be in flight on each lane. */
+/* gf_lane_window - bytes of entries that may be in flight on each lane, unless its peer has less
+ * memory (gf_vitals_window). */
 size_t gf_lane_window(const struct gf_replicas *set);
 
 /* gf_lane_send - `payload` has message->size bytes. */

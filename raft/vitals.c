@@ -8,6 +8,11 @@
 
 #define USUAL_COUNT 4u
 #define HUNG_TICKS (4 * GF_ELECTION_TICKS)
+#define FLAGS_BITS 4u
+#define WINDOW_UNIT ((size_t)8192) /* on the wire, a window is this times 2 to its order */
+#define WINDOW_ORDER_MAX 15u
+#define WINDOW_UNTOLD (128u << 10)
+#define WINDOW_LANES 4u /* so many full windows are about a core's tail */
 
 /* ---- the own disk ---------------------------------------------------------------------------- */
 
@@ -72,17 +77,40 @@ static bool are_equal(const struct gf_vitals *a, const struct gf_vitals *b)
            a->memory_free == b->memory_free && a->data_size == b->data_size && a->flags == b->flags;
 }
 
+/* It is at least the core's own window, so equal nodes do not slow each other. */
+static uint8_t window_order_of(const struct gf_replicas *set)
+{
+    uint8_t order = 1;
+
+    while (order < WINDOW_ORDER_MAX &&
+           (WINDOW_UNIT << order < gf_lane_window(set) ||
+            WINDOW_UNIT << order < set->course.tail_size / WINDOW_LANES))
+        order++;
+    return order;
+}
+
+/* A node that has just started is far behind, and entries may reach it before its first look. If
+ * this core tells its vitals, the cluster has the version in which the peer will. */
+size_t gf_vitals_window(const struct gf_lane *lane)
+{
+    if (!lane->has_vitals && lane->set->vitals.told_count > 0)
+        return WINDOW_UNTOLD;
+    return lane->window_order > 0 ? WINDOW_UNIT << lane->window_order : SIZE_MAX;
+}
+
 void gf_vitals_tell(struct gf_replicas *replicas, const struct gf_vitals *vitals)
 {
     struct gf_own_vitals *own = &replicas->vitals;
+    uint8_t order = window_order_of(replicas);
     const struct gf_rpc message = {.type = GF_RPC_VITALS,
-                                   .kind = vitals->flags,
+                                   .kind = (uint8_t)(vitals->flags | order << FLAGS_BITS),
                                    .term = vitals->sync_ms,
                                    .index = vitals->memory_limit,
                                    .index_term = vitals->memory_free,
                                    .commit = vitals->data_size};
 
-    own->told_count += own->told_count == 0 || !are_equal(&own->told, vitals);
+    own->told_count += own->told_window_order != order || !are_equal(&own->told, vitals);
+    own->told_window_order = order;
     own->told = *vitals;
     for (struct gf_link *link = gf_list_peek_front(&replicas->lanes); link;
          link = gf_list_next(&replicas->lanes, link)) {
@@ -98,7 +126,8 @@ void gf_vitals_receive(struct gf_lane *lane, const struct gf_rpc *message)
 {
     GF_ASSERT(message->type == GF_RPC_VITALS);
     lane->has_vitals = true;
-    lane->vitals = (struct gf_vitals){.flags = message->kind,
+    lane->window_order = message->kind >> FLAGS_BITS;
+    lane->vitals = (struct gf_vitals){.flags = message->kind & ((1u << FLAGS_BITS) - 1),
                                       .sync_ms = message->term,
                                       .memory_limit = message->index,
                                       .memory_free = message->index_term,

@@ -10,7 +10,7 @@
 
 #define GF_SYNCS_KEPT 8u
 
-/* These are numbers on the wire. */
+/* These are numbers on the wire, below 16. The upper bits of their byte tell a window. */
 enum gf_vitals_flag {
     GF_VITALS_SIDELINED = 1u << 0,    /* no writer is to wait for it (flow.h) */
     GF_VITALS_NO_KEYS = 1u << 1,      /* it is a witness */
@@ -60,6 +60,7 @@ void gf_vitals_probe(struct gf_replicas *replicas);
 
 struct gf_own_vitals {
     struct gf_vitals told;
+    uint8_t told_window_order;
     uint64_t told_count; /* how often they have changed */
     uint64_t probed_tick;
     uint32_t waited_ticks;              /* for the batch in flight */
@@ -72,3 +73,6 @@ struct gf_rpc;
 void gf_vitals_tick(struct gf_replicas *set);
 void gf_vitals_durable(struct gf_replicas *set);
 void gf_vitals_receive(struct gf_lane *lane, const struct gf_rpc *message);
+
+/* gf_vitals_window - bytes of entries in flight for which the peer has memory; or SIZE_MAX. */
+size_t gf_vitals_window(const struct gf_lane *lane);

@@ -514,6 +514,40 @@ Test(replica, a_follower_without_room_gets_no_more)
     cr_expect_gt(f.history->base.index, 1000);
 }
 
+/* Returns the bytes in flight to seat 2, which gives no credit, after 600 KB were written. */
+static uint64_t flood(void)
+{
+    for (int i = 0; i < 600; i++) {
+        append(kilobyte());
+        ack_all(1);
+        tell(1, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = f.peers[1].lane->sent});
+    }
+    return f.peers[2].lane->sent;
+}
+
+/* The vitals that a core with such a tail sends. */
+static struct gf_rpc vitals_with_tail(size_t size)
+{
+    f.course.tail_size = size;
+    gf_replicas_steer(f.set, &f.course);
+    gf_vitals_tell(f.set, &(struct gf_vitals){0});
+    return replica_heard(&f, 1, GF_RPC_VITALS);
+}
+
+Test(replica, a_follower_gets_no_more_than_its_own_memory_allows)
+{
+    struct gf_rpc small = vitals_with_tail(512 << 10);
+
+    (void)vitals_with_tail(64 << 20);
+    lead();
+    ack_all(2);
+    cr_expect_lt(flood(), 130 << 10, "it has not told its size yet");
+    tell(2, small);
+    cr_expect_lt(flood(), 260 << 10);
+    tell(2, (struct gf_rpc){.type = GF_RPC_VITALS});
+    cr_expect_gt(flood(), 1 << 20, "it names no window");
+}
+
 /* One tick in which a client writes up to eight entries. Seat 1 takes them all, and seat 2 takes
  * `size` bytes. Returns how many were written. */
 static uint32_t storm_tick(uint64_t size)
