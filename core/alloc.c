@@ -127,6 +127,8 @@ void gf_memory_start(void)
 
 #else
 
+#define PLAIN_ALIGNMENT_MAX 64u
+
 /* mimalloc 2.1.2 renamed the delay, and multiplies it for the memory of arenas. */
 #define MIMALLOC_PURGES (MI_MALLOC_VERSION >= 212)
 #if MIMALLOC_PURGES
@@ -150,8 +152,16 @@ static void *block_take_zero(size_t size)
     return mi_zalloc(size);
 }
 
+/* mimalloc 2.0 takes a larger block unless a free one is at hand, so the accounts would depend on
+ * what was freed before. Its plain blocks of whole cache lines are aligned anyway. */
 static void *block_take_aligned(size_t size, size_t alignment)
 {
+    void *block =
+        alignment <= PLAIN_ALIGNMENT_MAX && size % alignment == 0 ? mi_malloc(size) : NULL;
+
+    if (block && (uintptr_t)block % alignment == 0)
+        return block;
+    mi_free(block);
     return mi_malloc_aligned(size, alignment);
 }
 

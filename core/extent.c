@@ -66,6 +66,7 @@ struct extents {
     uint32_t next_class;     /* that gives up memory when too much is kept */
     _Atomic size_t used;     /* pages behind slots in use */
     _Atomic size_t kept;     /* pages behind free slots */
+    size_t used_before;      /* at gf_extent_trim */
     struct class classes[CLASSES];
 };
 
@@ -405,8 +406,10 @@ static bool place_pop_kept(struct place *ret_place)
 /* Pages of free slots that may keep their memory. */
 static size_t keep_max(void)
 {
-    return pages_of(KEEP_SIZE) +
-           atomic_load_explicit(&extents.used, memory_order_relaxed) / KEEP_PART;
+    size_t used = atomic_load_explicit(&extents.used, memory_order_relaxed);
+
+    used -= used < extents.used_before ? used : extents.used_before;
+    return pages_of(KEEP_SIZE) + used / KEEP_PART;
 }
 
 /* Free slots give back what is more than `keep` pages, but no more than `budget`. False: there was
@@ -451,6 +454,7 @@ void gf_extent_trim(void)
     (void)kept_release(0, SIZE_MAX);
     pthread_mutex_lock(&extents.lock);
     extents.next_class = 0; /* which slots keep memory is as after the start, too */
+    extents.used_before = atomic_load_explicit(&extents.used, memory_order_relaxed);
     pthread_mutex_unlock(&extents.lock);
 }
 

@@ -54,7 +54,8 @@ bool gf_extent_holds(const void *address);
 bool gf_extent_settle(void);
 
 /* gf_extent_trim - free slots keep no memory: how large the next extents are does not depend on
- * those before. */
+ * those before, not even on those that a simulated crash has left taken. No other thread may use
+ * extents meanwhile. */
 void gf_extent_trim(void);
 
 /* gf_extent_free_size - bytes of memory behind slots that are free. */

@@ -49,6 +49,7 @@ sim_test(sim_fills         101..125 101..106 --kind fills --kind crashes)
 sim_test(sim_rewrites      101..115 101..103 --kind rewrites)
 sim_test(sim_rewrites_late 116..130 104..106 --kind rewrites --kind late)
 sim_test(sim_pieces        101..110 101..102 --kind pieces)
+sim_test(sim_pieces_twice  102..103 102..102 --kind pieces ${twice})
 sim_test(sim_defrag        101..104 101..101 --kind pieces --kind defrag)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 gf_add_test(sim_scripts_crowd BUILDS debug LIMIT 900 LABELS sim soak
