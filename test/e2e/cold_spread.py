@@ -169,6 +169,50 @@ class Bounds(Case):
             self.assertLess(max(map(peak_of, cluster)), 1.5 * LIMIT)
 
 
+class Aborts(Case):
+    """A script deletes more cold values than memory holds, and then loses the node of another key."""
+
+    SCRIPT = """for i = 0, ARGV[2] - 1, 64 do
+                    local keys = {}
+                    for k = i, i + 63 do keys[#keys + 1] = ARGV[1] .. k end
+                    redis.call('DEL', unpack(keys))
+                    redis.call('SET', keys[1], 'new')
+                end
+                redis.call('GET', ARGV[3])
+                redis.log(3, 'has written')
+                while true do redis.call('GET', ARGV[3]) end"""
+
+    def abort(self, *options, **settings):
+        home, self.owner, lost = self.start("--cold-size", "256mb", "--busy-reply-threshold", 0, *options,
+                                            cores=(1, 2, 1), **settings)
+        tag = self.tag_on(self.owner)
+        keys = self.fill(keys_of(LIMIT * 3 // 2, tag))
+        self.client.send("EVAL", self.SCRIPT, 0, tag, len(keys), self.cluster.key_on(lost))
+        home.wait_log("has written")
+        lost.kill()
+        self.assertIn(b"was lost", self.client.read().value)
+        return keys
+
+    def check_costs(self):
+        self.assertEqual(self.total("cold_blocking_reads"), 0)
+        if not SANITIZED:
+            self.assertLess(peak_of(self.owner), 1.5 * LIMIT)
+
+    def test_a_database_loses_nothing(self):
+        self.check(self.abort("--durability", "async", copies_count=3))
+        self.assertIn("while the log of partition", self.owner.log())
+        self.assertNotIn("it cannot undo", self.owner.log())
+        self.check_costs()
+
+    def test_a_cache_evicts_what_it_cannot_restore(self):
+        keys = self.abort()
+        answers = self.ask(("GET", key) for key in keys)
+        self.assertEqual([key for key, it in zip(keys, answers) if it not in (None, value_of(key))], [])
+        self.assertIn(answers.count(None), range(1, len(keys) - LIMIT // 5 // SIZE))
+        self.assertEqual(self.total("evicted_keys"), answers.count(None))
+        self.check_costs()
+
+
 class Search(Case):
     COUNT = 600
 

@@ -136,8 +136,11 @@ static bool lost_retrieve(struct gf_hold *hold, struct gf_undo *undo)
                         "while the log of partition %u is read",
                         retrieval.keys_count, partition);
         gf_retrieval_start(hold->worker, &retrieval);
-        while (!gf_retrieval_is_over(&retrieval))
+        while (!gf_retrieval_is_over(&retrieval)) {
+            if (hold->worker->cold)
+                gf_hold_offer(hold); /* the values that are back make room for the next */
             gf_hold_yield(hold, LOOK_NS);
+        }
         are_back = retrieved_store(hold, retrieval.found) && !retrieval.has_failed;
     }
     gf_buf_deinit(&keys);

@@ -33,6 +33,7 @@ struct gf_undo_record {
     bool is_changed;
     bool had_value;
     bool is_lost;         /* an abort could not put that value back */
+    size_t size;          /* bytes of memory of that value, about */
     struct gf_buf parcel; /* empty: the value was too large */
 };
 
@@ -93,7 +94,8 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, boo
     gf_key_table_add(&undo->keys, &record->keyed);
     object = gf_parcel_find(&place);
     record->had_value = object != NULL;
-    if (object && !has_room(undo, gf_parcel_memory(&place, object), may_lose))
+    record->size = object ? gf_parcel_memory(&place, object) : 0;
+    if (object && !has_room(undo, record->size, may_lose))
         return;
     if (object && gf_object_is_stub(object)) {
         if (!gf_batch_page_in(undo->batch, db, key))
@@ -297,6 +299,7 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
         else if (it->kind == KEY && it->is_changed)
             it->is_lost = key_undo(undo, it, restores);
         lost_count += it->is_lost;
+        gf_buf_deinit(&it->parcel);
     }
     if (lost_count > 0 && !hold->worker->layout.has_copies)
         gf_incident_log(hold->worker, GF_INCIDENT_PEER,
@@ -318,10 +321,12 @@ uint64_t gf_undo_delete(struct gf_undo *undo)
 
 bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_buf *keys)
 {
-    const struct gf_router *router = &undo->batch->hold.worker->server->router;
+    const struct gf_worker *worker = undo->batch->hold.worker;
+    const struct gf_router *router = &worker->server->router;
+    uint64_t size = 0, size_max = worker->cold ? gf_page_in_limit(worker, false) : UINT64_MAX;
 
     keys->size = 0;
-    for (struct gf_undo_record *it = undo->last; it; it = it->before) {
+    for (struct gf_undo_record *it = undo->last; it && size < size_max; it = it->before) {
         if (!it->is_lost)
             continue;
         if (keys->size == 0)
@@ -330,6 +335,7 @@ bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_
             continue;
         gf_buf_add(keys, (struct gf_bytes){(const char *)&it->keyed.key, sizeof(it->keyed.key)});
         it->is_lost = false;
+        size += it->size;
     }
     return keys->size > 0;
 }

@@ -49,7 +49,8 @@ uint64_t gf_undo_restore(struct gf_undo *undo);
 uint64_t gf_undo_delete(struct gf_undo *undo);
 
 /* gf_undo_take_lost - fills `keys` with those deleted keys of one partition, as struct gf_bytes,
- * and forgets that they are lost. false: none is left. */
+ * and forgets that they are lost. With values on disk, it takes only as many as one command may
+ * load. false: none is left. */
 bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_buf *keys);
 
 /* gf_undo_place_of - of a key that the hold has, at the hold's time. */

@@ -245,7 +245,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     for (uint32_t i = 0; i < STEP_GUESTS && size < STEP_SIZE && (guest = guest_pop(cold)); i++) {
         struct gf_cold_key key = gf_cold_key_of(cold->worker, guest->record.key);
 
-        if (!key.is_free) {
+        if (!key.is_free && !gf_cold_is_second(cold->worker, key.partition, guest->host)) {
             gf_list_push_back(&busy, &guest->link);
             busy_count++;
             continue;

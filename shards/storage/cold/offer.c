@@ -56,6 +56,18 @@ struct gf_partition *gf_cold_offered(const struct gf_worker *worker, uint16_t id
     return NULL;
 }
 
+bool gf_cold_is_second(const struct gf_worker *worker, uint16_t partition,
+                       const struct gf_keyspace *keyspace)
+{
+    const struct gf_partition *second = keyspace ? gf_cold_offered(worker, partition, false) : NULL;
+
+    for (uint32_t db = 0; second && db < second->databases_count; db++) {
+        if (second->databases[db] == keyspace)
+            return true;
+    }
+    return false;
+}
+
 static bool key_is_offered(const struct gf_worker *worker, uint64_t hash)
 {
     struct gf_link *link = worker->cold ? gf_list_peek_front(&worker->cold->offers) : NULL;

@@ -122,8 +122,10 @@ static struct gf_keyspace *source_at(void *context, uint32_t index)
 static bool source_is_used(void *context, uint32_t index, uint64_t hash)
 {
     const struct gf_worker *worker = context;
+    uint16_t partition = worker->owned[index % worker->owned_count];
 
-    return !gf_cold_key_is_free(worker, worker->owned[index % worker->owned_count], hash);
+    return !gf_cold_key_is_free(worker, partition, hash) &&
+           !gf_cold_is_second(worker, partition, source_at(context, index));
 }
 
 /* Finds out how many of a partition's keyspaces the search must cover. Returns whether it grew. */

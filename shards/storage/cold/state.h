@@ -86,6 +86,11 @@ struct gf_cold {
 /* gf_cold_poke - gf_cold.work runs in this turn. */
 void gf_cold_poke(struct gf_cold *cold);
 
+/* gf_cold_is_second - the keyspace is offered, and is not the served one. So the locks on keys of
+ * the same names do not hold for it. `keyspace` may be NULL or freed. */
+bool gf_cold_is_second(const struct gf_worker *worker, uint16_t partition,
+                       const struct gf_keyspace *keyspace);
+
 /* gf_cold_keyspace - one of the keyspaces with keys of a partition; NULL if there is none, or it
  * may not be touched now. `index` is below GF_COLD_FORMS for each database, and ascends with
  * those. */

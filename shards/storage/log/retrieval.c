@@ -56,6 +56,7 @@ static void replay_begin(struct run *run)
     partitions[run->partition.id] = &run->partition;
     gf_replay_init(&worker->replay, worker);
     worker->replay.partitions = partitions;
+    worker->replay.partition = run->partition.id;
     worker->replay.pace = &run->replay.pace;
     worker->replay.safe = UINT64_MAX;
 }
@@ -107,9 +108,11 @@ static void key_take(struct run *run, uint32_t db, struct gf_bytes key)
     struct gf_object *object;
     struct gf_retrieved *it;
 
-    if (run->worker->cold)
+    if (run->worker->cold) {
+        gf_replay_await_room(run->worker);
         gf_replay_await_range(run->worker, keyspace, gf_cursor_of(hash), gf_cursor_of(hash) + 1,
                               retrieval->now_ms);
+    }
     object = gf_keyspace_peek(keyspace, hash, key, retrieval->now_ms);
     gf_fetch_end(&run->replay.fetch);
     if (!object)
