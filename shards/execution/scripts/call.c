@@ -21,6 +21,7 @@
 #include "shards/execution/scripts/late_keys.h"
 #include "shards/execution/scripts/over_nodes.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/scripts/sort_job.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -117,6 +118,15 @@ static enum gf_txn_verdict want_all(struct gf_batch *batch)
     return gf_hold_want_all(&batch->hold);
 }
 
+static enum gf_txn_verdict want_unnamed(struct gf_batch *batch, const struct gf_call *call)
+{
+    if (!gf_sort_locks_keys(&batch->hold, call))
+        return want_all(batch);
+    if (batch->run)
+        gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
+    return gf_sort_want_keys(batch, call);
+}
+
 /* KEYS, SCAN, FLUSHDB, SORT with BY. */
 static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *call,
                                       const struct gf_plan *plan)
@@ -125,7 +135,7 @@ static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *ca
     const struct gf_router *router = &hold->worker->server->router;
     struct gf_hold_key first = {.hash = plan->first_hash, .partition = plan->first_partition};
     uint32_t place = (call->command->flags & GF_CURSOR) ? router->places[first.partition] : 0;
-    enum gf_txn_verdict verdict = want_all(batch);
+    enum gf_txn_verdict verdict = want_unnamed(batch, call);
     struct gf_late_view view;
 
     if (verdict == GF_TXN_GO && batch->run)

@@ -116,6 +116,10 @@ enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key 
                                  uint32_t count);
 enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold);
 
+/* gf_hold_want_exactly - gf_hold_want for a caller with its own limit: it never takes all. */
+enum gf_txn_verdict gf_hold_want_exactly(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                         uint32_t count);
+
 /* gf_hold_want_token - get the node's one token, while `may_restart`. Its holder may be stuck after
  * it has written, and never fails for that. */
 enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold);

@@ -252,6 +252,12 @@ enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold)
     return verdict;
 }
 
+enum gf_txn_verdict gf_hold_want_exactly(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                         uint32_t count)
+{
+    return gf_hold_ask(hold, keys, count) ? GF_TXN_GO : grab_wanted(hold, GF_STEP_GRAB);
+}
+
 enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count)
 {

@@ -162,6 +162,8 @@ static void view_set_clock(const struct gf_late_view *view, const struct gf_walk
 
     if (view->call->command->flags & GF_WRITE)
         return; /* it lists no keys, and may replace the keyspaces */
+    if (view->hold->all_since_ms == 0)
+        return; /* a SORT, which has only some partitions */
     for (uint32_t id = 0; id < worker->server->router.partitions_count; id++) {
         struct gf_keyspace *keyspace = worker->partitions[id]->databases[view->call->db];
 

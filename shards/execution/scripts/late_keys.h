@@ -39,6 +39,7 @@ struct gf_late_view {
     const struct gf_call *call;
 };
 
-/* gf_late_view_open, gf_late_view_close - around such a command. The hold has all keys. */
+/* gf_late_view_open, gf_late_view_close - around such a command. The hold has all keys, or all
+ * that a SORT can find. */
 void gf_late_view_open(struct gf_late_view *view, struct gf_hold *hold, const struct gf_call *call);
 void gf_late_view_close(struct gf_late_view *view);
