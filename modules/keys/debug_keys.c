@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "core/hash.h"
 #include "modules/keys/digest.h"
+#include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
@@ -79,11 +80,17 @@ static void digest_visit(void *context, struct gf_object *object)
         walk->sum.words[i] ^= gf_hash64(key.data, key.size, digest.words[i] + walk->db);
 }
 
-static void digest_keyspace(struct gf_keyspace *keyspace, struct digest_walk *walk)
+static void digest_keyspace(struct gf_exec *x, struct gf_keyspace *keyspace,
+                            struct digest_walk *walk)
 {
+    const struct gf_heap *heap = gf_keyspace_context_of(keyspace)->heap;
     uint64_t cursor = 0;
 
     walk->keyspace = keyspace;
+    if (heap && heap->stubs && heap->stubs->walk) {
+        heap->stubs->walk(x, keyspace, digest_visit, walk);
+        return;
+    }
     do {
         cursor =
             gf_keyspace_scan_keys(keyspace, cursor, UINT32_MAX, walk->now_ms, digest_visit, walk);
@@ -99,7 +106,7 @@ static void debug_digest(struct gf_exec *x)
 
         walk.db = db;
         for (uint32_t i = 0; (keyspace = x->space->at(x->space, db, i)) != NULL; i++)
-            digest_keyspace(keyspace, &walk);
+            digest_keyspace(x, keyspace, &walk);
     }
     reply_digest(x->reply, &walk.sum);
 }
@@ -158,7 +165,7 @@ static const struct gf_command subcommands[] = {
     },
     {
         .name = "DIGEST", .run = debug_digest, .arity = 2, .merge = GF_MERGE_XOR,
-        .flags = DEBUG_KEYS_FLAGS | GF_ALL_KEYS, .traits = GF_ALL_DATABASES,
+        .flags = DEBUG_KEYS_FLAGS | GF_ALL_KEYS | GF_SLICED, .traits = GF_ALL_DATABASES,
         .since = "1.0.0", .group = "server", .complexity = "O(N), N = everything there is",
         .summary = "A hash of all keys of all databases and what they hold.",
     },

@@ -46,6 +46,10 @@ struct gf_stub_store {
     /* Pauses the command, if it can pause, until these values are in memory. false: they cannot
      * fit. May be NULL. */
     bool (*page_in)(struct gf_exec *x, struct gf_found_keys *keys);
+    /* Visits all keys, for a command that has their partition to itself. If it can pause, it does
+     * so until gf_stub_open need not block. May be NULL. */
+    void (*walk)(struct gf_exec *x, struct gf_keyspace *keyspace,
+                 void (*visit)(void *context, struct gf_object *object), void *context);
     /* No stub points to the place any more. */
     void (*release)(struct gf_stub_store *store, uint64_t place);
     size_t size_min, size_max;  /* of values that go out */

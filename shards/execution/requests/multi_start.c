@@ -8,6 +8,7 @@
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/words.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 #define RECENT_KEYS 64 /* slots of the filter for repeated keys */
@@ -83,7 +84,9 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
     struct gf_multi *multi = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi));
 
     multi->txn.worker = worker;
-    multi->txn.terms.lends = request->command->merge == GF_MERGE_NONE || request->waiter;
+    multi->txn.terms.lends =
+        request->command->merge == GF_MERGE_NONE || request->waiter ||
+        (plan->keys_count == 0 && gf_cold_is_walked_by(worker, request->command));
     member_init(worker, multi, &multi->first, request, plan);
     gf_hot_keys_enter(worker, &multi->hot, plan);
     multi->lacks_latch = gf_command_is_sum(request->command) && gf_latch_split_begin(worker);

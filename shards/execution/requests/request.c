@@ -18,6 +18,7 @@
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/waiter.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 static uint16_t client_core(const struct gf_request *request)
@@ -352,7 +353,8 @@ void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
 static bool request_claim(struct gf_worker *worker, struct gf_request *request)
 {
     bool sliced = (request->command->flags & (GF_SLICED | GF_BLOCKING)) == GF_SLICED &&
-                  (request->hashes || request->command->finds_more);
+                  (request->hashes || request->command->finds_more ||
+                   gf_cold_is_walked_by(worker, request->command));
 
     request->claim = (struct gf_claim){
         .partitions = request->partitions,

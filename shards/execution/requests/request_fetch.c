@@ -6,16 +6,19 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/slice_pace.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/waiter.h"
+#include "shards/server.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 #define LOOK_NS 100000u /* about one read */
+#define WALK_KEYS 64u
 
 struct wait {
     struct gf_page_in in;
@@ -144,8 +147,68 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
     return true;
 }
 
+/* ---- a command that reads all values --------------------------------------------------------- */
+
+/* The keys that have been read ahead. */
+struct window {
+    uint64_t hash_seed;
+    uint64_t end; /* the cursor behind them; 0: they are the last */
+    void (*visit)(void *context, struct gf_object *object);
+    void *context;
+};
+
+static bool window_visit(void *context, struct gf_object *object)
+{
+    const struct window *window = context;
+    uint64_t hash = gf_keyspace_hash(window->hash_seed, gf_object_key(object));
+
+    if (window->end != 0 && gf_cursor_of(hash) >= window->end)
+        return false;
+    window->visit(window->context, object);
+    return true;
+}
+
+static struct gf_worker *home_of(const struct gf_server *server, const struct gf_keyspace *keyspace)
+{
+    struct gf_worker *home = server->workers;
+
+    while (home->heap != gf_keyspace_context_of(keyspace)->heap)
+        home++;
+    return home;
+}
+
+static void values_walk(struct gf_exec *x, struct gf_keyspace *keyspace,
+                        void (*visit)(void *context, struct gf_object *object), void *context)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_worker *home = home_of(worker->server, keyspace);
+    struct gf_slice *slice = gf_slice_of_exec(worker, x);
+    struct gf_fetch fetch = {.done = found_fetched};
+    struct window window = {
+        .hash_seed = worker->server->hash_seed, .visit = visit, .context = context};
+
+    do {
+        uint64_t cursor = window.end;
+
+        window.end = gf_fetch_add_ahead(home, &fetch, keyspace, cursor);
+        if (slice && !gf_fetch_start(worker, &fetch)) {
+            while (fetch.missing_count > 0)
+                gf_slice_pause(slice, LOOK_NS);
+            gf_fetch_hand_over(&fetch);
+        }
+        do {
+            cursor = gf_keyspace_scan_while(keyspace, cursor, WALK_KEYS, x->now_ms, window_visit,
+                                            &window);
+        } while (cursor != 0 && (window.end == 0 || cursor < window.end));
+        gf_fetch_end(&fetch);
+        gf_exec_pause(x, WALK_KEYS);
+    } while (window.end != 0);
+}
+
 void gf_request_fetch_init(struct gf_worker *worker)
 {
-    if (worker->cold)
-        worker->heap->stubs->page_in = found_page_in;
+    if (!worker->cold)
+        return;
+    worker->heap->stubs->page_in = found_page_in;
+    worker->heap->stubs->walk = values_walk;
 }

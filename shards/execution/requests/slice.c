@@ -16,6 +16,7 @@
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/server.h"
+#include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 32
@@ -28,9 +29,10 @@ struct gf_sliced {
     struct gf_fiber *fiber;
     struct gf_reply reply;
     struct gf_run run;
-    bool gives_back;       /* its partitions, between two slices  */
-    struct gf_claim claim; /* until they are here                 */
-    uint64_t rest_ns;      /* before its next slice               */
+    struct gf_partition_space all; /* of a command to which all cores have lent */
+    bool gives_back;               /* its partitions, between two slices  */
+    struct gf_claim claim;         /* until they are here                 */
+    uint64_t rest_ns;              /* before its next slice               */
     struct gf_timer rest;
 };
 
@@ -79,6 +81,8 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
     uint64_t elements = 0;
     uint32_t keys;
 
+    if (command->flags & GF_ALL_KEYS)
+        return gf_cold_is_walked_by(worker, command);
     if (GF_UNLIKELY(worker->settings.command_slice_elements > 0))
         return true;
     if (worker->cold && command->finds_more && command->finds_more(words, count))
@@ -169,6 +173,14 @@ static void slice_destroy(struct gf_sliced *slice)
     gf_free(GF_MEMORY_OTHER, slice);
 }
 
+static void slice_give_all(const struct gf_worker *worker, struct gf_sliced *slice)
+{
+    slice->all = worker->space;
+    slice->all.given = worker->server->router.order;
+    slice->all.given_count = worker->server->router.partitions_count;
+    slice->run.space = &slice->all.space;
+}
+
 bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_sliced *slice = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*slice));
@@ -177,6 +189,8 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
     slice->pace.worker = worker;
     slice->request = request;
     gf_request_make_run(worker, request, &slice->reply, &slice->run);
+    if (request->multi && (request->command->flags & GF_ALL_KEYS))
+        slice_give_all(worker, slice);
     slice->run.slice = &slice->pace;
     slice->run.wait = gf_waiters_wait_in_slices(request);
     slice->pace.yield = slice_yield;

@@ -315,6 +315,19 @@ static bool may_meet_cold(const struct gf_worker *worker, const struct gf_transa
     return false;
 }
 
+/* A job would show the client of a core's port the keys of all cores. */
+static bool walks_cold(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+
+    for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
+         i++) {
+        if (gf_cold_is_walked_by(conn->worker, transaction->commands[i].command))
+            return !gf_conn_sees_one_core(conn);
+    }
+    return false;
+}
+
 /* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
  * draft cannot be logged without pauses. Only that way knows strict commands and guards. */
 static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
@@ -360,7 +373,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     while ((link = gf_list_pop_front(&conn->watches)))
         gf_list_push_back(&transaction->watches, link);
-    if (may_be_group(conn) || goes_as_script(worker, transaction)) {
+    if (may_be_group(conn) || walks_cold(conn) || goes_as_script(worker, transaction)) {
         worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
         return true;
     }

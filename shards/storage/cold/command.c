@@ -90,6 +90,13 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
     return blocks;
 }
 
+bool gf_cold_is_walked_by(const struct gf_worker *worker, const struct gf_command *command)
+{
+    const uint32_t flags = GF_READ | GF_ALL_KEYS | GF_SLICED;
+
+    return worker->cold && (command->flags & flags) == flags;
+}
+
 bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags)
 {
     return (flags & GF_WRITE) && gf_source_clock_is_on(&worker->source_clock);

@@ -17,6 +17,9 @@ struct gf_cold_command {
  * this core's, or lent to it. */
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
 
+/* gf_cold_is_walked_by - the command reads every value, and pauses for the disk: DEBUG DIGEST. */
+bool gf_cold_is_walked_by(const struct gf_worker *worker, const struct gf_command *command);
+
 /* gf_cold_is_copying - a command with these flags repeats what another server has done, under
  * REPLICAOF or import-mode. So it must run (page_in.h). */
 bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags);
