@@ -21,6 +21,7 @@ DATA = [*(("SET", key, 100 - i) for i, key in enumerate(STRINGS)),
 LIBRARY = "#!lua name=l\nredis.register_function('f', function(k) return redis.call('MGET', unpack(k)) end)"
 DECLARED = "local r = {} for i = 1, #KEYS do r[i] = redis.call('INCR', KEYS[i]) end return r"
 UNDECLARED = "local r = {} for i = 1, 11 do r[i] = redis.call('INCR', 's' .. i) end return r"
+DEBUG = ("--enable-debug-command", "yes")
 SORT = ("l0", "BY", "s*", "GET", "#", "GET", "s*")
 
 
@@ -45,6 +46,10 @@ WAYS = {
     "sort": [("SORT_RO", "l6", "BY", "s*"), ("SORT_RO", "t0", "BY", "s*"), ("SORT", "t2", "GET", "s*", "STORE", "z0"),
              ("LRANGE", "z0", 0, -1), *transaction(("SORT", *SORT))],
     "sort in a script": [("EVAL", "return redis.call('SORT', unpack(ARGV))", 0, *SORT)],
+    "sort behind writes": [*transaction(("LPUSH", "l3", 0), ("SORT", "l3", "BY", "s*", "GET", "s*", "STORE", "z0"),
+                                        ("LRANGE", "z0", 0, -1), ("SORT", "s0", "BY", "s*"), ("SORT", "no", "BY", "s*")),
+                           ("EVAL", "redis.call('INCR', 's1') return redis.call('SORT', unpack(ARGV))", 0, *SORT,
+                            "STORE", "z1"), ("LRANGE", "z1", 0, -1)],
     "blocking": [("BLPOP", "l0", 0), ("BRPOP", "none", "l1", 0), ("BLMOVE", "l2", "l3", "LEFT", "LEFT", 0),
                  ("BZPOPMIN", "z0", "z1", 0), ("BLPOP", "s0", 0), ("XREAD", "BLOCK", 0, "STREAMS", "x0", "x1", 0, 0),
                  ("XREAD", "BLOCK", 1, "STREAMS", "x2", "$")],
@@ -55,8 +60,8 @@ class Ways:
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.nodes = cls.start("--cold-size", "128mb", "--cold-dir", folder, "--cold-eager", "yes")
-        cls.warm = cls.enterClassContext(start_server("--durability", "none", cores=1))
+        cls.nodes = cls.start("--cold-size", "128mb", "--cold-dir", folder, "--cold-eager", "yes", *DEBUG)
+        cls.warm = cls.enterClassContext(start_server("--durability", "none", *DEBUG, cores=1))
 
     def setUp(self):
         self.client, self.model = self.connect(), self.enterContext(self.warm.client(60))
@@ -102,6 +107,12 @@ class Ways:
                 self.fill()
                 self.compare(commands)
                 self.check_reads()
+
+    def test_a_digest_reads_ahead(self):
+        self.fill()
+        self.compare([it for i in range(300) for it in (("SET", f"{{a}}{i}", i), ("TYPE", f"{{a}}{i}"))])
+        self.compare([("DEBUG", "DIGEST"), *transaction(("DEL", "s0"), ("DEBUG", "DIGEST"))])
+        self.check_reads()
 
     def test_waiters_are_served_from_cold_values(self):
         self.fill()
@@ -167,24 +178,34 @@ class OneCore(Ways, unittest.TestCase):
 
     def test_other_keys_are_written_while_a_sort_reads(self):
         numbers = range(3000)
+        sort = ("SORT", "l", "BY", "w*", "LIMIT", 0, 2, "GET", "w*")
         ask(self.client, [("FLUSHALL",), ("RPUSH", "l", *numbers), ("TYPE", "l"),
                           *(it for i in numbers for it in (("SET", f"w{i}", -i), ("TYPE", f"w{i}")))])
 
         def has_written_meanwhile():
             self.await_disk(len(numbers) + 1, ["w0"])
-            self.client.send("SORT", "l", "BY", "w*", "LIMIT", 0, 2, "GET", "w*")
+            self.client.send_raw(b"".join(map(encode, commands)))
             counts = []
             while not counts or counts[-1] < len(numbers) / 2:
                 self.observers[0].call("DEL", "other")
                 counts.append(self.figure("cold_reads") - self.reads)
-            self.assertEqual(plain(self.client.read()), [b"-2999", b"-2998"])
+            self.assertEqual([plain(self.client.read()) for _ in commands][-1], answer)
             return sum(1 < it < len(numbers) / 2 for it in counts) > 1
 
-        self.assertTrue(eventually(has_written_meanwhile, 60))
-        self.check_reads()
+        least = [b"-2999", b"-2998"]
+        for name, commands, answer in [
+                ("alone", [sort], least), ("exec", transaction(sort), [least]),
+                ("script", [("EVAL", "return redis.call(unpack(ARGV))", 0, *sort)], least),
+                ("69,000 keys", [(*sort, *(it for i in range(22) for it in ("GET", f"{i}:*")))],
+                 [it for value in least for it in (value, *[None] * 22)])]:
+            with self.subTest(name):
+                self.assertTrue(eventually(has_written_meanwhile, 60))
+                self.check_reads()
 
     def test_a_sort_of_very_many_keys_takes_all(self):
         self.fill()
+        self.addCleanup(self.client.call, "CONFIG", "SET", "maxmemory", 0)
+        ask(self.client, [("CONFIG", "SET", "maxmemory", "128mb")])
         self.compare([("SORT_RO", "large", "BY", "s*", "LIMIT", 2997, 3, "ALPHA", *("GET", "s*") * 22)])
         self.check_reads()
 
@@ -215,6 +236,22 @@ class OneCore(Ways, unittest.TestCase):
 
 class SeveralCores(OneCore):
     CORES = 3
+
+    def test_a_borrower_leaves_a_cold_value_to_the_way_that_can_wait(self):
+        """A command that has borrowed sleeping cores needs no round of locks."""
+        def rounds_of(commands):
+            before = self.figure("multi_core_lock_rounds"), self.figure("commands_multi_core")
+            self.compare(commands)
+            self.assertGreater(self.figure("commands_multi_core"), before[1])
+            return self.figure("multi_core_lock_rounds") - before[0]
+
+        for commands in [("BITOP", "OR", "new", *STRINGS)], transaction(*(("STRLEN", key) for key in STRINGS)):
+            self.fill()
+            for _ in range(5):   # database 2 is empty
+                self.assertTrue(eventually(lambda: rounds_of([("SELECT", 2), *commands, ("SELECT", 0)]) == 0, 60))
+                self.compare([*commands, ("GET", "new"), *(("INCR", key) for key in STRINGS), ("DEL", "new")])
+                self.check_reads()
+                self.await_disk(len(STRINGS) + len(DATA), STRINGS)
 
     def test_a_value_is_booked_on_its_own_core_wherever_it_is_read(self):
         def accounts():

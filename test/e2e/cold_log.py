@@ -136,6 +136,22 @@ class Single(Case):
         following.follow(replica, redis)
         self.check_costs(replica)
         self.check_values(replica)
+        self.check_large_writes(replica, redis)
+
+    def check_large_writes(self, replica, redis):
+        """One may load more than a client's. One that needs more than maxmemory stops the copy, until the next full one."""
+        following.call(redis, "BITOP", "OR", "fits", *KEYS[:LIMIT // 3 // len(value_of(0))])
+        following.catch_up(replica, redis)
+        self.assertEqual(replica.call("GET", "fits"), following.call(redis, "GET", "fits"))
+        following.call(redis, "BITOP", "OR", "large", *KEYS)
+        following.wait_for(replica, state="stopped", error="OOM")
+        self.assertEqual(send(replica, [("EXISTS", "large"), ("GET", KEYS[-1])]), [0, value_of(KEYS[-1])])
+        self.assertTrue(replica.call("REPLICAOF", "NO", "ONE").is_error())
+        following.call(redis, "APPEND", "large", "+")
+        self.until(lambda: not replica.call("REPLICAOF", "127.0.0.1", redis.port).is_error())
+        self.until(lambda: following.info(replica)["source_state"] == "following")
+        self.assertEqual(replica.call("GET", "large"), following.call(redis, "GET", "large"))
+        self.assertEqual(figure(replica, "cold_blocking_reads"), 0)
 
 
 class Copies(Case):
@@ -144,8 +160,15 @@ class Copies(Case):
         self.until(lambda: sum(figure(node, "copy_comparisons") for node in cluster.nodes) >= 2 * 4)
         self.assertEqual([figure(node, "copy_differences") for node in cluster.nodes], [0, 0, 0])
 
+    def compare_digests(self, leader, follower):
+        """Entries arrive while the follower reads. They leave the data as it is."""
+        with follower.client(60) as client:
+            client.send("DEBUG", "DIGEST")
+            send(leader, (("SET", key, value_of(key)) for key in KEYS[-100:]))
+            self.assertEqual(client.read(), leader.call("DEBUG", "DIGEST"))
+
     def test_a_new_follower_catches_up_and_the_next_leader_is_warm(self):
-        cluster = self.enterContext(Cluster(*OPTIONS, *FEW, cores=2))
+        cluster = self.enterContext(Cluster(*OPTIONS, *FEW, "--enable-debug-command", "yes", cores=2))
         cluster.wait_ready()
         leader = cluster.wait_leader()
         old, new = cluster.others(leader)
@@ -157,6 +180,7 @@ class Copies(Case):
         new.start()
         cluster.wait_ready()
         self.compare(cluster)
+        self.compare_digests(leader, old)
         hot = [("STRLEN", key) for key in KEYS[1000:1200]]
 
         def misses(node):
