@@ -495,6 +495,7 @@ gf_library(shards
   storage/memory/pressure.c
   storage/memory/reclaim.c
   storage/memory/shortage.c
+  storage/memory/usage.c
 
   base/stats/clock_watch.c
   base/stats/error_codes.c

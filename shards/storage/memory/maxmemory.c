@@ -1,8 +1,7 @@
-/* Measures memory against the limit, and decides whether a write runs, waits or is refused. */
+/* Makes room below the limit, and decides whether a write runs, waits or is refused. */
 #include "shards/storage/memory/maxmemory.h"
 
 #include "core/core.h"
-#include "core/extent.h"
 #include "core/reserve.h"
 #include "shards/base/stats/latency.h"
 #include "shards/server.h"
@@ -12,6 +11,7 @@
 #include "shards/storage/memory/footprint.h"
 #include "shards/storage/memory/reclaim.h"
 #include "shards/storage/memory/shortage.h"
+#include "shards/storage/memory/usage.h"
 #include "shards/worker.h"
 
 #define NS_PER_MS 1000000u
@@ -38,73 +38,17 @@
 #define CROWDED_PART 4        /* in buffers: a client's write waits for its earlier requests */
 #define CROWDED_PART_LARGE 16 /* ... while large requests arrive, which take more when they run */
 #define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
-#define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
-#define SPARE_PART_MAX 2
-#define OUTSIZE_PART 32        /* a buffer of this size evicts nothing */
-#define PASSING_PART_MAX 4     /* all other buffers evict no more */
-#define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
-#define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
+#define PURGE_PART 16      /* more outside of the accounts than before: the allocator is purged */
+#define OUTSIZE_PART 32    /* a buffer of this size evicts nothing */
+#define RELIEF_PART_MAX 8  /* that a leader keeps free for the sake of its followers */
+#define RELIEF_PART_UP 512 /* ... more at each tick while one of them is over its limit */
 #define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
 
-/* ---- What the node holds ---- */
-
-int64_t gf_server_memory_of(const struct gf_server *server, enum gf_memory_kind kind)
-{
-    int64_t sum = 0;
-
-    for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += atomic_load_explicit(&server->cores[core].memory.bytes[kind], memory_order_relaxed);
-    return sum;
-}
-
-int64_t gf_server_memory(struct gf_server *server)
-{
-    uint64_t peak = atomic_load_explicit(&server->memory_peak, memory_order_relaxed);
-    int64_t sum = 0;
-
-    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
-        sum += gf_server_memory_of(server, (enum gf_memory_kind)kind);
-    /* Two cores may race for the peak: the next look, a tick later at most, sets it right. */
-    if (sum > 0 && (uint64_t)sum > peak)
-        atomic_store_explicit(&server->memory_peak, (uint64_t)sum, memory_order_relaxed);
-    return sum;
-}
+/* ---- What is to be free ---- */
 
 static int64_t core_data(const struct gf_worker *worker)
 {
     return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
-}
-
-static int64_t node_outsize(const struct gf_server *server)
-{
-    int64_t sum = 0;
-
-    for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += atomic_load_explicit(&server->cores[core].memory.outsize, memory_order_relaxed);
-    return sum;
-}
-
-/* While a command pauses in the middle of a large value, objects cannot move. The holes that
- * eviction leaves meanwhile are free pages soon, so they must not call for more eviction. */
-static bool holes_are_passing(const struct gf_worker *worker)
-{
-    return worker->heap->pinned > 0 && node_outsize(worker->server) > 0;
-}
-
-/* Memory that is held but booked nowhere: free blocks, free pages, free extents. */
-static int64_t node_spare(const struct gf_worker *worker)
-{
-    const struct gf_server *server = worker->server;
-    struct gf_memory_account *own = &worker->core->memory;
-    int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages) +
-                            gf_extent_free_size());
-
-    if (!gf_heap_is_lent(worker->heap) && !holes_are_passing(worker))
-        atomic_store_explicit(&own->spare, (int64_t)gf_heap_free_size(worker->heap),
-                              memory_order_relaxed);
-    for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += atomic_load_explicit(&server->cores[core].memory.spare, memory_order_relaxed);
-    return sum;
 }
 
 static int64_t at_most(int64_t size, int64_t limit)
@@ -115,99 +59,6 @@ static int64_t at_most(int64_t size, int64_t limit)
 static int64_t at_least(int64_t size, int64_t limit)
 {
     return size > limit ? size : limit;
-}
-
-/* maxmemory, where there is one. */
-static int64_t memory_limit(const struct gf_worker *worker)
-{
-    uint64_t maxmemory = worker->settings.maxmemory;
-
-    return maxmemory < INT64_MAX ? (int64_t)maxmemory : INT64_MAX;
-}
-
-/* Other cores allocate and free while the system is asked, so the answer gives only a range. */
-static void measure_outside(struct gf_worker *worker)
-{
-    struct gf_maxmemory *memory = &worker->maxmemory;
-    struct gf_driver *driver = worker->core->driver;
-    int64_t before = gf_server_memory(worker->server) + node_spare(worker);
-    int64_t resident = (int64_t)driver->ops->resident_size(driver);
-    int64_t after = gf_server_memory(worker->server) + node_spare(worker);
-    int64_t low = resident - at_least(before, after);
-    int64_t high = resident - at_most(before, after);
-
-    if (holes_are_passing(worker))
-        low = 0;
-    memory->blind = resident == 0;
-    memory->outside = at_least(at_most(at_least(memory->outside, low), high), 0);
-    memory->outside_low = at_most(memory->outside_low, memory->outside);
-    memory->measured_ns = gf_core_clock_ns(worker->core);
-    gf_footprint_limit_allocator(worker);
-}
-
-static bool is_outsize(const struct gf_worker *worker, int64_t size)
-{
-    size_t size_min = worker->core->memory.outsize_min;
-
-    return size_min > 0 && size >= (int64_t)size_min;
-}
-
-/* Bytes of buffers for which keys are evicted. Clients that are over maxmemory-clients are about to
- * be closed, so no key goes for their excess. */
-static int64_t passing_size_max(const struct gf_worker *worker)
-{
-    int64_t size_max = memory_limit(worker) / PASSING_PART_MAX;
-    int64_t clients = (int64_t)worker->maxmemory.clients_limit;
-
-    if (clients <= 0 || clients >= size_max)
-        return size_max;
-    return at_most(size_max, clients + gf_server_memory_of(worker->server, GF_MEMORY_LOG) +
-                                 gf_server_memory_of(worker->server, GF_MEMORY_SNAPSHOT));
-}
-
-/* Bytes of buffers for which no key is evicted. An outsize request counts once while it arrives:
- * its value will take that much. */
-static int64_t node_exempt(const struct gf_worker *worker)
-{
-    const struct gf_server *server = worker->server;
-    int64_t passing;
-    int64_t outsize;
-    int64_t arriving = 0;
-
-    if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
-        return 0;
-    passing = gf_server_memory_of(server, GF_MEMORY_BUFFERS) +
-              gf_server_memory_of(server, GF_MEMORY_LOG) +
-              gf_server_memory_of(server, GF_MEMORY_SNAPSHOT);
-    outsize = node_outsize(server);
-    for (uint16_t core = 0; core < server->cores_count && outsize > 0; core++) {
-        int64_t size =
-            atomic_load_explicit(&server->workers[core].maxmemory.arriving, memory_order_relaxed);
-
-        arriving += is_outsize(worker, size) ? size : 0;
-    }
-    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker)) +
-           gf_footprint_copied_size(worker);
-}
-
-/* Bytes that the node may still take; negative when it holds too much. What is resident beyond the
- * accounts counts, too, up to parts of maxmemory: beyond those, evicting would not help. Freeing
- * garbage does help: the pages of a big value come back only with its last elements. */
-static int64_t node_room(const struct gf_worker *worker)
-{
-    const struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t limit = memory_limit(worker);
-    int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
-    int64_t outside = gf_defrag_counted_size(worker, memory->outside);
-    int64_t spare;
-
-    if (memory->blind)
-        return room;
-    if (memory->has_garbage)
-        outside = at_least(outside, memory->outside - memory->outside_before);
-    spare = at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
-    return room - at_most(spare, limit / SPARE_PART_MAX) - outside -
-           gf_footprint_burst_size(worker);
 }
 
 /* While cores read their logs, they ask each other only to move values to disk. */
@@ -245,7 +96,7 @@ static int64_t node_expected(const struct gf_worker *worker)
 
     if (!may_evict(worker))
         return 0;
-    return at_most(copies * worker->maxmemory.expected, memory_limit(worker) / RESERVE_PART_MAX);
+    return at_most(copies * worker->maxmemory.expected, gf_usage_limit(worker) / RESERVE_PART_MAX);
 }
 
 /* Bytes that are to be free before anybody asks for them. */
@@ -253,7 +104,7 @@ static int64_t node_reserve(const struct gf_worker *worker)
 {
     if (!may_free(worker))
         return 0;
-    return memory_limit(worker) / RESERVE_PART + node_expected(worker) + worker->maxmemory.relief;
+    return gf_usage_limit(worker) / RESERVE_PART + node_expected(worker) + worker->maxmemory.relief;
 }
 
 /* The excess begins as what the node is over a new limit, and follows its memory down. */
@@ -271,10 +122,10 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
     if (room >= 0 || (memory->excess > 0 && !has_keys(worker)))
         memory->excess = 0;
     else
-        memory->excess = at_most(memory->excess, memory_limit(worker) / RESERVE_PART - room);
+        memory->excess = at_most(memory->excess, gf_usage_limit(worker) / RESERVE_PART - room);
 }
 
-/* Brings this core's view of the node up to date. Returns node_room. */
+/* Brings this core's view of the node up to date. Returns gf_usage_room. */
 static int64_t look(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
@@ -283,15 +134,15 @@ static int64_t look(struct gf_worker *worker)
     bool is_due;
 
     memory->has_garbage = gf_reclaim_is_pending(worker->server);
-    room = node_room(worker);
-    is_due = (memory->has_garbage || room < memory_limit(worker) / NEAR_PART) &&
+    room = gf_usage_room(worker);
+    is_due = (memory->has_garbage || room < gf_usage_limit(worker) / NEAR_PART) &&
              gf_core_clock_ns(worker->core) - memory->measured_ns >= MEASURE_NS;
     /* No key is to go for pages that garbage held when they were last measured. */
     if (had_garbage && !memory->has_garbage)
-        is_due |= memory->outside - memory->outside_before > memory_limit(worker) / RESERVE_PART;
+        is_due |= memory->outside - memory->outside_before > gf_usage_limit(worker) / RESERVE_PART;
     if (is_due || memory->measured_ns == 0) {
-        measure_outside(worker);
-        room = node_room(worker);
+        gf_usage_measure_outside(worker);
+        room = gf_usage_room(worker);
     }
     if (!memory->has_garbage)
         memory->outside_before = memory->outside;
@@ -308,7 +159,7 @@ static int64_t look(struct gf_worker *worker)
 static bool must_wait(const struct gf_worker *worker, int64_t room)
 {
     const struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t limit = memory_limit(worker);
+    int64_t limit = gf_usage_limit(worker);
     bool is_falling = memory->excess > 0 || memory->has_garbage;
 
     room += memory->excess - node_expected(worker) / 2;
@@ -321,7 +172,7 @@ static bool is_crowded(const struct gf_worker *worker)
         worker->maxmemory.expected > GF_CONN_IN_LARGE ? CROWDED_PART_LARGE : CROWDED_PART;
 
     return worker->settings.maxmemory != 0 &&
-           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
+           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > gf_usage_limit(worker) / part;
 }
 
 static bool waits_for_others(const struct gf_worker *worker)
@@ -363,7 +214,7 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room += worker->maxmemory.excess;
     if (room > reserve)
         room -= reserve;
-    room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    room = at_most(room, gf_usage_limit(worker) / CEILING_PART_MAX);
     if (gf_reserve_is_capped())
         room = at_most(room, GF_HEADROOM_STEP);
     if (is_crowded(worker) || worker->headroom.is_exhausted ||
@@ -386,13 +237,13 @@ enum progress {
 static bool purge_allocator(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t worth = at_least(memory_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
+    int64_t worth = at_least(gf_usage_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
 
     if (worker->core->count == 1 || memory->excess > 0 ||
         memory->outside - memory->outside_low < at_least(worth, memory->outside_low / 2))
         return false;
     gf_memory_purge();
-    measure_outside(worker);
+    gf_usage_measure_outside(worker);
     memory->outside_low = memory->outside;
     return true;
 }
@@ -476,9 +327,9 @@ static int64_t needed_by(const struct gf_worker *worker, size_t size)
 {
     if (!may_evict(worker))
         return 0;
-    if (is_outsize(worker, (int64_t)size))
+    if (gf_usage_is_outsize(worker, (int64_t)size))
         return (int64_t)size;
-    return at_most((int64_t)size * stored_copies(worker), memory_limit(worker) / NEEDED_PART_MAX);
+    return at_most((int64_t)size * stored_copies(worker), gf_usage_limit(worker) / NEEDED_PART_MAX);
 }
 
 static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
@@ -493,7 +344,7 @@ static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
 
         room = look(worker);
         missing = needed - room - worker->maxmemory.excess;
-        is_urgent = missing > memory_limit(worker) / URGENT_PART;
+        is_urgent = missing > gf_usage_limit(worker) / URGENT_PART;
         if (missing <= 0 || (steps >= COMMAND_STEPS && !is_urgent) ||
             (steps > 0 && gf_core_clock_ns(worker->core) >= end_ns))
             break;
@@ -503,7 +354,7 @@ static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
     set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
     /* `needed` would help, but need not be; unless the words themselves were not counted. */
     if (progress == PROGRESS_NONE)
-        return room >= (is_outsize(worker, (int64_t)size) ? needed : 0);
+        return room >= (gf_usage_is_outsize(worker, (int64_t)size) ? needed : 0);
     if (room - needed < node_reserve(worker))
         gf_background_poke(worker);
     return true;
@@ -516,7 +367,7 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
     uint64_t waited_ns;
     bool made;
 
-    if (is_outsize(worker, (int64_t)size))
+    if (gf_usage_is_outsize(worker, (int64_t)size))
         atomic_store_explicit(&worker->maxmemory.arriving, 0, memory_order_relaxed);
     made = make_room(worker, size, begin_ns + COMMAND_NS);
     waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
@@ -544,7 +395,7 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
      * the next write can evict this one. */
     if (gf_maxmemory_make_room(worker, size) ||
         (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
-         gf_server_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
+         gf_server_memory_of(worker->server, GF_MEMORY_DATA) <= gf_usage_limit(worker)))
         return true;
     gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
                     may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
@@ -553,19 +404,20 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
 {
-    return (uint64_t)at_least(node_room(worker) - node_exempt(worker) - node_reserve(worker), 0);
+    return (uint64_t)at_least(
+        gf_usage_room(worker) - gf_usage_exempt(worker) - node_reserve(worker), 0);
 }
 
 uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
 {
-    int64_t limit = memory_limit(worker);
+    int64_t limit = gf_usage_limit(worker);
 
     if (limit == 0 || gf_pressure_may_spill(worker) ||
         (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
          (!may_evict(worker) || has_keys(worker))))
         return 0;
-    return (uint32_t)(100.5 -
-                      100 * (double)at_most(at_least(node_room(worker), 0), limit) / (double)limit);
+    return (uint32_t)(100.5 - 100 * (double)at_most(at_least(gf_usage_room(worker), 0), limit) /
+                                  (double)limit);
 }
 
 /* In a cache not all buffers count, so they must fit beside the rest that cannot be evicted. A
@@ -580,7 +432,7 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
     if (worker->settings.maxmemory == 0)
         return gf_maxmemory_admits(worker, size);
     if (worker->headroom.is_exhausted ||
-        ((is_cache || worker->layout.splits_keys) && held + (int64_t)size > memory_limit(worker)))
+        ((is_cache || worker->layout.splits_keys) && held + (int64_t)size > gf_usage_limit(worker)))
         return false;
     return gf_maxmemory_make_room(worker, size) || worker->layout.splits_keys ||
            (is_cache && worker->memory_hooks->follows(worker));
@@ -666,7 +518,7 @@ static bool follower_needs_room(const struct gf_view *view)
 static void relief_adjust(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t limit = memory_limit(worker);
+    int64_t limit = gf_usage_limit(worker);
 
     if (may_evict(worker) && follower_needs_room(&worker->view))
         memory->relief = at_most(memory->relief + limit / RELIEF_PART_UP, limit / RELIEF_PART_MAX);
@@ -721,7 +573,7 @@ void gf_maxmemory_arrived(struct gf_worker *worker, size_t size)
 
     if ((int64_t)size >= arriving)
         atomic_store_explicit(&memory->arriving, 0, memory_order_relaxed);
-    if (arriving <= GF_CONN_IN_LARGE / 2 || is_outsize(worker, (int64_t)size))
+    if (arriving <= GF_CONN_IN_LARGE / 2 || gf_usage_is_outsize(worker, (int64_t)size))
         return;
     memory->arrived = at_least(before, (int64_t)size);
     gf_maxmemory_expect(worker, (size_t)at_most((int64_t)size, 2 * before));
@@ -752,7 +604,7 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     gf_shortage_look(worker);
     memory->expected = faded(memory->expected);
     memory->arrived = faded(memory->arrived);
-    if (node_outsize(worker->server) == 0)
+    if (gf_usage_outsize(worker->server) == 0)
         memory->arriving = faded(memory->arriving); /* its client may have left */
     memory->measured_ns = 0;
     worker->pressure.spent = false; /* others may have something to evict again */
@@ -778,7 +630,8 @@ void gf_maxmemory_apply(struct gf_worker *worker)
         memory->relief = 0;
     memory->limit = worker->settings.maxmemory;
     worker->core->memory.outsize_min =
-        memory->limit == 0 ? 0 : (size_t)at_least(memory_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
+        memory->limit == 0 ? 0
+                           : (size_t)at_least(gf_usage_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
     memory->measured_ns = 0;
     worker->memory_is_over = false;
     worker->heap->slab.is_tight = false;
