@@ -129,7 +129,6 @@ gf_library(shards
   services/from_redis/group.c
   services/from_redis/link.c
   services/from_redis/primaries.c
-  services/from_redis/routine.c
   services/from_redis/sentinels.c
   services/from_redis/sink.c
   services/from_redis/snapshot.c
@@ -142,7 +141,6 @@ gf_library(shards
   services/indexes/allowance.c
   services/indexes/backlog.c
   services/indexes/coverage.c
-  services/indexes/definition.c
   services/indexes/edit.c
   services/indexes/indexes.c
   services/indexes/instance.c
@@ -157,6 +155,8 @@ gf_library(shards
   services/outbound/bridge.c
   services/outbound/migration.c
   services/outbound/outbound.c
+  services/outbound/routine.c
+  services/outbound/self_client.c
   cluster/routing/admin_request.c
   cluster/routing/announcement.c
   cluster/routing/blocked.c
@@ -563,6 +563,7 @@ gf_library(shards
   base/settings/slot_metrics.c
   base/settings/user_line.c
   base/settings/directive.c
+  base/settings/definition.c
   base/settings/foreign.c
   base/settings/help.c
   base/settings/indexes_text.c

@@ -3,7 +3,7 @@
 
 #include "core/text.h"
 #include "shards/base/placement/wire_format.h"
-#include "shards/services/indexes/definition.h"
+#include "shards/base/settings/definition.h"
 #include "shards/storage/log/entry.h"
 #include "tools/backup_copy.h"
 

@@ -13,8 +13,8 @@
 #include "core/driver.h"
 #include "core/error.h"
 #include "core/text.h"
+#include "shards/base/settings/definition.h"
 #include "shards/base/settings/settings.h"
-#include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/synonyms_line.h"
 
 #define INPUT_MAX 4096

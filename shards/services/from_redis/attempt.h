@@ -2,7 +2,7 @@
 #pragma once
 
 #include "shards/base/settings/replicaof.h"
-#include "shards/services/from_redis/routine.h"
+#include "shards/services/outbound/routine.h"
 
 enum gf_attempt_outcome {
     GF_ATTEMPT_OPEN,

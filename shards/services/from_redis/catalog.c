@@ -8,8 +8,8 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "shards/base/settings/definition.h"
 #include "shards/services/from_redis/coverage.h"
-#include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/worker.h"
 

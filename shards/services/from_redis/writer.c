@@ -11,39 +11,6 @@
 #define BATCH_SIZE (512u << 10)
 #define LABEL_WORD_MAX 60u
 
-static bool is_busy(const struct gf_source_writer *writer)
-{
-    return writer->is_open && (writer->bridge.commands.size > 0 || writer->bridge.owed_count > 0);
-}
-
-static void pump_later(struct gf_source_writer *writer)
-{
-    if (!gf_op_is_deferred(&writer->pump))
-        gf_core_defer(writer->bridge.core, GF_PHASE_WORK, &writer->pump);
-}
-
-static void pump_done(struct gf_op *op, int result)
-{
-    struct gf_source_writer *writer = gf_container(op, struct gf_source_writer, pump);
-    struct gf_bridge *bridge = &writer->bridge;
-
-    (void)result; /* always GF_OK */
-    if (!writer->is_open)
-        return;
-    if (bridge->close) {
-        writer->is_open = false;
-        gf_bridge_deinit(bridge);
-    } else if (writer->closes) {
-        gf_conn_close(bridge->conn, false);
-    } else {
-        gf_bridge_collect(bridge, SIZE_MAX);
-        gf_bridge_confirm(bridge);
-        gf_bridge_deliver(bridge, false);
-    }
-    if (!is_busy(writer))
-        gf_routines_wake(writer->attempt->routines);
-}
-
 static bool is_transient(struct gf_bytes error)
 {
     static const char *const patterns[] = {"*CLUSTERDOWN *", "*LOADING *", "TRYAGAIN *", "*BUSY *",
@@ -107,14 +74,12 @@ static struct gf_bytes label_next(struct gf_bytes *labels)
 /* The bridge may close while this pauses, so it takes the replies. */
 static void replies_check(struct gf_source_writer *writer)
 {
-    struct gf_buf replies = writer->bridge.replies;
+    struct gf_buf replies = gf_self_client_take_replies(&writer->client);
     struct gf_bytes rest = gf_buf_bytes(&replies);
     struct gf_bytes labels = gf_buf_bytes(&writer->labels);
     struct gf_bytes queued = {0}; /* the labels behind the last MULTI */
     bool may_have_error = gf_text_has_any(rest, GF_BYTES("-"));
 
-    writer->bridge.replies = (struct gf_buf){0};
-    writer->bridge.whole_size = 0;
     while (may_have_error && labels.size > 0) {
         struct gf_bytes label = label_next(&labels);
         struct gf_bytes reply = gf_resp_next(&rest);
@@ -133,21 +98,19 @@ static void replies_check(struct gf_source_writer *writer)
 bool gf_source_writer_flush(struct gf_source_writer *writer)
 {
     struct gf_attempt *attempt = writer->attempt;
+    struct gf_self_client *client = &writer->client;
 
-    if (writer->is_open && gf_attempt_is_open(attempt) && writer->batch.size > 0) {
-        gf_bridge_submit(&writer->bridge, &writer->batch, writer->count);
-        pump_later(writer);
+    if (client->is_open && gf_attempt_is_open(attempt) && writer->batch.size > 0)
+        gf_self_client_submit(client, &writer->batch, writer->count);
+    while (gf_self_client_is_busy(client)) {
+        if (!gf_attempt_is_open(attempt) && client->bridge.conn->paused)
+            gf_self_client_close(client);
+        else
+            gf_routines_wait(attempt->routines);
     }
-    while (is_busy(writer)) {
-        if (!gf_attempt_is_open(attempt) && writer->bridge.conn->paused) {
-            writer->closes = true;
-            pump_later(writer);
-        }
-        gf_routines_wait(attempt->routines);
-    }
-    if (!writer->is_open)
+    if (!client->is_open)
         (void)gf_attempt_end(attempt, GF_ATTEMPT_RETRY, "its writes were cut off here");
-    else if (writer->bridge.has_overflowed)
+    else if (client->bridge.has_overflowed)
         (void)gf_attempt_end(attempt, GF_ATTEMPT_STOP, "there is no memory for replies here");
     else
         replies_check(writer);
@@ -184,21 +147,15 @@ static void sink_end(struct gf_sink *sink, struct gf_bytes name, struct gf_bytes
 
 void gf_source_writer_open(struct gf_source_writer *writer, struct gf_attempt *attempt)
 {
-    *writer = (struct gf_source_writer){.sink = {.add = sink_add, .end = sink_end},
-                                        .attempt = attempt,
-                                        .pump.done = pump_done,
-                                        .is_open = true};
-    gf_bridge_open(&writer->bridge, attempt->worker, &writer->pump);
-    gf_permit_bind(writer->bridge.conn, gf_source_mode_user(attempt->worker));
+    *writer =
+        (struct gf_source_writer){.sink = {.add = sink_add, .end = sink_end}, .attempt = attempt};
+    gf_self_client_open(&writer->client, attempt->routines);
+    gf_permit_bind(writer->client.bridge.conn, gf_source_mode_user(attempt->worker));
 }
 
 void gf_source_writer_close(struct gf_source_writer *writer)
 {
-    writer->closes = true;
-    pump_later(writer);
-    while (writer->is_open)
-        gf_routines_wait(writer->attempt->routines);
-    gf_core_defer_cancel(writer->bridge.core, &writer->pump);
+    gf_self_client_close(&writer->client);
     gf_buf_deinit(&writer->batch);
     gf_buf_deinit(&writer->labels);
 }

@@ -7,15 +7,12 @@
 
 #include "shards/services/from_redis/attempt.h"
 #include "shards/services/from_redis/sink.h"
-#include "shards/services/outbound/bridge.h"
+#include "shards/services/outbound/self_client.h"
 
 struct gf_source_writer {
     struct gf_sink sink;
     struct gf_attempt *attempt;
-    struct gf_bridge bridge;
-    struct gf_op pump; /* commands must not run on a routine's stack */
-    bool is_open;
-    bool closes;
+    struct gf_self_client client;
     struct gf_buf batch;
     uint32_t count;       /* of the commands that end in it */
     struct gf_buf labels; /* for each of those: a byte with a size, and its name and key */

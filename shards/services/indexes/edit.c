@@ -5,9 +5,9 @@
 
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
+#include "shards/base/settings/definition.h"
 #include "shards/base/settings/indexes_text.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/services/indexes/definition.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/indexes/synonyms_line.h"
 #include "shards/worker.h"

@@ -3,7 +3,7 @@
 
 #include "core/hash_paced.h"
 #include "core/text.h"
-#include "shards/services/indexes/definition.h"
+#include "shards/base/settings/definition.h"
 
 #define READ_PER_STEP 16u
 #define WRITTEN_SIZE_MAX (3 * (size_t)GF_SYNONYM_SIZE_MAX) /* of a term that is all %XX */

@@ -1,5 +1,5 @@
 /* See routine.h. */
-#include "shards/services/from_redis/routine.h"
+#include "shards/services/outbound/routine.h"
 
 #include "shards/worker.h"
 

@@ -1,5 +1,5 @@
 /* Reads and writes the lines of definition.h. */
-#include "shards/services/indexes/definition.h"
+#include "shards/base/settings/definition.h"
 
 #include "core/alloc.h"
 #include "core/text.h"

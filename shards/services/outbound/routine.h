@@ -1,4 +1,4 @@
-/* Straight code that waits: the fibers of this room.
+/* Straight code that waits: fibers that talk to this server, or to another.
  *
  * They share one wake-up. So a routine waits in a loop around its condition, and whoever changes a
  * condition calls gf_routines_wake. So does each tick, which serves all time limits.
