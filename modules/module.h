@@ -68,6 +68,8 @@ enum gf_more_flag {
     /* It looks at no old value, so values on disk are not read for it in advance. This does not
      * hold for a call for which find_key_flags says GF_KEY_RW. */
     GF_NEEDS_NO_VALUE = 1u << 2,
+    /* Only for the server's own rows: it works on the hints of its key, and makes none. */
+    GF_EDITS_HINTS = 1u << 3,
 };
 
 /* How the answers of a command's parts become one, when its keys live on several cores. A part is

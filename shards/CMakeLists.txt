@@ -86,6 +86,8 @@ gf_library(shards
   admin/commands/hotkeys_command.c
   admin/commands/hotkeys_get.c
   admin/commands/index_command.c
+  admin/commands/destination_edit.c
+  admin/commands/feed_command.c
   admin/commands/info_command.c
   admin/commands/info_memory.c
   admin/commands/info_node.c
@@ -151,6 +153,13 @@ gf_library(shards
   services/indexes/readiness.c
   services/indexes/synonyms_line.c
   services/indexes/task.c
+
+  services/courier/courier.c
+  services/courier/couriers.c
+  services/courier/feed_courier.c
+  services/courier/hints_command.c
+  services/courier/pickup.c
+  services/courier/sweeper.c
 
   services/outbound/bridge.c
   services/outbound/migration.c
@@ -351,6 +360,7 @@ gf_library(shards
   execution/requests/execute.c
   execution/requests/fanout_command.c
   execution/requests/handover.c
+  execution/requests/hints_mode.c
   execution/requests/hot_keys.c
   execution/requests/latch.c
   execution/requests/loan.c
@@ -390,6 +400,15 @@ gf_library(shards
   execution/requests/waiters.c
   execution/requests/watch.c
 
+  storage/hints/capture.c
+  storage/hints/departure.c
+  storage/hints/feed_hint.c
+  storage/hints/feed_record.c
+  storage/hints/feed_stream.c
+  storage/hints/hints.c
+  storage/hints/key_edit.c
+  storage/hints/survey.c
+
   storage/log/apply.c
   storage/log/compact.c
   storage/log/compact_keys.c
@@ -422,6 +441,7 @@ gf_library(shards
   storage/log/record.c
   storage/log/record_epoch.c
   storage/log/record_rewrite.c
+  storage/log/record_upkeep.c
   storage/log/repair.c
   storage/log/replay.c
   storage/log/replay_cold.c
@@ -539,6 +559,7 @@ gf_library(shards
 
   base/partitions/detached.c
   base/partitions/events.c
+  base/partitions/hidden.c
   base/partitions/key_table.c
   base/partitions/keys.c
   base/partitions/lifecycle.c
@@ -564,6 +585,7 @@ gf_library(shards
   base/settings/user_line.c
   base/settings/directive.c
   base/settings/definition.c
+  base/settings/destinations.c
   base/settings/foreign.c
   base/settings/help.c
   base/settings/indexes_text.c

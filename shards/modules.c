@@ -22,6 +22,8 @@ extern const struct gf_module gf_eval_module;
 extern const struct gf_module gf_script_kill_module;
 extern const struct gf_module gf_function_list_module;
 extern const struct gf_module gf_function_module;
+extern const struct gf_module gf_feed_module;
+extern const struct gf_module gf_hints_module;
 extern const struct gf_module gf_hotkeys_module;
 extern const struct gf_module gf_index_module;
 extern const struct gf_module gf_info_module;
@@ -70,6 +72,8 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_debug_module,
     &gf_disk_module,
     &gf_archive_module,
+    &gf_feed_module,
+    &gf_hints_module,
     &gf_hotkeys_module,
     &gf_index_module,
     &gf_info_module,

@@ -17,6 +17,7 @@
 #include "modules/registry.h"
 #include "shards/base/partitions/plugin.h"
 #include "shards/base/partitions/router.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/base/settings/settings.h"
 #include "shards/base/stats/slowlog.h"
 #include "shards/base/users/baseline.h"
@@ -104,6 +105,7 @@ struct gf_server {
     struct gf_holds_shared holds;       /* of scripts */
     _Atomic uint32_t slices_count;      /* commands that need more than one slice, all cores */
     _Atomic uint32_t garbage_count;     /* flushed keyspaces that wait to be freed, all cores */
+    _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, of all cores (hints/survey.h) */
     struct gf_latch latch;
     struct gf_epochs epochs;               /* of all logs                                      */
     _Atomic uint32_t reading;              /* cores that still read their logs                 */

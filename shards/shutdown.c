@@ -18,6 +18,7 @@
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/search.h"
@@ -98,7 +99,7 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
            worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
            gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&
            gf_catalog_is_quiet(worker) && gf_locks_idle(&worker->locks) &&
-           gf_source_is_quiet(worker) && log_is_quiet(worker);
+           gf_source_is_quiet(worker) && gf_couriers_are_quiet(worker) && log_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */
@@ -181,6 +182,7 @@ void gf_shutdown_poll(struct gf_worker *worker)
 void gf_shutdown_now(struct gf_worker *worker)
 {
     gf_source_leave(worker);
+    gf_couriers_leave(worker);
     gf_indexes_leave(worker);
     gf_cold_leave(worker);
     worker->engine->leave(worker, true);
@@ -188,7 +190,7 @@ void gf_shutdown_now(struct gf_worker *worker)
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||
            !gf_gate_is_quiet(worker) || !gf_source_is_quiet(worker) || !log_is_quiet(worker) ||
-           !gf_indexes_are_quiet(worker)) {
+           !gf_indexes_are_quiet(worker) || !gf_couriers_are_quiet(worker)) {
         close_clients(worker, false);
         gf_core_turn(worker->core, true);
     }

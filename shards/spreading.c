@@ -11,6 +11,7 @@
 #include "shards/engine.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/server.h"
+#include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/search/search.h"
 #include "shards/storage/log/archive.h"
@@ -51,7 +52,7 @@ static void core_drain(struct gf_worker *worker, struct core_report *report)
         .is_quiet = gf_node_is_quiet(worker) && gf_gate_is_quiet(worker) &&
                     gf_gate_is_drained(worker) && worker->handovers_live == 0 &&
                     gf_searches_are_quiet(worker) && gf_source_is_quiet(worker) &&
-                    gf_locks_idle(&worker->locks),
+                    gf_couriers_are_quiet(worker) && gf_locks_idle(&worker->locks),
         .is_whole = gf_apply_may_go_on(worker) && !gf_loading_is_on(worker),
     };
 }

@@ -12,12 +12,14 @@
 #include "shards/execution/requests/request.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
+#include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/search/cursor.h"
 #include "shards/services/to_redis/tap.h"
 #include "shards/shutdown.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/storage/hints/survey.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/scrub.h"
@@ -94,6 +96,8 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     log_status,
     gf_clock_watch_tick,
     gf_source_tick,
+    gf_survey_tick,
+    gf_couriers_tick,
     gf_shutdown_poll,
     gf_conns_tick,
     gf_encryption_tick,

@@ -45,6 +45,7 @@
 #include "shards/inbox.h"
 #include "shards/base/settings/indexes_text.h"
 #include "shards/server.h"
+#include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/indexes/readiness.h"
@@ -55,6 +56,8 @@
 #include "shards/services/to_redis/tap.h"
 #include "shards/spreading.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/storage/memory/background.h"
 #include "shards/tick.h"
@@ -233,8 +236,10 @@ static void key_gone(const struct gf_keyspace_context *context, const struct gf_
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     uint32_t db = database_of(worker, context, keyspace);
 
-    if (db == worker->settings.databases)
+    if (db >= worker->settings.databases)
         return;
+    if (GF_UNLIKELY(worker->destinations != NULL) && db == 0)
+        gf_departure_note(worker, object, class);
     if (GF_UNLIKELY(worker->record.on) && class == GF_EVENT_EVICTED)
         gf_record_evicted(worker, db, gf_object_key(object));
     gf_events_gone(&worker->events, db, gf_object_key(object), class,
@@ -250,8 +255,10 @@ static void fields_gone(const struct gf_keyspace_context *context,
     uint32_t db = database_of(worker, context, keyspace);
     struct gf_bytes key = gf_object_key(object);
 
-    if (db == worker->settings.databases)
+    if (db >= worker->settings.databases)
         return;
+    if (GF_UNLIKELY(worker->destinations != NULL) && db == 0)
+        gf_departure_note_fields(worker, key, ended);
     worker->counters.fields_expired += count;
     gf_events_gone(&worker->events, db, key, GF_EVENT_HASH, "hexpired");
     if (ended)
@@ -296,7 +303,8 @@ static void worker_take_partitions(struct gf_worker *worker)
         worker->owned[worker->owned_count++] = (uint16_t)p;
         server->partitions[p] = gf_alloc(GF_MEMORY_OTHER, sizeof(struct gf_partition));
         gf_partition_init(server->partitions[p], (uint16_t)p, worker->core->id,
-                          (uint32_t)worker->settings.databases, &context, &server->garbage_count);
+                          (uint32_t)worker->settings.databases + GF_HIDDEN_COUNT, &context,
+                          &server->garbage_count);
     }
     gf_partition_space_init(&worker->space, &server->router, server->partitions, worker->core->id);
     worker->space.space.databases = (uint32_t)worker->settings.databases;
@@ -352,6 +360,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->settings_versions =
         gf_alloc_zero(GF_MEMORY_OTHER, gf_settings_count() * sizeof(*worker->settings_versions));
     gf_events_init(&worker->events);
+    worker->events.hidden_first = (uint32_t)worker->settings.databases;
     gf_notify_init(worker);
     gf_tracking_init(worker);
     gf_watch_init(worker);
@@ -364,6 +373,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
         gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
+    gf_hints_init(worker);
+    gf_couriers_init(worker);
     gf_indexes_init(worker);
     gf_waiters_init(worker);
     gf_maxmemory_init(worker);
@@ -398,6 +409,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_acl_edits_deinit(worker);
     gf_searches_deinit(worker);
     gf_source_deinit(worker);
+    gf_couriers_deinit(worker);
     gf_indexes_deinit(worker);
     gf_incidents_stop(worker);
     gf_spreading_stop(worker);
@@ -416,6 +428,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_scripts_deinit(worker);
     gf_watch_deinit(worker);
     gf_stamps_stop(worker);
+    gf_hints_deinit(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
     gf_timer_stop(worker->core, &worker->client_memory.recount);

@@ -98,10 +98,11 @@ struct gf_worker {
     uint32_t at_once;           /* gf_exec.at_once                                  */
     struct gf_event_bus events; /* who listens to changes of keys                   */
     struct gf_output_limit output_limits[GF_OUTPUT_CLASSES];
-    int64_t memory_ceiling; /* GROWS commands are refused while this core's data
+    int64_t memory_ceiling;               /* GROWS commands are refused while this core's data
                                          is above it; INT64_MAX without maxmemory         */
-    bool memory_is_over;    /* the node was over maxmemory at the last look */
-    struct gf_cold *cold;   /* values on disk; or NULL; owned */
+    bool memory_is_over;                  /* the node was over maxmemory at the last look */
+    struct gf_cold *cold;                 /* values on disk; or NULL; owned */
+    struct gf_destinations *destinations; /* of hints; NULL: there are none; owned */
     struct gf_locks locks;
     const uint16_t *homes; /* by partition: the core that may run its requests now; borrowed */
     struct gf_partition *const *partitions; /* all of the node by id; use only owned ones */
@@ -199,6 +200,9 @@ struct gf_worker {
     struct gf_scripts *scripts;    /* EVAL and FCALL under way */
 
     struct gf_bulk bulk;
+
+    struct gf_hints *hints;       /* owned */
+    struct gf_couriers *couriers; /* owned */
 
     /* Of indexes/ and search/; both owned. */
     struct gf_indexes *indexes;

@@ -397,7 +397,7 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (may_evict(policy, object))
+            if (may_evict(policy, object) && !gf_keyspace_keeps(keyspace, object, GF_EVENT_EVICTED))
                 ret_victims[sampled++] = victim_of(keyspace, policy, object, now_ms);
         }
     }
@@ -483,7 +483,7 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
     const struct gf_object *object = gf_victim_object(victim, policy, now_ms, &place);
 
     GF_ASSERT(victim->keyspace == keyspace);
-    if (!object)
+    if (!object || gf_keyspace_keeps(keyspace, object, GF_EVENT_EVICTED))
         return 0;
     if (!gf_keyspace_is_expired(keyspace, object, now_ms))
         eviction_note(keyspace, victim->hash, object, now_ms);

@@ -15,6 +15,7 @@
 #define PAID_PER_KEY 4u          /* buckets of a debt that a removed key pays for */
 
 struct pass {
+    const struct gf_keyspace *keyspace;
     uint64_t now_ms;
     uint64_t deadline_ms; /* the earliest expiry of the keys that stay */
     struct gf_expired_work work;
@@ -26,6 +27,15 @@ bool gf_keyspace_may_have_expired(const struct gf_keyspace *keyspace, uint64_t n
     return keyspace->volatile_count > 0 &&
            (gf_half_earliest_ms(&keyspace->table.half[0]) <= now_ms ||
             gf_half_earliest_ms(&keyspace->table.half[1]) <= now_ms);
+}
+
+uint64_t gf_keyspace_all_live_ms(const struct gf_keyspace *keyspace)
+{
+    uint64_t first_ms = gf_half_earliest_ms(&keyspace->table.half[0]);
+    uint64_t second_ms = gf_half_earliest_ms(&keyspace->table.half[1]);
+    uint64_t earliest_ms = first_ms < second_ms ? first_ms : second_ms;
+
+    return keyspace->volatile_count == 0 ? UINT64_MAX : earliest_ms - (earliest_ms > 0);
 }
 
 static void bucket_prefetch(const struct gf_bucket *bucket)
@@ -49,7 +59,8 @@ static bool bucket_collect(struct pass *pass, struct gf_bucket *bucket)
         pass->work.checked += expire_ms != 0;
         if (expire_ms == 0) {
             stays_volatile |= gf_object_goes(object);
-        } else if (expire_ms > pass->now_ms) {
+        } else if (expire_ms > pass->now_ms ||
+                   gf_keyspace_keeps(pass->keyspace, object, GF_EVENT_EXPIRED)) {
             stays_volatile = true;
             pass->deadline_ms = expire_ms < pass->deadline_ms ? expire_ms : pass->deadline_ms;
         } else if (pass->work.removed < PASS_KEYS_MAX && pass->work.size < PASS_SIZE_MAX) {
@@ -100,7 +111,8 @@ struct gf_expired_work gf_keyspace_remove_expired(struct gf_keyspace *keyspace, 
 
     while (work.buckets < limit->buckets && work.removed < limit->removed &&
            work.size < limit->size && gf_keyspace_may_have_expired(keyspace, now_ms)) {
-        struct pass pass = {.now_ms = now_ms, .deadline_ms = GF_DEADLINE_NEVER};
+        struct pass pass = {
+            .keyspace = keyspace, .now_ms = now_ms, .deadline_ms = GF_DEADLINE_NEVER};
 
         segment_collect(&pass, &keyspace->table);
         for (uint64_t i = 0; i < pass.work.removed; i++)
@@ -109,6 +121,8 @@ struct gf_expired_work gf_keyspace_remove_expired(struct gf_keyspace *keyspace, 
         work.checked += pass.work.checked;
         work.removed += pass.work.removed;
         work.size += pass.work.size;
+        if (pass.deadline_ms <= now_ms) /* a key is kept, so this segment would come again */
+            break;
     }
     return work;
 }
@@ -133,7 +147,8 @@ size_t gf_keyspace_remove_if_expired(struct gf_keyspace *keyspace, uint64_t hash
     struct gf_object *object = gf_table_find_hash(&keyspace->table, hash, &place);
     size_t size;
 
-    if (!object || !gf_object_is_over(object, now_ms))
+    if (!object || !gf_object_is_over(object, now_ms) ||
+        gf_keyspace_keeps(keyspace, object, GF_EVENT_EXPIRED))
         return 0;
     size = gf_object_memory(object);
     expired_remove(keyspace, object, now_ms);

@@ -22,6 +22,9 @@ struct gf_expired_work {
 /* gf_keyspace_may_have_expired - false: no key has expired by now_ms. O(1). */
 bool gf_keyspace_may_have_expired(const struct gf_keyspace *keyspace, uint64_t now_ms);
 
+/* gf_keyspace_all_live_ms - the latest time for which that is false. */
+uint64_t gf_keyspace_all_live_ms(const struct gf_keyspace *keyspace);
+
 /* gf_keyspace_remove_expired - until no key is left that has expired by now_ms, or a limit is
  * reached. It may pass the limits by the work of one segment. */
 struct gf_expired_work gf_keyspace_remove_expired(struct gf_keyspace *keyspace, uint64_t now_ms,

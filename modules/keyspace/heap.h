@@ -24,6 +24,7 @@
 #include "core/slab.h"
 
 struct gf_keyspace;
+struct gf_object;
 struct gf_pages;
 struct gf_observer;
 struct gf_type;
@@ -64,6 +65,10 @@ struct gf_heap {
     const struct gf_observer *observers[GF_HEAP_OBSERVERS_MAX]; /* of all its keyspaces */
     struct gf_evicted evicted;
     struct gf_stub_store *stubs; /* or NULL; borrowed */
+    /* Whether the object must stay for now, though the heap's own core finds it GF_EVENT_EXPIRED,
+     * wants it GF_EVENT_EVICTED, or would purge its fields (GF_EVENT_HASH). NULL: none must. */
+    bool (*keeps)(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                  uint32_t class);
 };
 
 /* gf_heap_create - a heap without objects.

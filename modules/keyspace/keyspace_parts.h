@@ -92,6 +92,14 @@ static inline bool gf_keyspace_is_expired(const struct gf_keyspace *keyspace,
 size_t gf_keyspace_drop(struct gf_keyspace *keyspace, uint64_t hash,
                         const struct gf_table_place *place);
 
+/* gf_keyspace_keeps - see gf_heap.keeps. A replay, of which nobody is told, keeps nothing. */
+static inline bool gf_keyspace_keeps(const struct gf_keyspace *keyspace,
+                                     const struct gf_object *object, uint32_t class)
+{
+    return GF_UNLIKELY(keyspace->heap->keeps != NULL) && keyspace->context->gone &&
+           keyspace->heap->keeps(keyspace, object, class);
+}
+
 /* gf_keyspace_going - tells who listens that an object goes by itself. */
 static inline void gf_keyspace_going(const struct gf_keyspace *keyspace,
                                      const struct gf_object *object, uint32_t class)

@@ -99,7 +99,8 @@ static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
     for (uint32_t used = gf_bucket_used(bucket); used; used &= used - 1) {
         struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used));
 
-        if (gf_object_goes(object) && !gf_object_is_over(object, slice->now_ms))
+        if (gf_object_goes(object) && !gf_object_is_over(object, slice->now_ms) &&
+            !gf_keyspace_keeps(keyspace, object, GF_EVENT_HASH))
             entries[count++] = (struct gf_table_entry){
                 .hash = gf_table_hash(&keyspace->table, object), .object = object};
     }

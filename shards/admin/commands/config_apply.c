@@ -14,6 +14,7 @@
 #include "shards/execution/script_store/catalog.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/services/indexes/indexes.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
@@ -92,6 +93,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
+    gf_hints_apply_settings(worker);
     gf_indexes_apply_settings(worker);
     gf_usage_apply_settings(worker);
     gf_pause_apply_settings(worker);

@@ -96,7 +96,7 @@ static void change_write(struct gf_worker *keeper, const struct gf_option *row)
 
 static bool is_logged_alone(const struct gf_option *row)
 {
-    return is_list(row) || gf_settings_is_of_source(row);
+    return is_list(row) || gf_settings_is_of_source(row) || gf_settings_is_destinations(row);
 }
 
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
@@ -129,11 +129,14 @@ const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
     return log && log->has_record[row - gf_settings_rows(&count)] ? &log->settings : NULL;
 }
 
-/* Once all indexes are dropped, a rewrite gives a log that a release without indexes can read. */
+/* Once all indexes or feeds are dropped, a rewrite gives a log for a release without them. */
 static bool is_needless(const struct gf_worker *keeper, const struct gf_option *row)
 {
-    return gf_settings_is_indexes(row) && !keeper->config_log->settings.search_indexes[0] &&
-           !keeper->server->settings.search_indexes[0];
+    char number[GF_SETTINGS_VALUE_SIZE];
+
+    return (gf_settings_is_indexes(row) || gf_settings_is_destinations(row)) &&
+           gf_settings_value(&keeper->config_log->settings, row, number).size == 0 &&
+           gf_settings_value(&keeper->server->settings, row, number).size == 0;
 }
 
 void gf_config_log_rewrite(struct gf_worker *keeper)

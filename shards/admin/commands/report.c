@@ -57,7 +57,7 @@ static void count_keys(const struct gf_worker *worker, struct gf_report_core *co
             !gf_partition_is_new(core->counted, partition->id))
             continue;
         core->uncounted--;
-        for (uint32_t db = 0; db < partition->databases_count; db++) {
+        for (uint32_t db = 0; db < worker->settings.databases; db++) {
             const struct gf_keyspace *keyspace = partition->databases[db];
             struct gf_report_db *sum = &core->databases[db];
 

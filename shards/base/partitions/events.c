@@ -8,18 +8,45 @@ static struct gf_event_sink *sink_of(struct gf_link *link)
     return gf_container(link, struct gf_event_sink, link);
 }
 
-/* What somebody wants to hear of now. */
-static uint32_t wanted_now(const struct gf_event_bus *bus)
+static uint32_t wanted_by(const struct gf_event_bus *bus, const struct gf_event_sink *sink)
 {
-    uint32_t wanted = bus->stamps | (bus->store.may_store ? GF_EVENTS_STORE : 0);
+    return sink->wanted | (bus->lent > 0 ? sink->wanted_lent : 0);
+}
+
+static bool sees(const struct gf_event_bus *bus, const struct gf_event_sink *sink, uint32_t db)
+{
+    return db < bus->hidden_first || sink->sees_hidden;
+}
+
+static void events_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
+                       uint32_t count)
+{
+    const struct gf_event_bus *bus = gf_container(events, struct gf_event_bus, events);
 
     for (struct gf_link *link = gf_list_peek_front(&bus->sinks); link;
          link = gf_list_next(&bus->sinks, link)) {
-        const struct gf_event_sink *sink = sink_of(link);
+        struct gf_event_sink *sink = sink_of(link);
 
-        wanted |= sink->wanted | (bus->lent > 0 ? sink->wanted_lent : 0);
+        if (sink->did && wanted_by(bus, sink) != 0)
+            sink->did(sink, x, words, count);
     }
-    return wanted;
+}
+
+/* What somebody wants to hear of now. */
+static struct gf_events wanted_now(const struct gf_event_bus *bus)
+{
+    struct gf_events events = {.wanted = bus->stamps | (bus->store.may_store ? GF_EVENTS_STORE : 0),
+                               .emit = bus->events.emit};
+
+    for (struct gf_link *link = gf_list_peek_front(&bus->sinks); link;
+         link = gf_list_next(&bus->sinks, link)) {
+        uint32_t wanted = wanted_by(bus, sink_of(link));
+
+        events.wanted |= wanted;
+        if (wanted != 0 && sink_of(link)->did)
+            events.did = events_did;
+    }
+    return events;
 }
 
 static void events_tell(const struct gf_event_bus *bus, const struct gf_event *event)
@@ -28,10 +55,9 @@ static void events_tell(const struct gf_event_bus *bus, const struct gf_event *e
 
     while (link) {
         struct gf_event_sink *sink = sink_of(link);
-        uint32_t wanted = sink->wanted | (bus->lent > 0 ? sink->wanted_lent : 0);
 
         link = gf_list_next(&bus->sinks, link);
-        if (wanted & event->classes)
+        if ((wanted_by(bus, sink) & event->classes) && sees(bus, sink, event->db))
             sink->take(sink, event);
     }
 }
@@ -48,33 +74,33 @@ static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t cl
 
 void gf_events_init(struct gf_event_bus *bus)
 {
-    *bus = (struct gf_event_bus){.store.events.emit = events_emit};
+    *bus = (struct gf_event_bus){.store.events.emit = events_emit, .hidden_first = UINT32_MAX};
     gf_list_init(&bus->sinks);
 }
 
 void gf_events_answer_stores(struct gf_event_bus *bus)
 {
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 /* A module for older headers tells of a change only if GF_EVENT_CHANGED is wanted. */
 void gf_events_stamp(struct gf_event_bus *bus, bool is_on)
 {
     bus->stamps = is_on ? GF_EVENT_STAMP | GF_EVENT_CHANGED : 0;
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink)
 {
     GF_ASSERT(sink->take != NULL || sink->cleared != NULL || sink->swapped != NULL);
     gf_list_push_back(&bus->sinks, &sink->link);
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_remove(struct gf_event_bus *bus, struct gf_event_sink *sink)
 {
     gf_list_remove(&sink->link);
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_want(struct gf_event_bus *bus, struct gf_event_sink *sink, uint32_t wanted)
@@ -83,20 +109,20 @@ void gf_events_want(struct gf_event_bus *bus, struct gf_event_sink *sink, uint32
     if (sink->wanted == wanted)
         return;
     sink->wanted = wanted;
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_lend(struct gf_event_bus *bus)
 {
     bus->lent++;
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_return(struct gf_event_bus *bus)
 {
     GF_ASSERT(bus->lent > 0);
     bus->lent--;
-    bus->events.wanted = wanted_now(bus);
+    bus->events = wanted_now(bus);
 }
 
 void gf_events_gone(struct gf_event_bus *bus, uint32_t db, struct gf_bytes key, uint32_t class,
@@ -115,7 +141,7 @@ void gf_events_cleared(struct gf_event_bus *bus, struct gf_partition *partition,
          link = gf_list_next(&bus->sinks, link)) {
         struct gf_event_sink *sink = sink_of(link);
 
-        if (sink->cleared)
+        if (sink->cleared && sees(bus, sink, db))
             sink->cleared(sink, partition, db);
     }
 }
@@ -134,6 +160,6 @@ void gf_events_swapped(struct gf_event_bus *bus, struct gf_partition *partition,
 
 void gf_events_check(const struct gf_event_bus *bus)
 {
-    GF_ASSERT(bus->events.wanted == wanted_now(bus));
+    GF_ASSERT(bus->events.wanted == wanted_now(bus).wanted);
     GF_ASSERT(bus->events.emit == events_emit);
 }

@@ -36,9 +36,13 @@ struct gf_event_sink {
     struct gf_link link;  /* the bus's list                                                 */
     uint32_t wanted;      /* enum gf_event_class; set it with gf_events_want                */
     uint32_t wanted_lent; /* ... and these, while partitions of other cores are here        */
+    bool sees_hidden;     /* it also hears of the databases of hidden.h                     */
     /* Must not touch keyspaces, nor begin a command: note what is to be done afterwards.
      * NULL for a sink that never wants any class. */
     void (*take)(struct gf_event_sink *sink, const struct gf_event *event);
+    /* GF_EXEC_DID, while it wants any class. NULL: does not care. */
+    void (*did)(struct gf_event_sink *sink, struct gf_exec *x, const struct gf_bytes *words,
+                uint32_t count);
     /* Before every key of a database goes, and before two databases change places; told once for
      * each partition, whatever is wanted. The keyspaces may be looked at. NULL: does not care. */
     void (*cleared)(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db);
@@ -57,10 +61,11 @@ struct gf_event_bus {
         struct gf_events events; /* first: what execs are given */
         struct gf_store_events store;
     };
-    struct gf_list sinks; /* gf_event_sink.link, in the order of gf_events_add; borrowed  */
-    uint32_t lent;        /* commands that run over partitions of other cores now         */
-    uint64_t client;      /* of the command that runs now; 0: of nobody                   */
-    uint32_t stamps;      /* the classes that gf_events_stamp adds to events.wanted       */
+    struct gf_list sinks;  /* gf_event_sink.link, in the order of gf_events_add; borrowed  */
+    uint32_t lent;         /* commands that run over partitions of other cores now         */
+    uint64_t client;       /* of the command that runs now; 0: of nobody                   */
+    uint32_t stamps;       /* the classes that gf_events_stamp adds to events.wanted       */
+    uint32_t hidden_first; /* the first hidden database */
 };
 
 void gf_events_init(struct gf_event_bus *bus);

@@ -15,6 +15,7 @@
 #include "modules/module.h"
 #include "modules/strict.h"
 #include "shards/base/partitions/key_table.h"
+#include "shards/base/settings/destinations.h"
 
 struct gf_event_bus;
 struct gf_move_notes;
@@ -23,7 +24,7 @@ struct gf_router;
 struct gf_partition {
     uint16_t owner;                     /* core that may touch it now                    */
     uint16_t id;                        /* 0 .. partitions_count - 1                     */
-    uint32_t databases_count;           /* 1 .. what the `databases` option says         */
+    uint32_t databases_count;           /* the option `databases`, and those of hidden.h */
     struct gf_keyspace_context context; /* shared by its keyspaces                       */
     struct gf_keyspace **databases;     /* made when first used, NULL before; owned      */
     _Atomic uint64_t accesses;          /* of its databases, about; any core may read it */
@@ -42,6 +43,7 @@ struct gf_partition {
     uint64_t expiry_rests_until_ns;   /* see gf_expiry_slice */
     _Atomic uint32_t *node_garbage;   /* counted with those of all partitions; borrowed */
     struct gf_strict strict;
+    int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, about (hints/survey.h) */
 };
 
 void gf_partition_init(struct gf_partition *partition, uint16_t id, uint16_t owner,

@@ -174,6 +174,18 @@ static bool sets_cache_option(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool sets_hints_option(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count; i += 2) {
+        const struct gf_option *row = gf_settings_find(words[i]);
+
+        if (row && (row->offset == offsetof(struct gf_settings, hints_max_size) ||
+                    row->offset == offsetof(struct gf_settings, site_give_up_after)))
+            return true;
+    }
+    return false;
+}
+
 static bool is_chinese(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i + 1 < count; i++) {
@@ -209,6 +221,9 @@ static const struct gf_novelty novelties[] = {
     {.name = "config|set", .version = 2, .applies = sets_new_option},
     {.name = "config|set", .version = 3, .applies = sets_search_option},
     {.name = "config|set", .version = 3, .applies = sets_cache_option},
+    {.name = "config|set", .version = 3, .applies = sets_hints_option},
+    {.name = "feed.", .version = 3},
+    {.name = "site.", .version = 3},
     {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
     {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},

@@ -93,7 +93,8 @@ void gf_source_clock_set(const struct gf_worker *worker, bool imports, struct gf
     if (follows ? writes : imports) {
         x->now_ms = gf_source_clock_now_ms(worker);
         /* A stream stores the times of its commands. */
-        if (is_in_group(x->command, "stream") || (!follows && has_relative_time(x)))
+        if (is_in_group(x->command, "stream") || (x->command->more_flags & GF_EDITS_HINTS) ||
+            (!follows && has_relative_time(x)))
             x->now_ms = key_time_ms(worker, x);
     }
     x->changed = !follows && writes && may_free_fields(x);

@@ -84,8 +84,9 @@ static bool sets(struct gf_bytes subject, const char *option)
 bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
                             uint64_t known_version)
 {
-    const char *option =
-        sets(command->subject, GF_SHARED_USERS) ? GF_SHARED_USERS : GF_SHARED_INDEXES;
+    const char *option = sets(command->subject, GF_SHARED_USERS)     ? GF_SHARED_USERS
+                         : sets(command->subject, GF_SHARED_INDEXES) ? GF_SHARED_INDEXES
+                                                                     : GF_SHARED_DESTINATIONS;
     struct gf_shared_command old;
 
     while (sets(command->subject, option) && gf_shared_next(&list, &old)) {

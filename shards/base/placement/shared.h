@@ -18,6 +18,7 @@
 #define GF_SHARED_LIBRARIES "f"
 #define GF_SHARED_USERS GF_SHARED_SETTINGS "user "
 #define GF_SHARED_INDEXES GF_SHARED_SETTINGS "search_indexes "
+#define GF_SHARED_DESTINATIONS GF_SHARED_SETTINGS "hint_destinations "
 
 struct gf_shared_command {
     uint64_t version; /* of the map that brought it */
@@ -56,7 +57,7 @@ bool gf_shared_is_valid(struct gf_bytes list);
 /* gf_shared_version - of the last command; 0 for an empty list. */
 uint64_t gf_shared_version(struct gf_bytes list);
 
-/* gf_shared_is_overtaken - the command replaces all users or indexes, but was made by a node
+/* gf_shared_is_overtaken - the command replaces a list, such as the users, but was made by a node
  * that had run the list only up to `known_version`, and another one has changed them since. */
 bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
                             uint64_t known_version);

@@ -1,5 +1,6 @@
-/* The text of the setting `search-indexes`, which logs and backups store. It has one line for each
- * index and alias. A line ends with a semicolon, and stands behind that of the index it names.
+/* The text of a setting that lists definitions, which logs and backups store. A line ends with a
+ * semicolon. destinations.h has the lines of `hint-destinations`. `search-indexes` has one for each
+ * index and alias, behind that of the index that it names:
  *
  *     index books PREFIX 1 book: SCHEMA title TEXT;     the words of FT.CREATE
  *     alias catalog books;

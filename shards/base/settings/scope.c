@@ -40,12 +40,18 @@ bool gf_settings_is_indexes(const struct gf_option *row)
     return row && row->offset == offsetof(struct gf_settings, search_indexes);
 }
 
+bool gf_settings_is_destinations(const struct gf_option *row)
+{
+    return row && row->offset == offsetof(struct gf_settings, hint_destinations);
+}
+
 bool gf_settings_is_shared(const struct gf_option *row)
 {
     if (row && row->offset == offsetof(struct gf_settings, client_pause_status))
         return true;
     if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
         return gf_settings_is_users(row) || gf_settings_is_indexes(row) ||
+               gf_settings_is_destinations(row) ||
                gf_settings_is_of_source(row); /* commands change them */
     for (size_t i = 0; i < GF_COUNT(own_offsets); i++) {
         if (row->offset == own_offsets[i])

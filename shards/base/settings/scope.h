@@ -18,6 +18,9 @@ bool gf_config_set_is_shared(const struct gf_bytes *words, uint32_t count);
 /* gf_settings_is_indexes - it holds the definitions of indexes. `row` may be NULL. */
 bool gf_settings_is_indexes(const struct gf_option *row);
 
+/* gf_settings_is_destinations - it holds the feeds and the other site. `row` may be NULL. */
+bool gf_settings_is_destinations(const struct gf_option *row);
+
 /* gf_settings_is_of_tls - it is a tls-* option. Each node has its own values for those. */
 bool gf_settings_is_of_tls(const struct gf_option *row);
 

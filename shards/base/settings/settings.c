@@ -10,6 +10,7 @@
 #include "core/daemon.h"
 #include "core/error.h"
 #include "protocol/rdb/format.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/base/settings/indexes_text.h"
 #include "shards/base/settings/notify_flags.h"
 #include "shards/base/settings/output_limit.h"
@@ -375,6 +376,19 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
     return check_durability(settings, ret_why, why_size);
 }
 
+static int set_destinations(struct gf_settings *settings, const struct gf_option *row,
+                            struct gf_bytes value, char *ret_why, size_t why_size)
+{
+    struct gf_destinations *trial = gf_destinations_create(value);
+
+    if (!trial) {
+        snprintf(ret_why, why_size, "only FEED.CREATE and SITE.LINK can set it");
+        return GF_EINVAL;
+    }
+    gf_destinations_destroy(trial);
+    return gf_option_parse(row, settings, value, ret_why, why_size);
+}
+
 /* Only the classes of clients that are named change. */
 static int set_output_limits(struct gf_settings *settings, const struct gf_option *row,
                              struct gf_bytes value, char *ret_why, size_t why_size)
@@ -497,6 +511,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
         return set_octal(settings, row, value, ret_why, why_size);
     if (gf_settings_is_indexes(row))
         return set_indexes(settings, value, ret_why, why_size);
+    if (gf_settings_is_destinations(row))
+        return set_destinations(settings, row, value, ret_why, why_size);
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 

@@ -138,7 +138,8 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
         else if (gf_word_list_item_words(&rows[i]) > 0)
             append_items(buf, settings, &said, &rows[i]);
         else if (gf_settings_differ(settings, &said, &rows[i]) &&
-                 !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]))
+                 !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]) &&
+                 !gf_settings_is_destinations(&rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);

@@ -336,12 +336,12 @@ struct gf_preview_keys gf_move_in_preview(const struct gf_worker *worker, uint16
     return (struct gf_preview_keys){arrival->databases[0], arrival->fiber != NULL};
 }
 
-void gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move)
+bool gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move)
 {
     struct arrival *arrival = arrival_find(worker, partition->id);
 
     if (!arrival || arrival->move != move || !arrival->is_complete)
-        return;
+        return false;
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         struct gf_keyspace *empty = partition->databases[db];
 
@@ -349,6 +349,7 @@ void gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, 
         arrival->databases[db] = empty;
     }
     arrival_drop(worker, arrival);
+    return true;
 }
 
 void gf_move_in_look(struct gf_worker *worker)

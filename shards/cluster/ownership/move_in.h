@@ -37,8 +37,9 @@ bool gf_move_in_would_fill(struct gf_worker *worker, uint64_t size);
 /* gf_move_in_preview - what the latest move has brought so far. */
 struct gf_preview_keys gf_move_in_preview(const struct gf_worker *worker, uint16_t partition);
 
-/* gf_move_in_adopt - the empty partition gets what this move has brought, if that is complete. */
-void gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move);
+/* gf_move_in_adopt - the empty partition gets what this move has brought, if that is complete.
+ * Returns whether it was. */
+bool gf_move_in_adopt(struct gf_worker *worker, struct gf_partition *partition, uint64_t move);
 
 /* gf_move_in_look - the directory has been renewed: drops the keys of moves that were called
  * off. */

@@ -9,8 +9,8 @@
 #include "modules/keyspace/pieces.h"
 #include "modules/row.h"
 #include "modules/store.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/cluster/ownership/move_records.h"
-#include "shards/cluster/ownership/state.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -103,13 +103,12 @@ static bool is_plain(const struct gf_command *command)
     return gf_command_has_one_key(command) && !(command->flags & (GF_TWO_DATABASES | GF_INEXACT));
 }
 
-static void sink_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
+static void sink_did(struct gf_event_sink *base, struct gf_exec *x, const struct gf_bytes *words,
                      uint32_t count)
 {
-    struct gf_event_bus *bus = gf_container(events, struct gf_event_bus, events);
-    struct gf_move_sink *sink = gf_container(bus, struct gf_worker, events)->nodes->move_sink;
+    struct gf_move_sink *sink = gf_container(base, struct gf_move_sink, sink);
 
-    if ((sink->sink.wanted == 0 && bus->lent == 0) || is_plain(x->command))
+    if (is_plain(x->command))
         return;
     gf_chain_clear(&sink->said);
     gf_move_command_save(&sink->said, x, words, count);
@@ -215,8 +214,11 @@ void gf_move_notes_rewind(struct gf_partition *partition)
 
     if (!notes)
         return;
-    for (uint32_t db = 0; db < partition->databases_count; db++)
-        clear_queue(notes, partition, db);
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        /* An older release knows no hidden databases. */
+        if (partition->databases[db] || db + GF_HIDDEN_COUNT < partition->databases_count)
+            clear_queue(notes, partition, db);
+    }
     notes->origin = 0;
     notes->cursor = 0;
 }
@@ -252,25 +254,23 @@ void gf_move_sink_listen(struct gf_move_sink *sink, bool listens)
     gf_events_want(&sink->worker->events, &sink->sink, listens ? EVENTS : 0);
 }
 
-/* Keys have no log here, so nobody else wants GF_EXEC_DID. */
 void gf_move_sink_init(struct gf_move_sink *sink, struct gf_worker *worker)
 {
     *sink = (struct gf_move_sink){
         .sink = {.wanted_lent = EVENTS,
+                 .sees_hidden = true,
                  .take = sink_take,
+                 .did = sink_did,
                  .cleared = sink_cleared,
                  .swapped = sink_swapped},
         .worker = worker,
         .last_run = worker->core->id,
     };
     gf_events_add(&worker->events, &sink->sink);
-    worker->nodes->move_sink = sink;
-    worker->events.events.did = sink_did;
 }
 
 void gf_move_sink_deinit(struct gf_move_sink *sink)
 {
-    sink->worker->events.events.did = NULL;
     gf_events_remove(&sink->worker->events, &sink->sink);
     gf_chain_clear(&sink->said);
 }

@@ -19,6 +19,7 @@
 #include "shards/cluster/transport/relay.h"
 #include "shards/execution/requests/partition_task.h"
 #include "shards/server.h"
+#include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
@@ -280,8 +281,8 @@ static void swap_run(struct gf_worker *worker, struct gf_partition_task *task)
         gf_events_cleared(&worker->events, partition, db);
         gf_partition_clear(partition, db);
     }
-    if (swap->since != 0)
-        gf_move_in_adopt(worker, partition, swap->came_by);
+    if (swap->since != 0 && !gf_move_in_adopt(worker, partition, swap->came_by))
+        gf_feed_hints_note_loss(worker, swap->partition);
     gf_stamps_note_partition(worker, swap->partition);
     gf_background_poke(worker);
 }

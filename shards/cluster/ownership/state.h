@@ -12,18 +12,17 @@ struct gf_worker;
 struct gf_nodes {
     /* The directory has been renewed; perhaps with another map. */
     void (*renewed)(struct gf_worker *worker, bool has_new_map);
-    struct gf_move_out *move_out;   /* owned */
-    struct gf_move_sink *move_sink; /* of move_out */
-    struct gf_weighing *weighing;   /* owned */
-    struct gf_metering *metering;   /* owned */
-    struct gf_list arrivals;        /* of move_in.c; owned */
-    struct gf_preview *previews;    /* by partition; owned */
-    struct gf_copies *copies;       /* NULL without logs; owned */
-    struct gf_list inherited;       /* of inheritance.c; owned */
-    struct gf_list suspects;        /* of reach.c, on core 0; owned */
-    uint64_t others_owed_size;      /* gf_preview_owed_size of the other cores, a round ago */
-    uint32_t busy_count;            /* fanouts and tasks that are under way from here */
-    bool has_refused;               /* a move to this core, since the last round */
+    struct gf_move_out *move_out; /* owned */
+    struct gf_weighing *weighing; /* owned */
+    struct gf_metering *metering; /* owned */
+    struct gf_list arrivals;      /* of move_in.c; owned */
+    struct gf_preview *previews;  /* by partition; owned */
+    struct gf_copies *copies;     /* NULL without logs; owned */
+    struct gf_list inherited;     /* of inheritance.c; owned */
+    struct gf_list suspects;      /* of reach.c, on core 0; owned */
+    uint64_t others_owed_size;    /* gf_preview_owed_size of the other cores, a round ago */
+    uint32_t busy_count;          /* fanouts and tasks that are under way from here */
+    bool has_refused;             /* a move to this core, since the last round */
     bool has_left;
     struct gf_strays strays; /* on core 0 of a voter */
 

@@ -17,6 +17,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
+#include "shards/storage/hints/survey.h"
 #include "shards/storage/log/cut.h"
 #include "shards/worker.h"
 
@@ -158,6 +159,14 @@ static void each_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint3
     }
 }
 
+/* A coordinator knows only its own node's hints, and a lock does not tell which keys are
+ * covered. */
+static bool has_room(struct gf_worker *worker)
+{
+    return gf_worker_has_room(worker, 0) &&
+           gf_survey_above(worker, 2 * gf_survey_limit(worker)) == 0;
+}
+
 static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)
 {
     struct gf_hold *hold = &p->batch->hold;
@@ -165,7 +174,7 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
     hold->acts_for_token = lock->flags & GF_STEP_HAS_TOKEN;
     hold->restarts = hold->acts_for_token ? GF_HOLD_RESTARTS_PATIENT : 0;
-    if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0)) {
+    if ((lock->flags & GF_STEP_NEEDS_ROOM) && !has_room(hold->worker)) {
         gf_obstacle_note(hold->worker, GF_OBSTACLE_MEMORY);
         return GF_TXN_NO_MEMORY;
     }

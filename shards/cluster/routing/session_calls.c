@@ -444,6 +444,8 @@ static const struct row {
     {.name = "FT.ALIASUPDATE", .run = share, .check = adoption_await},
     {.name = "FT.ALIASDEL", .run = share, .check = adoption_await},
     {.name = "FT.SYNUPDATE", .run = share, .check = adoption_await},
+    {.name = "FEED.CREATE", .run = share, .check = adoption_await},
+    {.name = "FEED.DROP", .run = share, .check = adoption_await},
     {.name = "FT.CONFIG", .subcommand = "SET", .run = share, .applies = sets_shared},
     {.name = "CONFIG", .subcommand = "SET", .run = share, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = send_to_map},

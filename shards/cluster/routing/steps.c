@@ -15,6 +15,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/late_keys.h"
+#include "shards/storage/hints/capture.h"
 #include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
@@ -226,11 +227,10 @@ bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct
 }
 
 /* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
-static void events_emit(const struct step *step, const struct gf_parcel *parcel)
+static void events_emit(const struct step *step, const struct gf_parcel *parcel, struct gf_exec *x)
 {
     struct gf_loader loader = gf_loader_of(step->words[2]);
-    struct gf_events *events = &step->worker->events.events;
-    struct gf_exec x = {.db = parcel->db, .events = events};
+    struct gf_events *events = x->events;
 
     step->worker->events.client = step->batch->job->request->client;
     while (gf_loader_left(&loader) > 0) {
@@ -240,7 +240,7 @@ static void events_emit(const struct step *step, const struct gf_parcel *parcel)
 
         snprintf(name, sizeof(name), "%.*s", (int)text.size, text.size > 0 ? text.data : "");
         if (events->wanted & classes)
-            events->emit(events, &x, classes, name[0] ? name : NULL, parcel->db, parcel->key);
+            events->emit(events, x, classes, name[0] ? name : NULL, parcel->db, parcel->key);
     }
 }
 
@@ -250,6 +250,9 @@ static bool put_step(const struct step *step)
     struct gf_loader loader = gf_loader_of(step->words[step->count > 1]);
     struct gf_hold_pace pace;
     struct gf_parcel_place place;
+    const struct gf_edit_cause cause = gf_undo_cause_of(hold);
+    struct gf_exec x = {.events = &step->worker->events.events};
+    struct gf_capture capture;
     struct gf_parcel parcel;
     bool is_stored;
 
@@ -259,6 +262,10 @@ static bool put_step(const struct step *step)
         return false;
     gf_undo_before_key(step->undo, parcel.db, parcel.key);
     late_key_treat(step, parcel.key, true, gf_late_keys_before);
+    x.db = parcel.db;
+    gf_capture_init(&capture, &cause, &x);
+    if (parcel.db == 0)
+        gf_capture_prepare_key(&capture, parcel.key);
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&
@@ -270,7 +277,8 @@ static bool put_step(const struct step *step)
         gf_record_key(step->worker, &hold->txn.terms.joint.staged, place.db, place.key,
                       place.now_ms);
     late_key_treat(step, parcel.key, true, gf_late_keys_after);
-    events_emit(step, &parcel);
+    events_emit(step, &parcel, &x);
+    gf_capture_end(&capture);
     gf_undo_after(step->undo);
     step->worker->key_counts.changes++;
     return is_stored ? answer_with(step, "+OK\r\n") : answer_error(step, GF_MSG_OOM);

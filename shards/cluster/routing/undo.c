@@ -12,12 +12,16 @@
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/server.h"
 #include "shards/storage/cold/page_in.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 enum kind {
     KEY,
+    FEED,  /* a key's hint for one feed */
     SWAP,  /* of two databases in all partitions */
     FLUSH, /* of one database in one partition */
 };
@@ -26,6 +30,7 @@ struct gf_undo_record {
     struct gf_key_node keyed; /* first */
     struct gf_undo_record *before;
     enum kind kind;
+    uint64_t length;                /* FEED */
     uint32_t other_db;              /* SWAP */
     struct gf_partition *partition; /* FLUSH */
     struct gf_keyspace *keyspace;   /* ... and what it had; NULL once that is back; owned */
@@ -47,6 +52,13 @@ struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struc
         .key = key,
         .now_ms = hold->slice.now_ms,
     };
+}
+
+struct gf_edit_cause gf_undo_cause_of(struct gf_hold *hold)
+{
+    return (struct gf_edit_cause){.worker = hold->worker,
+                                  .staged = &hold->txn.terms.joint.staged,
+                                  .now_ms = hold->slice.now_ms};
 }
 
 static struct gf_undo_record *record_add(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
@@ -77,22 +89,41 @@ static bool has_room(const struct gf_undo *undo, size_t size, bool may_lose)
            (!worker->cold || size + undo->size <= gf_page_in_limit(worker, false));
 }
 
-static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
+/* NULL: the key has a record already. */
+static struct gf_undo_record *key_record_add(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
 {
-    struct gf_hold *hold = &undo->batch->hold;
-    uint64_t hash = gf_keyspace_hash(hold->worker->server->hash_seed, key);
-    struct gf_parcel_place place = gf_undo_place_of(hold, db, key);
-    struct gf_chain parcel = {0};
+    uint64_t hash = gf_keyspace_hash(undo->batch->hold.worker->server->hash_seed, key);
     struct gf_undo_record *record;
-    const struct gf_object *object;
 
     if (gf_key_table_find(&undo->keys, db, hash, key))
-        return;
+        return NULL;
     record = record_add(undo, db, key);
     record->keyed.hash = hash;
     record->is_listed = true;
     gf_key_table_add(&undo->keys, &record->keyed);
-    object = gf_parcel_find(&place);
+    return record;
+}
+
+/* An expired key that needs a hint comes back too, since that hint is taken back. */
+static const struct gf_object *old_find(const struct gf_worker *worker,
+                                        struct gf_parcel_place place)
+{
+    if (place.db == 0 && gf_hints_covering(worker, place.key) != 0)
+        place.now_ms = 0;
+    return gf_parcel_find(&place);
+}
+
+static void value_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
+{
+    struct gf_hold *hold = &undo->batch->hold;
+    struct gf_parcel_place place = gf_undo_place_of(hold, db, key);
+    struct gf_undo_record *record = key_record_add(undo, db, key);
+    struct gf_chain parcel = {0};
+    const struct gf_object *object;
+
+    if (!record)
+        return;
+    object = old_find(hold->worker, place);
     record->had_value = object != NULL;
     record->size = object ? gf_parcel_memory(&place, object) : 0;
     if (object && !has_room(undo, record->size, may_lose))
@@ -100,12 +131,37 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, boo
     if (object && gf_object_is_stub(object)) {
         if (!gf_batch_page_in(undo->batch, db, key))
             return;
-        object = gf_parcel_find(&place);
+        object = old_find(hold->worker, place);
         record->had_value = object != NULL; /* a cache may have lost it */
     }
     gf_parcel_save(&parcel, &place, object);
     gf_buf_take_chain(&record->parcel, &parcel);
     undo->size += record->parcel.size;
+}
+
+static void feed_hint_keep(struct gf_undo *undo, uint32_t index, struct gf_bytes key)
+{
+    const struct gf_edit_cause cause = gf_undo_cause_of(&undo->batch->hold);
+    struct gf_undo_record *record = key_record_add(undo, gf_hints_db(cause.worker, index), key);
+    struct gf_key_edit edit;
+
+    if (!record)
+        return;
+    gf_key_edit_init(&edit, &cause, key);
+    record->kind = FEED;
+    record->length = gf_feed_hint_length(&edit, index);
+    gf_key_edit_deinit(&edit);
+}
+
+static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
+{
+    const struct gf_worker *worker = undo->batch->hold.worker;
+    uint32_t covering;
+
+    value_keep(undo, db, key, may_lose);
+    covering = db == 0 ? gf_hints_covering(worker, key) : 0;
+    for (uint32_t feeds = covering & GF_ALL_FEEDS; feeds != 0;)
+        feed_hint_keep(undo, gf_destinations_pop(&feeds), key);
 }
 
 static struct gf_undo *undo_of(struct gf_event_sink *sink)
@@ -159,8 +215,8 @@ static void sink_add(struct gf_undo *undo)
 {
     struct gf_event_bus *bus = &undo->batch->hold.worker->events;
 
-    undo->sink =
-        (struct gf_event_sink){.take = sink_take, .cleared = sink_cleared, .swapped = sink_swapped};
+    undo->sink = (struct gf_event_sink){
+        .sees_hidden = true, .take = sink_take, .cleared = sink_cleared, .swapped = sink_swapped};
     gf_events_add(bus, &undo->sink);
     gf_events_want(bus, &undo->sink, GF_EVENT_CHANGED);
 }
@@ -264,6 +320,16 @@ static void flush_undo(struct gf_undo_record *record)
     gf_move_notes_rewind(record->partition);
 }
 
+static void feed_hint_undo(struct gf_undo *undo, const struct gf_undo_record *record)
+{
+    const struct gf_edit_cause cause = gf_undo_cause_of(&undo->batch->hold);
+    struct gf_key_edit edit;
+
+    gf_key_edit_init(&edit, &cause, record->keyed.key);
+    gf_feed_hint_truncate(&edit, record->keyed.db - gf_hints_db(cause.worker, 0), record->length);
+    gf_key_edit_deinit(&edit);
+}
+
 /* Returns whether a value is lost. A move under way must hear of the change. */
 static bool key_undo(struct gf_undo *undo, const struct gf_undo_record *record, bool restores)
 {
@@ -279,6 +345,8 @@ static bool key_undo(struct gf_undo *undo, const struct gf_undo_record *record, 
     is_lost = record->had_value && !restores;
     is_evicted = is_lost && !hold->worker->layout.has_copies;
     hold->worker->counters.keys_evicted += is_evicted;
+    if (is_evicted && place.db == 0)
+        gf_departure_note_loss(hold->worker, place.key);
     gf_events_gone(&hold->worker->events, place.db, place.key, is_evicted ? GF_EVENT_EVICTED : 0,
                    is_evicted ? "evicted" : NULL);
     return is_lost;
@@ -296,6 +364,8 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
             swap_undo(undo, it, restores);
         else if (it->kind == FLUSH && restores)
             flush_undo(it);
+        else if (it->kind == FEED && it->is_changed)
+            feed_hint_undo(undo, it);
         else if (it->kind == KEY && it->is_changed)
             it->is_lost = key_undo(undo, it, restores);
         lost_count += it->is_lost;

@@ -9,6 +9,8 @@
  * size in all. Otherwise other keys would be evicted to keep those that a client wants gone.
  * With values on disk, it holds for all keys once the records fill a quarter of maxmemory.
  *
+ * A key's hints are taken back with it. Those for feeds only grow, so their length is enough.
+ *
  * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
  */
 #pragma once
@@ -16,6 +18,7 @@
 #include "shards/base/partitions/events.h"
 #include "shards/base/partitions/key_table.h"
 #include "shards/cluster/ownership/parcel.h"
+#include "shards/storage/hints/key_edit.h"
 
 struct gf_batch;
 struct gf_call;
@@ -55,3 +58,6 @@ bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_
 
 /* gf_undo_place_of - of a key that the hold has, at the hold's time. */
 struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struct gf_bytes key);
+
+/* gf_undo_cause_of - for edits that are a part of the hold's transaction. */
+struct gf_edit_cause gf_undo_cause_of(struct gf_hold *hold);

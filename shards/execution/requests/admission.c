@@ -15,6 +15,7 @@
 #include "shards/execution/clients/pause.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/hints_mode.h"
 #include "shards/execution/requests/script_mode.h"
 #include "shards/execution/requests/sentinel_mode.h"
 #include "shards/execution/requests/source_mode.h"
@@ -524,11 +525,13 @@ const struct gf_check gf_checks[] = {
     {check_source,                   CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_SOURCE,       0},
     {check_gate,                     CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_GATE,         0},
     {check_version,                  CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_VERSION,      0},
+    {gf_hints_mode_check_allowed,    CLIENT         | EXEC            | SCRIPT, 0,                         GF_ODD_HOME | GF_ODD_CONTAINER | GF_ODD_ALL_KEYS},
     {gf_script_mode_check_write,                                        SCRIPT, 0,                         GF_ODD_SCRIPT},
     {check_disk,                     CLIENT | QUEUE | EXEC,                     GF_ATTENTION_DISK,         0},
     {check_paused,                   CLIENT | QUEUE | EXEC,                     GF_ATTENTION_PAUSE,        0},
     {check_memory,                   CLIENT | QUEUE,                            GF_ATTENTION_MEMORY,       0},
     {check_backlog,                  CLIENT         | EXEC,                     GF_ATTENTION_BACKLOG,      0},
+    {gf_hints_mode_check_room,       CLIENT         | EXEC            | SCRIPT, GF_ATTENTION_HINTS,        0},
     {check_monitoring,               CLIENT | QUEUE,                            GF_ATTENTION_MONITORING,   0},
     {check_libraries,                CLIENT         | EXEC,                     GF_ATTENTION_LIBRARIES,    0},
     {check_searches,                                  EXEC,                     GF_ATTENTION_MULTI,        0},
@@ -546,6 +549,8 @@ static inline uint32_t oddities_of(const struct gf_admission *a)
         return oddities | GF_ODD_UNKNOWN;
     if (!gf_command_arity_ok(a->command, a->words_count))
         oddities |= GF_ODD_ARITY;
+    if (a->command->flags & GF_ALL_KEYS)
+        oddities |= GF_ODD_ALL_KEYS;
     return oddities | (a->command->flags & GF_HOME ? GF_ODD_HOME : 0);
 }
 

@@ -33,6 +33,7 @@ enum gf_oddity {
     GF_ODD_HOME = 1u << 2,      /* its row has GF_HOME */
     GF_ODD_CONTAINER = 1u << 3, /* a client has named a command that has subcommands */
     GF_ODD_SCRIPT = 1u << 4,    /* a script calls it; no call skips admission */
+    GF_ODD_ALL_KEYS = 1u << 5,  /* its row has GF_ALL_KEYS */
 };
 
 /* The script that calls a command. */
@@ -95,5 +96,6 @@ static inline bool gf_admit_may_skip(uint32_t attention, const struct gf_command
                                      uint32_t words_count)
 {
     return command && attention == 0 && gf_command_arity_ok(command, words_count) &&
-           !(command->flags & (GF_HOME | GF_DISABLED)) && command->subcommands_count == 0;
+           !(command->flags & (GF_HOME | GF_DISABLED | GF_ALL_KEYS)) &&
+           command->subcommands_count == 0;
 }

@@ -26,6 +26,7 @@
 #include "shards/execution/requests/words.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/command.h"
+#include "shards/storage/hints/capture.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
@@ -249,6 +250,43 @@ static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf
         run->position = gf_durable_while_loading(worker);
 }
 
+static inline void run_logged(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
+{
+    if (GF_UNLIKELY(worker->record.on))
+        run_recorded(worker, run, x);
+    else
+        run_touching(worker, run, x);
+}
+
+/* A destination may be defined while a write pauses. */
+static inline bool run_needs_hints(const struct gf_worker *worker, const struct gf_run *run,
+                                   bool may_pause)
+{
+    if (may_pause)
+        return (run->command->flags & GF_WRITE) && !(run->command->more_flags & GF_EDITS_HINTS);
+    return GF_UNLIKELY(worker->destinations != NULL) &&
+           gf_capture_is_needed(worker->destinations, run->command, run->words);
+}
+
+static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struct gf_run *run,
+                                                 struct gf_exec *x)
+{
+    struct gf_edit_cause cause = {.worker = worker, .staged = run->staged};
+    struct gf_capture capture;
+
+    if (run->slice) {
+        x->now_ms = run->slice->now_ms;
+        gf_source_clock_set(worker, run->imports, x);
+    }
+    if (worker->destinations && worker->record.on && !run->own_log)
+        gf_epoch_refresh(worker);
+    cause.now_ms = x->now_ms;
+    gf_capture_init(&capture, &cause, x);
+    gf_capture_prepare(&capture);
+    run_logged(worker, run, x);
+    gf_capture_end(&capture);
+}
+
 /* A write gets a random seed only if its row says GF_SEEDED, because the seed must be logged. */
 static inline bool takes_chances(const struct gf_command *command)
 {
@@ -329,6 +367,7 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
 {
+    const bool may_pause = run->slice != NULL;
     struct gf_partition_space rest;
     enum gf_message_id obstacle;
     struct gf_args args;
@@ -359,10 +398,10 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
             gf_local_limit_scan(worker, &rest);
         x.space = &rest.space;
     }
-    if (GF_UNLIKELY(worker->record.on))
-        run_recorded(worker, run, &x);
+    if (GF_UNLIKELY(run_needs_hints(worker, run, may_pause)))
+        run_hinted(worker, run, &x);
     else
-        run_touching(worker, run, &x);
+        run_logged(worker, run, &x);
     if (GF_UNLIKELY(x.postponed)) {
         run->postponed = true;
         return;

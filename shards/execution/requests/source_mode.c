@@ -22,6 +22,8 @@ static bool changes_data(const struct gf_command *command, const struct gf_bytes
     struct gf_bytes name = gf_bytes_of(command->name);
     bool has_option = count > 2 && words[2].size > 0; /* DD, or KEEPDOCS */
 
+    if ((command->flags & GF_HOME) && gf_text_take(&name, "FEED."))
+        return false;
     if (!(command->flags & GF_HOME) || !gf_text_take(&name, "FT."))
         return command->flags & GF_WRITE;
     return gf_bytes_is(name, has_option ? "DROPINDEX" : "DROP");
@@ -60,8 +62,9 @@ static enum gf_message_id why_refused(const struct gf_admission *a)
     }
     if (session && !leads)
         return GF_MSG_NONE; /* the leader decides: it may have cut over already */
-    if (session && session->is_circuit && session->user == GF_USER_UNCHECKED)
-        return GF_MSG_NONE; /* a shared command, such as FUNCTION LOAD */
+    if (session && (session->is_circuit || session->is_internal) &&
+        session->user == GF_USER_UNCHECKED)
+        return GF_MSG_NONE; /* a shared command, such as FUNCTION LOAD; or a courier's */
     return writes(a) ? GF_MSG_READ_ONLY_REPLICA : GF_MSG_NONE;
 }
 

@@ -5,6 +5,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/row.h"
 #include "shards/server.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 16u
@@ -34,6 +35,25 @@ static bool key_locate(const struct gf_hold *hold, struct gf_bytes name, struct 
     return is_late;
 }
 
+/* An expired key that needs a hint cannot be removed by a read. It gets an earlier deadline, which
+ * hides it from the script as well. Returns whether it is such a key. */
+static bool key_backdate(const struct gf_hold *hold, const struct late_key *key,
+                         struct gf_keyspace *keyspace)
+{
+    struct gf_object *object;
+    uint64_t deadline_ms;
+
+    if (keyspace != key->partition->databases[0] || gf_hints_covering(hold->worker, key->name) == 0)
+        return false;
+    object = gf_keyspace_peek_key(keyspace, key->hash, key->name, 0);
+    deadline_ms = object ? gf_object_expire_ms(object) : 0;
+    if (deadline_ms == 0 || deadline_ms > key->since_ms)
+        return false;
+    if (deadline_ms > hold->slice.now_ms)
+        (void)gf_keyspace_set_expire(keyspace, key->hash, object, hold->slice.now_ms);
+    return true;
+}
+
 /* Returns true: a large value needs another call. */
 static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
                          struct gf_keyspace *keyspace)
@@ -43,6 +63,8 @@ static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
     struct gf_object *object;
     enum gf_catch_up result;
 
+    if (key_backdate(hold, key, keyspace))
+        return false;
     embargo->cause =
         &hold->txn.terms.joint.staged; /* "expired" stays ahead of the script's own events */
     result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
@@ -60,7 +82,8 @@ static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
 static void key_before(struct gf_hold *hold, const struct gf_call *call, const struct late_key *key)
 {
     for (uint32_t db = 0; db < key->partition->databases_count; db++) {
-        if (!key->partition->databases[db])
+        if (!key->partition->databases[db] || (db >= hold->worker->settings.databases &&
+                                               db != gf_hints_db(hold->worker, GF_HIDDEN_STAMPS)))
             continue;
         while (key_catch_up(hold, key, key->partition->databases[db])) {
             if (gf_slice_is_over(&hold->slice))

@@ -57,7 +57,7 @@ static bool is_destination(const struct gf_command *row, uint32_t index)
     return false;
 }
 
-/* The key's partition must be at hand. */
+/* The key's partition must be at hand. A feed may want the last value of an expired key. */
 static const struct gf_object *object_of(const struct gf_worker *worker, uint32_t db,
                                          uint32_t partition, struct gf_bytes key)
 {
@@ -66,7 +66,7 @@ static const struct gf_object *object_of(const struct gf_worker *worker, uint32_
     if (!keyspace)
         return NULL;
     return gf_keyspace_peek_key(keyspace, gf_keyspace_hash(worker->server->hash_seed, key), key,
-                                gf_source_clock_now_ms(worker));
+                                worker->destinations ? 0 : gf_source_clock_now_ms(worker));
 }
 
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command)

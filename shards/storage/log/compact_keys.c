@@ -7,6 +7,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/fetch.h"
@@ -30,6 +31,14 @@ struct visit {
     const struct gf_object *large;   /* at `stop`; or NULL */
     bool is_cold;                    /* the value at `stop` has to be read */
 };
+
+/* What has expired by then is not written. */
+static uint64_t walk_time_ms(const struct gf_worker *worker)
+{
+    return gf_hidden_keeps_expired(worker, worker->compact.walk.db)
+               ? 0
+               : gf_source_clock_now_ms(worker);
+}
 
 /* Only a value outside its object can have a tap. */
 static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_object *object,
@@ -153,7 +162,7 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, u
                           .written = written};
 
     walk->cursor = gf_keyspace_scan_while(keyspace, from, elements ? elements : SCAN_KEYS,
-                                          gf_source_clock_now_ms(worker), visit_key, &visit);
+                                          walk_time_ms(worker), visit_key, &visit);
     if (visit.stop != NO_STOP && (walk->cursor == 0 || walk->cursor > visit.stop))
         walk->cursor = visit.stop; /* also when a locked key is not there: it may just have gone */
     if (visit.large)
@@ -170,7 +179,7 @@ static struct gf_tap *tap_find(const struct gf_worker *worker, struct gf_keyspac
     struct gf_tap *tap = gf_keyspace_tap(keyspace);
 
     if (tap && worker->compact.is_in_pieces &&
-        gf_keyspace_peek(keyspace, tap->hash, tap->key, gf_source_clock_now_ms(worker)))
+        gf_keyspace_peek(keyspace, tap->hash, tap->key, walk_time_ms(worker)))
         return tap;
     gf_tap_detach(keyspace);
     return NULL;
@@ -246,6 +255,9 @@ bool gf_compact_keys_write(struct gf_worker *worker, uint64_t stop)
         compact->is_in_pieces = false;
         ahead_end(worker);
     }
+    while (walk->db - worker->settings.databases < GF_HIDDEN_COUNT &&
+           !partition->databases[walk->db])
+        walk->db++;
     if (walk->db == partition->databases_count)
         return false;
     gf_record_walked(worker, compact->partition, walk);

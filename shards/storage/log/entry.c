@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/extent.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/storage/log/compress.h"
 
 #define NUMBER_SIZE_MAX 10 /* bytes of 64 bits, 7 at a time */
@@ -467,10 +468,20 @@ static void load_stream_limits(struct gf_entry_reader *reader)
     reader->limits->stream_counts_trimmed = gf_load_u64(&reader->loader);
 }
 
+static uint32_t load_database(struct gf_entry_reader *reader)
+{
+    uint32_t db = (uint32_t)gf_load_u64(&reader->loader);
+
+    return reader->databases > 0 ? gf_hidden_exchange(reader->databases, db) : db;
+}
+
+/* A walk through databases that are gone since has not reached the hidden ones. */
 static enum gf_entry_result load_walked(struct gf_entry_reader *reader)
 {
-    reader->walk.db = (uint32_t)gf_load_u64(&reader->loader);
+    reader->walk.db = load_database(reader);
     reader->walk.cursor = gf_load_u64(&reader->loader);
+    if (reader->databases > 0 && reader->walk.db >= reader->databases + GF_HIDDEN_COUNT)
+        reader->walk = (struct gf_entry_walk){.db = reader->databases};
     return gf_loader_ok(&reader->loader) ? GF_ENTRY_WALKED : GF_ENTRY_DAMAGED;
 }
 
@@ -650,7 +661,7 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             has_time = true;
             break;
         case STEP_DATABASE:
-            reader->seen.db = (uint32_t)gf_load_u64(loader);
+            reader->seen.db = load_database(reader);
             break;
         case STEP_LIMITS:
             load_limits(reader);

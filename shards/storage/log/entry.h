@@ -4,7 +4,8 @@
  *
  *   step        what follows        meaning
  *   TIME        8 bytes             now_ms of the commands behind it
- *   DATABASE    number              their database; 0 in the beginning
+ *   DATABASE    number              their database; 0 in the beginning. Those from 65536 on are
+ *                                   hidden (hidden.h), since cluster version 3
  *   LIMITS      so many numbers     the options that commands obey from here on, in the later
  *                                   entries of the log as well
  *   STREAMS     three numbers       the last three of those options, which LIMITS sets to 0. Since
@@ -183,6 +184,7 @@ void gf_entry_compress(struct gf_buf *entry, size_t mark);
 struct gf_entry_reader {
     struct gf_loader loader;
     struct gf_limits *limits;  /* of this log; changed by LIMITS; the caller's    */
+    uint32_t databases;        /* the option, to number hidden ones as in memory; or 0 */
     struct gf_entry_seen seen; /* of the command that was read last               */
     struct gf_bytes command;   /* ... its whole COMMAND step                      */
     struct gf_bytes *words;    /* ... its words: views of the entry; owned        */

@@ -110,7 +110,7 @@ static int64_t keys_count(struct gf_worker *worker)
 
         if (gf_locks_is_away(&worker->locks, id))
             continue;
-        for (uint32_t db = 0; db < it->databases_count; db++)
+        for (uint32_t db = 0; db < worker->settings.databases; db++)
             count += it->databases[db] ? (int64_t)gf_keyspace_count(it->databases[db]) : 0;
     }
     return count > 0 ? count : 0;
@@ -121,7 +121,7 @@ static void partition_collect(struct gf_worker *worker, struct gf_partition *par
                               uint64_t since_ms)
 {
     partition->context.notes_uses = since_ms != 0;
-    for (uint32_t db = 0; db < partition->databases_count; db++) {
+    for (uint32_t db = 0; db < worker->settings.databases; db++) {
         struct gf_buf notes;
 
         if (!partition->databases[db])

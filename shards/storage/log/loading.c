@@ -375,17 +375,23 @@ void gf_loading_logs_opened(struct gf_worker *worker)
 
 /* ---- start and end ------------------------------------------------------------------------- */
 
+static bool is_loaded(const struct gf_server *server, uint32_t partition)
+{
+    return atomic_load(&server->workers[server->router.owners[partition]].loading.serves);
+}
+
 bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *command,
                        const struct gf_bytes *words)
 {
     const struct gf_server *server = worker->server;
-    uint32_t partition;
 
     /* A crash discards the new logs of a move until the first core has switched to them. */
     if (!gf_command_has_one_key(command) || former_cores(worker) > 0)
         return false;
-    partition = gf_router_partition(&server->router, words[command->key_first]);
-    return atomic_load(&server->workers[server->router.owners[partition]].loading.serves);
+    /* That partition's log says which writes need hints. */
+    if ((command->flags & GF_WRITE) && !is_loaded(server, GF_LIBRARIES_PARTITION))
+        return false;
+    return is_loaded(server, gf_router_partition(&server->router, words[command->key_first]));
 }
 
 void gf_loading_start(struct gf_worker *worker)

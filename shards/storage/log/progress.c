@@ -168,7 +168,7 @@ void gf_progress_loaded(struct gf_worker *worker)
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
-        for (uint32_t db = 0; db < partition->databases_count; db++)
+        for (uint32_t db = 0; db < worker->settings.databases; db++)
             keys += partition->databases[db] ? gf_keyspace_count(partition->databases[db]) : 0;
     }
     store(&worker->progress.keys, keys);

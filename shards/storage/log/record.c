@@ -10,6 +10,7 @@
 #include "modules/store.h"
 #include "raft/journal.h"
 #include "shards/base/partitions/command_run.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/compact_room.h"
@@ -22,8 +23,6 @@
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 64
-#define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
-#define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
 
 /* ---- where it is written ------------------------------------------------------------------- */
 
@@ -66,6 +65,12 @@ void gf_page_tell_safe(const struct gf_worker *worker, const struct gf_page *pag
         return;
     gf_entry_add_epoch(page->entry, page->state, GF_ENTRY_SAFE, known);
     page->state->told = known;
+}
+
+struct gf_entry_seen gf_page_seen(const struct gf_worker *worker, uint32_t db, uint64_t now_ms)
+{
+    return (struct gf_entry_seen){.now_ms = now_ms,
+                                  .db = gf_hidden_exchange(worker->settings.databases, db)};
 }
 
 struct gf_page gf_page_bare(struct gf_worker *worker, uint16_t partition)
@@ -251,7 +256,7 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms, true);
-    const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
+    const struct gf_entry_seen seen = gf_page_seen(worker, db, now_ms);
     struct gf_page page = page_of(worker, partition, is_any);
 
     if (!object)
@@ -322,12 +327,10 @@ static void record_take(struct gf_event_sink *sink, const struct gf_event *event
         gf_effects_change(&notes->effects, event->db, event->key);
 }
 
-static void record_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
+static void record_did(struct gf_event_sink *sink, struct gf_exec *x, const struct gf_bytes *words,
                        uint32_t count)
 {
-    const struct gf_event_bus *bus = gf_container(events, struct gf_event_bus, events);
-    const struct gf_worker *worker = gf_container(bus, struct gf_worker, events);
-    struct gf_record_notes *notes = notes_of(&worker->record, x);
+    struct gf_record_notes *notes = notes_of(&worker_of(sink)->record, x);
 
     if (notes)
         gf_effects_say(&notes->effects, words, count);
@@ -346,7 +349,7 @@ static bool may_spread(const struct gf_worker *worker, struct gf_staged_entry *c
 static void record_databases(struct gf_worker *worker, const struct gf_partition *partition,
                              uint32_t db, const struct gf_bytes *words, uint32_t count)
 {
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    const struct gf_entry_seen seen = gf_page_seen(worker, db, gf_core_now_ms(worker->core));
     struct gf_page page;
 
     GF_ASSERT(may_spread(worker, worker->record.staged));
@@ -515,10 +518,8 @@ static void notes_begin(struct gf_worker *worker, const struct gf_exec *x,
     struct gf_record *record = &worker->record;
 
     *notes = (struct gf_record_notes){.next = record->notes, .x = x};
-    if (!record->notes) {
+    if (!record->notes)
         gf_events_want(&worker->events, &record->sink, GF_EVENT_CHANGED);
-        worker->events.events.did = record_did;
-    }
     record->notes = notes;
 }
 
@@ -530,10 +531,8 @@ static void notes_end(struct gf_worker *worker, struct gf_record_notes *notes)
     while (*place != notes)
         place = &(*place)->next;
     *place = notes->next;
-    if (!record->notes) {
+    if (!record->notes)
         gf_events_want(&worker->events, &record->sink, 0);
-        worker->events.events.did = NULL;
-    }
     gf_effects_clear(&notes->effects);
 }
 
@@ -682,6 +681,18 @@ struct gf_buf *gf_record_stage_command(const struct gf_worker *worker,
     return add_keyless(worker, staged_page(staged, partition), words_count);
 }
 
+void gf_record_edit(struct gf_worker *worker, uint16_t partition, const struct gf_exec *x,
+                    bool is_tied)
+{
+    struct gf_entry_seen seen = gf_page_seen(worker, x->db, x->now_ms);
+    struct gf_page page =
+        is_tied ? page_of(worker, partition, true) : gf_page_of_log(worker, partition);
+    size_t size_before = page.entry->size;
+
+    gf_entry_add_words(page.entry, page.state, &seen, x->args->words, x->args->count);
+    note_command(worker, partition, &page, size_before);
+}
+
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
@@ -707,7 +718,7 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms, false);
     const struct gf_bytes purge[] = {GF_BYTES("PEXPIREAT"), key, GF_BYTES("0"), GF_BYTES("GT")};
-    const struct gf_entry_seen seen = {.now_ms = object ? now_ms : then_ms, .db = db};
+    const struct gf_entry_seen seen = gf_page_seen(worker, db, object ? now_ms : then_ms);
     struct gf_page page;
 
     if (object && !gf_object_goes(object))
@@ -717,33 +728,6 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
         gf_entry_add_words(page.entry, page.state, &seen, purge, GF_COUNT(purge));
     else
         add_gone(&page, &seen, key);
-}
-
-/* Nothing depends on it: it takes neither the last room on a disk, nor time from a stop. */
-void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
-{
-    const struct gf_journal *journal = worker->durable.journal;
-    struct gf_entry_state *state = &worker->record.states[partition];
-
-    if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
-        return;
-    /* Followers must learn of the last removal, too. */
-    if (until_ms <
-            state->expired_ms + (gf_record_is_replicated(&worker->record) ? 1 : EXPIRED_EVERY_MS) &&
-        gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
-        return;
-    gf_entry_add_expired(gf_page_of_log(worker, partition).entry, state, until_ms);
-    state->expired_ms = until_ms;
-    state->expired_at = gf_journal_appended(journal);
-}
-
-void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
-                    struct gf_bytes notes)
-{
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct gf_page page = gf_page_bare(worker, partition);
-
-    gf_entry_add_used(page.entry, page.state, &seen, notes);
 }
 
 /* ---- on and off ---------------------------------------------------------------------------- */
@@ -756,7 +740,9 @@ void gf_record_start(struct gf_worker *worker)
     record->states = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*record->states));
     record->limits = 1;
+    record->sink.sees_hidden = true;
     record->sink.take = record_take;
+    record->sink.did = record_did;
     record->sink.cleared = record_cleared;
     record->sink.swapped = record_swapped;
     gf_events_add(&worker->events, &record->sink);

@@ -123,6 +123,13 @@ struct gf_buf *gf_record_stage_command(const struct gf_worker *worker,
  * only with all earlier writes (epoch.h). */
 void gf_record_tie(struct gf_worker *worker, uint16_t partition);
 
+/* gf_record_edit - the words of a command with one key, which the server itself has run.
+ *
+ * is_tied    it is a part of a client's write, and goes where gf_record.staged says
+ */
+void gf_record_edit(struct gf_worker *worker, uint16_t partition, const struct gf_exec *x,
+                    bool is_tied);
+
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
 

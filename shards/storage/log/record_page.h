@@ -17,6 +17,9 @@ struct gf_page {
 /* gf_page_of_log - the open entry of a partition of this core, ready for a command. */
 struct gf_page gf_page_of_log(struct gf_worker *worker, uint16_t partition);
 
+/* gf_page_seen - for a step about a database that may be hidden. */
+struct gf_entry_seen gf_page_seen(const struct gf_worker *worker, uint32_t db, uint64_t now_ms);
+
 /* gf_page_bare - the same entry as it is: no other step may come between the keys of a block. */
 struct gf_page gf_page_bare(struct gf_worker *worker, uint16_t partition);
 

@@ -6,6 +6,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/stub.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/open_joints.h"
 #include "shards/storage/log/record.h"
@@ -53,7 +54,7 @@ void gf_record_anew(struct gf_worker *worker, uint16_t partition)
 void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
                       const struct gf_object *object)
 {
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    const struct gf_entry_seen seen = gf_page_seen(worker, db, gf_core_now_ms(worker->core));
     struct gf_page page = gf_page_bare(worker, partition);
 
     gf_page_add_object(worker, &page, &seen, object, true);
@@ -62,7 +63,7 @@ void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
 const struct gf_object *gf_record_piece(struct gf_worker *worker, uint16_t partition, uint32_t db,
                                         struct gf_tap *tap)
 {
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    const struct gf_entry_seen seen = gf_page_seen(worker, db, gf_core_now_ms(worker->core));
     struct gf_chain bytes = {0};
     struct gf_piece piece = gf_tap_save(tap, &bytes, worker->settings.log_piece_size);
     const struct gf_entry_value value = {
@@ -98,8 +99,9 @@ void gf_record_walked(struct gf_worker *worker, uint16_t partition,
                       const struct gf_entry_walk *walk)
 {
     struct gf_page page = gf_page_of_log(worker, partition);
+    uint32_t db = gf_hidden_exchange(worker->settings.databases, walk->db);
 
-    gf_entry_add_walked(page.entry, page.state, walk);
+    gf_entry_add_walked(page.entry, page.state, &(struct gf_entry_walk){db, walk->cursor});
 }
 
 void gf_record_written(struct gf_worker *worker, uint16_t partition)

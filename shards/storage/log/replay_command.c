@@ -9,6 +9,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/rewind.h"
 #include "modules/keyspace/stub.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/log/archive_format.h"
 #include "shards/storage/log/compact_room.h"
@@ -140,7 +141,8 @@ static void refuse(struct gf_worker *worker, struct gf_bytes what, uint32_t db)
     snprintf(worker->replay.refused, sizeof(worker->replay.refused),
              "%.*s in database %u is not known here; start with the --load-module and --databases "
              "of before, and call BGREWRITEAOF to forget what was deleted",
-             (int)(what.size < 32 ? what.size : 32), what.data, db);
+             (int)(what.size < 32 ? what.size : 32), what.data,
+             gf_hidden_exchange(worker->settings.databases, db));
 }
 
 static bool value_give(const struct gf_entry_reader *reader, struct gf_keyspace *keyspace,

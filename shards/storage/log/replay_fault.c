@@ -10,6 +10,7 @@
 #include "core/reserve.h"
 #include "core/text.h"
 #include "modules/keyspace/disposal.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/salvage_folder.h"
@@ -65,7 +66,8 @@ void gf_replay_blame(struct gf_worker *worker)
     }
     snprintf(replay->culprit, sizeof(replay->culprit), "entry %" PRIu64 ", %.*s %s in database %u",
              index, (int)name.size, name.data,
-             gf_replay_quote(gf_text_head(key, KEY_SIZE_MAX), quoted), reader->seen.db);
+             gf_replay_quote(gf_text_head(key, KEY_SIZE_MAX), quoted),
+             gf_hidden_exchange(reader->databases, reader->seen.db));
 }
 
 static void freeing_crashed(const struct gf_worker *worker, const struct gf_type *type,

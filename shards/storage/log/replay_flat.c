@@ -65,6 +65,7 @@ bool gf_replay_flat(struct gf_worker *worker, struct gf_bytes entry)
 
     GF_ASSERT(!replay->salvage);
     replay->step = &step;
+    replay->reader.databases = (uint32_t)worker->settings.databases;
     gf_entry_read(&replay->reader, entry, &replay->logs[0].limits);
     while ((step.what = gf_entry_next(&replay->reader)) != GF_ENTRY_END &&
            step_load(worker, step.what))

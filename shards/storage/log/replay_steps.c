@@ -196,6 +196,7 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
     gf_replay_space_init(worker, partition, &space);
     log->entry.size = entry.size;
     replay->step = &step;
+    replay->reader.databases = (uint32_t)worker->settings.databases;
     gf_entry_read(&replay->reader, entry, &log->limits);
     gf_read_ahead_begin(worker, partition, entry);
     result = steps_run(worker, &space, &step, steps);

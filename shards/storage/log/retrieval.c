@@ -6,6 +6,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "raft/reread.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_steps.h"
@@ -105,15 +106,16 @@ static void key_take(struct run *run, uint32_t db, struct gf_bytes key)
     struct gf_keyspace *keyspace = run->partition.databases[db];
     struct gf_retrieval *retrieval = run->retrieval;
     uint64_t hash = gf_keyspace_hash(context->hash_seed, key);
+    uint64_t now_ms = gf_hidden_keeps_expired(run->worker, db) ? 0 : retrieval->now_ms;
     struct gf_object *object;
     struct gf_retrieved *it;
 
     if (run->worker->cold) {
         gf_replay_await_room(run->worker);
         gf_replay_await_range(run->worker, keyspace, gf_cursor_of(hash), gf_cursor_of(hash) + 1,
-                              retrieval->now_ms);
+                              now_ms);
     }
-    object = gf_keyspace_peek(keyspace, hash, key, retrieval->now_ms);
+    object = gf_keyspace_peek(keyspace, hash, key, now_ms);
     gf_fetch_end(&run->replay.fetch);
     if (!object)
         return;

@@ -138,7 +138,7 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
     if (sum_of(data->databases[db], &step, reader->seen.now_ms, worker->replay.pace).total ==
         step.digest) {
         worker->counters.copy_comparisons +=
-            step.to == END_CURSOR && db + 1 == data->databases_count;
+            step.to == END_CURSOR && db + 1 == worker->settings.databases;
         return true;
     }
     gf_repair_mark(worker, partition);

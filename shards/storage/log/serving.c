@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "raft/spread.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/server.h"
 #include "shards/storage/log/ahead.h"
 #include "shards/storage/log/cut.h"
@@ -170,10 +171,12 @@ static bool announces_expiry(const struct gf_worker *worker)
 
 void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
 {
+    const struct gf_replay_log *log = &worker->replay.logs[partition];
+    uint64_t announced_ms = gf_hidden_keeps_expired(worker, 0) ? log->expired_ms : log->promised_ms;
+
     /* An undecided part may still see a key that has expired. */
     if (announces_expiry(worker) && !gf_replay_first_aside(&worker->replay, partition))
-        (void)gf_expiry_finish(worker->replay.partitions[partition],
-                               worker->replay.logs[partition].promised_ms);
+        (void)gf_expiry_finish(worker->replay.partitions[partition], announced_ms);
     gf_cut_spoil(worker); /* its last server may not have held its writes */
     gf_group_serve(worker->durable.replicas, partition);
     keys_exchange(worker, partition);

@@ -2,6 +2,7 @@
 #include "shards/storage/log/upkeep.h"
 
 #include "raft/journal.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
@@ -32,7 +33,8 @@ void gf_upkeep_limit_log(struct gf_worker *worker, size_t size)
 /* A leader frees only what it can tell its successor about, whose clock may be behind. */
 bool gf_upkeep_keeps_expired(const struct gf_worker *worker)
 {
-    if (gf_source_clock_is_on(&worker->source_clock))
+    if (gf_source_clock_is_on(&worker->source_clock) ||
+        (worker->record.on && gf_hidden_is_unsure(worker)))
         return true;
     return gf_record_is_replicated(&worker->record) &&
            (gf_journal_room(worker->durable.journal) != SIZE_MAX ||

@@ -30,7 +30,8 @@ bool gf_eviction_takes_all(const struct gf_worker *worker)
 
 bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db)
 {
-    return worker->maxmemory.spared.bits[db / 64] >> db % 64 & 1;
+    return db >= worker->settings.databases ||
+           (worker->maxmemory.spared.bits[db / 64] >> db % 64 & 1);
 }
 
 void gf_eviction_include(struct gf_worker *worker, uint16_t partition,

@@ -22,7 +22,7 @@ void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
 /* gf_eviction_takes_all - the policy is one of allkeys-*, and no database is spared. */
 bool gf_eviction_takes_all(const struct gf_worker *worker);
 
-/* gf_eviction_spares - maxmemory-spared-databases names it. */
+/* gf_eviction_spares - maxmemory-spared-databases names it, or it is hidden. */
 bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db);
 
 /* gf_eviction_count - count this core's keys that the policy may evict, locked ones included, and

@@ -1,0 +1,179 @@
+/* Reads the lines of destinations.h, and matches keys against them. */
+#include "shards/base/settings/destinations.h"
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/base/settings/definition.h"
+#include "shards/base/settings/notify_flags.h"
+
+#define LENGTH_DEFAULT 1000000u
+#define HEAD_WORDS 2u /* the index and the number */
+
+static const char *prefix_add(struct gf_destination *destination, struct gf_bytes prefix)
+{
+    if (destination->prefixes_count == GF_PREFIXES_MAX || prefix.size > GF_DESTINATION_WORD_MAX)
+        return "ERR there can be at most 64 prefixes, of at most 1024 bytes each";
+    destination->prefixes[destination->prefixes_count++] = prefix;
+    return NULL;
+}
+
+static const char *classes_parse(struct gf_bytes letters, uint32_t *ret_classes)
+{
+    char text[GF_NOTIFY_TEXT_MAX] = "";
+
+    if (letters.size > 0 && letters.size < sizeof(text) &&
+        !gf_text_has_any(letters, GF_BYTES("KEmn\0")))
+        memcpy(text, letters.data, letters.size);
+    if (!text[0] || !gf_notify_parse(text, ret_classes))
+        return "ERR EVENTS takes some of the letters Ag$lshzxetd";
+    return NULL;
+}
+
+static const char *feed_option_parse(struct gf_destination *feed, struct gf_bytes name,
+                                     struct gf_bytes value)
+{
+    if (gf_bytes_is(name, "PREFIX"))
+        return prefix_add(feed, value);
+    if (gf_bytes_is(name, "EVENTS"))
+        return classes_parse(value, &feed->classes);
+    if (!gf_bytes_is(name, "MAXLEN"))
+        return "ERR syntax error";
+    if (!gf_bytes_parse_u64(value, &feed->length_max) || feed->length_max > INT64_MAX)
+        return "ERR MAXLEN takes a number of entries, or 0 for no limit";
+    return NULL;
+}
+
+const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t count,
+                                      struct gf_destination *ret_feed)
+{
+    const char *error;
+
+    GF_ASSERT(count > 0);
+    *ret_feed = (struct gf_destination){.stream = words[0], .length_max = LENGTH_DEFAULT};
+    error = classes_parse(GF_BYTES("A"), &ret_feed->classes);
+    if (words[0].size > GF_DESTINATION_WORD_MAX)
+        return "ERR the name of a feed's stream has at most 1024 bytes";
+    for (uint32_t i = 1; i < count && !error; i++) {
+        if (gf_bytes_is(words[i], "VALUES"))
+            ret_feed->has_values = true;
+        else if (++i < count)
+            error = feed_option_parse(ret_feed, words[i - 1], words[i]);
+        else
+            error = "ERR syntax error";
+    }
+    return error || ret_feed->prefixes_count > 0 ? error : prefix_add(ret_feed, GF_BYTES(""));
+}
+
+/* ---- the whole list -------------------------------------------------------------------------- */
+
+static const char *kind_of(uint64_t index)
+{
+    return index == GF_SITE_INDEX ? "site" : "feed";
+}
+
+static void initials_add(struct gf_destinations *destinations, uint32_t index)
+{
+    const struct gf_destination *it = &destinations->all[index];
+
+    for (uint32_t i = 0; i < it->prefixes_count; i++) {
+        for (uint32_t byte = 0; byte <= UINT8_MAX; byte++) {
+            if (it->prefixes[i].size == 0 || (uint8_t)it->prefixes[i].data[0] == byte)
+                destinations->by_initial[byte] |= (uint16_t)(1u << index);
+        }
+    }
+}
+
+/* Takes the words of a valid line. */
+static bool line_add(struct gf_destinations *destinations, struct gf_definition *line)
+{
+    const struct gf_bytes *rest = line->words + HEAD_WORDS;
+    uint32_t count = line->words_count - HEAD_WORDS;
+    struct gf_destination *it;
+    uint64_t index, number;
+
+    if (count == 0 || !gf_bytes_parse_u64(line->words[0], &index) || index >= GF_FEEDS_MAX ||
+        !gf_bytes_parse_u64(line->words[1], &number) || number == 0 ||
+        (destinations->defined >> index & 1) || !gf_bytes_is(line->kind, kind_of(index)))
+        return false;
+    it = &destinations->all[index];
+    if (gf_destinations_find_feed(destinations, rest[0]) ||
+        gf_destination_parse_feed(rest, count, it))
+        return false;
+    it->number = number;
+    it->words = line->words;
+    it->words_count = line->words_count;
+    line->words = NULL;
+    destinations->defined |= 1u << index;
+    initials_add(destinations, (uint32_t)index);
+    return true;
+}
+
+struct gf_destinations *gf_destinations_create(struct gf_bytes text)
+{
+    struct gf_destinations *destinations = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*destinations));
+    struct gf_definition line = {0};
+    bool is_valid = true;
+
+    while (gf_definition_next(&text, &line))
+        is_valid = is_valid && line_add(destinations, &line);
+    if (is_valid)
+        return destinations;
+    gf_destinations_destroy(destinations);
+    return NULL;
+}
+
+void gf_destinations_destroy(struct gf_destinations *destinations)
+{
+    for (uint32_t i = 0; destinations && i < GF_DESTINATIONS_MAX; i++)
+        gf_free(GF_MEMORY_OTHER, destinations->all[i].words);
+    gf_free(GF_MEMORY_OTHER, destinations);
+}
+
+void gf_destinations_write(const struct gf_destinations *destinations, uint32_t set,
+                           struct gf_buf *text)
+{
+    for (set &= destinations->defined; set != 0;) {
+        uint32_t index = gf_destinations_pop(&set);
+        const struct gf_destination *it = &destinations->all[index];
+
+        gf_definition_write(text, kind_of(index), it->words, it->words_count);
+    }
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+bool gf_destination_has_prefix_of(const struct gf_destination *destination, struct gf_bytes key)
+{
+    for (uint32_t i = 0; i < destination->prefixes_count; i++) {
+        struct gf_bytes prefix = destination->prefixes[i];
+
+        if (gf_bytes_equal(gf_text_head(key, prefix.size), prefix))
+            return true;
+    }
+    return false;
+}
+
+const struct gf_destination *gf_destinations_find_feed(const struct gf_destinations *destinations,
+                                                       struct gf_bytes stream)
+{
+    for (uint32_t feeds = destinations->defined & GF_ALL_FEEDS; feeds != 0;) {
+        const struct gf_destination *feed = &destinations->all[gf_destinations_pop(&feeds)];
+
+        if (gf_bytes_equal(feed->stream, stream))
+            return feed;
+    }
+    return NULL;
+}
+
+uint32_t gf_destinations_covering(const struct gf_destinations *destinations, struct gf_bytes key)
+{
+    uint32_t rest = destinations->by_initial[key.size > 0 ? (uint8_t)key.data[0] : 0];
+    uint32_t set = 0;
+
+    while (rest != 0) {
+        uint32_t index = gf_destinations_pop(&rest);
+
+        set |= (uint32_t)gf_destination_has_prefix_of(&destinations->all[index], key) << index;
+    }
+    return set != 0 && gf_destinations_find_feed(destinations, key) ? 0 : set;
+}

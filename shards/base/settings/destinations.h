@@ -1,0 +1,67 @@
+/* The option `hint-destinations`: who is told of changed keys. It has a line of definition.h for
+ * each destination:
+ *
+ *     feed INDEX NUMBER STREAM [OPTION ...];        the options of FEED.CREATE
+ *
+ * A key of database 0 is *covered* by the destinations that have one of its prefixes.
+ */
+#pragma once
+
+#include "core/buf.h"
+
+#define GF_FEEDS_MAX 8u
+#define GF_SITE_INDEX GF_FEEDS_MAX
+#define GF_DESTINATIONS_MAX (GF_FEEDS_MAX + 1)
+#define GF_ALL_FEEDS ((1u << GF_FEEDS_MAX) - 1) /* as a set of destinations: a bit for each */
+#define GF_PREFIXES_MAX 64u
+#define GF_DESTINATION_WORD_MAX 1024u /* bytes of a prefix, or of a stream's name */
+
+struct gf_destination {
+    uint64_t number;        /* tells it from others that have had its index; 0: there is none */
+    struct gf_bytes *words; /* of its line; owned. The texts below point into them */
+    uint32_t words_count;
+    struct gf_bytes prefixes[GF_PREFIXES_MAX];
+    uint32_t prefixes_count; /* at least 1 */
+
+    /* Of a feed. */
+    struct gf_bytes stream;
+    uint32_t classes; /* enum gf_event_class */
+    bool has_values;
+    uint64_t length_max; /* 0: no limit */
+};
+
+struct gf_destinations {
+    uint32_t defined;                   /* a set */
+    uint16_t by_initial[UINT8_MAX + 1]; /* the set that may cover a key with this first byte */
+    struct gf_destination all[GF_DESTINATIONS_MAX];
+};
+
+/* gf_destinations_create - NULL: the text is not valid. */
+struct gf_destinations *gf_destinations_create(struct gf_bytes text);
+void gf_destinations_destroy(struct gf_destinations *destinations);
+
+/* gf_destinations_write - appends the lines of those that are in `set`. */
+void gf_destinations_write(const struct gf_destinations *destinations, uint32_t set,
+                           struct gf_buf *text);
+
+/* gf_destination_parse_feed - the arguments of FEED.CREATE. Returns an error text, or NULL. */
+const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t count,
+                                      struct gf_destination *ret_feed);
+
+bool gf_destination_has_prefix_of(const struct gf_destination *destination, struct gf_bytes key);
+
+/* gf_destinations_find_feed - the feed with this stream; or NULL. */
+const struct gf_destination *gf_destinations_find_feed(const struct gf_destinations *destinations,
+                                                       struct gf_bytes stream);
+
+/* gf_destinations_covering - a set. It is empty for the stream of any feed. */
+uint32_t gf_destinations_covering(const struct gf_destinations *destinations, struct gf_bytes key);
+
+/* gf_destinations_pop - takes the lowest index out of a set that is not empty. */
+static inline uint32_t gf_destinations_pop(uint32_t *set)
+{
+    uint32_t index = (uint32_t)__builtin_ctz(*set);
+
+    *set &= *set - 1;
+    return index;
+}

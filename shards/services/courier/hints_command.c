@@ -1,0 +1,192 @@
+/* HINTS: the couriers' own commands. As commands they get a key's lock, its leader, its value from
+ * disk, and an answer that waits for the commit. Admission keeps clients from them. */
+#include "core/text.h"
+#include "shards/services/courier/sweeper.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/feed_stream.h"
+#include "shards/worker.h"
+
+#define READ_STEP 8u           /* records, of which each may have a megabyte */
+#define READ_SIZE (128u << 10) /* HINTS READ ends behind so many bytes */
+
+/* Runs the rest of a command, whose arguments are at the word behind its key. */
+static void edit_with(struct gf_exec *x, void (*run)(struct gf_exec *x, struct gf_key_edit *edit))
+{
+    struct gf_key_edit edit;
+
+    x->args->index = (uint32_t)x->command->key_first + 1;
+    gf_key_edit_init_strict(&edit, x);
+    run(x, &edit);
+    gf_key_edit_deinit(&edit);
+}
+
+static uint32_t index_next(struct gf_args *args, uint32_t count)
+{
+    return (uint32_t)gf_args_next_range(args, 0, count - 1, GF_MSG_SYNTAX);
+}
+
+static uint64_t number_next(struct gf_args *args)
+{
+    uint64_t number = 0;
+
+    if (!gf_bytes_parse_u64(gf_args_next(args), &number))
+        gf_args_fail(args, GF_MSG_SYNTAX);
+    return number;
+}
+
+/* ---- feeds ----------------------------------------------------------------------------------- */
+
+static void records_read(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    uint32_t index = index_next(x->args, GF_FEEDS_MAX);
+    uint64_t count = 0, got = READ_STEP;
+    struct gf_reply_open array;
+
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    array = gf_reply_array_open(x->reply);
+    for (size_t size = 0; got == READ_STEP && size < READ_SIZE; count += got) {
+        char first[GF_I64_TEXT_MAX], last[GF_I64_TEXT_MAX];
+        struct gf_bytes records = gf_key_edit_run(
+            edit, gf_hints_db(edit->cause.worker, index),
+            GF_EDIT_WORDS(GF_BYTES("LRANGE"), edit->key, gf_bytes_of_u64(first, count),
+                          gf_bytes_of_u64(last, count + READ_STEP - 1)));
+
+        got = gf_resp_count(records);
+        if (got > 0)
+            gf_reply_raw(x->reply, gf_resp_body(records), got);
+        size += records.size + got * edit->key.size;
+    }
+    gf_reply_close(x->reply, array, count);
+}
+
+/* Returns false after it has answered an error. */
+static bool entries_add(struct gf_exec *x, struct gf_key_edit *stream,
+                        const struct gf_destination *feed)
+{
+    while (gf_args_left(x->args) >= 2) {
+        struct gf_bytes key = gf_args_next(x->args);
+        struct gf_feed_record record;
+
+        if (!gf_feed_record_parse(gf_args_next(x->args), &record) || record.number != feed->number)
+            continue;
+        if (!gf_feed_stream_add(stream, feed, key, &record)) {
+            gf_reply_raw(x->reply, gf_buf_bytes(&stream->reply), 1);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void records_deliver(struct gf_exec *x, struct gf_key_edit *stream)
+{
+    const struct gf_destinations *destinations = stream->cause.worker->destinations;
+    const struct gf_destination *feed =
+        destinations ? gf_destinations_find_feed(destinations, stream->key) : NULL;
+    uint64_t number = number_next(x->args);
+    struct gf_bytes partition = gf_args_next(x->args);
+    struct gf_bytes token = gf_args_next(x->args);
+    struct gf_bytes receipt = gf_args_next(x->args);
+    struct gf_bytes current;
+
+    if (!feed || feed->number != number) {
+        gf_reply_error_text(x->reply, "TRYAGAIN the stream's node does not know this feed");
+        return;
+    }
+    current = gf_feed_stream_receipt(stream, partition);
+    if (!gf_bytes_equal(gf_text_head(current, GF_FEED_TOKEN_SIZE), token)) {
+        gf_reply_bulk(x->reply, current);
+    } else if (entries_add(x, stream, feed)) {
+        gf_feed_stream_set_receipt(stream, partition, receipt);
+        gf_reply_bulk(x->reply, receipt);
+    }
+}
+
+/* With another first record, the delivered ones are gone already. */
+static void records_confirm(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    struct gf_worker *worker = edit->cause.worker;
+    uint32_t index = index_next(x->args, GF_FEEDS_MAX);
+    uint64_t id = number_next(x->args);
+    uint64_t count = number_next(x->args);
+    struct gf_feed_record first = {0};
+
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    (void)gf_feed_hint_peek(edit, index, &first); /* else its id is 0 */
+    if (first.id == id) {
+        (void)gf_key_edit_run(edit, gf_hints_db(worker, index),
+                              GF_EDIT_WORDS(GF_BYTES("LTRIM"), edit->key,
+                                            x->args->words[x->args->count - 1], GF_BYTES("-1")));
+        worker->hints->figures[index].delivered_count += count;
+    }
+    gf_reply_ok(x->reply);
+}
+
+/* ---- the sweeper ----------------------------------------------------------------------------- */
+
+static void key_expire(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    gf_departure_reap(edit);
+    gf_reply_ok(x->reply);
+}
+
+static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    const struct gf_worker *worker = edit->cause.worker;
+    uint32_t hidden = index_next(x->args, GF_HIDDEN_COUNT);
+    const struct gf_object *object;
+
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    object = gf_key_edit_peek(edit, gf_hints_db(worker, hidden), x->now_ms);
+    if (object && gf_sweeper_is_orphan(worker, hidden, object))
+        (void)gf_key_edit_run(edit, gf_hints_db(worker, hidden),
+                              GF_EDIT_WORDS(GF_BYTES("DEL"), edit->key));
+    gf_reply_ok(x->reply);
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+/* clang-format off */
+/*    name     function         arity  flags              summary */
+#define SUBCOMMANDS(X)                                                                             \
+    X(READ,    records_read,     4,    GF_NEEDS_NO_VALUE, "A key's oldest records for a feed.")    \
+    X(DELIVER, records_deliver, -7,    0,                 "Adds records to a feed's stream.")      \
+    X(CONFIRM, records_confirm,  6,    GF_NEEDS_NO_VALUE, "Removes records that were delivered.")  \
+    X(EXPIRE,  key_expire,       3,    0,                 "Removes a key that has expired.")       \
+    X(SWEEP,   orphan_sweep,     4,    GF_NEEDS_NO_VALUE, "Removes a hint that nobody wants.")
+
+#define FUNCTION(word, function, ...) \
+    static void function##_run(struct gf_exec *x) { edit_with(x, function); }
+SUBCOMMANDS(FUNCTION)
+
+#define ROW(word, function, words, more, text)                                                     \
+    {.name = #word, .run = function##_run, .arity = (words), .flags = GF_HINTS_FLAGS | GF_ADMIN,   \
+     .more_flags = GF_EDITS_HINTS | (more), .traits = GF_STRICT,                                   \
+     .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,         \
+     .since = "8.0.0", .group = "server", .complexity = "O(N), N = changes",                       \
+     .summary = "Internal. " text,                                                                 \
+     GF_ARGS({.name = "key", .type = GF_ARG_KEY},                                                  \
+             {.name = "argument", .type = GF_ARG_STRING,                                           \
+              .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE})},
+
+static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW)};
+
+static const struct gf_command commands[] = {
+    {
+        .name = "HINTS", .arity = -2, .since = "8.0.0", .group = "server",
+        .summary = "Internal commands that bring changes to feeds and to the other site.",
+        .more_flags = GF_REPLACEABLE,
+        .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_hints_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "hints",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

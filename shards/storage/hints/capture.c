@@ -1,0 +1,270 @@
+/* See capture.h. */
+#include "shards/storage/hints/capture.h"
+
+#include <ctype.h>
+
+#include "core/text.h"
+#include "modules/registry.h"
+#include "shards/base/partitions/keys.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/hints.h"
+#include "shards/worker.h"
+
+#define LETTER_CLASSES (GF_EVENT_CHANGED - 1)
+/* A second event of one change lacks GF_EVENT_CHANGED. departure.h reports expiries. */
+#define CAPTURED_CLASSES                                                                           \
+    (GF_EVENT_CHANGED |                                                                            \
+     (LETTER_CLASSES & ~(uint32_t)(GF_EVENT_EXPIRED | GF_EVENT_NEW | GF_EVENT_KEY_MISS)))
+
+/* In gf_capture.changes, its three texts follow each. */
+struct change_head {
+    uint32_t class;
+    size_t key_size, event_size, said_size;
+};
+
+/* ---- commands as RESP ------------------------------------------------------------------------ */
+
+static void header_write(struct gf_buf *out, const char *type, uint64_t number)
+{
+    char text[GF_I64_TEXT_MAX];
+
+    gf_buf_add_text(out, type);
+    gf_buf_add(out, gf_bytes_of_u64(text, number));
+    gf_buf_add_text(out, "\r\n");
+}
+
+/* Leaves `out` empty for a long one. The first "*" behind the key becomes `id`, if that is set. */
+static void command_write(struct gf_buf *out, const struct gf_bytes *words, uint32_t count,
+                          struct gf_bytes id)
+{
+    out->size = 0;
+    header_write(out, "*", count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_bytes word = words[i];
+
+        if (i > 1 && id.size > 0 && gf_bytes_is(word, "*")) {
+            word = id;
+            id.size = 0;
+        }
+        if (out->size + word.size > GF_FEED_COMMAND_SIZE_MAX) {
+            out->size = 0;
+            return;
+        }
+        header_write(out, "$", word.size);
+        gf_buf_add(out, word);
+        gf_buf_add_text(out, "\r\n");
+    }
+}
+
+/* The id that the clock has given to the entry of an XADD; or nothing, if the command names one. */
+static void auto_id_write(struct gf_buf *id, const struct gf_key_edit *edit,
+                          const struct gf_args *args)
+{
+    struct gf_id last = gf_feed_stream_last_id(edit);
+
+    for (uint32_t i = 2; i < args->count && !gf_bytes_is(args->words[i], "*"); i++) {
+        struct gf_bytes word = args->words[i];
+        uint64_t ms;
+
+        if (gf_bytes_parse_u64(gf_text_cut(&word, '-'), &ms) && ms == last.ms)
+            return;
+    }
+    gf_text_format(id, "%llu-%llu", (unsigned long long)last.ms, (unsigned long long)last.seq);
+}
+
+/* Its words do the same to any copy of its key. */
+static bool is_repeatable(const struct gf_exec *x)
+{
+    return x->command && gf_command_has_one_key(x->command) && !x->reply->failed &&
+           !(x->command->flags & GF_SEEDED) && !gf_command_is_strict(x->command);
+}
+
+/* ---- the sink -------------------------------------------------------------------------------- */
+
+static struct gf_capture *capture_of(struct gf_event_sink *sink, const struct gf_exec *x)
+{
+    struct gf_capture *capture = gf_container(sink, struct gf_hints, sink)->captures;
+
+    while (capture && capture->x != x)
+        capture = capture->next;
+    return capture;
+}
+
+static void sink_did(struct gf_event_sink *sink, struct gf_exec *x, const struct gf_bytes *words,
+                     uint32_t count)
+{
+    struct gf_capture *capture = capture_of(sink, x);
+
+    if (capture && !gf_command_is_strict(x->command)) /* whose effects only a log takes */
+        command_write(&capture->said, words, count, GF_BYTES(""));
+}
+
+/* A change for which Redis has no event is named after its command. */
+static void change_note(struct gf_capture *capture, const struct gf_event *event)
+{
+    const struct gf_command *command = event->x->command;
+    struct gf_bytes name = gf_bytes_of(event->name ?: command ? command->name : "change");
+    struct gf_buf *changes = &capture->changes;
+    const struct change_head head = {.class = event->classes & LETTER_CLASSES,
+                                     .key_size = event->key.size,
+                                     .event_size = name.size,
+                                     .said_size = capture->said.size};
+
+    gf_buf_add(changes, (struct gf_bytes){(const char *)&head, sizeof(head)});
+    gf_buf_add(changes, event->key);
+    gf_buf_add(changes, name);
+    for (size_t i = changes->size - name.size; !event->name && i < changes->size; i++)
+        changes->data[i] = (char)tolower((uint8_t)changes->data[i]);
+    gf_buf_add(changes, gf_buf_bytes(&capture->said));
+}
+
+static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
+{
+    struct gf_capture *capture = capture_of(sink, event->x);
+
+    if (!capture)
+        return;
+    if (event->db == 0 && gf_hints_covering(capture->cause.worker, event->key) != 0)
+        change_note(capture, event);
+    capture->said.size = 0;
+}
+
+/* The sink is on the bus only while it is needed, so other events pay nothing for it. */
+void gf_captures_listen(struct gf_worker *worker)
+{
+    struct gf_event_sink *sink = &worker->hints->sink;
+    bool is_needed = worker->hints->captures && worker->destinations;
+
+    if (is_needed && gf_link_is_free(&sink->link)) {
+        *sink =
+            (struct gf_event_sink){.wanted = CAPTURED_CLASSES, .take = sink_take, .did = sink_did};
+        gf_events_add(&worker->events, sink);
+    } else if (!is_needed && !gf_link_is_free(&sink->link)) {
+        gf_events_remove(&worker->events, sink);
+    }
+}
+
+/* ---- before the write ------------------------------------------------------------------------ */
+
+void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cause,
+                     const struct gf_exec *x)
+{
+    struct gf_hints *hints = cause->worker->hints;
+
+    capture->next = hints->captures;
+    capture->cause = *cause;
+    capture->x = x;
+    capture->changes = capture->said = (struct gf_buf){0};
+    capture->is_flush = false;
+    hints->captures = capture;
+    gf_captures_listen(cause->worker);
+}
+
+void gf_capture_prepare_key(struct gf_capture *capture, struct gf_bytes key)
+{
+    struct gf_key_edit edit;
+
+    if (gf_hints_covering(capture->cause.worker, key) == 0)
+        return;
+    gf_key_edit_init(&edit, &capture->cause, key);
+    gf_departure_reap(&edit);
+    gf_key_edit_deinit(&edit);
+}
+
+void gf_capture_prepare(struct gf_capture *capture)
+{
+    const struct gf_exec *x = capture->x;
+    const struct gf_command *command = x->command;
+    const struct gf_args *args = x->args;
+    struct gf_keys keys;
+
+    if (!capture->cause.worker->destinations ||
+        (x->db != 0 && !(command->traits & (GF_NAMES_DATABASES | GF_ALL_DATABASES))))
+        return;
+    capture->is_flush = command->traits & GF_FLUSHES;
+    if (capture->is_flush)
+        gf_feed_flush_begin(&capture->flush, &capture->cause, x);
+    gf_keys_init(&keys, command, args->words, args->count);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        if (!(gf_command_key_flags(command, args->words, args->count, keys.indexes[i]) & GF_KEY_RO))
+            gf_capture_prepare_key(capture, args->words[keys.indexes[i]]);
+    }
+    gf_keys_deinit(&keys);
+}
+
+/* ---- after it -------------------------------------------------------------------------------- */
+
+static struct gf_bytes text_take(struct gf_bytes *rest, size_t size)
+{
+    struct gf_bytes text = gf_text_head(*rest, size);
+
+    *rest = gf_text_skip(*rest, size);
+    return text;
+}
+
+/* Returns the key. */
+static struct gf_bytes change_next(struct gf_bytes *rest, struct gf_feed_change *ret_change)
+{
+    struct change_head head;
+    struct gf_bytes key;
+
+    memcpy(&head, text_take(rest, sizeof(head)).data, sizeof(head));
+    key = text_take(rest, head.key_size);
+    *ret_change = (struct gf_feed_change){.class = head.class};
+    ret_change->event = text_take(rest, head.event_size);
+    ret_change->command = text_take(rest, head.said_size);
+    return key;
+}
+
+/* Returns whether the entry tells all that the write has done to the key's value. */
+static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
+                       struct gf_feed_change *change)
+{
+    const struct gf_exec *x = capture->x;
+    uint32_t feeds = gf_hints_covering(capture->cause.worker, edit->key);
+    bool is_whole = change->class != GF_EVENT_GENERIC && is_repeatable(x);
+    enum gf_feed_detail detail;
+
+    change->alive_ms = capture->cause.now_ms;
+    change->is_bare |=
+        gf_bytes_is(change->event, "expire") || gf_bytes_is(change->event, "persist");
+    if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
+        struct gf_buf id = {0};
+
+        if (gf_bytes_is(change->event, "xadd"))
+            auto_id_write(&id, edit, x->args);
+        command_write(&capture->said, x->args->words, x->args->count, gf_buf_bytes(&id));
+        change->command = gf_buf_bytes(&capture->said);
+        gf_buf_deinit(&id);
+    }
+    detail = gf_feed_hints_add(edit, feeds, change);
+    return detail == GF_FEED_DUMP || (detail == GF_FEED_COMMAND && is_whole);
+}
+
+void gf_capture_end(struct gf_capture *capture)
+{
+    struct gf_worker *worker = capture->cause.worker;
+    struct gf_capture **place = &worker->hints->captures;
+    struct gf_bytes rest = gf_buf_bytes(&capture->changes);
+    struct gf_bytes told = {0}; /* the last key for which feeds_tell has said so */
+
+    while (*place != capture)
+        place = &(*place)->next;
+    *place = capture->next;
+    gf_captures_listen(worker);
+    if (capture->is_flush && !capture->x->reply->failed)
+        gf_feed_flush_end(&capture->flush, &capture->cause, capture->x);
+    while (rest.size > 0) {
+        struct gf_feed_change change;
+        struct gf_key_edit edit;
+
+        gf_key_edit_init(&edit, &capture->cause, change_next(&rest, &change));
+        change.is_bare = told.data && gf_bytes_equal(told, edit.key);
+        if (feeds_tell(capture, &edit, &change))
+            told = edit.key;
+        gf_key_edit_deinit(&edit);
+    }
+    gf_buf_deinit(&capture->changes);
+    gf_buf_deinit(&capture->said);
+}

@@ -1,0 +1,166 @@
+/* See departure.h. */
+#include "shards/storage/hints/departure.h"
+
+#include "modules/keyspace/stub.h"
+#include "shards/server.h"
+#include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/hints.h"
+#include "shards/storage/hints/survey.h"
+#include "shards/storage/log/upkeep.h"
+#include "shards/worker.h"
+
+#define OVERDUE_SIZE_MAX (16u << 10) /* the search finds the others again */
+
+static uint16_t partition_of(const struct gf_worker *worker, struct gf_bytes key)
+{
+    return (uint16_t)gf_router_partition(&worker->server->router, key);
+}
+
+/* A follower removes only what its leader has. */
+static bool is_followed(const struct gf_worker *worker, uint16_t partition)
+{
+    return gf_worker_follows(worker) || !gf_record_is_served(worker, partition);
+}
+
+/* The holder of a key may have staged hints, or may take them back. */
+static bool is_free(const struct gf_worker *worker, struct gf_bytes key)
+{
+    uint16_t partition = partition_of(worker, key);
+
+    return gf_hints_is_served(worker, partition) &&
+           !gf_locks_key_is_held(&worker->locks, partition,
+                                 gf_keyspace_hash(worker->server->hash_seed, key));
+}
+
+static bool has_expired(const struct gf_object *object, uint64_t now_ms)
+{
+    return gf_object_expire_ms(object) != 0 && gf_object_expire_ms(object) <= now_ms;
+}
+
+static bool log_has_room(struct gf_worker *worker)
+{
+    return worker->shutdown.since_ms == 0 &&
+           (!(worker->attention & GF_ATTENTION_DISK) ||
+            gf_durable_admits(worker, GF_WRITE | GF_GROWS) == GF_DURABLE_GO);
+}
+
+static void overdue_add(struct gf_buf *overdue, struct gf_bytes key)
+{
+    if (overdue->size >= OVERDUE_SIZE_MAX)
+        return;
+    gf_buf_add(overdue, (struct gf_bytes){(const char *)&key.size, sizeof(key.size)});
+    gf_buf_add(overdue, key);
+}
+
+/* Keys that a move is still bringing are in no database yet. They could leave no hint. */
+bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                        uint32_t class)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_bytes key = gf_object_key(object);
+    uint32_t covering = gf_hints_covering(worker, key);
+    bool evicts = class == GF_EVENT_EVICTED;
+    uint16_t partition;
+
+    if (covering == 0 && !(evicts && gf_destinations_find_feed(worker->destinations, key)))
+        return false;
+    partition = partition_of(worker, key);
+    if (is_followed(worker, partition))
+        return false;
+    if (worker->partitions[partition]->databases[0] != keyspace)
+        return evicts && !gf_hints_is_served(worker, partition);
+    if (covering == 0 || !is_free(worker, key))
+        return true;
+    if (evicts)
+        return (covering & (gf_survey_full(worker) | ~GF_ALL_FEEDS)) ||
+               has_expired(object, gf_core_now_ms(worker->core));
+    if (!gf_object_is_stub(object) || !gf_feed_hints_want_values(worker, covering, class))
+        return !log_has_room(worker);
+    overdue_add(&worker->hints->overdue, key);
+    return true;
+}
+
+struct gf_buf gf_departure_take_overdue(struct gf_worker *worker)
+{
+    struct gf_buf keys = worker->hints->overdue;
+
+    worker->hints->overdue = (struct gf_buf){0};
+    return keys;
+}
+
+/* ---- hints ----------------------------------------------------------------------------------- */
+
+static void expiry_note(struct gf_key_edit *edit, uint64_t deadline_ms)
+{
+    const struct gf_feed_change change = {
+        .class = GF_EVENT_EXPIRED, .event = GF_BYTES("expired"), .alive_ms = deadline_ms - 1};
+
+    (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
+    gf_key_edit_log_expiry(edit);
+}
+
+static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struct gf_bytes key)
+{
+    const struct gf_edit_cause cause = {
+        .worker = worker, .now_ms = gf_core_now_ms(worker->core), .is_background = true};
+
+    gf_key_edit_init(edit, &cause, key);
+}
+
+static void event_note(struct gf_worker *worker, struct gf_bytes key, uint32_t class,
+                       const char *event)
+{
+    const struct gf_feed_change change = {.class = class,
+                                          .event = gf_bytes_of(event),
+                                          .is_bare = class != GF_EVENT_EVICTED,
+                                          .alive_ms = gf_core_now_ms(worker->core)};
+    struct gf_key_edit edit;
+
+    edit_begin(&edit, worker, key);
+    (void)gf_feed_hints_add(&edit, gf_hints_covering(worker, key), &change);
+    gf_key_edit_deinit(&edit);
+}
+
+void gf_departure_note(struct gf_worker *worker, const struct gf_object *object, uint32_t class)
+{
+    struct gf_bytes key = gf_object_key(object);
+    struct gf_key_edit edit;
+
+    if (gf_hints_covering(worker, key) == 0 || is_followed(worker, partition_of(worker, key)))
+        return;
+    if (class == GF_EVENT_EVICTED) {
+        event_note(worker, key, class, "evicted");
+        return;
+    }
+    edit_begin(&edit, worker, key);
+    expiry_note(&edit, gf_object_expire_ms(object));
+    gf_key_edit_deinit(&edit);
+}
+
+void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key)
+{
+    GF_ASSERT(!worker->record.on);
+    event_note(worker, key, GF_EVENT_EVICTED, "evicted");
+}
+
+void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended)
+{
+    if (!is_free(worker, key))
+        return;
+    event_note(worker, key, GF_EVENT_HASH, "hexpired");
+    if (ended)
+        event_note(worker, key, GF_EVENT_GENERIC, "del");
+}
+
+void gf_departure_reap(struct gf_key_edit *edit)
+{
+    struct gf_worker *worker = edit->cause.worker;
+    struct gf_object *object = gf_key_edit_peek(edit, 0, 0);
+
+    if (!object || !has_expired(object, edit->cause.now_ms))
+        return;
+    expiry_note(edit, gf_object_expire_ms(object));
+    gf_events_gone(&worker->events, 0, edit->key, GF_EVENT_EXPIRED, "expired");
+    gf_keyspace_remove(edit->partition->databases[0], edit->hash, object);
+    worker->counters.keys_expired++;
+}

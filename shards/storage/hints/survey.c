@@ -1,0 +1,254 @@
+/* See survey.h. */
+#include "shards/storage/hints/survey.h"
+
+#include "core/alloc.h"
+#include "modules/keyspace/cursor.h"
+#include "shards/server.h"
+#include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/hints.h"
+#include "shards/worker.h"
+
+#define TICK_KEYS 512 /* of one destination: about 0.2 ms */
+#define LIMIT_DEFAULT (UINT64_C(256) << 20)
+#define MAXMEMORY_PART 16u
+#define PUBLISH_PART 32 /* of the limit: a smaller change waits for the tick */
+#define STUCK_NS UINT64_C(2000000000)
+
+/* The last sight of one destination's hints in one partition, which may be lent at a tick. */
+struct sight {
+    uint64_t keys_count;
+    uint64_t size;
+    uint64_t horizon_ms;
+};
+
+/* Through one partition. */
+struct walk {
+    uint64_t cursor;
+    struct sight sum;
+};
+
+struct tally {
+    struct gf_worker *worker;
+    uint32_t index;
+    uint32_t place; /* of the walk, in gf_worker.owned */
+    struct walk walk;
+    int64_t published;   /* this core's part of gf_server.hint_sizes */
+    int64_t unpublished; /* what edits have added since */
+    int64_t node_size;   /* at the last tick */
+    uint64_t moved_ns;   /* when that was last under the limit, or had fallen */
+};
+
+struct gf_survey {
+    struct tally tallies[GF_DESTINATIONS_MAX];
+    struct sight sights[][GF_DESTINATIONS_MAX]; /* by partition */
+};
+
+/* ---- the limit ------------------------------------------------------------------------------- */
+
+uint64_t gf_survey_limit(const struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+
+    return settings->hints_max_size ?: settings->maxmemory / MAXMEMORY_PART ?: LIMIT_DEFAULT;
+}
+
+static int64_t node_size(const struct gf_worker *worker, uint32_t index)
+{
+    return atomic_load_explicit(&worker->server->hint_sizes[index], memory_order_relaxed);
+}
+
+uint32_t gf_survey_above(const struct gf_worker *worker, uint64_t size)
+{
+    uint32_t set = 0;
+
+    for (uint32_t rest = gf_hints_defined(worker); rest != 0;) {
+        uint32_t index = gf_destinations_pop(&rest);
+        int64_t held = node_size(worker, index);
+
+        set |= (uint32_t)(held > 0 && (uint64_t)held > size) << index;
+    }
+    return set;
+}
+
+uint32_t gf_survey_full(const struct gf_worker *worker)
+{
+    return gf_survey_above(worker, gf_survey_limit(worker));
+}
+
+uint32_t gf_survey_stuck(const struct gf_worker *worker)
+{
+    const struct gf_survey *survey = worker->hints->survey;
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; survey && i < GF_DESTINATIONS_MAX; i++)
+        set |= (uint32_t)(worker->core->now_ns > survey->tallies[i].moved_ns + STUCK_NS) << i;
+    return set & gf_survey_full(worker);
+}
+
+static void tally_publish(struct tally *tally, int64_t size)
+{
+    struct gf_worker *worker = tally->worker;
+
+    atomic_fetch_add_explicit(&worker->server->hint_sizes[tally->index], size - tally->published,
+                              memory_order_relaxed);
+    tally->published = size;
+    tally->unpublished = 0;
+    if (gf_survey_full(worker) != 0)
+        worker->attention |= GF_ATTENTION_HINTS;
+    else
+        worker->attention &= ~(uint32_t)GF_ATTENTION_HINTS;
+}
+
+static struct gf_survey *survey_of(struct gf_worker *worker)
+{
+    size_t count = worker->server->router.partitions_count;
+    struct gf_survey *survey = worker->hints->survey;
+
+    if (survey)
+        return survey;
+    survey = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*survey) + count * sizeof(survey->sights[0]));
+    for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++)
+        survey->tallies[i] =
+            (struct tally){.worker = worker, .index = i, .moved_ns = worker->core->now_ns};
+    return worker->hints->survey = survey;
+}
+
+void gf_survey_add(struct gf_worker *worker, struct gf_partition *partition, uint32_t index,
+                   int64_t size)
+{
+    struct tally *tally = &survey_of(worker)->tallies[index];
+    int64_t step = (int64_t)gf_survey_limit(worker) / PUBLISH_PART;
+
+    partition->hint_sizes[index] += size;
+    tally->unpublished += size;
+    if (tally->unpublished > step || tally->unpublished < -step)
+        tally_publish(tally, tally->published + tally->unpublished);
+}
+
+/* ---- the walk -------------------------------------------------------------------------------- */
+
+static uint64_t hint_since_ms(const struct tally *tally, const struct gf_object *hint)
+{
+    struct gf_feed_record record = {.time_ms = UINT64_MAX};
+    struct gf_key_edit edit;
+
+    gf_key_edit_init(&edit, &(struct gf_edit_cause){.worker = tally->worker}, gf_object_key(hint));
+    (void)gf_feed_hint_peek(&edit, tally->index, &record); /* else it has no age */
+    gf_key_edit_deinit(&edit);
+    return record.time_ms;
+}
+
+static bool hint_visit(void *context, struct gf_object *hint)
+{
+    struct tally *tally = context;
+    struct sight *sum = &tally->walk.sum;
+    uint64_t since_ms = hint_since_ms(tally, hint);
+
+    sum->keys_count++;
+    sum->size += gf_hint_memory(tally->worker, hint);
+    sum->horizon_ms = since_ms < sum->horizon_ms ? since_ms : sum->horizon_ms;
+    return true;
+}
+
+/* Returns how many hints it has visited. */
+static uint64_t partition_walk(struct tally *tally, uint16_t id, struct gf_keyspace *keyspace)
+{
+    struct gf_worker *worker = tally->worker;
+    struct walk *walk = &tally->walk;
+    uint64_t before = walk->sum.keys_count;
+
+    if (walk->cursor == 0)
+        walk->sum.horizon_ms = gf_core_now_ms(worker->core);
+    walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, TICK_KEYS, 0, hint_visit, tally);
+    if (walk->cursor == 0)
+        worker->hints->survey->sights[id][tally->index].horizon_ms = walk->sum.horizon_ms;
+    if (walk->cursor == 0 && walk->sum.keys_count > 0)
+        worker->partitions[id]->hint_sizes[tally->index] =
+            (int64_t)(walk->sum.size / walk->sum.keys_count * gf_keyspace_count(keyspace));
+    return walk->sum.keys_count - before;
+}
+
+static void tally_walk(struct tally *tally)
+{
+    struct gf_worker *worker = tally->worker;
+    uint64_t visited = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count && visited < TICK_KEYS; i++) {
+        uint16_t id = worker->owned[tally->place];
+        struct gf_keyspace *keyspace = gf_hints_keyspace(worker, id, tally->index);
+
+        if (keyspace)
+            visited += partition_walk(tally, id, keyspace);
+        if (tally->walk.cursor != 0 && (keyspace || gf_locks_is_away(&worker->locks, id)))
+            return;
+        tally->walk = (struct walk){0};
+        tally->place = (tally->place + 1) % worker->owned_count;
+    }
+}
+
+/* ---- the sums -------------------------------------------------------------------------------- */
+
+static const struct sight *sight_renew(const struct tally *tally, uint16_t id)
+{
+    struct gf_worker *worker = tally->worker;
+    struct sight *sight = &worker->hints->survey->sights[id][tally->index];
+    const struct gf_keyspace *keyspace = gf_hints_keyspace(worker, id, tally->index);
+    int64_t *size = &worker->partitions[id]->hint_sizes[tally->index];
+
+    if (gf_locks_is_away(&worker->locks, id))
+        return sight;
+    if (!keyspace || *size < 0)
+        *size = 0;
+    if (!keyspace)
+        sight->horizon_ms = gf_hints_is_served(worker, id) ? gf_core_now_ms(worker->core) : 0;
+    sight->keys_count = keyspace ? gf_keyspace_count(keyspace) : 0;
+    sight->size = (uint64_t)*size;
+    return sight;
+}
+
+static void figures_renew(const struct tally *tally, struct gf_hint_figures *figures)
+{
+    figures->keys_count = figures->size = figures->oldest_ms = 0;
+    for (uint32_t i = 0; i < tally->worker->owned_count; i++) {
+        const struct sight *sight = sight_renew(tally, tally->worker->owned[i]);
+
+        figures->keys_count += sight->keys_count;
+        figures->size += sight->size;
+        if (sight->keys_count > 0 && sight->horizon_ms != 0 &&
+            (figures->oldest_ms == 0 || sight->horizon_ms < figures->oldest_ms))
+            figures->oldest_ms = sight->horizon_ms;
+    }
+}
+
+static void tally_tick(struct tally *tally)
+{
+    struct gf_worker *worker = tally->worker;
+    struct gf_hint_figures *figures = &worker->hints->figures[tally->index];
+    int64_t size_before = tally->node_size;
+
+    if (gf_hints_destination(worker, tally->index)) {
+        tally_walk(tally);
+        figures_renew(tally, figures);
+    } else {
+        *figures = (struct gf_hint_figures){0};
+    }
+    tally_publish(tally, (int64_t)figures->size);
+    tally->node_size = node_size(worker, tally->index);
+    if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1))
+        tally->moved_ns = worker->core->now_ns;
+}
+
+void gf_survey_tick(struct gf_worker *worker)
+{
+    if (!worker->destinations && !worker->hints->survey)
+        return;
+    for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++)
+        tally_tick(&survey_of(worker)->tallies[i]);
+}
+
+uint64_t gf_survey_horizon_ms(const struct gf_worker *worker, uint16_t partition, uint32_t index)
+{
+    const struct gf_survey *survey = worker->hints->survey;
+
+    return survey ? survey->sights[partition][index].horizon_ms : 0;
+}
