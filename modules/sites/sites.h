@@ -1,0 +1,112 @@
+/* The merge of two sites that both take writes, for one key. README.md has the rules.
+ *
+ *   a client's write   refusal -> before_write -> the command -> after_write -> write_deinit
+ *   the courier        read -> (at the other site) merge -> confirm
+ *
+ * Only the key's leader calls these functions; followers replay what they ran. A message may leave
+ * only when all that `read` saw is committed, and `confirm` may follow only a committed merge. A
+ * crash may lose a confirm. Messages and receipts may be lost, repeated and reordered.
+ *
+ * A *reason* is a static text without an error code in front.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+#include "modules/sites/site_key.h"
+
+#define GF_SITE_TICKET_MS 30000u /* the caller merges no message later than this after its read */
+#define GF_SITE_KEEP_MS 60000u   /* a stamp is forgotten so long after both sites have it */
+#define GF_SITE_AHEAD_MS 20000u  /* a stamp that is further in the future is refused */
+#define GF_SITE_WHOLE_SIZE_MAX (1u << 20) /* of a list, document or other value that goes whole */
+
+struct gf_command;
+struct gf_object;
+
+/* One command's write to one key. The caller sets the first group, and zeroes the rest. */
+struct gf_site_write {
+    const struct gf_command *row; /* NULL: a value was simply put there, or removed */
+    const struct gf_bytes *words; /* their arity is checked, and nothing else */
+    uint32_t count;
+    uint64_t seed; /* the command's gf_exec.seed, which tells what SPOP takes */
+
+    /* What gf_site_before_write saw: */
+    bool is_prepared;
+    uint8_t effect;       /* enum gf_site_effect */
+    uint8_t kind;         /* enum gf_site_kind */
+    uint64_t deadline_ms; /* 0 = none */
+    uint64_t members;     /* of a set or sorted set */
+    int64_t number;       /* of a counter */
+    struct gf_buf cells;  /* owned: the cells that may change */
+};
+
+/* gf_site_refusal - why a command must not run on this covered key, or NULL. Changes nothing. Ask
+ * for each key that a write may change (not GF_KEY_RO), and for each key of WATCH.
+ *
+ * key           may be NULL for WATCH, FLUSHDB, FLUSHALL and SWAPDB
+ * allows_races  the link has the option ALLOW-RACES
+ */
+const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write *write,
+                            bool allows_races);
+
+/* gf_site_value_refusal - why RENAME, COPY or MOVE must not bring this value to a covered key, or
+ * NULL. The object is in `keyspace`, and may be a stub. */
+const char *gf_site_value_refusal(const struct gf_keyspace *keyspace,
+                                  const struct gf_object *object);
+
+/* gf_site_before_write - looks at the key just before the command runs. Changes nothing, though it
+ * may run a command that reads. Call it again if the command is run again. */
+void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write);
+
+/* gf_site_after_write - stamps what the command has changed. Call it once, with the same now_ms,
+ * and only if the command has changed this key (gf_exec_changed). No merge or confirm of the key
+ * may come between the two. Without gf_site_before_write, the whole value counts as replaced. */
+void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write);
+
+void gf_site_write_deinit(struct gf_site_write *write);
+
+/* gf_site_expired - the key has reached its deadline, which is at most now_ms. Call it before any
+ * later write or merge of the key. The caller frees the value, before or after. */
+void gf_site_expired(struct gf_site_key *key, uint64_t deadline_ms);
+
+/* gf_site_adopt - the first copy: the whole key is to be sent, as older than every write. A second
+ * call only sends it again. Needs no value.
+ *
+ * Returns    NULL, or the reason why this value cannot be sent
+ */
+const char *gf_site_adopt(struct gf_site_key *key);
+
+/* gf_site_unconfirmed_since_ms - the other site has all writes to the key from before this time.
+ * It advances also for a key that is written all the time.
+ *
+ * hint       an object of GF_SITE_UNCONFIRMED, not a stub
+ */
+uint64_t gf_site_unconfirmed_since_ms(const struct gf_object *hint);
+
+/* gf_site_read - appends the next message and its receipt. Runs nothing, so it gives the same part
+ * until that is confirmed. A receipt has about 40 bytes, and the names of the stamped cells.
+ *
+ * Returns    false if there is nothing to send, or gf_site_expired is due first
+ */
+bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf *receipt);
+
+/* gf_site_confirm - the other site has merged the message of this receipt. A receipt that is
+ * malformed, or older than GF_SITE_TICKET_MS, is ignored. May read the value.
+ *
+ * Returns    true if the key has more to send
+ */
+bool gf_site_confirm(struct gf_site_key *key, struct gf_bytes receipt);
+
+struct gf_site_merged {
+    const char *refusal; /* NULL, or the reason why the message must not be confirmed */
+    /* With a refusal: a large collection is being erased in steps, and this was one. Merge the
+     * message again while its ticket lasts, or let the sender repeat it. */
+    bool is_unfinished;
+    uint32_t lost_count; /* writes of either site that lost against a concurrent one */
+};
+
+/* gf_site_merge - merges any bytes that the other site has sent. An invalid message changes
+ * nothing. A merge can leave something to send. Its runs must not reach gf_site_after_write. */
+struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message);
