@@ -1,1 +1,2 @@
 gf_add_test(model_joint BUILDS release LIMIT 120 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.py)
+gf_add_test(model_sites BUILDS release LIMIT 120 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sites.py)
