@@ -2,6 +2,16 @@ gf_library(modules
   builtin/builtin.c
   builtin/defrag.c
 
+  sites/cell.c
+  sites/effect.c
+  sites/hint.c
+  sites/merge.c
+  sites/message.c
+  sites/refusal.c
+  sites/send.c
+  sites/value.c
+  sites/write.c
+
   hybrid/fusion.c
   hybrid/hybrid.c
   hybrid/plan_bind.c

@@ -55,6 +55,7 @@ ROOMS = {
         "builtin": "the list of built-in modules",
         "lua": "the interpreter of scripts, and its sandbox",
         "lualibs": "the libraries that scripts use",
+        "sites": "the merge of a key that two sites write",
         "keys": "commands on keys of any type",
         "suggest": "dictionaries that complete a prefix",
         "revisions": "trees with revisions, leases and locks",

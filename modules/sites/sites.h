@@ -38,7 +38,8 @@ struct gf_site_write {
     uint8_t kind;         /* enum gf_site_kind */
     uint64_t deadline_ms; /* 0 = none */
     uint64_t members;     /* of a set or sorted set */
-    int64_t number;       /* of a counter */
+    bool has_number;      /* the counter exists ... */
+    int64_t number;       /* ... with this value */
     struct gf_buf cells;  /* owned: the cells that may change */
 };
 

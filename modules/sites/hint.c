@@ -1,0 +1,290 @@
+/* Reads and writes the two hashes of a hint. */
+#include "modules/sites/hint.h"
+
+#include "core/alloc.h"
+#include "modules/sites/sites.h"
+
+#define HEAD_NAME GF_BYTES("")
+#define HEAD_VERSION 1u
+#define HEAD_NUMBERS (sizeof(struct gf_site_head) / sizeof(uint64_t))
+#define FEW_WORDS 16u
+
+/* Every forgotten stamp is older than this, and every new stamp of the other site is younger. */
+#define FORGOTTEN_AGE_MS (GF_SITE_KEEP_MS / 2)
+
+_Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
+_Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
+_Static_assert(HEAD_NUMBERS == 17, "another head needs another HEAD_VERSION");
+
+/* ---- reading ---- */
+
+static bool field_find(struct gf_site_key *key, enum gf_site_db db, struct gf_bytes name,
+                       struct gf_dict_entry *ret_entry)
+{
+    return gf_site_field(gf_site_find(key, db), name, ret_entry) &&
+           (ret_entry->expire_ms == 0 || ret_entry->expire_ms > key->now_ms);
+}
+
+static void head_parse(const struct gf_dict_entry *entry, struct gf_site_head *ret_head)
+{
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_loader loader = gf_site_loader(gf_packed_text(&entry->value, text));
+    uint64_t numbers[HEAD_NUMBERS];
+
+    (void)gf_load_u64(&loader); /* there is only one version */
+    for (size_t i = 0; i < HEAD_NUMBERS; i++)
+        numbers[i] = gf_load_u64(&loader);
+    memcpy(ret_head, numbers, sizeof(numbers));
+}
+
+uint64_t gf_site_unconfirmed_since_ms(const struct gf_object *hint)
+{
+    struct gf_site_head head = {0};
+    struct gf_dict_entry entry;
+
+    if (gf_site_field(hint, HEAD_NAME, &entry))
+        head_parse(&entry, &head);
+    return head.since_ms;
+}
+
+void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
+{
+    struct gf_site_head *head = &hint->head;
+    const struct gf_object *object;
+    struct gf_dict_entry entry;
+
+    GF_ASSERT(key->site <= 1);
+    *hint = (struct gf_site_hint){.key = key, .head.top = GF_STAMP_OLD};
+    if (field_find(key, GF_SITE_UNCONFIRMED, HEAD_NAME, &entry) ||
+        field_find(key, GF_SITE_STAMPS, HEAD_NAME, &entry))
+        head_parse(&entry, head);
+    else if (key->now_ms > FORGOTTEN_AGE_MS)
+        head->top = gf_stamp_at(key->now_ms - FORGOTTEN_AGE_MS);
+    object = gf_site_find_key(key, GF_SITE_DATA);
+    if (object) {
+        head->deadline_ms = gf_object_expire_ms(object);
+        head->deadline_stamp = gf_stamp_max(head->deadline_stamp, GF_STAMP_OLD);
+    }
+}
+
+void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_present,
+                       struct gf_site_cell *ret_cell)
+{
+    struct gf_site_cell *cell = ret_cell;
+    struct gf_dict_entry entry;
+
+    *cell = (struct gf_site_cell){.id = id, .stamp = is_present ? GF_STAMP_OLD : GF_STAMP_NEVER};
+    cell->is_unconfirmed = field_find(hint->key, GF_SITE_UNCONFIRMED, id, &entry);
+    cell->has_record = cell->is_unconfirmed || field_find(hint->key, GF_SITE_STAMPS, id, &entry);
+    if (cell->has_record) {
+        struct gf_loader loader = gf_site_loader(gf_packed_text(&entry.value, cell->text));
+
+        gf_site_load_stamps(&loader, cell);
+    }
+    if (gf_site_cell_erase(cell, hint->head.floor) && is_present)
+        cell->stamp = hint->head.floor;
+    cell->has_base = is_present && cell->stamp != GF_STAMP_NEVER;
+}
+
+void gf_site_hint_load(struct gf_site_hint *hint, const struct gf_object *object,
+                       struct gf_bytes id, struct gf_site_cell *ret_cell)
+{
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_bytes value;
+
+    gf_site_hint_find(hint, id, gf_site_get(object, id, text, &value), ret_cell);
+    if (value.size <= sizeof(text))
+        value.data = memcpy(ret_cell->text, value.data, value.size);
+    ret_cell->base = gf_site_text_add(value, -gf_site_cell_total(ret_cell), ret_cell->text);
+}
+
+bool gf_site_hint_has_records(struct gf_site_hint *hint, enum gf_site_db db)
+{
+    const struct gf_object *hash = gf_site_find(hint->key, db);
+    struct gf_dict_entry entry;
+
+    return hash && (gf_site_count(hash) > 1 || !gf_site_field(hash, HEAD_NAME, &entry));
+}
+
+/* ---- writing ---- */
+
+static void batch_add(struct gf_site_batch *batch, struct gf_bytes word)
+{
+    gf_site_put_bytes(&batch->words, word);
+    batch->count++;
+}
+
+/* Begins a word whose size is not known yet, with two bytes for that. Returns its offset. */
+static size_t batch_begin_word(struct gf_site_batch *batch)
+{
+    gf_buf_add(&batch->words, GF_BYTES("\0\0"));
+    batch->count++;
+    return batch->words.size;
+}
+
+static void batch_end_word(struct gf_site_batch *batch, size_t offset)
+{
+    size_t size = batch->words.size - offset;
+
+    GF_ASSERT(size < 1u << 14);
+    batch->words.data[offset - 2] = (char)(size | 0x80);
+    batch->words.data[offset - 1] = (char)(size >> 7);
+}
+
+static void batch_add_head(struct gf_site_batch *batch, const struct gf_site_head *head)
+{
+    uint64_t numbers[HEAD_NUMBERS];
+    size_t offset;
+
+    memcpy(numbers, head, sizeof(numbers));
+    batch_add(batch, HEAD_NAME);
+    offset = batch_begin_word(batch);
+    gf_site_put_u64(&batch->words, HEAD_VERSION);
+    for (size_t i = 0; i < HEAD_NUMBERS; i++)
+        gf_site_put_u64(&batch->words, numbers[i]);
+    batch_end_word(batch, offset);
+}
+
+static void batch_run(struct gf_site_hint *hint, struct gf_site_batch *batch, enum gf_site_db db,
+                      const char *verb)
+{
+    const uint32_t front_max = 6; /* words before the fields of HSETEX */
+    struct gf_loader loader = gf_site_loader(gf_site_bytes(&batch->words));
+    struct gf_bytes few[FEW_WORDS], *words = few;
+    char texts[2][GF_I64_TEXT_MAX];
+    uint32_t count = 0;
+
+    if (batch->count == 0)
+        return;
+    if (front_max + batch->count > FEW_WORDS)
+        words = gf_alloc(GF_MEMORY_OTHER, (front_max + batch->count) * sizeof(*words));
+    words[count++] = gf_bytes_of(verb);
+    words[count++] = hint->key->name;
+    if (batch == &hint->expiring) {
+        words[count++] = GF_BYTES("PXAT");
+        words[count++] = gf_bytes_of_u64(texts[0], hint->key->now_ms + GF_SITE_KEEP_MS);
+        words[count++] = GF_BYTES("FIELDS");
+        words[count++] = gf_bytes_of_u64(texts[1], batch->count / 2);
+    }
+    for (; batch->count > 0; batch->count--)
+        words[count++] = gf_load_bytes(&loader);
+    (void)hint->key->run(hint->key, db, words, count); /* `run` deals with a lack of memory */
+    if (words != few)
+        gf_free(GF_MEMORY_OTHER, words);
+    gf_buf_deinit(&batch->words);
+}
+
+void gf_site_hint_flush(struct gf_site_hint *hint)
+{
+    batch_run(hint, &hint->confirmed, GF_SITE_UNCONFIRMED, "HDEL");
+    batch_run(hint, &hint->unconfirmed, GF_SITE_UNCONFIRMED, "HSET");
+    batch_run(hint, &hint->lasting, GF_SITE_STAMPS, "HSET");
+    batch_run(hint, &hint->expiring, GF_SITE_STAMPS, "HSETEX");
+}
+
+void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *cell,
+                        bool is_unconfirmed)
+{
+    uint64_t implied =
+        cell->has_base ? gf_stamp_max(hint->head.floor, GF_STAMP_OLD) : GF_STAMP_NEVER;
+    struct gf_site_batch *batch = &hint->expiring;
+    size_t offset;
+
+    if (is_unconfirmed)
+        batch = &hint->unconfirmed;
+    else if (gf_site_cell_has_sums(cell))
+        batch = &hint->lasting;
+    else if (!cell->has_record && cell->stamp == implied)
+        return;
+    if (cell->is_unconfirmed && !is_unconfirmed)
+        batch_add(&hint->confirmed, cell->id);
+    batch_add(batch, cell->id);
+    offset = batch_begin_word(batch);
+    gf_site_put_stamps(&batch->words, cell);
+    batch_end_word(batch, offset);
+}
+
+bool gf_site_hint_close(struct gf_site_hint *hint)
+{
+    enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(hint->key, GF_SITE_DATA));
+    struct gf_site_head *head = &hint->head;
+    bool has_work;
+
+    head->exists = kind != GF_SITE_NONE;
+    if (head->exists)
+        head->kind = kind;
+    batch_run(hint, &hint->confirmed, GF_SITE_UNCONFIRMED, "HDEL");
+    has_work = head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline ||
+               hint->unconfirmed.count > 0 || gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED);
+    if (has_work && head->since_ms == 0)
+        head->since_ms = hint->key->now_ms;
+    if (!has_work && head->since_ms != 0) {
+        head->since_ms = 0;
+        gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
+        gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
+    }
+    batch_add_head(has_work ? &hint->unconfirmed : &hint->expiring, head);
+    gf_site_hint_flush(hint);
+    return has_work;
+}
+
+void gf_site_hint_clear(struct gf_site_hint *hint)
+{
+    gf_site_hint_flush(hint);
+    if (gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
+        gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
+    if (gf_site_hint_has_records(hint, GF_SITE_STAMPS))
+        gf_site_run_plain(hint->key, GF_SITE_STAMPS, "DEL");
+}
+
+/* ---- the head ---- */
+
+uint64_t gf_site_hint_stamp(struct gf_site_hint *hint, uint64_t time_ms)
+{
+    uint8_t site = hint->key->site;
+    uint64_t next = gf_stamp_after(hint->head.top, site);
+
+    hint->head.top = gf_stamp_max(gf_stamp_at(time_ms) | site, next);
+    return hint->head.top;
+}
+
+void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase)
+{
+    hint->head.phase = phase;
+    hint->head.cursor = 0;
+    hint->head.round_ms = 0;
+    hint->head.step++;
+}
+
+void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor)
+{
+    struct gf_site_head *head = &hint->head;
+    bool is_own = gf_stamp_is_of(floor, hint->key->site);
+
+    GF_ASSERT(floor > head->floor);
+    head->floor = floor;
+    head->top = gf_stamp_max(head->top, floor);
+    head->cause = (struct gf_site_cause){.deleted_stamp = head->cause.deleted_stamp};
+    head->erasing = GF_STAMP_NEVER;
+    head->erase_cursor = 0;
+    gf_site_hint_restart(hint, is_own ? GF_SITE_SEND_FLOOR : GF_SITE_SEND_RECORDS);
+}
+
+void gf_site_hint_stamp_deadline(struct gf_site_hint *hint, uint64_t stamp)
+{
+    hint->head.deadline_stamp = stamp;
+    hint->head.sends_deadline = true;
+}
+
+void gf_site_hint_expire(struct gf_site_hint *hint)
+{
+    struct gf_site_head *head = &hint->head;
+
+    GF_ASSERT(head->deadline_ms != 0);
+    GF_ASSERT(head->deadline_ms <= hint->key->now_ms);
+    gf_site_hint_clear(hint);
+    /* A floor at the deadline spares what the other site has written since its own expiry. */
+    gf_site_hint_set_floor(hint, gf_site_hint_stamp(hint, head->deadline_ms));
+    head->cause.expired_ms = head->deadline_ms;
+    head->cause.expired_stamp = head->sends_deadline ? head->deadline_stamp : GF_STAMP_NEVER;
+}

@@ -1,0 +1,333 @@
+/* Writes and values that two sites cannot merge, each with its reason. */
+#include "modules/sites/sites.h"
+
+#include <math.h>
+
+#include "modules/keyspace/payload.h"
+#include "modules/keyspace/stub.h"
+#include "modules/sites/effect.h"
+#include "modules/sites/hint.h"
+#include "protocol/rdb/format.h"
+
+#define STREAM "two sites cannot merge a stream"
+#define TREE "two sites cannot merge a tree with revisions"
+#define FIELDS "two sites cannot merge hash fields that expire"
+#define FLUSH "two sites cannot merge a flush or swap of a database: unlink them first"
+#define CHUNKS "two sites cannot merge a Bloom filter that is loaded in chunks: use RESTORE"
+#define LARGE "a value of this type goes to the other site whole, and must not exceed 1 MiB"
+#define SUM "the increments of one site must add up to at most 61 bits: set the counter anew"
+#define MANY "two sites cannot merge SPOP with a count on more than 1024 members: pop one at a time"
+#define CONDITION                                                                                  \
+    "this condition could hold at both sites at once: link them with ALLOW-RACES to accept that"
+#define POP "both sites could hand out the same element: link them with ALLOW-RACES to accept that"
+
+#define FILTER_ERROR_RATE 0.01 /* BF.INSERT's default */
+
+struct rule {
+    const char *name;
+    const char *refusal;                              /* always */
+    const char *race;                                 /* without ALLOW-RACES ... */
+    bool (*races)(const struct gf_site_write *write); /* ... if this is NULL or true */
+    const char *(*check)(struct gf_site_key *key, const struct gf_site_write *write);
+};
+
+/* ---- values ---- */
+
+static size_t value_size(const struct gf_keyspace *keyspace, const struct gf_object *object)
+{
+    const struct gf_type *type = gf_keyspace_context_of(keyspace)->types[gf_object_type(object)];
+
+    if (gf_object_is_stub(object))
+        return gf_object_cold_size(object);
+    if (!gf_object_is_structure(object))
+        return gf_object_bytes(object).size;
+    return gf_type_memory(type, object, gf_type_samples(type, gf_object_pointer(object)), NULL);
+}
+
+static const char *type_refusal(uint8_t type, size_t size)
+{
+    if (type == GF_TYPE_STREAM)
+        return STREAM;
+    if (type == GF_TYPE_REVISIONS)
+        return TREE;
+    return gf_site_type_goes_whole(type) && size > GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
+}
+
+const char *gf_site_value_refusal(const struct gf_keyspace *keyspace,
+                                  const struct gf_object *object)
+{
+    uint8_t type = gf_object_type(object);
+
+    if (type == GF_TYPE_HASH && gf_object_goes(object))
+        return FIELDS;
+    return type_refusal(type, gf_site_type_goes_whole(type) ? value_size(keyspace, object) : 0);
+}
+
+static const char *rdb_refusal(struct gf_bytes payload)
+{
+    switch ((uint8_t)payload.data[0]) {
+    case GF_RDB_STREAM:
+    case GF_RDB_STREAM_2:
+    case GF_RDB_STREAM_3:
+    case GF_RDB_STREAM_4:
+    case GF_RDB_STREAM_5:
+        return STREAM;
+    case GF_RDB_HASH_EXPIRING_RC:
+    case GF_RDB_HASH_LISTPACK_EXPIRING_RC:
+    case GF_RDB_HASH_EXPIRING:
+    case GF_RDB_HASH_LISTPACK_EXPIRING:
+        return FIELDS;
+    case GF_RDB_LIST:
+    case GF_RDB_LIST_ZIPLIST:
+    case GF_RDB_LIST_QUICKLIST:
+    case GF_RDB_LIST_QUICKLIST_2:
+    case GF_RDB_MODULE_2:
+        return payload.size > GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
+    default:
+        return NULL;
+    }
+}
+
+static const char *check_restore(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_bytes payload = gf_site_word(write, 3);
+
+    (void)key;
+    if (payload.size == 0)
+        return NULL;
+    if (!gf_payload_is_own(payload))
+        return rdb_refusal(payload);
+    /* DUMP never gives a hash in this format, and only loading it would tell its expiries. */
+    if (payload.data[0] == GF_TYPE_HASH)
+        return FIELDS;
+    return type_refusal((uint8_t)payload.data[0], payload.size);
+}
+
+/* A command that edits a whole value is taken to add its words, or this key's share of them. */
+static const char *check_growth(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
+    bool is_mset = strcmp(write->row->name, "JSON.MSET") == 0;
+    bool is_set = is_mset || strcmp(write->row->name, "JSON.SET") == 0;
+    size_t size = 0;
+
+    if (gf_site_kind_of(object) == GF_SITE_WHOLE)
+        size = value_size(key->keyspace(key, GF_SITE_DATA), object);
+    else if (object)
+        return NULL;
+    for (uint32_t i = 2; i < write->count; i++) {
+        struct gf_bytes word = write->words[i];
+
+        if (is_mset && !gf_bytes_equal(write->words[i - (i - 1) % 3], key->name))
+            continue;
+        if (is_set && i % 3 == 2 && (gf_bytes_is(word, "$") || gf_bytes_is(word, ".")))
+            size = 0; /* the path is the root */
+        size += word.size;
+    }
+    return size > GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
+}
+
+static bool write_grows_whole(const struct gf_site_write *write)
+{
+    if (gf_site_write_is_in(write, "string") || !(write->row->flags & GF_GROWS))
+        return false;
+    return gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
+           gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "search") ||
+           gf_site_write_is_in(write, "module");
+}
+
+/* A Bloom filter has -ln(rate) / ln(2)^2 bits for each item, and a scaling one halves its rate. */
+static const char *check_filter(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_site_write options = *write;
+    uint32_t rate_at = 2, capacity_at = 3;
+    double rate = FILTER_ERROR_RATE, bits;
+
+    (void)key;
+    if (strcmp(write->row->name, "BF.INSERT") == 0) {
+        options.count = gf_site_word_find(write, 2, "ITEMS");
+        rate_at = gf_site_word_find(&options, 2, "ERROR") + 1;
+        capacity_at = gf_site_word_find(&options, 2, "CAPACITY") + 1;
+    }
+    (void)gf_bytes_parse_double(gf_site_word(&options, rate_at), &rate);
+    bits = (double)gf_site_word_number(&options, capacity_at, 0) * -log(rate / 2) / (M_LN2 * M_LN2);
+    return rate > 0 && bits / 8 > GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
+}
+
+/* ---- options ---- */
+
+/* HSETEX and HGETEX take options before and after their fields. */
+static bool fields_have_option(const struct gf_site_write *write, const char *option)
+{
+    uint32_t step = strcmp(write->row->name, "HSETEX") == 0 ? 2 : 1;
+    uint32_t at = gf_site_word_find(write, 2, "FIELDS");
+    uint32_t after = at + 2 + step * (uint32_t)gf_site_word_number(write, at + 1, 0);
+
+    return gf_site_word_find(write, 2, option) < at ||
+           gf_site_word_find(write, after, option) < write->count;
+}
+
+static const char *check_fields(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    bool expires = fields_have_option(write, "EX") || fields_have_option(write, "PX") ||
+                   fields_have_option(write, "EXAT") || fields_have_option(write, "PXAT");
+
+    (void)key;
+    return expires ? FIELDS : NULL;
+}
+
+static bool hsetex_has_condition(const struct gf_site_write *write)
+{
+    return fields_have_option(write, "NX") || fields_have_option(write, "FNX");
+}
+
+static bool has_condition_from(const struct gf_site_write *write, uint32_t first)
+{
+    static const char *const conditions[] = {"NX", "IFEQ", "IFNE", "IFDEQ", "IFDNE"};
+
+    for (size_t i = 0; i < GF_COUNT(conditions) && first < write->count; i++) {
+        if (gf_site_word_find(write, first, conditions[i]) < write->count)
+            return true;
+    }
+    return false;
+}
+
+static bool delex_has_condition(const struct gf_site_write *write)
+{
+    return has_condition_from(write, 2);
+}
+
+static bool set_has_condition(const struct gf_site_write *write)
+{
+    return has_condition_from(write, 3);
+}
+
+static bool json_set_has_condition(const struct gf_site_write *write)
+{
+    return has_condition_from(write, 4);
+}
+
+static bool msetex_has_condition(const struct gf_site_write *write)
+{
+    return has_condition_from(write, 2 + 2 * (uint32_t)gf_site_word_number(write, 1, 0));
+}
+
+/* ---- amounts ---- */
+
+/* As a replacement, each such pop would send the rest of a large set anew. */
+static const char *check_spop(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    int64_t members = (int64_t)gf_site_count(gf_site_find(key, GF_SITE_DATA));
+    int64_t count = gf_site_word_number(write, 2, 1);
+
+    return members > GF_SITE_POP_MEMBERS_MAX && count > 1 && count < members ? MANY : NULL;
+}
+
+static bool sum_would_fit(const struct gf_site_write *write, int64_t total)
+{
+    const char *name = write->row->name;
+    uint32_t at = strcmp(name, "HINCRBY") == 0 ? 3 : 2;
+    int64_t amount;
+
+    if (strcmp(name, "INCREX") == 0)
+        at = gf_site_word_find(write, 2, "BYINT") + 1;
+    amount = gf_site_word_number(write, at, 1);
+    if (strstr(name, "DECR"))
+        return !__builtin_sub_overflow(total, amount, &total) && gf_site_sum_fits(total);
+    return !__builtin_add_overflow(total, amount, &total) && gf_site_sum_fits(total);
+}
+
+static const char *check_sum(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_buf ids = {0};
+    bool fits = true;
+
+    if (gf_site_effect_of(key, write, &ids) == GF_SITE_INCREMENTS) {
+        struct gf_loader loader = gf_site_loader(gf_site_bytes(&ids));
+        struct gf_site_hint hint;
+        struct gf_site_cell cell;
+
+        gf_site_hint_open(&hint, key);
+        gf_site_hint_find(&hint, gf_load_bytes(&loader), true, &cell);
+        fits = sum_would_fit(write, cell.sums[key->site].total);
+    }
+    gf_buf_deinit(&ids);
+    return fits ? NULL : SUM;
+}
+
+/* Sorted by name. Blocking writes need no row: they all count as pops. */
+static const struct rule rules[] = {
+    {.name = "BF.INSERT", .check = check_filter},
+    {.name = "BF.LOADCHUNK", .refusal = CHUNKS},
+    {.name = "BF.RESERVE", .check = check_filter},
+    {.name = "DECR", .check = check_sum},
+    {.name = "DECRBY", .check = check_sum},
+    {.name = "DELEX", .race = CONDITION, .races = delex_has_condition},
+    {.name = "DELIFEQ", .race = CONDITION},
+    {.name = "FLUSHALL", .refusal = FLUSH},
+    {.name = "FLUSHDB", .refusal = FLUSH},
+    {.name = "GETDEL", .race = POP},
+    {.name = "HEXPIRE", .refusal = FIELDS},
+    {.name = "HEXPIREAT", .refusal = FIELDS},
+    {.name = "HGETDEL", .race = POP},
+    {.name = "HGETEX", .check = check_fields},
+    {.name = "HINCRBY", .check = check_sum},
+    {.name = "HPEXPIRE", .refusal = FIELDS},
+    {.name = "HPEXPIREAT", .refusal = FIELDS},
+    {.name = "HSETEX", .race = CONDITION, .races = hsetex_has_condition, .check = check_fields},
+    {.name = "HSETNX", .race = CONDITION},
+    {.name = "INCR", .check = check_sum},
+    {.name = "INCRBY", .check = check_sum},
+    {.name = "INCREX", .check = check_sum},
+    {.name = "JSON.ARRPOP", .race = POP},
+    {.name = "JSON.SET", .race = CONDITION, .races = json_set_has_condition},
+    {.name = "LMOVE", .race = POP},
+    {.name = "LMPOP", .race = POP},
+    {.name = "LPOP", .race = POP},
+    {.name = "MSETEX", .race = CONDITION, .races = msetex_has_condition},
+    {.name = "MSETNX", .race = CONDITION},
+    {.name = "RENAMENX", .race = CONDITION},
+    {.name = "RESTORE", .check = check_restore},
+    {.name = "RESTORE-ASKING", .check = check_restore},
+    {.name = "RPOP", .race = POP},
+    {.name = "RPOPLPUSH", .race = POP},
+    {.name = "SET", .race = CONDITION, .races = set_has_condition},
+    {.name = "SETNX", .race = CONDITION},
+    {.name = "SPOP", .race = POP, .check = check_spop},
+    {.name = "SWAPDB", .refusal = FLUSH},
+    {.name = "WATCH", .race = CONDITION},
+    {.name = "ZMPOP", .race = POP},
+    {.name = "ZPOPMAX", .race = POP},
+    {.name = "ZPOPMIN", .race = POP},
+};
+
+static const char *rule_refusal(struct gf_site_key *key, const struct gf_site_write *write,
+                                bool allows_races)
+{
+    const struct rule *rule = gf_site_write_lookup(write, rules, GF_COUNT(rules), sizeof(*rule));
+    const char *refusal;
+
+    if (!rule)
+        return !allows_races && write->row->flags & GF_BLOCKING ? POP : NULL;
+    refusal = rule->check ? rule->check(key, write) : rule->refusal;
+    if (refusal || allows_races)
+        return refusal;
+    return !rule->races || rule->races(write) ? rule->race : NULL;
+}
+
+const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write *write,
+                            bool allows_races)
+{
+    const char *refusal;
+
+    if (!write->row)
+        return NULL;
+    if (gf_site_write_is_in(write, "stream"))
+        return STREAM;
+    if (gf_site_write_is_in(write, "coordination"))
+        return TREE;
+    refusal = rule_refusal(key, write, allows_races);
+    if (refusal || !key)
+        return refusal;
+    return write_grows_whole(write) ? check_growth(key, write) : NULL;
+}

@@ -1,0 +1,193 @@
+/* The sender's side: the first copy, the next message, and its confirmation.
+ *
+ * A receipt is the numbers of struct receipt, then the ids of the sent cells that have a record.
+ */
+#include "modules/sites/sites.h"
+
+#include "modules/sites/message.h"
+
+#define PART_CELLS 256u
+#define PART_SIZE (64u << 10)
+#define SCAN_CELLS 4u /* between two looks at the size */
+
+struct receipt {
+    uint64_t read_ms;
+    uint64_t top;  /* of the head at the read: a higher stamp is a later write */
+    uint64_t step; /* of the head at the read */
+    uint64_t round_ms;
+    uint64_t phase; /* of the next part */
+    uint64_t cursor;
+    uint64_t ends_round;
+};
+
+#define RECEIPT_NUMBERS (sizeof(struct receipt) / sizeof(uint64_t))
+
+struct part {
+    struct gf_site_hint hint;
+    struct gf_buf *message;
+    size_t size_limit;
+    uint32_t work;          /* cells and scans so far */
+    bool has_value;         /* the message has all live cells */
+    struct gf_buf recorded; /* ids for the receipt */
+};
+
+const char *gf_site_adopt(struct gf_site_key *key)
+{
+    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
+    struct gf_site_hint hint;
+    const char *refusal;
+
+    if (!object)
+        return NULL;
+    refusal = gf_site_value_refusal(key->keyspace(key, GF_SITE_DATA), object);
+    if (refusal)
+        return refusal;
+    gf_site_hint_open(&hint, key);
+    if (hint.head.phase == GF_SITE_SEND_RECORDS) {
+        gf_site_hint_restart(&hint, GF_SITE_SEND_VALUE);
+        (void)gf_site_hint_close(&hint);
+    }
+    return NULL;
+}
+
+/* The cells of a value that has just expired would look like removed ones. */
+static bool expiry_is_due(struct gf_site_hint *hint)
+{
+    return hint->head.exists && hint->head.deadline_ms != 0 &&
+           hint->head.deadline_ms <= hint->key->now_ms;
+}
+
+static void part_add(struct part *part, struct gf_bytes id)
+{
+    struct gf_site_key *key = part->hint.key;
+    struct gf_site_cell cell;
+
+    part->work++;
+    gf_site_hint_load(&part->hint, gf_site_find(key, GF_SITE_DATA), id, &cell);
+    if (part->has_value && gf_site_cell_is_live(&cell))
+        return;
+    gf_site_message_add(part->message, key, &cell);
+    if (cell.has_record)
+        gf_site_put_bytes(&part->recorded, id);
+}
+
+/* Adds the cells of the value or those with unconfirmed records. Returns the next cursor. */
+static uint64_t part_fill(struct part *part, enum gf_site_db db, uint64_t cursor)
+{
+    struct gf_buf ids = {0};
+
+    do {
+        struct gf_loader loader;
+
+        ids.size = 0;
+        cursor = gf_site_scan(gf_site_find(part->hint.key, db), cursor, SCAN_CELLS, &ids);
+        loader = gf_site_loader(gf_site_bytes(&ids));
+        while (gf_loader_left(&loader) > 0) {
+            struct gf_bytes id = gf_load_bytes(&loader);
+
+            if (db == GF_SITE_UNCONFIRMED)
+                id = gf_site_id_name(id); /* a record's name is an id, and the head has none */
+            if (id.size > 0)
+                part_add(part, id);
+        }
+    } while (cursor != 0 && ++part->work < PART_CELLS && part->message->size < part->size_limit);
+    gf_buf_deinit(&ids);
+    return cursor;
+}
+
+static void part_read(struct part *part, struct receipt *receipt)
+{
+    const struct gf_site_head *head = &part->hint.head;
+
+    gf_site_message_begin(part->message, &part->hint);
+    if (head->phase != GF_SITE_SEND_RECORDS) {
+        receipt->cursor = part_fill(part, GF_SITE_DATA, head->cursor);
+        receipt->phase = receipt->cursor != 0 ? GF_SITE_SEND_VALUE : GF_SITE_SEND_RECORDS;
+        part->has_value = head->cursor == 0 && receipt->cursor == 0;
+        if (!part->has_value)
+            return;
+    }
+    receipt->cursor = part_fill(part, GF_SITE_UNCONFIRMED, head->cursor);
+    receipt->ends_round = receipt->cursor == 0;
+}
+
+bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf *receipt)
+{
+    struct part part = {.message = message, .size_limit = message->size + PART_SIZE};
+    const struct gf_site_head *head = &part.hint.head;
+    struct receipt sent = {.read_ms = key->now_ms, .phase = GF_SITE_SEND_RECORDS};
+    uint64_t numbers[RECEIPT_NUMBERS];
+
+    gf_site_hint_open(&part.hint, key);
+    if (head->since_ms == 0 || expiry_is_due(&part.hint))
+        return false;
+    sent.top = head->top;
+    sent.step = head->step;
+    sent.round_ms = head->round_ms != 0 ? head->round_ms : key->now_ms;
+    part_read(&part, &sent);
+
+    memcpy(numbers, &sent, sizeof(numbers));
+    for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
+        gf_site_put_u64(receipt, numbers[i]);
+    gf_buf_add(receipt, gf_site_bytes(&part.recorded));
+    gf_buf_deinit(&part.recorded);
+    return true;
+}
+
+/* Checks the whole receipt, and leaves the loader at its ids. */
+static bool receipt_load(struct gf_loader *loader, uint64_t now_ms, struct receipt *receipt)
+{
+    uint64_t numbers[RECEIPT_NUMBERS];
+    struct gf_loader ids;
+
+    for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
+        numbers[i] = gf_load_u64(loader);
+    memcpy(receipt, numbers, sizeof(numbers));
+    for (ids = *loader; gf_loader_left(&ids) > 0;)
+        (void)gf_site_load_id(&ids);
+    return gf_loader_ok(&ids) && receipt->phase <= GF_SITE_SEND_VALUE &&
+           now_ms < receipt->read_ms + GF_SITE_TICKET_MS;
+}
+
+static void cell_confirm(struct gf_site_hint *hint, struct gf_bytes id, uint64_t top)
+{
+    struct gf_site_cell cell;
+    bool is_rewritten;
+
+    gf_site_hint_load(hint, gf_site_find(hint->key, GF_SITE_DATA), id, &cell);
+    is_rewritten = gf_site_cell_own(&cell, hint->key->site) > top;
+    /* A confirmed record is written, too: its sums below the floor must not outlast the head. */
+    gf_site_hint_store(hint, &cell, cell.is_unconfirmed && is_rewritten);
+}
+
+static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
+{
+    if (head->deadline_stamp <= sent->top)
+        head->sends_deadline = false;
+    if (sent->ends_round && sent->round_ms > head->since_ms)
+        head->since_ms = sent->round_ms;
+    if (sent->step != head->step)
+        return;
+    head->step++;
+    head->phase = sent->phase;
+    head->cursor = sent->cursor;
+    head->round_ms = sent->ends_round ? 0 : sent->round_ms;
+    head->cause = (struct gf_site_cause){0};
+}
+
+bool gf_site_confirm(struct gf_site_key *key, struct gf_bytes receipt)
+{
+    struct gf_loader loader = gf_site_loader(receipt);
+    struct gf_site_hint hint;
+    struct receipt sent;
+
+    gf_site_hint_open(&hint, key);
+    if (hint.head.since_ms == 0)
+        return false;
+    if (expiry_is_due(&hint) || !receipt_load(&loader, key->now_ms, &sent))
+        return true;
+    while (gf_loader_left(&loader) > 0)
+        cell_confirm(&hint, gf_load_bytes(&loader), sent.top);
+    head_confirm(&hint.head, &sent);
+    return gf_site_hint_close(&hint);
+}

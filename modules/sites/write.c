@@ -1,0 +1,181 @@
+/* A client's write and an expiry become stamps. */
+#include "modules/sites/sites.h"
+
+#include "modules/sites/effect.h"
+#include "modules/sites/hint.h"
+
+static struct gf_bytes counter_id(const struct gf_site_write *write)
+{
+    struct gf_loader loader = gf_site_loader(gf_site_bytes(&write->cells));
+
+    return gf_load_bytes(&loader);
+}
+
+static bool counter_get(struct gf_site_key *key, struct gf_bytes id, int64_t *ret_number)
+{
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_bytes value;
+
+    return gf_site_get(gf_site_find(key, GF_SITE_DATA), id, text, &value) &&
+           gf_bytes_parse_i64(value, ret_number);
+}
+
+/* Puts each member's score behind its id. That of an absent member is empty. */
+static void scores_note(struct gf_site_key *key, struct gf_buf *cells)
+{
+    const struct gf_object *object = gf_site_find(key, GF_SITE_DATA);
+    struct gf_loader ids = gf_site_loader(gf_site_bytes(cells));
+    struct gf_buf noted = {0};
+
+    while (gf_loader_left(&ids) > 0) {
+        struct gf_bytes id = gf_load_bytes(&ids), score;
+        char text[GF_PACKED_TEXT_MAX];
+
+        (void)gf_site_get(object, id, text, &score);
+        gf_site_put_bytes(&noted, id);
+        gf_site_put_bytes(&noted, score);
+    }
+    gf_buf_deinit(cells);
+    *cells = noted;
+}
+
+void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
+{
+    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
+
+    write->is_prepared = true;
+    write->kind = gf_site_kind_of(object);
+    write->deadline_ms = object ? gf_object_expire_ms(object) : 0;
+    write->number = 0;
+    write->cells.size = 0;
+    write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
+    if (write->effect == GF_SITE_INCREMENTS)
+        write->has_number = counter_get(key, counter_id(write), &write->number);
+    else if (write->effect == GF_SITE_MAY_WRITE)
+        scores_note(key, &write->cells);
+    else if (write->effect == GF_SITE_TAKES)
+        write->members = gf_site_count(gf_site_find(key, GF_SITE_DATA));
+}
+
+void gf_site_write_deinit(struct gf_site_write *write)
+{
+    gf_buf_deinit(&write->cells);
+}
+
+static void cell_stamp(struct gf_site_hint *hint, struct gf_bytes id, uint64_t stamp)
+{
+    gf_site_hint_store(hint, &(struct gf_site_cell){.id = id, .stamp = stamp}, true);
+}
+
+/* Returns false if the increment is no part of a sum: INCREX may delete, or jump to a bound. */
+static bool sum_stamp(struct gf_site_hint *hint, const struct gf_site_write *write, uint64_t stamp)
+{
+    struct gf_site_cell cell;
+    struct gf_site_sum *sum = &cell.sums[hint->key->site];
+    int64_t number, amount;
+
+    gf_site_hint_find(hint, counter_id(write), write->has_number, &cell);
+    if (!counter_get(hint->key, cell.id, &number) ||
+        __builtin_sub_overflow(number, write->number, &amount) ||
+        __builtin_add_overflow(sum->total, amount, &sum->total) || !gf_site_sum_fits(sum->total))
+        return false;
+    if (sum->stamp == GF_STAMP_NEVER)
+        sum->born = stamp;
+    sum->stamp = stamp;
+    gf_site_hint_store(hint, &cell, true);
+    return true;
+}
+
+/* Returns false if the command has taken members that were not listed. */
+static bool listed_stamp(struct gf_site_hint *hint, const struct gf_site_write *write,
+                         uint64_t stamp)
+{
+    const struct gf_object *object = gf_site_find(hint->key, GF_SITE_DATA);
+    struct gf_loader cells = gf_site_loader(gf_site_bytes(&write->cells));
+    uint64_t count = 0;
+
+    while (gf_loader_left(&cells) > 0) {
+        struct gf_bytes id = gf_load_bytes(&cells), value;
+        char text[GF_PACKED_TEXT_MAX];
+
+        if (write->effect == GF_SITE_TAKES && gf_site_get(object, id, text, &value))
+            continue;
+        if (write->effect == GF_SITE_MAY_WRITE) {
+            (void)gf_site_get(object, id, text, &value);
+            if (gf_bytes_equal(value, gf_load_bytes(&cells)))
+                continue;
+        }
+        cell_stamp(hint, id, stamp);
+        count++;
+    }
+    return write->effect != GF_SITE_TAKES || gf_site_count(object) + count == write->members;
+}
+
+/* Stamps the changed cells. Returns false if the write must count as a replacement instead.
+ *
+ * kind       of the value after the write
+ */
+static bool cells_stamp(struct gf_site_hint *hint, const struct gf_site_write *write,
+                        enum gf_site_kind kind, uint64_t stamp)
+{
+    char edited = (char)(kind != GF_SITE_NONE ? kind : write->kind);
+    struct gf_bytes id = {.data = &edited, .size = 1};
+
+    if (!write->is_prepared || write->effect == GF_SITE_REPLACES)
+        return false;
+    /* Cells of a new type must not reach the other site before the old type's removals. */
+    if (write->kind == GF_SITE_NONE && kind != hint->head.kind &&
+        gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
+        return false;
+    if (write->effect == GF_SITE_EXPIRES)
+        return kind != GF_SITE_NONE;
+    if (write->effect == GF_SITE_INCREMENTS)
+        return sum_stamp(hint, write, stamp);
+    if (write->effect != GF_SITE_EDITS)
+        return listed_stamp(hint, write, stamp);
+    if (edited != GF_SITE_STRING && edited != GF_SITE_WHOLE)
+        return false;
+    cell_stamp(hint, id, stamp);
+    return true;
+}
+
+/* A new key writes its deadline even if it has none: the other site may remember an older one. */
+static bool deadline_is_written(const struct gf_site_write *write, uint64_t deadline_ms)
+{
+    return write->kind == GF_SITE_NONE || write->effect == GF_SITE_EXPIRES ||
+           deadline_ms != write->deadline_ms ||
+           (write->effect == GF_SITE_REPLACES && deadline_ms == 0);
+}
+
+void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(key, GF_SITE_DATA));
+    struct gf_site_hint hint;
+    uint64_t stamp;
+
+    if (write->effect == GF_SITE_READS)
+        return;
+    gf_site_hint_open(&hint, key);
+    stamp = gf_site_hint_stamp(&hint, key->now_ms);
+    if (write->kind != GF_SITE_NONE)
+        hint.head.kind = write->kind;
+    if (!cells_stamp(&hint, write, kind, stamp)) {
+        gf_site_hint_clear(&hint);
+        gf_site_hint_set_floor(&hint, stamp);
+        if (kind == GF_SITE_NONE)
+            hint.head.cause.deleted_stamp = stamp;
+    }
+    if (kind != GF_SITE_NONE && deadline_is_written(write, hint.head.deadline_ms))
+        gf_site_hint_stamp_deadline(&hint, stamp);
+    (void)gf_site_hint_close(&hint);
+}
+
+void gf_site_expired(struct gf_site_key *key, uint64_t deadline_ms)
+{
+    struct gf_site_hint hint;
+
+    gf_site_hint_open(&hint, key);
+    hint.head.deadline_ms = deadline_ms;
+    gf_site_hint_expire(&hint);
+    (void)gf_site_hint_close(&hint);
+}
