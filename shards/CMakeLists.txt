@@ -88,6 +88,7 @@ gf_library(shards
   admin/commands/index_command.c
   admin/commands/destination_edit.c
   admin/commands/feed_command.c
+  admin/commands/site_command.c
   admin/commands/info_command.c
   admin/commands/info_memory.c
   admin/commands/info_node.c
@@ -159,6 +160,11 @@ gf_library(shards
   services/courier/feed_courier.c
   services/courier/hints_command.c
   services/courier/pickup.c
+  services/courier/site_courier.c
+  services/courier/site_dialog.c
+  services/courier/site_link.c
+  services/courier/site_scan.c
+  services/courier/site_steps.c
   services/courier/sweeper.c
 
   services/outbound/bridge.c
@@ -407,6 +413,7 @@ gf_library(shards
   storage/hints/feed_stream.c
   storage/hints/hints.c
   storage/hints/key_edit.c
+  storage/hints/linked_key.c
   storage/hints/survey.c
 
   storage/log/apply.c

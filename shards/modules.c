@@ -41,6 +41,7 @@ extern const struct gf_module gf_office_module;
 extern const struct gf_module gf_role_module;
 extern const struct gf_module gf_sentinel_module;
 extern const struct gf_module gf_server_module;
+extern const struct gf_module gf_site_module;
 extern const struct gf_module gf_slowlog_module;
 extern const struct gf_module gf_sync_module;
 extern const struct gf_module gf_tracking_module;
@@ -84,6 +85,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_role_module,
     &gf_office_module,
     &gf_sentinel_module,
+    &gf_site_module,
     &gf_slowlog_module,
     &gf_query_module,
     &gf_search_config_module,

@@ -311,6 +311,7 @@ static void worker_take_partitions(struct gf_worker *worker)
     worker->space.given = worker->owned;
     worker->space.given_count = worker->owned_count;
     worker->space.events = &worker->events;
+    worker->events.hidden_first = (uint32_t)worker->settings.databases;
 }
 
 int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_server *server)
@@ -360,7 +361,6 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->settings_versions =
         gf_alloc_zero(GF_MEMORY_OTHER, gf_settings_count() * sizeof(*worker->settings_versions));
     gf_events_init(&worker->events);
-    worker->events.hidden_first = (uint32_t)worker->settings.databases;
     gf_notify_init(worker);
     gf_tracking_init(worker);
     gf_watch_init(worker);

@@ -5,8 +5,6 @@
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
-#define WORDS_MAX (2 * GF_PREFIXES_MAX + 16)
-
 static const char *feed_add(struct gf_destination_edit *edit)
 {
     const struct gf_bytes *words = edit->shared.words + 1;
@@ -30,7 +28,7 @@ static void feed_create(struct gf_exec *x)
 
     if (error)
         gf_reply_error_text(x->reply, error);
-    else if (x->args->count > WORDS_MAX)
+    else if (x->args->count > GF_DESTINATION_WORDS_MAX)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
     else if (gf_destination_edit_permits(x, &feed))
         gf_destination_edit_start(x, feed_add);

@@ -1,7 +1,10 @@
 /* Reads the lines of destinations.h, and matches keys against them. */
 #include "shards/base/settings/destinations.h"
 
+#include <stdlib.h>
+
 #include "core/alloc.h"
+#include "core/hash.h"
 #include "core/text.h"
 #include "shards/base/settings/definition.h"
 #include "shards/base/settings/notify_flags.h"
@@ -64,6 +67,45 @@ const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t cou
     return error || ret_feed->prefixes_count > 0 ? error : prefix_add(ret_feed, GF_BYTES(""));
 }
 
+static int prefix_compare(const void *a, const void *b)
+{
+    return gf_bytes_compare(*(const struct gf_bytes *)a, *(const struct gf_bytes *)b);
+}
+
+const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
+                                      struct gf_destination *ret_site)
+{
+    const char *error = NULL;
+    int64_t port;
+
+    *ret_site = (struct gf_destination){0};
+    if (count >= 2 && gf_bytes_parse_i64(words[1], &port))
+        ret_site->address = gf_source_address_of(words[0], port);
+    if (ret_site->address.port == 0)
+        return "ERR invalid host or port";
+    for (uint32_t i = 2; i < count && !error; i++) {
+        if (gf_bytes_is(words[i], "TLS"))
+            ret_site->needs_tls = true;
+        else if (gf_bytes_is(words[i], "ALLOW-RACES"))
+            ret_site->allows_races = true;
+        else if (gf_bytes_is(words[i], "PREFIX") && ++i < count)
+            error = prefix_add(ret_site, words[i]);
+        else
+            error = "ERR syntax error";
+    }
+    qsort(ret_site->prefixes, ret_site->prefixes_count, sizeof(struct gf_bytes), prefix_compare);
+    return error || ret_site->prefixes_count > 0 ? error : "ERR a link needs at least one PREFIX";
+}
+
+uint64_t gf_destination_terms(const struct gf_destination *site)
+{
+    uint64_t hash = site->allows_races;
+
+    for (uint32_t i = 0; i < site->prefixes_count; i++)
+        hash = gf_hash64(site->prefixes[i].data, site->prefixes[i].size, hash);
+    return hash & INT64_MAX;
+}
+
 /* ---- the whole list -------------------------------------------------------------------------- */
 
 static const char *kind_of(uint64_t index)
@@ -91,14 +133,19 @@ static bool line_add(struct gf_destinations *destinations, struct gf_definition 
     struct gf_destination *it;
     uint64_t index, number;
 
-    if (count == 0 || !gf_bytes_parse_u64(line->words[0], &index) || index >= GF_FEEDS_MAX ||
+    if (count == 0 || !gf_bytes_parse_u64(line->words[0], &index) || index >= GF_DESTINATIONS_MAX ||
         !gf_bytes_parse_u64(line->words[1], &number) || number == 0 ||
         (destinations->defined >> index & 1) || !gf_bytes_is(line->kind, kind_of(index)))
         return false;
     it = &destinations->all[index];
-    if (gf_destinations_find_feed(destinations, rest[0]) ||
-        gf_destination_parse_feed(rest, count, it))
+    if (index == GF_SITE_INDEX) {
+        if (gf_destination_parse_site(rest + 1, count - 1, it))
+            return false;
+        it->side = gf_bytes_is(rest[0], "1");
+    } else if (gf_destinations_find_feed(destinations, rest[0]) ||
+               gf_destination_parse_feed(rest, count, it)) {
         return false;
+    }
     it->number = number;
     it->words = line->words;
     it->words_count = line->words_count;

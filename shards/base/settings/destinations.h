@@ -2,18 +2,21 @@
  * each destination:
  *
  *     feed INDEX NUMBER STREAM [OPTION ...];        the options of FEED.CREATE
+ *     site INDEX NUMBER SIDE HOST PORT OPTION ...;  those of SITE.LINK. Both sites have the number
  *
  * A key of database 0 is *covered* by the destinations that have one of its prefixes.
  */
 #pragma once
 
 #include "core/buf.h"
+#include "shards/base/settings/replicaof.h"
 
 #define GF_FEEDS_MAX 8u
 #define GF_SITE_INDEX GF_FEEDS_MAX
 #define GF_DESTINATIONS_MAX (GF_FEEDS_MAX + 1)
 #define GF_ALL_FEEDS ((1u << GF_FEEDS_MAX) - 1) /* as a set of destinations: a bit for each */
 #define GF_PREFIXES_MAX 64u
+#define GF_DESTINATION_WORDS_MAX (2 * GF_PREFIXES_MAX + 16) /* of a command that defines one */
 #define GF_DESTINATION_WORD_MAX 1024u /* bytes of a prefix, or of a stream's name */
 
 struct gf_destination {
@@ -28,6 +31,12 @@ struct gf_destination {
     uint32_t classes; /* enum gf_event_class */
     bool has_values;
     uint64_t length_max; /* 0: no limit */
+
+    /* Of the other site. Its prefixes are sorted. */
+    uint8_t side; /* of this one: 0 if it has linked first, or else 1 */
+    struct gf_source_address address;
+    bool needs_tls;
+    bool allows_races;
 };
 
 struct gf_destinations {
@@ -47,6 +56,13 @@ void gf_destinations_write(const struct gf_destinations *destinations, uint32_t 
 /* gf_destination_parse_feed - the arguments of FEED.CREATE. Returns an error text, or NULL. */
 const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t count,
                                       struct gf_destination *ret_feed);
+
+/* gf_destination_parse_site - the same for SITE.LINK. */
+const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
+                                      struct gf_destination *ret_site);
+
+/* gf_destination_terms - a hash of what both sites must agree on. */
+uint64_t gf_destination_terms(const struct gf_destination *site);
 
 bool gf_destination_has_prefix_of(const struct gf_destination *destination, struct gf_bytes key);
 

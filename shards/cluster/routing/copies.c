@@ -12,6 +12,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
+#include "shards/storage/hints/linked_key.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
@@ -435,7 +436,8 @@ static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_c
     gf_args_init(&args, call->words, call->words_count);
     gf_reply_init(&reply, chain, call->resp);
     gf_slice_wind(worker, &paced.x.pace);
-    call->command->run(&paced.x);
+    if (!gf_linked_key_refuses(worker, &paced.x, false))
+        call->command->run(&paced.x);
     copies->x = NULL;
 }
 

@@ -162,6 +162,10 @@ static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, boo
     covering = db == 0 ? gf_hints_covering(worker, key) : 0;
     for (uint32_t feeds = covering & GF_ALL_FEEDS; feeds != 0;)
         feed_hint_keep(undo, gf_destinations_pop(&feeds), key);
+    if (covering >> GF_SITE_INDEX & 1) {
+        value_keep(undo, gf_hints_db(worker, GF_SITE_INDEX), key, false);
+        value_keep(undo, gf_hints_db(worker, GF_HIDDEN_STAMPS), key, false);
+    }
 }
 
 static struct gf_undo *undo_of(struct gf_event_sink *sink)

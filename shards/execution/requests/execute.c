@@ -278,6 +278,8 @@ static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struc
         x->now_ms = run->slice->now_ms;
         gf_source_clock_set(worker, run->imports, x);
     }
+    if (!run->part && gf_linked_key_refuses(worker, x, true))
+        return;
     if (worker->destinations && worker->record.on && !run->own_log)
         gf_epoch_refresh(worker);
     cause.now_ms = x->now_ms;
@@ -285,6 +287,8 @@ static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struc
     gf_capture_prepare(&capture);
     run_logged(worker, run, x);
     gf_capture_end(&capture);
+    if (capture.has_stamped && !x->changed && worker->durable.sync)
+        run->position = gf_durable_answers(worker, run, true);
 }
 
 /* A write gets a random seed only if its row says GF_SEEDED, because the seed must be logged. */

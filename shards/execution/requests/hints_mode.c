@@ -5,6 +5,7 @@
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/storage/hints/hints.h"
+#include "shards/storage/hints/linked_key.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/worker.h"
 
@@ -63,14 +64,39 @@ static bool swaps_first_database(const struct gf_rights_request *call)
            gf_bytes_is(call->words[1], "0") != gf_bytes_is(call->words[2], "0");
 }
 
+static const char *why_not_merged(const struct gf_worker *worker,
+                                  const struct gf_rights_request *call)
+{
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+    const struct gf_site_write write = {
+        .row = call->command, .words = call->words, .count = call->words_count};
+    uint32_t traits = call->command->traits;
+    bool is_covered = traits & GF_FLUSHES;
+
+    if (!site)
+        return NULL;
+    if ((gf_bytes_is(call->words[0], "REPLICAOF") || gf_bytes_is(call->words[0], "SLAVEOF")) &&
+        !gf_bytes_is(call->words[1], "NO"))
+        return "a linked site cannot follow another server: unlink it first";
+    for (uint32_t i = 1; (traits & GF_WATCHES) && i < call->words_count; i++)
+        is_covered |= gf_destination_has_prefix_of(site, call->words[i]);
+    if (!is_covered || (call->db != 0 && !(traits & GF_ALL_DATABASES)))
+        return NULL;
+    return gf_site_refusal(NULL, &write, site->allows_races);
+}
+
 static const char *why_refused(const struct gf_admission *a)
 {
     if (a->container && (a->command->more_flags & GF_EDITS_HINTS) &&
         a->conn->session.user != GF_USER_UNCHECKED)
-        return "ERR only the server itself can use HINTS";
+        return "only the server itself can use HINTS";
     for (struct calls calls = {.a = a}; a->worker->destinations && calls_next(&calls);) {
+        const char *reason = why_not_merged(a->worker, &calls.call);
+
+        if (reason)
+            return reason;
         if (swaps_first_database(&calls.call))
-            return "ERR database 0 cannot be swapped while it has a feed or is linked to a site";
+            return "database 0 cannot be swapped while it has a feed or is linked to a site";
     }
     return NULL;
 }
@@ -81,7 +107,7 @@ enum gf_admission_verdict gf_hints_mode_check_allowed(struct gf_admission *a)
 
     if (!error)
         return GF_ADMIT_GO;
-    gf_reply_error_text(a->reply, error);
+    gf_linked_key_reply_refusal(a->reply, error);
     return GF_ADMIT_REFUSE;
 }
 
@@ -90,12 +116,14 @@ enum gf_admission_verdict gf_hints_mode_check_room(struct gf_admission *a)
 {
     uint32_t needed = 0;
 
-    if (a->conn ? a->container && (a->command->more_flags & GF_EDITS_HINTS) : a->script.has_begun)
+    if (!a->conn && a->script.has_begun)
         return GF_ADMIT_GO;
     for (struct calls calls = {.a = a}; calls_next(&calls);) {
         if (calls.call.command->flags & (GF_WRITE | GF_MAY_REPLICATE))
             needed |= covering_of(a->worker, &calls.call);
     }
+    if (a->command->more_flags & GF_EDITS_HINTS) /* only a merge grows, and makes feeds' hints */
+        needed &= a->command->flags & GF_GROWS ? GF_ALL_FEEDS : 0;
     if (needed & gf_survey_stuck(a->worker)) {
         gf_reply_error(a->reply, GF_MSG_HINTS_FULL);
         return GF_ADMIT_REFUSE;

@@ -42,6 +42,8 @@ static void courier_main(struct gf_routine *routine)
     gf_buf_deinit(&courier->replies);
     if (courier->number != 0)
         courier->worker->hints->figures[courier->index].error[0] = '\0';
+    if (courier->ended)
+        gf_timer_start(courier->worker->core, courier->ended, 0);
 }
 
 void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier *courier))
@@ -57,6 +59,8 @@ bool gf_courier_goes_on(const struct gf_courier *courier)
     const struct gf_destination *destination = gf_hints_destination(worker, courier->index);
 
     if (courier->number != 0 && (!destination || destination->number != courier->number))
+        return false;
+    if (courier->is_wanted && !courier->is_wanted(courier))
         return false;
     return !worker->couriers->has_left && worker->shutdown.since_ms == 0 &&
            worker->view.role == GF_ROLE_LEADER && !gf_loading_is_on(worker);

@@ -21,6 +21,8 @@ struct gf_courier {
     void (*run)(struct gf_courier *courier);
     uint32_t index;  /* of its destination */
     uint64_t number; /* ... which must still have this one; 0: it has none */
+    bool (*is_wanted)(const struct gf_courier *courier); /* of one that serves a client; or NULL */
+    struct gf_timer *ended; /* fires after its end, and may free it; or NULL */
     struct gf_timer rest;
     uint64_t busy_ns;    /* when it last had work */
     uint64_t failing_ns; /* since when its rounds fail; or 0 */
@@ -41,7 +43,7 @@ struct gf_couriers {
     struct gf_courier sweeper;
 };
 
-/* gf_courier_start - `courier` has its worker, and perhaps a destination; the rest is zero. */
+/* gf_courier_start - `courier` has its worker, and perhaps a destination or a client; the rest is zero. */
 void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier *courier));
 
 /* gf_courier_goes_on - the node takes writes, and the destination is still there. */

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/services/courier/feed_courier.h"
+#include "shards/services/courier/site_courier.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/worker.h"
 
@@ -26,10 +27,11 @@ void gf_couriers_tick(struct gf_worker *worker)
 {
     struct gf_couriers *couriers = worker->couriers;
 
-    for (uint32_t feeds = gf_hints_defined(worker) & GF_ALL_FEEDS; feeds != 0;) {
-        uint32_t index = gf_destinations_pop(&feeds);
+    for (uint32_t rest = gf_hints_defined(worker); rest != 0;) {
+        uint32_t index = gf_destinations_pop(&rest);
 
-        courier_ensure(&couriers->carriers[index], worker, index, gf_feed_courier_run);
+        courier_ensure(&couriers->carriers[index], worker, index,
+                       index == GF_SITE_INDEX ? gf_site_courier_run : gf_feed_courier_run);
     }
     if (worker->hints->overdue.size > 0 ||
         (couriers->ticks++ % SWEEP_TICKS == 0 && gf_sweeper_has_work(worker)))

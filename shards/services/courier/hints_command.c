@@ -1,6 +1,7 @@
-/* HINTS: the couriers' own commands. As commands they get a key's lock, its leader, its value from
- * disk, and an answer that waits for the commit. Admission keeps clients from them. */
+/* The commands that couriers send. As commands they get a key's lock, its leader, its value from
+ * disk, and an answer that waits for the commit. Admission keeps clients from HINTS. */
 #include "core/text.h"
+#include "shards/services/courier/site_steps.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/feed_hint.h"
@@ -150,20 +151,27 @@ static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
 /* ---- the table ------------------------------------------------------------------------------- */
 
 /* clang-format off */
-/*    name     function         arity  flags              summary */
-#define SUBCOMMANDS(X)                                                                             \
-    X(READ,    records_read,     4,    GF_NEEDS_NO_VALUE, "A key's oldest records for a feed.")    \
-    X(DELIVER, records_deliver, -7,    0,                 "Adds records to a feed's stream.")      \
-    X(CONFIRM, records_confirm,  6,    GF_NEEDS_NO_VALUE, "Removes records that were delivered.")  \
-    X(EXPIRE,  key_expire,       3,    0,                 "Removes a key that has expired.")       \
-    X(SWEEP,   orphan_sweep,     4,    GF_NEEDS_NO_VALUE, "Removes a hint that nobody wants.")
+/*    name     function          arity  more_flags         summary */
+#define SUBCOMMANDS(X) \
+    X(READ,    records_read,          4, GF_NEEDS_NO_VALUE, "A key's oldest records for a feed.") \
+    X(DELIVER, records_deliver,      -7, 0,                 "Adds records to a feed's stream.") \
+    X(CONFIRM, records_confirm,       6, GF_NEEDS_NO_VALUE, "Removes records that were delivered.") \
+    X(MESSAGE, gf_site_step_message,  4, 0,                 "What the other site lacks of a key.") \
+    X(SETTLE,  gf_site_step_settle,   5, 0,                 "The other site has merged a message.") \
+    X(ADOPT,   gf_site_step_adopt,    4, GF_NEEDS_NO_VALUE, "Puts a key into the first copy.") \
+    X(BEAT,    gf_site_step_beat,     6, GF_NEEDS_NO_VALUE, "Notes a contact with the other site.") \
+    X(AGE,     gf_site_step_age,      3, GF_NEEDS_NO_VALUE, "How old a partition's hints are.") \
+    X(EXPIRE,  key_expire,            3, 0,                 "Removes a key that has expired.") \
+    X(SWEEP,   orphan_sweep,          4, GF_NEEDS_NO_VALUE, "Removes a hint that nobody wants.")
 
 #define FUNCTION(word, function, ...) \
-    static void function##_run(struct gf_exec *x) { edit_with(x, function); }
+    static void run_##word(struct gf_exec *x) { edit_with(x, function); }
 SUBCOMMANDS(FUNCTION)
+FUNCTION(HELLO, gf_site_step_hello, 0)
+FUNCTION(MERGE, gf_site_step_merge, 0)
 
 #define ROW(word, function, words, more, text)                                                     \
-    {.name = #word, .run = function##_run, .arity = (words), .flags = GF_HINTS_FLAGS | GF_ADMIN,   \
+    {.name = #word, .run = run_##word,     .arity = (words), .flags = GF_HINTS_FLAGS | GF_ADMIN,   \
      .more_flags = GF_EDITS_HINTS | (more), .traits = GF_STRICT,                                   \
      .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,         \
      .since = "8.0.0", .group = "server", .complexity = "O(N), N = changes",                       \
@@ -174,7 +182,25 @@ SUBCOMMANDS(FUNCTION)
 
 static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW)};
 
+#define NUMBER(text) {.name = (text), .type = GF_ARG_INTEGER}
+#define SITE_ROW \
+    .traits = GF_STRICT, .key_first = 1, .key_last = 1, .key_step = 1, \
+    .key_flags = GF_KEY_RW | GF_KEY_UPDATE, .since = "8.0.0", .group = "server"
+
 static const struct gf_command commands[] = {
+    {
+        .name = "SITE.HELLO", .run = run_HELLO, .flags = GF_HINTS_FLAGS | GF_DANGEROUS, .arity = 4,
+        .more_flags = GF_EDITS_HINTS | GF_NEEDS_NO_VALUE, SITE_ROW, .complexity = "O(1)",
+        .summary = "Sent by the other site: asks for this one's link and time.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, NUMBER("link"), NUMBER("beat")),
+    },
+    {
+        .name = "SITE.MERGE", .run = run_MERGE, .flags = GF_HINTS_FLAGS | GF_DANGEROUS | GF_GROWS,
+        .arity = 6, .more_flags = GF_EDITS_HINTS, SITE_ROW, .complexity = "O(N), N = changes",
+        .summary = "Sent by the other site: merges its changes of a key.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, NUMBER("link"), NUMBER("side"),
+                NUMBER("deadline"), {.name = "message", .type = GF_ARG_STRING}),
+    },
     {
         .name = "HINTS", .arity = -2, .since = "8.0.0", .group = "server",
         .summary = "Internal commands that bring changes to feeds and to the other site.",

@@ -23,10 +23,13 @@ static uint32_t suspects_of(const struct gf_worker *worker)
     return ((1u << GF_HIDDEN_COUNT) - 1) & ~wanted;
 }
 
+/* The invitation of another site expires by itself (site_steps.h). */
 static bool state_is_wanted(const struct gf_worker *worker, const struct gf_object *state)
 {
-    return worker->destinations &&
-           gf_destinations_find_feed(worker->destinations, gf_object_key(state));
+    struct gf_bytes key = gf_object_key(state);
+
+    return gf_object_expire_ms(state) != 0 || gf_hints_site_of(worker, key) ||
+           (worker->destinations && gf_destinations_find_feed(worker->destinations, key));
 }
 
 bool gf_sweeper_is_orphan(const struct gf_worker *worker, uint32_t hidden,

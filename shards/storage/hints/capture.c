@@ -156,6 +156,7 @@ void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cau
     capture->cause = *cause;
     capture->x = x;
     capture->changes = capture->said = (struct gf_buf){0};
+    capture->site = (struct gf_site_writes){0};
     capture->is_flush = false;
     hints->captures = capture;
     gf_captures_listen(cause->worker);
@@ -169,7 +170,25 @@ void gf_capture_prepare_key(struct gf_capture *capture, struct gf_bytes key)
         return;
     gf_key_edit_init(&edit, &capture->cause, key);
     gf_departure_reap(&edit);
+    if (capture->x->command && gf_hints_site_of(capture->cause.worker, key))
+        gf_site_writes_prepare(&capture->site, &edit, capture->x);
     gf_key_edit_deinit(&edit);
+}
+
+/* MOVE and COPY name the database of their target. */
+bool gf_capture_may_change(const struct gf_exec *x, uint32_t at)
+{
+    const struct gf_args *args = x->args;
+    bool is_first_db = x->db == 0;
+
+    if (x->command->flags & GF_TWO_DATABASES)
+        return is_first_db || gf_bytes_is(args->words[2], "0");
+    for (uint32_t i = 3; (x->command->traits & GF_NAMES_DATABASES) && i + 1 < args->count; i++) {
+        if (gf_bytes_is(args->words[i], "DB"))
+            is_first_db = gf_bytes_is(args->words[i + 1], "0");
+    }
+    return is_first_db &&
+           !(gf_command_key_flags(x->command, args->words, args->count, at) & GF_KEY_RO);
 }
 
 void gf_capture_prepare(struct gf_capture *capture)
@@ -187,7 +206,7 @@ void gf_capture_prepare(struct gf_capture *capture)
         gf_feed_flush_begin(&capture->flush, &capture->cause, x);
     gf_keys_init(&keys, command, args->words, args->count);
     for (uint32_t i = 0; i < keys.count; i++) {
-        if (!(gf_command_key_flags(command, args->words, args->count, keys.indexes[i]) & GF_KEY_RO))
+        if (gf_capture_may_change(x, keys.indexes[i]))
             gf_capture_prepare_key(capture, args->words[keys.indexes[i]]);
     }
     gf_keys_deinit(&keys);
@@ -263,8 +282,11 @@ void gf_capture_end(struct gf_capture *capture)
         change.is_bare = told.data && gf_bytes_equal(told, edit.key);
         if (feeds_tell(capture, &edit, &change))
             told = edit.key;
+        if (!capture->cause.is_merge && gf_hints_site_of(worker, edit.key))
+            gf_site_writes_note(&capture->site, edit.key);
         gf_key_edit_deinit(&edit);
     }
+    capture->has_stamped = gf_site_writes_end(&capture->site, &capture->cause);
     gf_buf_deinit(&capture->changes);
     gf_buf_deinit(&capture->said);
 }

@@ -8,6 +8,7 @@
 #include "modules/row.h"
 #include "shards/base/settings/destinations.h"
 #include "shards/storage/hints/feed_stream.h"
+#include "shards/storage/hints/linked_key.h"
 
 /* On the stack of the write, which may pause. */
 struct gf_capture {
@@ -16,6 +17,8 @@ struct gf_capture {
     const struct gf_exec *x; /* whose events count; its `command` may be NULL */
     struct gf_buf changes;   /* as capture.c lays them out */
     struct gf_buf said;      /* GF_EXEC_DID of the next change, in RESP */
+    struct gf_site_writes site;
+    bool has_stamped; /* after the end: it has written a hint for the site */
     bool is_flush;
     struct gf_feed_flush flush;
 };
@@ -35,6 +38,9 @@ static inline bool gf_capture_is_needed(const struct gf_destinations *destinatio
     return (key.size == 0 || destinations->by_initial[(uint8_t)key.data[0]] != 0) &&
            gf_destinations_covering(destinations, key) != 0;
 }
+
+/* gf_capture_may_change - x's command may change the key in word `at`, in database 0. */
+bool gf_capture_may_change(const struct gf_exec *x, uint32_t at);
 
 /* gf_capture_init - gf_capture_end must follow, with the write's partitions at hand. */
 void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cause,

@@ -5,6 +5,7 @@
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/hints.h"
+#include "shards/storage/hints/linked_key.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
@@ -94,9 +95,12 @@ static void expiry_note(struct gf_key_edit *edit, uint64_t deadline_ms)
 {
     const struct gf_feed_change change = {
         .class = GF_EVENT_EXPIRED, .event = GF_BYTES("expired"), .alive_ms = deadline_ms - 1};
+    struct gf_linked_key linked;
 
     (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
     gf_key_edit_log_expiry(edit);
+    if (gf_hints_site_of(edit->cause.worker, edit->key))
+        gf_site_expired(gf_linked_key_open(&linked, edit), deadline_ms);
 }
 
 static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struct gf_bytes key)

@@ -24,6 +24,13 @@ const struct gf_destination *gf_hints_destination(const struct gf_worker *worker
     return gf_hints_defined(worker) >> index & 1 ? &worker->destinations->all[index] : NULL;
 }
 
+const struct gf_destination *gf_hints_site_of(const struct gf_worker *worker, struct gf_bytes key)
+{
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+
+    return site && gf_destination_has_prefix_of(site, key) ? site : NULL;
+}
+
 uint32_t gf_hints_db(const struct gf_worker *worker, uint32_t hidden)
 {
     GF_ASSERT(hidden < GF_HIDDEN_COUNT);

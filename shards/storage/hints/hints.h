@@ -38,6 +38,9 @@ uint32_t gf_hints_covering(const struct gf_worker *worker, struct gf_bytes key);
 /* gf_hints_destination - or NULL. It is valid until the settings change. */
 const struct gf_destination *gf_hints_destination(const struct gf_worker *worker, uint32_t index);
 
+/* gf_hints_site_of - the other site, if it covers the key; or NULL. */
+const struct gf_destination *gf_hints_site_of(const struct gf_worker *worker, struct gf_bytes key);
+
 /* gf_hints_db - the number of a hidden database: enum gf_hidden, or a destination's index. */
 uint32_t gf_hints_db(const struct gf_worker *worker, uint32_t hidden);
 

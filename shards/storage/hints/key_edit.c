@@ -7,6 +7,8 @@
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/server.h"
+#include "shards/storage/hints/capture.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/worker.h"
 
@@ -91,6 +93,9 @@ struct gf_bytes gf_key_edit_run(struct gf_key_edit *edit, uint32_t db, const str
 {
     struct gf_worker *worker = edit->cause.worker;
     _Alignas(8) char inside[sizeof(struct gf_chunk) + REPLY_INSIDE];
+    bool is_captured =
+        edit->cause.is_merge && db == 0 && (gf_hints_covering(worker, edit->key) & GF_ALL_FEEDS);
+    struct gf_capture capture;
     struct gf_chain chain;
     struct gf_reply reply;
     struct gf_args args;
@@ -113,7 +118,11 @@ struct gf_bytes gf_key_edit_run(struct gf_key_edit *edit, uint32_t db, const str
     gf_args_init(&args, words, count);
     gf_chain_init_inside(&chain, (struct gf_chunk *)(void *)inside, REPLY_INSIDE);
     gf_reply_init(&reply, &chain, 2);
+    if (is_captured)
+        gf_capture_init(&capture, &edit->cause, &x);
     command_run(edit, &x);
+    if (is_captured)
+        gf_capture_end(&capture);
     gf_reply_end(&reply);
     edit->reply.size = 0;
     gf_buf_take_chain(&edit->reply, &chain);

@@ -18,6 +18,7 @@ struct gf_edit_cause {
     struct gf_staged_entry **staged; /* as gf_run.staged */
     uint64_t now_ms;
     bool is_background; /* no command runs; the partition is this core's own */
+    bool is_merge;      /* its changes of database 0 are news for feeds, but not for the site */
 };
 
 struct gf_key_edit {

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/sites/sites.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/hints.h"
@@ -132,6 +133,8 @@ static uint64_t hint_since_ms(const struct tally *tally, const struct gf_object 
     struct gf_feed_record record = {.time_ms = UINT64_MAX};
     struct gf_key_edit edit;
 
+    if (tally->index == GF_SITE_INDEX)
+        return gf_site_unconfirmed_since_ms(hint);
     gf_key_edit_init(&edit, &(struct gf_edit_cause){.worker = tally->worker}, gf_object_key(hint));
     (void)gf_feed_hint_peek(&edit, tally->index, &record); /* else it has no age */
     gf_key_edit_deinit(&edit);

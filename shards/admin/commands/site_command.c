@@ -1,0 +1,191 @@
+/* SITE.LINK, SITE.UNLINK and SITE.WAIT. services/courier/ has what the sites say to each other. */
+#include "core/text.h"
+#include "shards/admin/commands/destination_edit.h"
+#include "shards/execution/requests/session.h"
+#include "shards/execution/requests/words.h"
+#include "shards/services/courier/site_link.h"
+#include "shards/storage/hints/linked_key.h"
+#include "shards/worker.h"
+
+#define STORE_HEAD_WORDS 3u /* the name, the link's number and the side */
+
+/* ---- commands that wait for a courier -------------------------------------------------------- */
+
+struct site_call {
+    struct gf_fanout_command fanout; /* first */
+    struct gf_courier courier;
+    struct gf_bytes *words; /* the arguments of SITE.LINK; owned. NULL: it is SITE.WAIT */
+    uint32_t words_count;
+    uint64_t end_ns;
+    bool has_succeeded;
+};
+
+static bool call_is_wanted(const struct gf_courier *courier)
+{
+    struct site_call *call = gf_container((uintptr_t)courier, struct site_call, courier);
+
+    return courier->worker->core->now_ns < call->end_ns &&
+           !gf_fanout_command_is_deserted(&call->fanout);
+}
+
+static void call_run(struct gf_courier *courier)
+{
+    struct site_call *call = gf_container(courier, struct site_call, courier);
+
+    call->has_succeeded = call->words ? gf_site_link_open(courier, call->words, call->words_count)
+                                      : gf_site_link_await(courier);
+}
+
+static void call_ended(struct gf_timer *timer)
+{
+    gf_fanout_command_finish(gf_container(timer, struct gf_fanout_command, rest));
+}
+
+static void call_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const struct site_call *call = gf_container(fanout, struct site_call, fanout);
+    struct gf_bytes error = gf_bytes_of(call->courier.error);
+
+    (void)gf_text_take(&error, "ERR "); /* of a command that the courier has run */
+    if (error.size > 0 || (call->words && !call->has_succeeded))
+        gf_linked_key_reply_refusal(reply, error.data);
+    else if (call->words)
+        gf_reply_ok(reply);
+    else
+        gf_reply_int(reply, call->has_succeeded);
+}
+
+static void call_deinit(struct gf_fanout_command *fanout)
+{
+    gf_free(GF_MEMORY_BUFFERS, gf_container(fanout, struct site_call, fanout)->words);
+}
+
+/* The courier begins in the core's next turn. */
+static struct site_call *call_start(struct gf_exec *x)
+{
+    static const struct gf_fanout_command_kind kind = {
+        .size = sizeof(struct site_call), .answer = call_answer, .deinit = call_deinit};
+    struct site_call *call =
+        gf_container(gf_fanout_command_create(x, &kind), struct site_call, fanout);
+
+    call->end_ns = UINT64_MAX;
+    call->fanout.rest.fired = call_ended;
+    call->courier = (struct gf_courier){
+        .worker = call->fanout.worker, .is_wanted = call_is_wanted, .ended = &call->fanout.rest};
+    gf_fanout_command_hold(&call->fanout);
+    gf_courier_start(&call->courier, call_run);
+    return call;
+}
+
+static void site_link(struct gf_exec *x)
+{
+    struct gf_destination site;
+    const char *error = gf_destination_parse_site(x->args->words + 1, x->args->count - 1, &site);
+    struct site_call *call;
+
+    if (error || x->args->count > GF_DESTINATION_WORDS_MAX) {
+        gf_reply_error_text(x->reply, error ?: "ERR syntax error");
+        return;
+    }
+    if (!gf_destination_edit_permits(x, &site))
+        return;
+    call = call_start(x);
+    call->words_count = x->args->count - 1;
+    call->words = gf_words_copy(x->args->words + 1, call->words_count);
+}
+
+static void site_wait(struct gf_exec *x)
+{
+    uint64_t timeout_ms = (uint64_t)gf_args_next_range(x->args, 0, INT32_MAX, GF_MSG_SYNTAX);
+    struct site_call *call;
+
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    call = call_start(x);
+    if (timeout_ms != 0)
+        call->end_ns = call->fanout.worker->core->now_ns + timeout_ms * 1000000u;
+}
+
+/* ---- edits ----------------------------------------------------------------------------------- */
+
+static const char *site_add(struct gf_destination_edit *edit)
+{
+    const struct gf_bytes *words = edit->shared.words;
+    uint32_t count = edit->shared.words_count;
+    struct gf_destination site;
+    const char *error =
+        gf_destination_parse_site(words + STORE_HEAD_WORDS, count - STORE_HEAD_WORDS, &site);
+
+    if (error || !gf_bytes_parse_u64(words[1], &site.number))
+        return error ?: "ERR syntax error";
+    if (edit->old->all[GF_SITE_INDEX].number != 0)
+        return "ERR this site was linked meanwhile";
+    if (gf_source_clock_is_on(&edit->keeper->source_clock))
+        return "ERR a site cannot be linked under REPLICAOF or import-mode";
+    for (uint32_t feeds = edit->old->defined; feeds != 0;) {
+        if (gf_destination_has_prefix_of(&site, edit->old->all[gf_destinations_pop(&feeds)].stream))
+            return "ERR a link cannot cover the stream of a feed";
+    }
+    gf_destination_edit_put(edit, GF_SITE_INDEX, site.number, words + 2, count - 2);
+    return NULL;
+}
+
+static void site_store(struct gf_exec *x)
+{
+    if (gf_session_of(x)->conn->session.user == GF_USER_UNCHECKED)
+        gf_destination_edit_start(x, site_add);
+    else
+        gf_reply_error_text(x->reply, "ERR only the server itself can use this: see SITE.LINK");
+}
+
+static const char *site_remove(struct gf_destination_edit *edit)
+{
+    gf_destination_edit_put(edit, GF_SITE_INDEX, 0, NULL, 0);
+    return edit->old->all[GF_SITE_INDEX].number != 0 ? NULL : "ERR no site is linked";
+}
+
+static void site_unlink(struct gf_exec *x)
+{
+    gf_destination_edit_start(x, site_remove);
+}
+
+/* clang-format off */
+#define OPTION(text, word) \
+    {.name = (text), .type = GF_ARG_TOKEN, .token = (word), .flags = GF_ARG_OPTIONAL}
+
+static const struct gf_command commands[] = {
+    {
+        .name = "SITE.LINK", .run = site_link, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -5,
+        .since = "8.0.0", .group = "server", .complexity = "O(N), N = keys",
+        .summary = "Shares the keys with some prefixes with another site. Both take writes.",
+        GF_ARGS({.name = "host", .type = GF_ARG_STRING}, {.name = "port", .type = GF_ARG_INTEGER},
+                {.name = "prefix", .type = GF_ARG_STRING, .token = "PREFIX",
+                 .flags = GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN},
+                OPTION("tls", "TLS"), OPTION("allow-races", "ALLOW-RACES")),
+    },
+    {
+        .name = "SITE.UNLINK", .run = site_unlink, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 1,
+        .since = "8.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Ends the link. The keys stay, and unsent changes are discarded.",
+    },
+    {
+        .name = "SITE.WAIT", .run = site_wait, .flags = GF_HOME | GF_NOSCRIPT | GF_NO_MULTI,
+        .arity = 2, .since = "8.0.0", .group = "server", .complexity = "O(N), N = partitions",
+        .summary = "Waits until the other site has all earlier writes of this one.",
+        GF_ARGS({.name = "timeout", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "SITE._STORE", .run = site_store, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -7,
+        .since = "8.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Internal. The last step of SITE.LINK.",
+        GF_ARGS({.name = "word", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_site_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "sites",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,242 @@
+/* See site_courier.h. */
+#include "shards/services/courier/site_courier.h"
+
+#include "core/log.h"
+#include "core/text.h"
+#include "modules/keyspace/stub.h"
+#include "modules/sites/sites.h"
+#include "shards/base/placement/local_map.h"
+#include "shards/server.h"
+#include "shards/services/courier/pickup.h"
+#include "shards/services/courier/site_dialog.h"
+#include "shards/services/courier/site_scan.h"
+#include "shards/worker.h"
+
+#define ROUND_KEYS 32768u
+#define ROUND_PAGES 32u       /* of the first copy */
+#define PART_SIZE (64u << 10) /* of a collection in one message, about */
+#define RETRY_NS (GF_SECOND_NS / 2)
+#define COPY_BEAT 2u /* by then, all nodes make hints for their writes */
+
+struct carrier {
+    struct gf_courier *courier;
+    struct gf_site_dialog dialog;
+    struct gf_pickup pickup;
+    struct gf_site_scan copy;
+    struct gf_site_facts own;
+    struct gf_bytes link; /* its number, as a word */
+    uint64_t deadline_ms; /* of messages, by the other site's clock; 0: there is no contact */
+    uint64_t contact_ns;  /* the last one; or the courier's start */
+};
+
+static bool is_steward(const struct gf_worker *worker)
+{
+    return worker->core->id == 0 && gf_local_leads_map(worker);
+}
+
+/* ---- contact --------------------------------------------------------------------------------- */
+
+static bool site_unlink(struct gf_courier *courier, const char *why)
+{
+    if (gf_courier_goes_on(courier))
+        gf_log_line(GF_LOG_WARNING, "hints: unlinking the other site, because %s", why);
+    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("SITE.UNLINK")));
+    (void)gf_courier_run(courier); /* else the next round tries again */
+    return gf_courier_fail(courier, "%s", why);
+}
+
+/* Each beat that a site has told was committed there. So `before` is compared with what the other
+ * site says later, and that with what this one says afterwards. */
+static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
+                          const struct gf_site_facts *other)
+{
+    const struct gf_destination *site = c->dialog.site;
+
+    if (other->of[GF_FACT_LINK] == 0 && before->of[GF_FACT_BEAT] == 0 && site->side == 0)
+        return gf_courier_fail(c->courier, "the other site has not sent its SITE.LINK yet");
+    if (other->of[GF_FACT_LINK] != site->number)
+        return gf_courier_fail(c->courier,
+                               "the other site has been unlinked or restored, or has another link");
+    if (other->of[GF_FACT_SIDE] == site->side)
+        return gf_courier_fail(c->courier, "the address leads to this site, or to a copy of it");
+    if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN])
+        return gf_courier_fail(c->courier, "the other site has been restored to older data");
+    if (!gf_site_dialog_ask_own(&c->dialog, &c->own) || c->own.of[GF_FACT_LINK] != site->number)
+        return false;
+    if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN])
+        return site_unlink(c->courier, "this site has been restored to older data");
+    return true;
+}
+
+static void beat_store(struct carrier *c)
+{
+    char beat[GF_I64_TEXT_MAX];
+    struct gf_bytes replies;
+
+    gf_courier_add(c->courier,
+                   GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("BEAT"), c->dialog.site->prefixes[0],
+                                 c->link, gf_bytes_of_u64(beat, c->own.of[GF_FACT_BEAT] + 1),
+                                 gf_bytes_of(c->copy.is_over ? "1" : "0")));
+    replies = gf_courier_run(c->courier);
+    c->own.of[GF_FACT_BEAT] += gf_courier_next(c->courier, &replies).size > 0;
+}
+
+static bool contact_renew(struct carrier *c)
+{
+    const struct gf_worker *worker = c->courier->worker;
+    struct gf_site_facts before, other;
+
+    if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
+        worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
+        return true;
+    c->deadline_ms = 0;
+    if (!gf_site_dialog_ask_own(&c->dialog, &before) ||
+        before.of[GF_FACT_LINK] != c->courier->number ||
+        !gf_site_dialog_ask(&c->dialog, before.of[GF_FACT_BEAT], &other) ||
+        !partner_check(c, &before, &other))
+        return false;
+    c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
+    c->contact_ns = worker->core->now_ns;
+    if (is_steward(worker))
+        beat_store(c);
+    return true;
+}
+
+static void contact_miss(struct carrier *c)
+{
+    const struct gf_worker *worker = c->courier->worker;
+    uint64_t patience_ns = worker->settings.site_give_up_after * GF_SECOND_NS;
+
+    if (is_steward(worker) && patience_ns != 0 &&
+        worker->core->now_ns > c->contact_ns + patience_ns)
+        (void)site_unlink(c->courier, "site-give-up-after has passed without contact");
+    gf_courier_end_round(c->courier, GF_COURIER_IDLE);
+    gf_courier_sleep(c->courier, RETRY_NS);
+}
+
+/* ---- a round --------------------------------------------------------------------------------- */
+
+static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object *hint)
+{
+    const struct gf_worker *worker = pickup->courier->worker;
+    const struct gf_keyspace *data = worker->partitions[pickup->partition]->databases[0];
+    struct gf_bytes key = gf_object_key(hint);
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    const struct gf_object *value = data ? gf_keyspace_peek_key(data, hash, key, 0) : NULL;
+    uint32_t type = value ? gf_object_type(value) : GF_TYPE_IDS;
+    bool has_parts = type == GF_TYPE_HASH || type == GF_TYPE_SET || type == GF_TYPE_ZSET;
+    size_t size = gf_hint_memory(worker, hint);
+
+    if (gf_locks_has_holder(&worker->locks, hash)) /* its value may be half changed */
+        return PART_SIZE;
+    size += value ? gf_hint_memory(worker, value) : 0;
+    return has_parts && size > PART_SIZE ? PART_SIZE : size;
+}
+
+static struct gf_bytes messages_read(struct carrier *c)
+{
+    struct gf_bytes keys = gf_buf_bytes(&c->pickup.keys);
+
+    for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(c->courier))
+        gf_courier_add(c->courier,
+                       GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), it.key, c->link));
+    return gf_courier_run(c->courier);
+}
+
+/* Goes through the keys of the round that have a message. */
+struct letters {
+    struct gf_bytes keys, replies;
+    struct gf_picked picked;
+    struct gf_bytes message, receipt;
+};
+
+static bool letter_next(struct gf_courier *courier, struct letters *it)
+{
+    while (gf_pickup_next(&it->keys, &it->picked)) {
+        struct gf_bytes pair = gf_resp_body(gf_courier_next(courier, &it->replies));
+
+        gf_courier_step(courier);
+        it->message = gf_resp_next_text(&pair);
+        it->receipt = gf_resp_next_text(&pair);
+        if (it->message.size > 0)
+            return true;
+    }
+    return false;
+}
+
+static struct gf_bytes messages_send(struct carrier *c, struct letters it)
+{
+    char numbers[2][GF_I64_TEXT_MAX];
+    struct gf_bytes side = gf_bytes_of_u64(numbers[0], c->dialog.site->side);
+    struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], c->deadline_ms);
+
+    while (letter_next(c->courier, &it))
+        gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link,
+                                                 side, deadline, it.message));
+    return gf_site_dialog_run(&c->dialog);
+}
+
+static void receipts_settle(struct carrier *c, struct letters it, struct gf_bytes outcomes)
+{
+    while (letter_next(c->courier, &it)) {
+        if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
+            gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
+                                                     it.picked.key, c->link, it.receipt));
+    }
+    for (struct gf_bytes replies = gf_courier_run(c->courier); replies.size > 0;
+         gf_courier_step(c->courier))
+        (void)gf_courier_next(c->courier, &replies); /* it notes an error */
+}
+
+/* A new steward begins anew: a cursor does not outlast a change of the cores. */
+static void copy_advance(struct carrier *c)
+{
+    if (!is_steward(c->courier->worker) || c->own.of[GF_FACT_IS_COPIED] ||
+        c->own.of[GF_FACT_BEAT] < COPY_BEAT)
+        return;
+    for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++) {
+        if (c->copy.is_over)
+            beat_store(c);
+    }
+}
+
+static void round_run(struct carrier *c)
+{
+    enum gf_courier_load load = gf_pickup_fill(&c->pickup);
+    struct letters letters = {.keys = gf_buf_bytes(&c->pickup.keys), .replies = messages_read(c)};
+
+    receipts_settle(c, letters, messages_send(c, letters));
+    copy_advance(c);
+    gf_courier_end_round(c->courier, load);
+}
+
+void gf_site_courier_run(struct gf_courier *courier)
+{
+    struct gf_destinations *own =
+        gf_destinations_create(gf_bytes_of(courier->worker->settings.hint_destinations));
+    const struct gf_destination *site = &own->all[GF_SITE_INDEX];
+    char link[GF_I64_TEXT_MAX];
+    struct carrier c = {
+        .courier = courier,
+        .dialog = {.courier = courier, .site = site},
+        .pickup = {.courier = courier,
+                   .hidden = GF_SITE_INDEX,
+                   .keys_max = ROUND_KEYS,
+                   .partition_keys_max = ROUND_KEYS,
+                   .weigh = hint_weigh},
+        .copy = {.courier = courier, .site = site, .link = courier->number},
+        .link = gf_bytes_of_u64(link, courier->number),
+        .contact_ns = courier->worker->core->now_ns,
+    };
+
+    while (gf_courier_goes_on(courier)) {
+        if (contact_renew(&c))
+            round_run(&c);
+        else
+            contact_miss(&c);
+    }
+    gf_site_dialog_close(&c.dialog);
+    gf_pickup_deinit(&c.pickup);
+    gf_buf_deinit(&c.copy.crowded);
+    gf_destinations_destroy(own);
+}

@@ -1,0 +1,13 @@
+/* Brings a core's hints to the other site. A round is three pipelines (site_steps.h):
+ *
+ *     HINTS MESSAGE here  -->  SITE.MERGE there  -->  HINTS SETTLE here
+ *
+ * Each second it checks who the other site is, and gets its time. That gives the deadline of the
+ * messages that are read afterwards. One courier of the whole site is the *steward*: it also counts
+ * the beats, runs the first copy, and gives up after `site-give-up-after`.
+ */
+#pragma once
+
+#include "shards/services/courier/courier.h"
+
+void gf_site_courier_run(struct gf_courier *courier);

@@ -1,0 +1,30 @@
+/* A courier's talk with the other site, as the user `masteruser`. Each failure fails the courier's
+ * round, and a broken connection is opened again at its next use. */
+#pragma once
+
+#include "shards/services/courier/courier.h"
+#include "shards/services/courier/site_steps.h"
+#include "shards/services/outbound/outbound.h"
+
+struct gf_site_dialog {
+    struct gf_courier *courier;
+    const struct gf_destination *site; /* borrowed; not the core's own, which may be replaced */
+    struct gf_outbound outbound;
+    struct gf_buf replies;
+};
+
+struct gf_site_facts {
+    uint64_t of[GF_FACTS_COUNT];
+};
+
+/* gf_site_dialog_run - gf_courier_run at the other site, after gf_site_dialog_ask has connected.
+ * After a failure it returns the replies that have come. */
+struct gf_bytes gf_site_dialog_run(struct gf_site_dialog *dialog);
+
+/* gf_site_dialog_ask - SITE.HELLO there. It also checks the protocol and the clock.
+ * gf_site_dialog_ask_own - the facts of this site. */
+bool gf_site_dialog_ask(struct gf_site_dialog *dialog, uint64_t beat,
+                        struct gf_site_facts *ret_facts);
+bool gf_site_dialog_ask_own(struct gf_site_dialog *dialog, struct gf_site_facts *ret_facts);
+
+void gf_site_dialog_close(struct gf_site_dialog *dialog);

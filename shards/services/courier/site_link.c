@@ -1,0 +1,196 @@
+/* See site_link.h. */
+#include "shards/services/courier/site_link.h"
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/server.h"
+#include "shards/services/courier/site_dialog.h"
+#include "shards/services/courier/site_scan.h"
+#include "shards/worker.h"
+
+#define LOOK_NS 20000000u
+#define PASSED UINT64_MAX /* as a partition's goal */
+
+/* The answer of HINTS AGE; zero after an error. */
+struct age {
+    uint64_t now_ms, horizon_ms, hints_count;
+};
+
+static void age_ask(struct gf_courier *courier, uint32_t partition)
+{
+    char key[GF_SLOT_TAG_SIZE];
+
+    gf_slot_make_tag((uint16_t)gf_router_slot_first(&courier->worker->server->router, partition),
+                     key);
+    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("AGE"), gf_bytes_of(key)));
+    gf_courier_step(courier);
+}
+
+static struct age age_next(struct gf_courier *courier, struct gf_bytes *replies)
+{
+    struct gf_bytes rest = gf_resp_body(gf_courier_next(courier, replies));
+    struct age age;
+
+    age.now_ms = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    age.horizon_ms = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    age.hints_count = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    return age;
+}
+
+/* ---- linking --------------------------------------------------------------------------------- */
+
+/* The sums of an earlier link would count twice, so the sweeper must be through. */
+static bool leftovers_await(struct gf_courier *courier)
+{
+    uint32_t count = courier->worker->server->router.partitions_count;
+
+    while (!gf_hints_destination(courier->worker, GF_SITE_INDEX)) {
+        uint64_t hints_count = 0;
+        struct gf_bytes replies;
+
+        for (uint32_t i = 0; i < count; i++)
+            age_ask(courier, i);
+        replies = gf_courier_run(courier);
+        for (uint32_t i = 0; i < count; i++)
+            hints_count += age_next(courier, &replies).hints_count;
+        if (hints_count == 0 || courier->error[0])
+            return !courier->error[0];
+        gf_courier_sleep(courier, LOOK_NS);
+    }
+    return gf_courier_fail(
+        courier, "this site is linked already, and cannot have a third: SITE.UNLINK first");
+}
+
+/* Invites the other site, or takes its invitation. */
+static bool side_choose(struct gf_site_dialog *dialog, struct gf_destination *site)
+{
+    struct gf_courier *courier = dialog->courier;
+    struct gf_site_facts own, other;
+
+    site->number = (gf_worker_seed(courier->worker) & INT64_MAX) | 1;
+    if (!gf_site_dialog_ask(dialog, 0, &other) || !gf_site_dialog_ask_own(dialog, &own))
+        return false;
+    if (own.of[GF_FACT_INVITATION] == site->number)
+        return gf_courier_fail(courier, "this address leads to this site itself");
+    if (other.of[GF_FACT_LINK] == 0)
+        return true;
+    if (other.of[GF_FACT_TERMS] != gf_destination_terms(site))
+        return gf_courier_fail(
+            courier, "the other site has a link with other prefixes, or differs in ALLOW-RACES");
+    if (other.of[GF_FACT_LINK] != own.of[GF_FACT_INVITATION] || other.of[GF_FACT_BEAT] != 0 ||
+        other.of[GF_FACT_SIDE] != 0)
+        return gf_courier_fail(courier,
+                               "the other site is linked to a third one, or to this one "
+                               "before it was unlinked or restored: SITE.UNLINK there first");
+    site->number = other.of[GF_FACT_LINK];
+    site->side = 1;
+    return true;
+}
+
+static bool keys_check(struct gf_courier *courier, const struct gf_destination *site)
+{
+    struct gf_site_scan scan = {.courier = courier, .site = site};
+
+    while (!scan.is_over && !(site->side == 1 && scan.keys_count > 0) && gf_site_scan_step(&scan))
+        continue;
+    gf_buf_deinit(&scan.crowded);
+    if (site->side == 1 && scan.keys_count > 0)
+        return gf_courier_fail(courier, "the second site must have no keys with these prefixes: "
+                                        "delete them, or link the site with the data first");
+    return scan.is_over || gf_courier_fail(courier, "this site was linked meanwhile");
+}
+
+/* The link remembers TLS, so that no restart sends the password in plain text. */
+static bool link_store(struct gf_courier *courier, const struct gf_destination *site,
+                       const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_chain *out = &courier->commands;
+    bool adds_tls = courier->worker->settings.tls_replication && !site->needs_tls;
+    struct gf_bytes replies;
+
+    gf_resp_put_header(out, '*', 3 + count + adds_tls);
+    gf_resp_put_word(out, GF_BYTES("SITE._STORE"));
+    gf_resp_put_number(out, site->number);
+    gf_resp_put_number(out, site->side);
+    for (uint32_t i = 0; i < count + adds_tls; i++)
+        gf_resp_put_word(out, i < count ? words[i] : GF_BYTES("TLS"));
+    courier->commands_count++;
+    replies = gf_courier_run(courier);
+    return gf_courier_next(courier, &replies).size > 0;
+}
+
+bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_destination site;
+    struct gf_site_dialog dialog = {.courier = courier, .site = &site};
+    const char *error = gf_destination_parse_site(words, count, &site);
+    bool has_side;
+
+    GF_ASSERT(!error);
+    has_side = leftovers_await(courier) && side_choose(&dialog, &site);
+    gf_site_dialog_close(&dialog);
+    return has_side && keys_check(courier, &site) && link_store(courier, &site, words, count);
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+/* A partition's goal is the time of its first answer, by its own node's clock. Returns whether all
+ * have passed theirs. */
+static bool goals_look(struct gf_courier *courier, uint64_t *goals_ms)
+{
+    uint32_t count = courier->worker->server->router.partitions_count;
+    bool have_passed = true;
+    struct gf_bytes replies;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (goals_ms[i] != PASSED)
+            age_ask(courier, i);
+    }
+    replies = gf_courier_run(courier);
+    for (uint32_t i = 0; i < count; i++) {
+        struct age age = goals_ms[i] != PASSED ? age_next(courier, &replies) : (struct age){0};
+
+        goals_ms[i] = goals_ms[i] ?: age.now_ms;
+        if (age.horizon_ms > goals_ms[i])
+            goals_ms[i] = PASSED;
+        have_passed &= goals_ms[i] == PASSED;
+    }
+    return have_passed;
+}
+
+static uint64_t link_of(const struct gf_worker *worker)
+{
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+
+    return site ? site->number : 0;
+}
+
+static bool is_copied(struct gf_courier *courier)
+{
+    struct gf_site_dialog dialog = {.courier = courier, /* it uses `site` before it waits */
+                                    .site = gf_hints_destination(courier->worker, GF_SITE_INDEX)};
+    struct gf_site_facts own;
+
+    return gf_site_dialog_ask_own(&dialog, &own) && own.of[GF_FACT_IS_COPIED];
+}
+
+bool gf_site_link_await(struct gf_courier *courier)
+{
+    const struct gf_worker *worker = courier->worker;
+    uint64_t *goals_ms =
+        gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(uint64_t));
+    uint64_t link = link_of(worker);
+    bool has_copy = false, have_passed = false;
+
+    while (link != 0 && link_of(worker) == link && gf_courier_goes_on(courier) && !have_passed) {
+        has_copy = has_copy || is_copied(courier);
+        have_passed = has_copy && goals_look(courier, goals_ms);
+        if (!have_passed)
+            gf_courier_sleep(courier, LOOK_NS);
+    }
+    gf_free(GF_MEMORY_OTHER, goals_ms);
+    courier->error[0] = '\0'; /* a partition that does not answer has just not passed */
+    if (link == 0 || link_of(worker) != link)
+        return gf_courier_fail(courier, "no site is linked");
+    return have_passed;
+}

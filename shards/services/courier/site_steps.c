@@ -1,0 +1,248 @@
+/* See site_steps.h. */
+#include "shards/services/courier/site_steps.h"
+
+#include "core/text.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/hints.h"
+#include "shards/storage/hints/linked_key.h"
+#include "shards/storage/hints/survey.h"
+#include "shards/worker.h"
+
+#define INVITATION_MS "60000" /* the inviting site renews it */
+#define ERASE_STEPS 4u        /* of one merge */
+#define COPY_PART 4u          /* of the limit of hints: the rest is for clients */
+
+static uint64_t number_next(struct gf_args *args)
+{
+    return (uint64_t)gf_args_next_range(args, 0, INT64_MAX, GF_MSG_SYNTAX);
+}
+
+/* Ends the arguments. Returns false after it has answered an error. */
+static bool link_check(struct gf_exec *x, const struct gf_key_edit *edit, uint64_t link)
+{
+    const struct gf_destination *site = gf_hints_site_of(edit->cause.worker, edit->key);
+
+    if (!gf_args_finish(x->args, x->reply))
+        return false;
+    if (site && site->number == link && x->db == 0)
+        return true;
+    gf_reply_error_text(x->reply, "ERR this site has no such link for this key");
+    return false;
+}
+
+/* ---- facts ----------------------------------------------------------------------------------- */
+
+static struct gf_bytes state_run(struct gf_key_edit *edit, const struct gf_bytes *words,
+                                 uint32_t count)
+{
+    return gf_key_edit_read(edit, gf_hints_db(edit->cause.worker, GF_HIDDEN_STATE), words, count);
+}
+
+static uint64_t fact_read(struct gf_key_edit *edit, enum gf_site_fact fact)
+{
+    char field[GF_I64_TEXT_MAX];
+    struct gf_bytes text =
+        state_run(edit, GF_EDIT_WORDS(GF_BYTES("HGET"), edit->key, gf_bytes_of_u64(field, fact)));
+    uint64_t value;
+
+    return text.data && gf_bytes_parse_u64(text, &value) ? value : 0;
+}
+
+static void fact_raise(struct gf_key_edit *edit, enum gf_site_fact fact, uint64_t value)
+{
+    char field[GF_I64_TEXT_MAX], text[GF_I64_TEXT_MAX];
+
+    if (value > fact_read(edit, fact))
+        (void)state_run(edit,
+                        GF_EDIT_WORDS(GF_BYTES("HSET"), edit->key, gf_bytes_of_u64(field, fact),
+                                      gf_bytes_of_u64(text, value)));
+}
+
+/* The facts of another link or invitation go. */
+static void facts_begin(struct gf_key_edit *edit, enum gf_site_fact kind, uint64_t link)
+{
+    if (fact_read(edit, kind) == link)
+        return;
+    (void)state_run(edit, GF_EDIT_WORDS(GF_BYTES("DEL"), edit->key));
+    fact_raise(edit, kind, link);
+}
+
+static const char *why_no_link(const struct gf_worker *worker, struct gf_bytes key)
+{
+    if (!worker->record.on)
+        return "ERR a site needs a log: --durability must not be none";
+    if (key.size > GF_DESTINATION_WORD_MAX)
+        return "ERR a prefix has at most 1024 bytes";
+    if (worker->destinations && gf_destinations_find_feed(worker->destinations, key))
+        return "ERR a link cannot cover the stream of a feed";
+    return NULL;
+}
+
+static void facts_reply(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    const struct gf_destination *site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX);
+    const uint64_t given[] = {
+        [GF_FACT_PROTOCOL] = GF_SITE_PROTOCOL,
+        [GF_FACT_TIME_MS] = x->now_ms,
+        [GF_FACT_LINK] = site ? site->number : 0,
+        [GF_FACT_SIDE] = site ? site->side : 0,
+        [GF_FACT_TERMS] = site ? gf_destination_terms(site) : 0,
+    };
+
+    gf_reply_array(x->reply, GF_FACTS_COUNT);
+    for (enum gf_site_fact fact = 0; fact < GF_FACTS_COUNT; fact++)
+        gf_reply_int(x->reply,
+                     (int64_t)(fact < GF_COUNT(given) ? given[fact] : fact_read(edit, fact)));
+}
+
+void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    const struct gf_destination *site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX);
+    const char *error = why_no_link(edit->cause.worker, edit->key);
+    uint64_t link = number_next(x->args);
+    uint64_t beat = number_next(x->args);
+
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    if (error) {
+        gf_reply_error_text(x->reply, error);
+        return;
+    }
+    if (site && gf_bytes_equal(site->prefixes[0], edit->key)) {
+        facts_begin(edit, GF_FACT_LINK, site->number);
+        fact_raise(edit, GF_FACT_SEEN, site->number == link ? beat : 0);
+    } else if (!site && link != 0 && beat == 0) {
+        facts_begin(edit, GF_FACT_INVITATION, link);
+        (void)state_run(edit,
+                        GF_EDIT_WORDS(GF_BYTES("PEXPIRE"), edit->key, GF_BYTES(INVITATION_MS)));
+    }
+    facts_reply(x, edit);
+}
+
+void gf_site_step_beat(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    uint64_t link = number_next(x->args);
+    uint64_t beat = number_next(x->args);
+    uint64_t is_copied = number_next(x->args);
+
+    if (!link_check(x, edit, link))
+        return;
+    facts_begin(edit, GF_FACT_LINK, link);
+    fact_raise(edit, GF_FACT_BEAT, beat);
+    fact_raise(edit, GF_FACT_IS_COPIED, is_copied);
+    gf_reply_ok(x->reply);
+}
+
+/* ---- messages -------------------------------------------------------------------------------- */
+
+void gf_site_step_message(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    struct gf_buf message = {0}, receipt = {0};
+    struct gf_linked_key linked;
+
+    if (!link_check(x, edit, number_next(x->args)))
+        return;
+    gf_departure_reap(edit);
+    if (gf_site_read(gf_linked_key_open(&linked, edit), &message, &receipt)) {
+        gf_reply_array(x->reply, 2);
+        gf_reply_bulk(x->reply, gf_buf_bytes(&message));
+        gf_reply_bulk(x->reply, gf_buf_bytes(&receipt));
+    } else {
+        gf_reply_array(x->reply, 0);
+    }
+    gf_buf_deinit(&message);
+    gf_buf_deinit(&receipt);
+}
+
+static void message_merge(struct gf_exec *x, struct gf_key_edit *edit, struct gf_bytes message)
+{
+    struct gf_site_merged merged = {.is_unfinished = true};
+    struct gf_linked_key linked;
+    uint64_t lost_count = 0;
+
+    gf_departure_reap(edit);
+    edit->cause.is_merge = true;
+    for (uint32_t i = 0; i < ERASE_STEPS && merged.is_unfinished; i++) {
+        merged = gf_site_merge(gf_linked_key_open(&linked, edit), message);
+        lost_count += merged.lost_count;
+    }
+    edit->cause.worker->hints->figures[GF_SITE_INDEX].conflicts_count += lost_count;
+    if (lost_count > 0)
+        gf_exec_event(x, 0, edit->key, GF_EVENT_GENERIC, "conflict");
+    if (merged.refusal && !merged.is_unfinished)
+        gf_linked_key_reply_refusal(x->reply, merged.refusal);
+    else
+        gf_reply_int(x->reply, !merged.is_unfinished);
+}
+
+void gf_site_step_merge(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    uint64_t link = number_next(x->args);
+    uint64_t side = number_next(x->args);
+    uint64_t deadline_ms = number_next(x->args);
+    struct gf_bytes message = gf_args_next(x->args);
+
+    if (!link_check(x, edit, link))
+        return;
+    if (side != !gf_hints_destination(edit->cause.worker, GF_SITE_INDEX)->side)
+        gf_reply_error_text(x->reply, "ERR this message is not from the other site");
+    else if (x->now_ms > deadline_ms)
+        gf_reply_error_text(x->reply, "TRYAGAIN a message has taken over 30 seconds");
+    else
+        message_merge(x, edit, message);
+}
+
+void gf_site_step_settle(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    uint64_t link = number_next(x->args);
+    struct gf_bytes receipt = gf_args_next(x->args);
+    struct gf_linked_key linked;
+
+    if (!link_check(x, edit, link))
+        return;
+    gf_departure_reap(edit);
+    edit->cause.worker->hints->figures[GF_SITE_INDEX].delivered_count++;
+    gf_reply_int(x->reply, gf_site_confirm(gf_linked_key_open(&linked, edit), receipt));
+}
+
+/* ---- the first copy, and waiting ------------------------------------------------------------- */
+
+void gf_site_step_adopt(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    const struct gf_worker *worker = edit->cause.worker;
+    const struct gf_object *object = gf_key_edit_peek(edit, 0, x->now_ms);
+    uint64_t link = number_next(x->args);
+    const char *reason = NULL;
+    struct gf_linked_key linked;
+
+    if (link != 0 && !link_check(x, edit, link))
+        return;
+    if (object)
+        reason = link == 0 ? gf_site_value_refusal(x->keyspace, object)
+                           : gf_site_adopt(gf_linked_key_open(&linked, edit));
+    if (reason)
+        gf_linked_key_reply_refusal(x->reply, reason);
+    else
+        gf_reply_int(x->reply,
+                     gf_survey_above(worker, gf_survey_limit(worker) / COPY_PART) >> GF_SITE_INDEX);
+}
+
+static uint64_t hints_count(const struct gf_key_edit *edit, uint32_t hidden)
+{
+    const struct gf_keyspace *keyspace =
+        edit->partition->databases[gf_hints_db(edit->cause.worker, hidden)];
+
+    return keyspace ? gf_keyspace_count(keyspace) : 0;
+}
+
+void gf_site_step_age(struct gf_exec *x, struct gf_key_edit *edit)
+{
+    uint64_t waiting_count = hints_count(edit, GF_SITE_INDEX);
+    uint64_t horizon_ms =
+        gf_survey_horizon_ms(edit->cause.worker, edit->partition->id, GF_SITE_INDEX);
+
+    gf_reply_array(x->reply, 3);
+    gf_reply_int(x->reply, (int64_t)x->now_ms);
+    gf_reply_int(x->reply, waiting_count > 0 ? (int64_t)horizon_ms : INT64_MAX);
+    gf_reply_int(x->reply, (int64_t)(waiting_count + hints_count(edit, GF_HIDDEN_STAMPS)));
+}

@@ -1,0 +1,205 @@
+/* See linked_key.h. */
+#include "shards/storage/hints/linked_key.h"
+
+#include <stdio.h>
+
+#include "modules/keyspace/stub.h"
+#include "modules/place.h"
+#include "shards/base/partitions/keys.h"
+#include "shards/server.h"
+#include "shards/storage/hints/capture.h"
+#include "shards/storage/hints/hints.h"
+#include "shards/worker.h"
+
+static uint32_t db_of(const struct gf_worker *worker, enum gf_site_db db)
+{
+    if (db == GF_SITE_DATA)
+        return 0;
+    return gf_hints_db(worker, db == GF_SITE_STAMPS ? GF_HIDDEN_STAMPS : GF_SITE_INDEX);
+}
+
+static struct gf_bytes linked_run(struct gf_site_key *key, enum gf_site_db db,
+                                  const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_key_edit *edit = gf_container(key, struct gf_linked_key, key)->edit;
+
+    return gf_key_edit_run(edit, db_of(edit->cause.worker, db), words, count);
+}
+
+static struct gf_keyspace *linked_keyspace(struct gf_site_key *key, enum gf_site_db db)
+{
+    struct gf_key_edit *edit = gf_container(key, struct gf_linked_key, key)->edit;
+
+    return gf_partition_keyspace(edit->partition, db_of(edit->cause.worker, db));
+}
+
+struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_key_edit *edit)
+{
+    linked->edit = edit;
+    linked->key = (struct gf_site_key){
+        .name = edit->key,
+        .hash = edit->hash,
+        .now_ms = edit->cause.now_ms,
+        .site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX)->side,
+        .run = linked_run,
+        .keyspace = linked_keyspace,
+    };
+    return &linked->key;
+}
+
+static struct gf_site_write write_of(const struct gf_exec *x)
+{
+    return (struct gf_site_write){
+        .row = x->command, .words = x->args->words, .count = x->args->count, .seed = x->seed};
+}
+
+/* ---- refusals -------------------------------------------------------------------------------- */
+
+/* A key as a command sees it, to be read only. */
+struct view {
+    struct gf_site_key key; /* first */
+    const struct gf_worker *worker;
+    struct gf_exec *x;
+    bool has_hints;
+};
+
+static struct gf_keyspace *view_keyspace(struct gf_site_key *key, enum gf_site_db db)
+{
+    const struct view *view = gf_container(key, struct view, key);
+    struct gf_space *space = view->x->space;
+
+    if (db != GF_SITE_DATA && !view->has_hints)
+        return NULL;
+    return space->find(space, db_of(view->worker, db), key->name);
+}
+
+/* Why the value of the first key must not come to the key in word `at`. */
+static const char *arrival_refusal(struct gf_exec *x, uint32_t at)
+{
+    struct gf_bytes name = gf_bytes_of(x->command->name);
+    bool arrives =
+        at == 1 ? x->db != 0
+                : gf_bytes_is(name, "COPY") || gf_bytes_match(GF_BYTES("RENAME*"), name, false);
+    const struct gf_object *object;
+    struct gf_place from;
+
+    if (!arrives)
+        return NULL;
+    from = gf_place_of(x, x->db, x->args->words[1]);
+    object = gf_keyspace_peek_key(from.keyspace, from.hash, from.key, x->now_ms);
+    return object ? gf_site_value_refusal(from.keyspace, object) : NULL;
+}
+
+static const char *key_refusal(struct view *view, uint32_t at)
+{
+    struct gf_exec *x = view->x;
+    struct gf_bytes name = x->args->words[at];
+    const struct gf_destination *site = gf_hints_site_of(view->worker, name);
+    const struct gf_site_write write = write_of(x);
+
+    if (!site || !gf_capture_may_change(x, at))
+        return NULL;
+    view->key =
+        (struct gf_site_key){.name = name,
+                             .hash = gf_keyspace_hash(view->worker->server->hash_seed, name),
+                             .now_ms = x->now_ms,
+                             .site = site->side,
+                             .keyspace = view_keyspace};
+    return gf_site_refusal(&view->key, &write, site->allows_races) ?: arrival_refusal(x, at);
+}
+
+bool gf_linked_key_refuses(const struct gf_worker *worker, struct gf_exec *x, bool has_hints)
+{
+    struct view view = {.worker = worker, .x = x, .has_hints = has_hints};
+    const char *reason = NULL;
+    struct gf_keys keys;
+
+    if (!gf_hints_destination(worker, GF_SITE_INDEX) || !(x->command->flags & GF_WRITE))
+        return false;
+    gf_keys_init(&keys, x->command, x->args->words, x->args->count);
+    for (uint32_t i = 0; i < keys.count && !reason; i++)
+        reason = key_refusal(&view, keys.indexes[i]);
+    gf_keys_deinit(&keys);
+    if (reason)
+        gf_linked_key_reply_refusal(x->reply, reason);
+    return reason != NULL;
+}
+
+void gf_linked_key_reply_refusal(struct gf_reply *reply, const char *reason)
+{
+    char text[GF_HINTS_ERROR_SIZE + sizeof("ERR ")];
+
+    snprintf(text, sizeof(text), "ERR %s", reason);
+    gf_reply_error_text(reply, text);
+}
+
+/* ---- a client's write ------------------------------------------------------------------------ */
+
+struct written {
+    struct gf_bytes key;
+    struct gf_site_write write;
+    bool has_changed;
+};
+
+static struct written *written_of(const struct gf_site_writes *writes, size_t *ret_count)
+{
+    *ret_count = writes->all.size / sizeof(struct written);
+    return (struct written *)(void *)writes->all.data;
+}
+
+static void written_add(struct gf_site_writes *writes, const struct written *it)
+{
+    gf_buf_add(&writes->all, (struct gf_bytes){(const char *)it, sizeof(*it)});
+}
+
+/* A DEL counts even without a key: the other site may have one that is still on its way. */
+void gf_site_writes_prepare(struct gf_site_writes *writes, struct gf_key_edit *edit,
+                            const struct gf_exec *x)
+{
+    struct written it = {
+        .key = edit->key,
+        .write = write_of(x),
+        .has_changed = gf_command_is_sum(x->command) && (x->command->key_flags & GF_KEY_RM),
+    };
+    struct gf_linked_key linked;
+
+    gf_site_before_write(gf_linked_key_open(&linked, edit), &it.write);
+    written_add(writes, &it);
+}
+
+/* A command with many keys changes them in their order. */
+void gf_site_writes_note(struct gf_site_writes *writes, struct gf_bytes key)
+{
+    size_t count;
+    struct written *all = written_of(writes, &count);
+
+    for (size_t i = 0; i < count; i++, writes->last = (writes->last + 1) % count) {
+        if (gf_bytes_equal(all[writes->last].key, key)) {
+            all[writes->last].has_changed = true;
+            return;
+        }
+    }
+    written_add(writes, &(struct written){.key = key, .has_changed = true});
+}
+
+bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_cause *cause)
+{
+    size_t count;
+    struct written *all = written_of(writes, &count);
+    bool has_any = false;
+
+    for (size_t i = 0; i < count; i++) {
+        struct gf_linked_key linked;
+        struct gf_key_edit edit;
+
+        if (all[i].has_changed && gf_hints_site_of(cause->worker, all[i].key)) {
+            gf_key_edit_init(&edit, cause, all[i].key);
+            gf_site_after_write(gf_linked_key_open(&linked, &edit), &all[i].write);
+            gf_key_edit_deinit(&edit);
+            has_any = true;
+        }
+        gf_site_write_deinit(&all[i].write);
+    }
+    gf_buf_deinit(&writes->all);
+    return has_any;
+}
