@@ -63,7 +63,10 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write);
 
 /* gf_site_after_write - stamps what the command has changed. Call it once, with the same now_ms,
  * and only if the command has changed this key (gf_exec_changed). No merge or confirm of the key
- * may come between the two. Without gf_site_before_write, the whole value counts as replaced. */
+ * may come between the two. Without gf_site_before_write, the whole value counts as replaced.
+ *
+ * It may also be called for a DEL that found no key. That deletes a value which has not arrived
+ * yet, or which has expired here and was renewed at the other site. */
 void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write);
 
 void gf_site_write_deinit(struct gf_site_write *write);
