@@ -27,7 +27,8 @@ gf_test(raft ${GF_WAL_FIXTURE})
 # Over a log in memory that completes when it is told to, in the place of raft/wal.c.
 gf_test(raft/journal raft/journal/wal_memory.c raft/journal/replica_fixture.c)
 gf_test(modules support/aggregate_fixture.c support/exec_fixture.c support/exec_reload.c
-        support/exec_words.c support/fake_host.c support/lualibs_fixture.c support/query_fixture.c)
+        support/exec_words.c support/fake_host.c support/lualibs_fixture.c support/query_fixture.c
+        support/site_fixture.c)
 gf_test(shards support/follower_fixture.c support/node_fixture.c support/pair_fixture.c
         support/relay_fixture.c)
 

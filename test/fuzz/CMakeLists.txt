@@ -7,7 +7,7 @@ target_link_libraries(fuzz_main PRIVATE gf_core)
 
 add_library(module_fixtures STATIC ../support/aggregate_fixture.c ../support/exec_fixture.c
             ../support/exec_reload.c ../support/exec_words.c ../support/fake_host.c
-            ../support/lualibs_fixture.c ../support/query_fixture.c)
+            ../support/lualibs_fixture.c ../support/query_fixture.c ../support/site_fixture.c)
 target_include_directories(module_fixtures PRIVATE ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(module_fixtures PUBLIC gf_modules)
 
@@ -50,6 +50,7 @@ gf_fuzz(stream_fuzz.c gf_shards 400)
 gf_fuzz(spread_fuzz.c gf_shards 20000)
 target_link_libraries(spread_fuzz PRIVATE module_fixtures)
 gf_fuzz(dump_fuzz.c module_fixtures 3000)
+gf_fuzz(site_fuzz.c module_fixtures 10000)
 gf_fuzz(revisions_fuzz.c module_fixtures 800)
 gf_fuzz(command_fuzz.c module_fixtures 3000)
 target_sources(command_fuzz PRIVATE ../sim/reply.c)

@@ -1,0 +1,325 @@
+/* What two sites make of concurrent writes, what that costs, and what they refuse. */
+#include <criterion/criterion.h>
+
+#include "modules/sites/value.h"
+#include "support/site_fixture.h"
+
+#define KEY GF_BYTES("k")
+
+static struct site_fixture a, b;
+static struct gf_buf message, receipt;
+
+static void setup(void)
+{
+    site_fixture_init(&a, 0);
+    site_fixture_init(&b, 1);
+}
+
+static void teardown(void)
+{
+    site_fixture_deinit(&a);
+    site_fixture_deinit(&b);
+    gf_buf_deinit(&message);
+    gf_buf_deinit(&receipt);
+}
+
+TestSuite(sites, .init = setup, .fini = teardown, .timeout = 120);
+
+static void pass(uint64_t time_ms)
+{
+    site_advance(&a, time_ms);
+    site_advance(&b, time_ms);
+}
+
+static void run(struct site_fixture *site, const char *line)
+{
+    const char *reply = site_run(site, "%s", line);
+
+    cr_assert(strchr("+:$*", reply[0]), "%s: %s", line, reply);
+    pass(1);
+}
+
+/* Both sites have this write, and have forgotten its stamps. */
+static void given(const char *line)
+{
+    run(&a, line);
+    site_settle(&a, &b);
+    pass(GF_SITE_KEEP_MS);
+}
+
+static void both_answer(const char *line, const char *answer)
+{
+    site_settle(&a, &b);
+    EXEC_EXPECT(&a.exec, line, answer);
+    cr_expect_eq(site_digest(&a, GF_SITE_DATA), site_digest(&b, GF_SITE_DATA), "%s", line);
+}
+
+/* Elements from before the link. */
+static void fill(struct site_fixture *site, bool is_hash, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        char text[GF_I64_TEXT_MAX];
+        struct gf_bytes name = gf_bytes_of_u64(text, i);
+        struct gf_bytes words[] = {gf_bytes_of(is_hash ? "HSET" : "SADD"), KEY, name, name};
+
+        (void)exec_run_words(&site->exec, words, GF_COUNT(words), NULL);
+    }
+}
+
+static struct gf_site_merged deliver(void)
+{
+    message.size = receipt.size = 0;
+    cr_assert(gf_site_read(site_key(&a, KEY), &message, &receipt));
+    return gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message));
+}
+
+Test(sites, the_later_set_wins_and_the_loser_is_counted)
+{
+    run(&a, "SET k a");
+    run(&b, "SET k b");
+    run(&a, "HSET h f a same 1");
+    run(&b, "HSET h f b same 1");
+    run(&a, "INCR n");
+    run(&b, "INCR n");
+    both_answer("MGET k n", "*2\r\n$1\r\nb\r\n$1\r\n2\r\n");
+    cr_expect_eq(a.lost_count + b.lost_count, 2);
+}
+
+Test(sites, a_merge_gives_the_events_of_the_write)
+{
+    static const char *const lines[] = {"SET k 1", "SET k 2", "INCR k", "EXPIRE k 900", "DEL k"};
+
+    for (size_t i = 0; i < GF_COUNT(lines); i++)
+        given(lines[i]);
+    cr_expect(gf_bytes_is(gf_site_bytes(&b.events), "set set incrby expire del "));
+    cr_expect_eq(a.lost_count + b.lost_count, 0);
+}
+
+Test(sites, a_set_takes_one_run_and_leaves_nothing)
+{
+    run(&a, "SET k v");
+    cr_expect_eq(a.runs, 1);
+    site_settle(&a, &b);
+    cr_expect_eq(a.runs, 3);
+    cr_expect_eq(b.runs, 2);
+    pass(GF_SITE_KEEP_MS);
+    cr_expect_eq(site_digest(&a, GF_SITE_STAMPS) | site_digest(&b, GF_SITE_STAMPS), 0);
+}
+
+Test(sites, a_counter_that_overflows_wraps_at_both_sites)
+{
+    given("SET k 9223372036854775806");
+    run(&a, "INCR k");
+    run(&b, "INCR k");
+    both_answer("GET k", "$20\r\n-9223372036854775808\r\n");
+}
+
+Test(sites, a_session_that_is_renewed_in_a_cut_lives)
+{
+    given("SET k v EX 100");
+    run(&b, "EXPIRE k 1000");
+    pass(300000);
+    EXEC_EXPECT(&a.exec, "EXISTS k", ":0\r\n");
+    both_answer("TTL k", ":700\r\n");
+}
+
+Test(sites, a_renewal_counts_after_its_stamp_is_forgotten)
+{
+    given("SET k v");
+    run(&a, "EXPIRE k 10");
+    run(&b, "EXPIRE k 1000");
+    pass(20000);
+    site_send(&b, &a);
+    pass(280000);
+    both_answer("TTL k", ":700\r\n");
+}
+
+Test(sites, a_renewal_does_not_undo_a_deletion)
+{
+    given("SET k v EX 100");
+    run(&a, "DEL k");
+    run(&a, "SET k w EX 5");
+    run(&b, "EXPIRE k 1000");
+    pass(300000);
+    both_answer("EXISTS k", ":0\r\n");
+}
+
+Test(sites, deleting_an_expired_key_beats_its_renewal)
+{
+    given("SET k v EX 100");
+    run(&b, "EXPIRE k 1000");
+    pass(300000);
+    gf_site_after_write(site_key(&a, KEY), &(struct gf_site_write){0});
+    both_answer("EXISTS k", ":0\r\n");
+}
+
+Test(sites, each_new_window_counts_both_sites)
+{
+    for (uint32_t window = 0; window < 4; window++) {
+        run(&a, "INCREX k EX 10 ENX");
+        run(&b, "INCREX k EX 10 ENX");
+        if (window % 2)
+            site_send(&b, &a);
+        both_answer("GET k", "$1\r\n2\r\n");
+        pass(10000);
+    }
+}
+
+Test(sites, nothing_is_read_between_a_deadline_and_its_expiry)
+{
+    run(&a, "SET k v PX 10");
+    a.exec.now_ms += 10;
+    cr_expect_not(gf_site_read(site_key(&a, KEY), &message, &receipt));
+}
+
+/* As a replacement, each of these would erase the other site's earlier element. */
+Test(sites, commands_write_only_their_cells)
+{
+    static const char *const types[][16] = {
+        {"ZADD k 1 a 1 b 1 c", "ZADD k 5 x", "ZMSCORE k x", "ZPOPMIN k 2", "BZPOPMAX no k 0",
+         "ZMPOP 1 k MAX COUNT 2", "BZMPOP 0 1 k MIN", "ZREMRANGEBYRANK k -2 9",
+         "ZREMRANGEBYSCORE k (0 inf", "ZREMRANGEBYLEX k [b +", "ZADD k XX CH 2 a 2 x", "ZREM k a",
+         "GEOADD k 1 2 p", "ZINCRBY k 1 a"},
+        {"SADD k a b c", "SADD k 5", "SINTER k five", "SPOP k", "SPOP k 2", "SMOVE k l a",
+         "SREM k a", "SADD k a d"},
+        {"HSET k a 1 b 2", "HSET k x 5", "HMGET k x", "HMSET k a x", "HSETNX k c x",
+         "HINCRBYFLOAT k a 0.5", "HGETDEL k FIELDS 2 a b", "HSETEX k FXX FIELDS 1 a x"},
+    };
+
+    given("SADD five 5");
+    for (size_t i = 0; i < GF_COUNT(types); i++) {
+        for (size_t j = 3; types[i][j]; j++) {
+            given("DEL k");
+            given(types[i][0]);
+            run(&b, types[i][1]);
+            run(&a, types[i][j]);
+            both_answer(types[i][2], "*1\r\n$1\r\n5\r\n");
+        }
+    }
+}
+
+Test(sites, one_field_in_a_million_sends_little)
+{
+    fill(&a, true, 1000000);
+    run(&a, "HSET k 500000 new");
+    site_settle(&a, &b);
+    cr_expect_lt(a.message_max, 50);
+    EXEC_EXPECT(&b.exec, "HLEN k", ":1\r\n");
+}
+
+Test(sites, a_large_value_is_copied_and_erased_in_steps)
+{
+    fill(&a, true, 10000);
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    both_answer("HLEN k", ":10000\r\n");
+    cr_expect_lt(a.message_max, 8000);
+    run(&a, "DEL k");
+    run(&b, "HSET k later 1");
+    b.runs = 0;
+    cr_expect(deliver().is_unfinished);
+    cr_expect_lt(b.runs, 400);
+    both_answer("HLEN k", ":1\r\n");
+}
+
+Test(sites, the_lag_of_a_busy_key_stays_short)
+{
+    run(&a, "SET k 0");
+    for (uint32_t i = 0; i < 6; i++) {
+        uint64_t read_ms = a.exec.now_ms;
+
+        cr_assert_null(deliver().refusal);
+        run(&a, i < 3 ? "SET k 1" : "INCR k");
+        cr_assert(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
+        cr_expect_eq(gf_site_unconfirmed_since_ms(gf_site_find(&a.key, GF_SITE_UNCONFIRMED)),
+                     read_ms);
+    }
+}
+
+Test(sites, a_value_without_a_command_replaces_the_key)
+{
+    given("SET k v EX 100");
+    (void)exec_run(&a.exec, "SET k w");
+    gf_site_after_write(site_key(&a, KEY), &(struct gf_site_write){0});
+    both_answer("TTL k", ":-1\r\n");
+}
+
+Test(sites, odd_messages_are_refused)
+{
+    site_advance(&a, GF_SITE_AHEAD_MS + 1000);
+    run(&a, "SET k v");
+    cr_expect(strstr(deliver().refusal, "future"));
+    cr_expect(strstr(gf_site_merge(&a.key, gf_site_bytes(&message)).refusal, "other site"));
+    message.size--;
+    cr_expect(strstr(gf_site_merge(&b.key, gf_site_bytes(&message)).refusal, "malformed"));
+    cr_expect(strstr(gf_site_merge(&b.key, GF_BYTES("\2")).refusal, "format"));
+    cr_expect_eq(b.runs, 0);
+}
+
+Test(sites, races_need_the_option)
+{
+    static const char *const lines[] = {
+        "SET k v NX",
+        "SET k v IFEQ w",
+        "SETNX k v",
+        "MSETNX k v",
+        "MSETEX 1 k v NX",
+        "HSETNX k f v",
+        "HSETEX k FNX FIELDS 1 f v",
+        "DELEX k IFEQ v",
+        "DELIFEQ k v",
+        "RENAMENX k l",
+        "JSON.SET k $ 1 NX",
+        "GETDEL k",
+        "LPOP k",
+        "BRPOP k 0",
+        "SPOP k",
+        "ZMPOP 1 k MIN",
+        "BLMOVE k l LEFT LEFT 0",
+        "JSON.ARRPOP k",
+    };
+
+    a.allows_races = false;
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        cr_expect(strstr(site_run(&a, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
+        cr_expect_null(strstr(site_run(&b, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
+    }
+    run(&a, "SET k NX XX");
+    run(&a, "HSETEX h FIELDS 1 NX EX");
+}
+
+Test(sites, what_cannot_be_merged_is_refused)
+{
+    static const char *const lines[][2] = {
+        {"XADD x * f v", "a stream"},
+        {"XGROUP CREATE x g 0 MKSTREAM", "a stream"},
+        {"REV.SET x /a b", "a tree"},
+        {"HEXPIRE x 1 FIELDS 1 f", "fields that expire"},
+        {"HSETEX x FIELDS 1 f v PX 5", "fields that expire"},
+        {"HGETEX x EX 5 FIELDS 1 f", "fields that expire"},
+        {"RESTORE x 0 \25", "a stream"},
+        {"BF.RESERVE x 0.01 1000000", "1 MiB"},
+        {"BF.INSERT x CAPACITY 1000000 ITEMS a", "1 MiB"},
+        {"INCR n", "61 bits"},
+        {"HINCRBY x f -2000000000000000000", "61 bits"},
+        {"SPOP k 2", "one at a time"},
+    };
+
+    fill(&a, false, 2000);
+    run(&a, "INCRBY n 1152921504606846975");
+    for (size_t i = 0; i < GF_COUNT(lines); i++)
+        cr_expect(strstr(site_run(&a, "%s", lines[i][0]), lines[i][1]), "%s", lines[i][0]);
+    run(&a, "DECR n");
+    (void)exec_run(&b.exec, "XADD k * f v");
+    cr_expect(strstr(gf_site_adopt(site_key(&b, KEY)), "a stream"));
+}
+
+Test(sites, a_list_stops_growing_at_its_limit)
+{
+    uint32_t count = 0;
+
+    while (count < 2000 && site_run(&a, "RPUSH k x%0999d", 0)[0] == ':')
+        count++;
+    cr_expect(count > 800 && count < 1050, "%u", count);
+    run(&a, "LTRIM k 0 499");
+    both_answer("LLEN k", ":500\r\n");
+}
