@@ -189,6 +189,10 @@ gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim
             COMMAND ${sim_script} finds $<TARGET_FILE:sim_revisions> 30 "an update is lost"
                     --episode unfenced)
 
+add_subdirectory(sites)
+set(sim_program sim_sites)
+sim_test(sim_sites 1..200 1..20)
+
 add_subdirectory(cold)
 set(sim_program sim_cold)
 sim_test(sim_cold 1..6 5..6)

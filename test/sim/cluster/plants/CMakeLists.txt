@@ -1,4 +1,5 @@
-# sim_plants(<program> <library>) - <program>_planted has the faults of the caller's plants.toml.
+# sim_plants(<program> <library> [NO_SERVER]) - <program>_planted has the faults of the caller's
+# plants.toml.
 function(sim_plants program library)
   # The planted faults test the simulator, so one build is enough.
   if(NOT CMAKE_BUILD_TYPE STREQUAL Debug OR GF_SYSTEM_ALLOC)
@@ -21,7 +22,10 @@ function(sim_plants program library)
   # The linker takes the copies, and so leaves their originals in the libraries.
   add_executable(${program}_planted ${here}/${chooser} ${copies})
   target_include_directories(${program}_planted SYSTEM PRIVATE ${RAFT_INCLUDE})
-  target_link_libraries(${program}_planted PRIVATE ${library} sim_nodes sim_world)
+  target_link_libraries(${program}_planted PRIVATE ${library})
+  if(NOT NO_SERVER IN_LIST ARGN)
+    target_link_libraries(${program}_planted PRIVATE sim_nodes sim_world)
+  endif()
   set_target_properties(${program}_planted PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
                         EXPORT_COMPILE_COMMANDS OFF)
 
