@@ -131,6 +131,7 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
     bool ran = true;
 
     gf_replay_space_init(worker, aside->partition, &space);
+    replay->inner.databases = (uint32_t)worker->settings.databases;
     gf_entry_read(&replay->inner, aside->entry, &limits);
     replay->step = &step;
     for (; ran && step.what != GF_ENTRY_DAMAGED; step.number++) {
