@@ -11,10 +11,15 @@
 #define BATCH_SIZE (512u << 10)
 #define LABEL_WORD_MAX 60u
 
+/* A feed cannot describe SWAPDB, but it can a new copy. */
 static bool is_transient(struct gf_bytes error)
 {
-    static const char *const patterns[] = {"*CLUSTERDOWN *", "*LOADING *", "TRYAGAIN *", "*BUSY *",
-                                           "*ERR a node * was lost *"};
+    static const char *const patterns[] = {"*CLUSTERDOWN *",
+                                           "*LOADING *",
+                                           "TRYAGAIN *",
+                                           "*BUSY *",
+                                           "*ERR a node * was lost *",
+                                           "*database 0 cannot be swapped *"};
 
     for (size_t i = 0; i < GF_COUNT(patterns); i++) {
         if (gf_bytes_match(gf_bytes_of(patterns[i]), error, false))
