@@ -59,6 +59,16 @@ static void detail_find(struct gf_key_edit *reader, const struct gf_feed_change 
     }
 }
 
+/* The clock of a script stands still, and its relative times count from there. That of a source's
+ * writes is far in the past, but they have no relative times. */
+static uint64_t change_time_ms(const struct gf_edit_cause *cause)
+{
+    const struct gf_worker *worker = cause->worker;
+
+    return gf_source_clock_is_on(&worker->source_clock) ? gf_core_now_ms(worker->core)
+                                                        : cause->now_ms;
+}
+
 static void record_push(struct gf_key_edit *edit, uint32_t index, struct gf_feed_record record)
 {
     struct gf_worker *worker = edit->cause.worker;
@@ -67,7 +77,7 @@ static void record_push(struct gf_key_edit *edit, uint32_t index, struct gf_feed
 
     record.number = gf_hints_destination(worker, index)->number;
     record.id = gf_worker_seed(worker);
-    record.time_ms = gf_core_now_ms(worker->core);
+    record.time_ms = change_time_ms(&edit->cause);
     gf_feed_record_format(&record, &bytes);
     reply = gf_key_edit_run(edit, gf_hints_db(worker, index),
                             GF_EDIT_WORDS(GF_BYTES("RPUSH"), edit->key, gf_buf_bytes(&bytes)));
