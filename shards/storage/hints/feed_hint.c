@@ -54,8 +54,10 @@ static void detail_find(struct gf_key_edit *reader, const struct gf_feed_change 
     if (change->command.size > 0) {
         record->kind = GF_FEED_COMMAND;
         record->detail = change->command;
-    } else if (!is_text) {
-        (void)detail_read(reader, object, GF_FEED_DUMP, record); /* else it has no detail */
+    } else if ((is_text || !detail_read(reader, object, GF_FEED_DUMP, record)) && object &&
+               !(change->class & (GF_EVENT_EXPIRED | GF_EVENT_EVICTED))) {
+        record->kind = GF_FEED_LARGE;
+        record->detail = GF_BYTES("1");
     }
 }
 

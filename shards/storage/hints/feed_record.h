@@ -21,6 +21,7 @@ enum gf_feed_detail {
     GF_FEED_COMMAND, /* in RESP */
     GF_FEED_DUMP,
     GF_FEED_SLOTS, /* first-last: the record is about all keys of these */
+    GF_FEED_LARGE, /* the new value is left out */
     GF_FEED_DETAILS_COUNT
 };
 

@@ -14,7 +14,7 @@
 
 static const char *const detail_names[GF_FEED_DETAILS_COUNT] = {
     [GF_FEED_VALUE] = "value", [GF_FEED_JSON] = "json",   [GF_FEED_COMMAND] = "command",
-    [GF_FEED_DUMP] = "dump",   [GF_FEED_SLOTS] = "slots",
+    [GF_FEED_DUMP] = "dump",   [GF_FEED_SLOTS] = "slots", [GF_FEED_LARGE] = "large",
 };
 
 static uint32_t state_db(const struct gf_key_edit *stream)
