@@ -16,6 +16,8 @@
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/late_keys.h"
 #include "shards/storage/hints/capture.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
@@ -226,6 +228,20 @@ bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct
     return true;
 }
 
+/* A value may have expired on its way. The log does not get it, so no later leader could tell.
+ * The other site has a say in the expiry of its keys. */
+static void arrival_reap(const struct gf_edit_cause *cause, const struct gf_parcel *parcel)
+{
+    struct gf_key_edit edit;
+
+    if (parcel->db != 0 || gf_hints_covering(cause->worker, parcel->key) == 0 ||
+        gf_hints_site_of(cause->worker, parcel->key))
+        return;
+    gf_key_edit_init(&edit, cause, parcel->key);
+    gf_departure_reap(&edit);
+    gf_key_edit_deinit(&edit);
+}
+
 /* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
 static void events_emit(const struct step *step, const struct gf_parcel *parcel, struct gf_exec *x)
 {
@@ -279,6 +295,7 @@ static bool put_step(const struct step *step)
     late_key_treat(step, parcel.key, true, gf_late_keys_after);
     events_emit(step, &parcel, &x);
     gf_capture_end(&capture);
+    arrival_reap(&cause, &parcel);
     gf_undo_after(step->undo);
     step->worker->key_counts.changes++;
     return is_stored ? answer_with(step, "+OK\r\n") : answer_error(step, GF_MSG_OOM);

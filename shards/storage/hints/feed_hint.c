@@ -42,11 +42,13 @@ static bool detail_read(struct gf_key_edit *reader, const struct gf_object *obje
 static void detail_find(struct gf_key_edit *reader, const struct gf_feed_change *change,
                         struct gf_feed_record *record)
 {
-    const struct gf_object *object = gf_key_edit_peek(reader, 0, change->alive_ms);
+    const struct gf_object *object = gf_key_edit_peek(reader, 0, 0);
     uint32_t type = object ? gf_object_type(object) : GF_TYPE_IDS;
     bool is_text = type == GF_TYPE_STRING || type == GF_TYPE_JSON;
 
     record->deadline_ms = object ? gf_object_expire_ms(object) : 0;
+    if (record->deadline_ms != 0 && record->deadline_ms <= reader->cause.now_ms)
+        reader->cause.now_ms = record->deadline_ms - 1; /* it came from a node with another time */
     if (change->is_bare ||
         (is_text &&
          detail_read(reader, object, type == GF_TYPE_JSON ? GF_FEED_JSON : GF_FEED_VALUE, record)))
