@@ -1,5 +1,6 @@
-/* See feed_courier.h. Behind its token, a receipt has three RESP strings for each key: its name,
- * the id of its first delivered record, and how many were delivered. */
+/* See feed_courier.h. Behind its token, a receipt has three RESP strings for each *run* of
+ * records: their key, the id of the first, and their number. A run ends with its command, because
+ * another courier may confirm that command's receipt before the next one arrives. */
 #include "shards/services/courier/feed_courier.h"
 
 #include "core/alloc.h"
@@ -38,9 +39,9 @@ struct delivery {
     struct carrier *carrier;
     uint16_t partition;
     uint64_t token;
-    struct gf_buf receipt; /* with the keys before the current one */
+    struct gf_buf receipt; /* with the runs before the current one */
     struct gf_bytes key;
-    uint64_t first_id, count; /* of its records so far */
+    uint64_t first_id, count; /* of its current run */
     struct gf_chain pairs;    /* of key and record, for the next command */
     uint32_t pairs_count;
 };
@@ -75,7 +76,7 @@ static struct gf_bytes bytes_of_token(const uint64_t *token)
     return (struct gf_bytes){(const char *)token, GF_FEED_TOKEN_SIZE};
 }
 
-static void receipt_add_key(struct delivery *d)
+static void receipt_add_run(struct delivery *d)
 {
     _Alignas(8) char inside[sizeof(struct gf_chunk) + 256];
     struct gf_chain note;
@@ -87,13 +88,13 @@ static void receipt_add_key(struct delivery *d)
     gf_resp_put_number(&note, d->first_id);
     gf_resp_put_number(&note, d->count);
     gf_buf_take_chain(&d->receipt, &note);
+    d->count = 0;
 }
 
 static void delivery_flush(struct delivery *d)
 {
     struct carrier *carrier = d->carrier;
     struct gf_chain *out = &carrier->courier->commands;
-    size_t receipt_size = d->receipt.size;
 
     gf_resp_put_header(out, '*', DELIVERY_HEAD_WORDS + 2 * d->pairs_count);
     gf_resp_put_word(out, GF_BYTES("HINTS"));
@@ -104,9 +105,8 @@ static void delivery_flush(struct delivery *d)
     gf_resp_put_word(out, bytes_of_token(&d->token));
     d->token = gf_worker_seed(carrier->courier->worker);
     memcpy(d->receipt.data, &d->token, GF_FEED_TOKEN_SIZE);
-    receipt_add_key(d);
+    receipt_add_run(d);
     gf_resp_put_word(out, gf_buf_bytes(&d->receipt));
-    d->receipt.size = receipt_size;
     gf_chain_splice(out, &d->pairs);
     d->pairs_count = 0;
     carrier->courier->commands_count++;
@@ -131,8 +131,7 @@ static void delivery_add_key(struct delivery *d, struct gf_bytes key, struct gf_
             delivery_flush(d);
         gf_courier_step(d->carrier->courier);
     }
-    receipt_add_key(d);
-    d->count = 0;
+    receipt_add_run(d);
 }
 
 /* Takes the keys of one partition, and their replies. No key may pass the note of a loss. */
