@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "raft/recovery.h"
 #include "shards/base/placement/directory.h"
+#include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/heartbeat.h"
 #include "shards/cluster/ownership/holdings.h"
 #include "shards/cluster/ownership/inheritance.h"
@@ -348,6 +349,16 @@ static void swap_start(struct gf_ownership *ownership, uint32_t id)
 
 /* ---- between two rounds ---------------------------------------------------------------------- */
 
+/* The shared settings say which feeds must hear of a lost partition, or of its expired keys. A node
+ * gets its lease only when it has them, and that starts a round. */
+static bool may_begin(const struct gf_ownership *ownership, uint32_t id)
+{
+    const struct gf_worker *worker = ownership->worker;
+
+    return (!ownership->order.may_begin || ownership->order.may_begin[id]) &&
+           (gf_adoption_is_whole(worker) || worker->core->now_ns < ownership->lease_end_ns);
+}
+
 /* All cores have acted on the order. Returns whether the partition begins to drain. */
 static bool phase_advance(struct gf_ownership *ownership, uint32_t id, bool is_drained)
 {
@@ -367,7 +378,7 @@ static bool phase_advance(struct gf_ownership *ownership, uint32_t id, bool is_d
         GF_ASSERT(state_of(order, id) != GF_PARTITION_SERVED);
         GF_ASSERT(*phase != DRAINING || ownership->held[id] != 0);
         *phase = QUIET;
-        if (must_swap && (ownership->held[id] != 0 || !order->may_begin || order->may_begin[id]))
+        if (must_swap && (ownership->held[id] != 0 || may_begin(ownership, id)))
             swap_start(ownership, id);
     }
     return false;
