@@ -411,6 +411,7 @@ gf_library(shards
   storage/hints/feed_hint.c
   storage/hints/feed_record.c
   storage/hints/feed_stream.c
+  storage/hints/feed_words.c
   storage/hints/hints.c
   storage/hints/key_edit.c
   storage/hints/linked_key.c

@@ -8,6 +8,7 @@
 #include "shards/base/partitions/keys.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/feed_words.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
@@ -22,56 +23,6 @@ struct change_head {
     uint32_t class;
     size_t key_size, event_size, said_size;
 };
-
-/* ---- commands as RESP ------------------------------------------------------------------------ */
-
-static void header_write(struct gf_buf *out, const char *type, uint64_t number)
-{
-    char text[GF_I64_TEXT_MAX];
-
-    gf_buf_add_text(out, type);
-    gf_buf_add(out, gf_bytes_of_u64(text, number));
-    gf_buf_add_text(out, "\r\n");
-}
-
-/* Leaves `out` empty for a long one. The first "*" behind the key becomes `id`, if that is set. */
-static void command_write(struct gf_buf *out, const struct gf_bytes *words, uint32_t count,
-                          struct gf_bytes id)
-{
-    out->size = 0;
-    header_write(out, "*", count);
-    for (uint32_t i = 0; i < count; i++) {
-        struct gf_bytes word = words[i];
-
-        if (i > 1 && id.size > 0 && gf_bytes_is(word, "*")) {
-            word = id;
-            id.size = 0;
-        }
-        if (out->size + word.size > GF_FEED_COMMAND_SIZE_MAX) {
-            out->size = 0;
-            return;
-        }
-        header_write(out, "$", word.size);
-        gf_buf_add(out, word);
-        gf_buf_add_text(out, "\r\n");
-    }
-}
-
-/* The id that the clock has given to the entry of an XADD; or nothing, if the command names one. */
-static void auto_id_write(struct gf_buf *id, const struct gf_key_edit *edit,
-                          const struct gf_args *args)
-{
-    struct gf_id last = gf_feed_stream_last_id(edit);
-
-    for (uint32_t i = 2; i < args->count && !gf_bytes_is(args->words[i], "*"); i++) {
-        struct gf_bytes word = args->words[i];
-        uint64_t ms;
-
-        if (gf_bytes_parse_u64(gf_text_cut(&word, '-'), &ms) && ms == last.ms)
-            return;
-    }
-    gf_text_format(id, "%llu-%llu", (unsigned long long)last.ms, (unsigned long long)last.seq);
-}
 
 /* Its words do the same to any copy of its key. */
 static bool is_repeatable(const struct gf_exec *x)
@@ -97,7 +48,7 @@ static void sink_did(struct gf_event_sink *sink, struct gf_exec *x, const struct
     struct gf_capture *capture = capture_of(sink, x);
 
     if (capture && !gf_command_is_strict(x->command)) /* whose effects only a log takes */
-        command_write(&capture->said, words, count, GF_BYTES(""));
+        gf_feed_words_write(&capture->said, words, count);
 }
 
 /* A change for which Redis has no event is named after its command. */
@@ -249,13 +200,11 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     change->is_bare |=
         gf_bytes_is(change->event, "expire") || gf_bytes_is(change->event, "persist");
     if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
-        struct gf_buf id = {0};
-
-        if (gf_bytes_is(change->event, "xadd"))
-            auto_id_write(&id, edit, x->args);
-        command_write(&capture->said, x->args->words, x->args->count, gf_buf_bytes(&id));
+        if (gf_bytes_is(gf_bytes_of(x->command->name), "XADD"))
+            gf_feed_words_write_xadd(&capture->said, x->args->words, x->args->count, edit);
+        else
+            gf_feed_words_write(&capture->said, x->args->words, x->args->count);
         change->command = gf_buf_bytes(&capture->said);
-        gf_buf_deinit(&id);
     }
     detail = gf_feed_hints_add(edit, feeds, change);
     return detail == GF_FEED_DUMP || (detail == GF_FEED_COMMAND && is_whole);

@@ -5,8 +5,7 @@
 #include "shards/storage/hints/feed_record.h"
 #include "shards/storage/hints/key_edit.h"
 
-#define GF_FEED_VALUE_SIZE_MAX (64u << 10)  /* bytes of a string; about, of another value */
-#define GF_FEED_COMMAND_SIZE_MAX (1u << 20) /* bytes of its words */
+#define GF_FEED_VALUE_SIZE_MAX (64u << 10) /* bytes of a string; about, of another value */
 
 struct gf_feed_change {
     uint32_t class; /* enum gf_event_class */
