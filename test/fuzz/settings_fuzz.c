@@ -2,7 +2,8 @@
  * they are settings that CONFIG REWRITE's file says again.
  *
  * The first byte of the input says which of the three the rest is; words of the command line and
- * variables end with a zero byte. Each input is also read as the text of `search-indexes`.
+ * variables end with a zero byte. Each input is also read as the text of `search-indexes` and of
+ * `hint-destinations`, and as a record of a feed.
  */
 #include "fuzz/fuzz.h"
 
@@ -14,8 +15,10 @@
 #include "core/error.h"
 #include "core/text.h"
 #include "shards/base/settings/definition.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/base/settings/settings.h"
 #include "shards/services/indexes/synonyms_line.h"
+#include "shards/storage/hints/feed_record.h"
 
 #define INPUT_MAX 4096
 #define WORDS_MAX 64
@@ -44,6 +47,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("a--requirepass\0a\nmaxclients 5\0"),
     GF_BYTES("f#\rrequirepass it's\ruser default on >a ~* +@all\rlogfile\rload-module a a\r"),
     GF_BYTES("a--rename-command\0A\0a\0--disabled-commands\0B,C\0--maxmemory-clients\0005%\0"),
+    GF_BYTES("feed 0 5 changes PREFIX a%3B PREFIX  EVENTS hx VALUES MAXLEN 9;feed 7 1 all;"),
+    GF_BYTES("fhint-destinations \"feed 0 5 changes;\"\n"),
+    GF_BYTES("number..id......time....deadline\1\3setvalue"),
     {0},
 };
 
@@ -204,6 +210,36 @@ static void assert_definitions_rewritten(struct gf_bytes rest)
     }
 }
 
+static void assert_destinations_rewritten(struct gf_bytes input)
+{
+    struct gf_destinations *first = gf_destinations_create(input), *again;
+    struct gf_buf text = {0};
+
+    if (!first)
+        return;
+    gf_destinations_write(first, UINT32_MAX, &text);
+    again = gf_destinations_create(gf_buf_bytes(&text));
+    GF_ASSERT(again && again->defined == first->defined);
+    for (struct gf_bytes key = input; key.size > 0; key = gf_text_skip(key, 1))
+        GF_ASSERT(gf_destinations_covering(first, key) == gf_destinations_covering(again, key));
+    gf_destinations_destroy(first);
+    gf_destinations_destroy(again);
+    gf_buf_deinit(&text);
+}
+
+static void assert_record_rewritten(struct gf_bytes input)
+{
+    struct gf_feed_record record;
+    struct gf_buf bytes = {0};
+
+    if (!gf_feed_record_parse(input, &record))
+        return;
+    gf_feed_record_format(&record, &bytes);
+    input.size -= record.kind == GF_FEED_NO_DETAIL ? record.detail.size : 0;
+    GF_ASSERT(gf_bytes_equal(gf_buf_bytes(&bytes), input));
+    gf_buf_deinit(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_settings settings;
@@ -214,6 +250,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < 1 || size > INPUT_MAX)
         return 0;
     assert_definitions_rewritten((struct gf_bytes){(const char *)data, size});
+    assert_destinations_rewritten((struct gf_bytes){(const char *)data, size});
+    assert_record_rewritten((struct gf_bytes){(const char *)data, size});
     memcpy(text, data + 1, size - 1); /* the command line is anybody's to change */
     if (data[0] == 'a' || data[0] == 'e') {
         error = load_words(data[0] == 'e', text, size - 1, &settings);
@@ -223,8 +261,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (error != GF_OK)
         return 0;
-    /* Users are checked and worded anew first (rules_fuzz.c). Indexes are not added to a file. */
-    if (!settings.user[0] && !settings.search_indexes[0])
+    /* Users are checked and worded anew first (rules_fuzz.c). Definitions stay out of a file. */
+    if (!settings.user[0] && !settings.search_indexes[0] && !settings.hint_destinations[0])
         assert_rewritten(&settings, old);
     gf_settings_deinit(&settings);
     return 0;
