@@ -70,13 +70,20 @@ static void change_note(struct gf_capture *capture, const struct gf_event *event
     gf_buf_add(changes, gf_buf_bytes(&capture->said));
 }
 
+static bool is_xadd(const struct gf_exec *x)
+{
+    return x->command && gf_bytes_is(gf_bytes_of(x->command->name), "XADD");
+}
+
+/* An XADD without an event is a repeat that IDMP has only counted. */
 static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
 {
     struct gf_capture *capture = capture_of(sink, event->x);
 
     if (!capture)
         return;
-    if (event->db == 0 && gf_hints_covering(capture->cause.worker, event->key) != 0)
+    if (event->db == 0 && gf_hints_covering(capture->cause.worker, event->key) != 0 &&
+        (event->name || !is_xadd(event->x)))
         change_note(capture, event);
     capture->said.size = 0;
 }
@@ -200,7 +207,7 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     change->is_bare |=
         gf_bytes_is(change->event, "expire") || gf_bytes_is(change->event, "persist");
     if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
-        if (gf_bytes_is(gf_bytes_of(x->command->name), "XADD"))
+        if (is_xadd(x))
             gf_feed_words_write_xadd(&capture->said, x->args->words, x->args->count, edit);
         else
             gf_feed_words_write(&capture->said, x->args->words, x->args->count);
