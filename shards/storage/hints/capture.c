@@ -214,6 +214,10 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
         change->command = gf_buf_bytes(&capture->said);
     }
     detail = gf_feed_hints_add(edit, feeds, change);
+    /* A write without effect is not logged, though it has freed fields. */
+    if (!x->changed && (feeds & GF_ALL_FEEDS) && x->command &&
+        gf_bytes_is(change->event, "hexpired"))
+        gf_key_edit_log_expiry(edit);
     return detail == GF_FEED_DUMP || (detail == GF_FEED_COMMAND && is_whole);
 }
 

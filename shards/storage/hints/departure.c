@@ -147,13 +147,19 @@ void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key)
     event_note(worker, key, GF_EVENT_EVICTED, "evicted");
 }
 
+/* The removal is logged, or a start or the next leader could tell of it again. */
 void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended)
 {
-    if (!is_free(worker, key))
+    struct gf_key_edit edit;
+
+    if (!(gf_hints_covering(worker, key) & GF_ALL_FEEDS) || !is_free(worker, key))
         return;
     event_note(worker, key, GF_EVENT_HASH, "hexpired");
     if (ended)
         event_note(worker, key, GF_EVENT_GENERIC, "del");
+    edit_begin(&edit, worker, key);
+    gf_key_edit_log_expiry(&edit);
+    gf_key_edit_deinit(&edit);
 }
 
 void gf_departure_reap(struct gf_key_edit *edit)
