@@ -193,6 +193,12 @@ add_subdirectory(sites)
 set(sim_program sim_sites)
 sim_test(sim_sites 1..200 1..20)
 
+add_subdirectory(feed)
+set(sim_program sim_feed)
+sim_test(sim_feed 1..8 1..1)
+gf_add_test(sim_feed_cold BUILDS debug LIMIT 900 LABELS sim soak
+            COMMAND sim_feed --seeds 9..16 --cold)
+
 add_subdirectory(cold)
 set(sim_program sim_cold)
 sim_test(sim_cold 1..6 5..6)
