@@ -6,7 +6,7 @@ import time
 import appends
 from commands import SCRIPT, Maker, flat
 from conn import Conn, ask, info
-from contents import check_copy, checked_contents, compare, contents
+from contents import STREAM, check_copy, checked_contents, compare, contents
 from layout import stop
 from support.fixture import eventually
 from support.server import DISASTERS
@@ -128,7 +128,7 @@ def check_memory(run):
         return [(node.name, name, text) for node in run.nodes for name, text in info(node, "all").items()
                 if name in limits and int(text) > limits[name]]
 
-    run.patiently(lambda: Conn(run.nodes[0]).surely([["FLUSHALL"]]))
+    run.patiently(lambda: Conn(run.nodes[0]).surely([["FEED.DROP", STREAM], ["FLUSHALL"]]))
     run.wait_for("empty after FLUSHALL", lambda: not excess(), excess)
 
 

@@ -9,7 +9,7 @@ from support import resp
 from support.server import PATIENCE
 
 PASSING = re.compile("CLUSTERDOWN|LOADING|OOM|BUSY |EXECABORT|UNBLOCKED|TRYAGAIN|MISCONF|was lost|"
-                     "not enough memory")
+                     "HINTSFULL|not enough memory")
 
 
 class Error(str):

@@ -7,6 +7,7 @@ from conn import Conn
 from run import brief
 
 DATABASES = range(13)
+STREAM = "feed"   # of feeds.py; a source does not have it
 READS = {"string": "GET @", "list": "LRANGE @ 0 -1", "set": "SMEMBERS @", "hash": "HGETALL @",
          "zset": "ZRANGE @ 0 -1 WITHSCORES", "stream": "XINFO STREAM @ FULL COUNT 0",
          "ReJSON-RL": "JSON.GET @", "MBbloom--": "DUMP @", "revtree": "REV.GET @  PREFIX",
@@ -58,7 +59,7 @@ def contents(run, server, as_redis=False):
                         for key, kind in zip(keys, kinds))
         details = surely(map(details_request, keys, kinds, values))
         for key, kind, expiry, *value in zip(keys, kinds, times, values, details):
-            if not (as_redis and kind == "revtree"):
+            if not (as_redis and (kind == "revtree" or key == STREAM and run.source)):
                 data[database, key] = [kind, expiry, essence(run.plan, kind, *value)]
     libraries, = surely([["FUNCTION", "LIST", "WITHCODE"]])
     data["functions"] = sorted(pairs(library)["library_code"] for library in libraries)

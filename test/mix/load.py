@@ -9,6 +9,7 @@ import noise
 import probes
 from appends import appender
 from faults import Faults
+from feeds import feeder
 from run import brief
 from tokens import fencer, ring
 
@@ -18,6 +19,7 @@ def clients_for(plan):
     applies = {
         **dict.fromkeys((noise.mixer, noise.blaster, noise.admin, appender, ring, probes.cacher), True),
         noise.filler: plan.ballast,
+        feeder: plan.feed,
         fencer: plan.has_log,
         probes.counter: plan.keeps_writes,
         probes.sleeper: plan.keeps_writes,
@@ -26,7 +28,7 @@ def clients_for(plan):
         probes.listener: not plan.loses_nodes,
     }
     by_name = {client.__name__: client for client in applies}
-    names = ("mixer", "mixer", "admin", "cacher") if plan.source else plan.clients
+    names = ("mixer", "mixer", "admin", "cacher", "feeder") if plan.source else plan.clients
     return [by_name[name] for name in names if applies[by_name[name]]]
 
 

@@ -15,6 +15,7 @@ TEST = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(TEST), str(TEST / "e2e")]
 
 import afterwards                                      # noqa: E402
+import feeds                                           # noqa: E402
 import tokens                                          # noqa: E402
 from commands import LIBRARY                           # noqa: E402
 from conn import Conn, ask                             # noqa: E402
@@ -82,6 +83,8 @@ def play(layout, options):
     ask(run.model, "FUNCTION", "LOAD", LIBRARY)
     layout.start()
     run.patiently(lambda: Conn(run.nodes[0]).surely(INDEXES + FIRST + [["SAVE"]] * plan.has_log))
+    if plan.feed:
+        feeds.begin(layout)
     with contextlib.ExitStack() as beside:
         if plan.archive:
             beside.enter_context(archived(layout))
@@ -98,6 +101,8 @@ def check(layout, data, seed):
     afterwards.check_errors(run)
     if plan.cold:
         afterwards.check_cold(run)
+    if plan.feed:
+        run.copy.check(data)
     tokens.check_fencing(run, data)
     afterwards.check_history(layout)
     if (layout.folder / "archive").exists():

@@ -7,7 +7,7 @@ FAULTS = {layout: f"kill term pause hold evict_clients {more}".split() for layou
     "cache": "join drain",
 }.items()}
 CLIENTS = [*["mixer"] * 4, "blaster", *["appender"] * 3, *["twin", "ring", "fencer"] * 2,
-           "sleeper", "searcher", "listener", "counter", "filler", "admin", "cacher"]
+           "sleeper", "searcher", "listener", "counter", "filler", "admin", "cacher", "feeder"]
 
 
 class Plan:
@@ -55,6 +55,7 @@ class Plan:
         self.fine = pick([0, 1])                  # small values go in pieces and slices, too
         self.edge = pick([0, 0, 1])               # many keys expire while a transaction uses them
         self.policy = self.policy.replace("lru", pick(["lru", "hits"]))
+        self.feed = pick(["", self.types[::3], self.types[1::3]])   # the types that a feed covers
         self.cold = 0                             # values go to disk between commands
         self.timeout = 1000                       # of elections
         self.without = ""                         # a regular expression for templates to leave out

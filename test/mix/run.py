@@ -31,6 +31,7 @@ class Run:
         self.nodes = []        # those that should be running, and that clients use
         self.model = None      # a quiet server with one core
         self.source = None     # the Redis that the nodes follow
+        self.copy = None       # a feeds.Copy
 
         self.history = []      # of appends.Transaction
         self.fenced = []       # the acknowledged writes under a lock
