@@ -26,9 +26,9 @@ gf_library(shards
   services/to_redis/audit.c
   services/to_redis/catch_up.c
   services/to_redis/counts.c
-  services/to_redis/feed.c
   services/to_redis/fetch.c
   services/to_redis/key_queue.c
+  services/to_redis/outflow.c
   services/to_redis/query.c
   services/to_redis/resend.c
   services/to_redis/roster.c

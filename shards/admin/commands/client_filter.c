@@ -370,7 +370,7 @@ bool gf_client_filter_matches(const struct gf_client_filter *filter, struct gf_c
     if (conn->session.is_circuit || conn->session.is_internal || conn == filter->skipped)
         return false;
     if (gf_conn_is_tunnel(conn) && conn->session.is_anchored)
-        return false; /* the tap of a feed on a follower (to_redis/tap.h) */
+        return false; /* the tap of an outflow on a follower (to_redis/tap.h) */
     for (size_t i = 0; i < GF_COUNT(fields); i++) {
         const struct condition *plain = &filter->conditions[i][false];
         const struct condition *negated = &filter->conditions[i][true];

@@ -2,7 +2,7 @@
 #include "shards/services/to_redis/audit.h"
 
 #include "shards/execution/clients/conn_log.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 
 #define ACKS_FOR_YES 4u
@@ -21,13 +21,13 @@
            "for keys in redis.call('INFO', 'keyspace'):gmatch(':keys=(%d+)') do n = n - keys end " \
            "return math.max(n, 0)")
 
-static void ack_ask(struct gf_feed *feed)
+static void ack_ask(struct gf_outflow *outflow)
 {
-    gf_resp_put_request(&feed->out,
+    gf_resp_put_request(&outflow->out,
                         GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
 }
 
-static void question_write(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+static void question_write(struct gf_outflow *outflow, struct gf_bytes script, uint64_t least,
                            uint64_t most)
 {
     char texts[2][GF_I64_TEXT_MAX];
@@ -38,41 +38,41 @@ static void question_write(struct gf_feed *feed, struct gf_bytes script, uint64_
                               gf_bytes_of_u64(texts[0], least),
                               gf_bytes_of_u64(texts[1], most)};
 
-    gf_resp_put_request(&feed->out, GF_QUERY_WORDS(GF_BYTES("WATCH"), KEY));
-    gf_resp_put_request(&feed->out, eval, GF_COUNT(eval));
-    feed->audit.offset = feed->offset + gf_chain_size(&feed->out);
-    feed->audit.acks_count = 0;
-    gf_resp_put_request(&feed->out, &GF_BYTES("MULTI"), 1);
+    gf_resp_put_request(&outflow->out, GF_QUERY_WORDS(GF_BYTES("WATCH"), KEY));
+    gf_resp_put_request(&outflow->out, eval, GF_COUNT(eval));
+    outflow->audit.offset = outflow->offset + gf_chain_size(&outflow->out);
+    outflow->audit.acks_count = 0;
+    gf_resp_put_request(&outflow->out, &GF_BYTES("MULTI"), 1);
     for (uint32_t i = 0; i < ACKS_FOR_YES; i++)
-        ack_ask(feed);
-    gf_resp_put_request(&feed->out, &GF_BYTES("EXEC"), 1);
-    feed->audit.end_offset = feed->offset + gf_chain_size(&feed->out);
-    ack_ask(feed);
+        ack_ask(outflow);
+    gf_resp_put_request(&outflow->out, &GF_BYTES("EXEC"), 1);
+    outflow->audit.end_offset = outflow->offset + gf_chain_size(&outflow->out);
+    ack_ask(outflow);
 }
 
-static bool counts_between(struct gf_feed *feed, struct gf_bytes script, uint64_t least,
+static bool counts_between(struct gf_outflow *outflow, struct gf_bytes script, uint64_t least,
                            uint64_t most)
 {
-    question_write(feed, script, least, most);
-    gf_feed_flush(feed);
-    while (feed->acked_offset < feed->audit.end_offset && gf_feed_await_replica(feed))
+    question_write(outflow, script, least, most);
+    gf_outflow_flush(outflow);
+    while (outflow->acked_offset < outflow->audit.end_offset && gf_outflow_await_replica(outflow))
         continue;
-    return feed->audit.acks_count >= ACKS_FOR_YES;
+    return outflow->audit.acks_count >= ACKS_FOR_YES;
 }
 
 /* A binary search whose range grows from 0, which is the usual count. */
-static uint64_t faults_count_find(struct gf_feed *feed)
+static uint64_t faults_count_find(struct gf_outflow *outflow)
 {
     uint64_t least = 0, most = 0;
 
-    while (most < FAULTS_MAX && !counts_between(feed, FAULTS, least, most)) {
+    while (most < FAULTS_MAX && !counts_between(outflow, FAULTS, least, most)) {
         least = most + 1;
         most = 2 * least;
     }
     while (least < most) {
         uint64_t middle = least + (most - least) / 2;
 
-        if (counts_between(feed, FAULTS, least, middle))
+        if (counts_between(outflow, FAULTS, least, middle))
             most = middle;
         else
             least = middle + 1;
@@ -80,46 +80,46 @@ static uint64_t faults_count_find(struct gf_feed *feed)
     return least;
 }
 
-void gf_audit_begin(struct gf_feed *feed)
+void gf_audit_begin(struct gf_outflow *outflow)
 {
-    GF_ASSERT(feed->audit.state == GF_AUDIT_NEEDLESS);
-    if (!gf_feed_is_for_server(feed))
+    GF_ASSERT(outflow->audit.state == GF_AUDIT_NEEDLESS);
+    if (!gf_outflow_is_for_server(outflow))
         return;
-    if (counts_between(feed, FAULTS, 0, FAULTS_MAX) && !counts_between(feed, FAULTS, 1, 0)) {
-        feed->audit.state = GF_AUDIT_ON;
-        feed->audit.faults_count = faults_count_find(feed);
-        if (!counts_between(feed, MISSING_KEYS, 0, 0) && gf_feed_is_on(feed)) {
-            gf_feed_bar(feed);
-            gf_feed_fail(feed, "it has evicted keys of the snapshot: see its maxmemory");
+    if (counts_between(outflow, FAULTS, 0, FAULTS_MAX) && !counts_between(outflow, FAULTS, 1, 0)) {
+        outflow->audit.state = GF_AUDIT_ON;
+        outflow->audit.faults_count = faults_count_find(outflow);
+        if (!counts_between(outflow, MISSING_KEYS, 0, 0) && gf_outflow_is_on(outflow)) {
+            gf_outflow_bar(outflow);
+            gf_outflow_fail(outflow, "it has evicted keys of the snapshot: see its maxmemory");
         }
-        gf_audit_ask(feed);
-    } else if (gf_feed_is_on(feed)) {
-        feed->audit.state = GF_AUDIT_IMPOSSIBLE;
-        gf_conn_log(feed->conn, GF_INCIDENT_REPLICA_LOST,
+        gf_audit_ask(outflow);
+    } else if (gf_outflow_is_on(outflow)) {
+        outflow->audit.state = GF_AUDIT_IMPOSSIBLE;
+        gf_conn_log(outflow->conn, GF_INCIDENT_REPLICA_LOST,
                     "does not count for CATCH-UP: it cannot be checked without its commands EVAL, "
                     "INFO, SET, DEL, WATCH, MULTI and EXEC");
     }
 }
 
-void gf_audit_ask(struct gf_feed *feed)
+void gf_audit_ask(struct gf_outflow *outflow)
 {
-    if (feed->audit.state == GF_AUDIT_ON)
-        question_write(feed, FAULTS, feed->audit.faults_count, feed->audit.faults_count);
-    else if (feed->terms.is_psync)
-        ack_ask(feed);
+    if (outflow->audit.state == GF_AUDIT_ON)
+        question_write(outflow, FAULTS, outflow->audit.faults_count, outflow->audit.faults_count);
+    else if (outflow->terms.is_psync)
+        ack_ask(outflow);
 }
 
-bool gf_audit_has_passed(struct gf_feed *feed)
+bool gf_audit_has_passed(struct gf_outflow *outflow)
 {
-    if (feed->audit.state != GF_AUDIT_ON)
+    if (outflow->audit.state != GF_AUDIT_ON)
         return true;
-    if (feed->acked_offset < feed->audit.end_offset)
+    if (outflow->acked_offset < outflow->audit.end_offset)
         return false;
-    if (feed->audit.acks_count >= ACKS_FOR_YES)
+    if (outflow->audit.acks_count >= ACKS_FOR_YES)
         return true;
-    gf_feed_bar(feed);
-    gf_feed_fail(feed,
-                 "it has refused a write or evicted a key: see its log. It may lack RedisJSON, "
-                 "RedisBloom, RediSearch, a database or a renamed command");
+    gf_outflow_bar(outflow);
+    gf_outflow_fail(outflow,
+                    "it has refused a write or evicted a key: see its log. It may lack RedisJSON, "
+                    "RedisBloom, RediSearch, a database or a renamed command");
     return false;
 }

@@ -1,4 +1,4 @@
-/* Finds out whether a replica has refused a command or evicted a key. For the feed's fiber.
+/* Finds out whether a replica has refused a command or evicted a key. For the outflow's fiber.
  *
  * A Redis only counts such faults, and acknowledges the bytes all the same. Its primary hears
  * nothing from it but offsets. So a question about that count is put in a way that offsets answer:
@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct gf_feed;
+struct gf_outflow;
 
 enum gf_audit_state {
     GF_AUDIT_NEEDLESS, /* it is a tool, which does not go on after an error in silence */
@@ -33,13 +33,13 @@ struct gf_audit {
 };
 
 /* gf_audit_begin - between the snapshot and the first change. It waits for the replica. */
-void gf_audit_begin(struct gf_feed *feed);
+void gf_audit_begin(struct gf_outflow *outflow);
 
 /* gf_audit_ask - about all that was written so far. It also asks for an acknowledgement. */
-void gf_audit_ask(struct gf_feed *feed);
+void gf_audit_ask(struct gf_outflow *outflow);
 
-/* gf_audit_has_passed - false until the last question is answered. A fault fails the feed. */
-bool gf_audit_has_passed(struct gf_feed *feed);
+/* gf_audit_has_passed - false until the last question is answered. A fault fails the outflow. */
+bool gf_audit_has_passed(struct gf_outflow *outflow);
 
 static inline void gf_audit_note_ack(struct gf_audit *audit, uint64_t offset)
 {

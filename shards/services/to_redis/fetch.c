@@ -7,7 +7,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/streams/stream_rdb.h"
 #include "protocol/rdb/payload.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 #include "shards/worker.h"
 
@@ -17,23 +17,25 @@
 #define QUOTED_MAX 100u /* bytes of a key in the log */
 #define NO_KEY (-2)     /* says PEXPIRETIME */
 
-bool gf_fetch_has_database(const struct gf_feed *feed, uint64_t db)
+bool gf_fetch_has_database(const struct gf_outflow *outflow, uint64_t db)
 {
-    return feed->terms.is_file || db < feed->worker->settings.export_databases;
+    return outflow->terms.is_file || db < outflow->worker->settings.export_databases;
 }
 
-static void key_refuse(struct gf_feed *feed, const struct gf_fetched *fetched, const char *why)
+static void key_refuse(struct gf_outflow *outflow, const struct gf_fetched *fetched,
+                       const char *why)
 {
     struct gf_bytes name = gf_text_head(fetched->key.name, QUOTED_MAX);
 
-    gf_feed_fail(feed, "key '%.*s' of database %u %s", (int)name.size, name.data, fetched->db, why);
+    gf_outflow_fail(outflow, "key '%.*s' of database %u %s", (int)name.size, name.data, fetched->db,
+                    why);
 }
 
-static void loss_note(struct gf_feed *feed, struct gf_key_queue *losses, uint32_t db,
+static void loss_note(struct gf_outflow *outflow, struct gf_key_queue *losses, uint32_t db,
                       struct gf_bytes name)
 {
     if (!gf_key_queue_push(losses, db, name, 0))
-        gf_feed_fail(feed, "there is no memory for the name of a key");
+        gf_outflow_fail(outflow, "there is no memory for the name of a key");
 }
 
 static void loss_forget(struct gf_key_queue *losses, uint32_t db, struct gf_bytes name)
@@ -44,79 +46,79 @@ static void loss_forget(struct gf_key_queue *losses, uint32_t db, struct gf_byte
         gf_key_queue_remove(losses, key);
 }
 
-static void marks_leave_out(struct gf_feed *feed, const struct gf_fetched *fetched)
+static void marks_leave_out(struct gf_outflow *outflow, const struct gf_fetched *fetched)
 {
     struct gf_bytes quoted = gf_text_head(fetched->key.name, QUOTED_MAX);
-    bool is_allowed = feed->worker->settings.export_skip_stream_marks;
+    bool is_allowed = outflow->worker->settings.export_skip_stream_marks;
 
-    if (feed->terms.is_file && !is_allowed)
-        key_refuse(feed, fetched, "has marks of IDMP or XNACK: see export-skip-stream-marks");
-    else if (!feed->has_met_marks)
+    if (outflow->terms.is_file && !is_allowed)
+        key_refuse(outflow, fetched, "has marks of IDMP or XNACK: see export-skip-stream-marks");
+    else if (!outflow->has_met_marks)
         gf_incident_log(
-            feed->worker, GF_INCIDENT_REPLICA_LOST,
+            outflow->worker, GF_INCIDENT_REPLICA_LOST,
             "SYNC: marks of IDMP and XNACK are left out; "
             "the first are in key '%.*s' of database %u%s",
             (int)quoted.size, quoted.data, fetched->db,
             is_allowed ? "" : ". CATCH-UP needs export-skip-stream-marks to count the replica");
-    loss_note(feed, &feed->marked_streams, fetched->db, fetched->key.name);
-    feed->has_met_marks = true;
+    loss_note(outflow, &outflow->marked_streams, fetched->db, fetched->key.name);
+    outflow->has_met_marks = true;
 }
 
-static void value_hand_over(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
+static void value_hand_over(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched)
 {
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
     struct gf_rdb_reader *reader = &fetched->reader;
 
-    if (!gf_rdb_payload_open(reader, fetched->payload, &feed->pace)) {
-        gf_feed_bar(feed);
-        key_refuse(feed, fetched, "has a value that Redis cannot hold, such as a module's");
+    if (!gf_rdb_payload_open(reader, fetched->payload, &outflow->pace)) {
+        gf_outflow_bar(outflow);
+        key_refuse(outflow, fetched, "has a value that Redis cannot hold, such as a module's");
         return;
     }
     if (gf_stream_rdb_has_marks(reader))
-        marks_leave_out(feed, fetched);
-    if (!gf_fetch_has_database(feed, fetched->db))
-        key_refuse(feed, fetched, "is beyond export-databases");
-    else if (reader->version > feed->terms.rdb_version)
-        key_refuse(feed, fetched,
+        marks_leave_out(outflow, fetched);
+    if (!gf_fetch_has_database(outflow, fetched->db))
+        key_refuse(outflow, fetched, "is beyond export-databases");
+    else if (reader->version > outflow->terms.rdb_version)
+        key_refuse(outflow, fetched,
                    "has fields that expire, which need Redis 8 or Valkey 9; "
                    "for Redis 7.4 set export-rdb-version 12");
-    else if (feed->terms.is_file && !gf_rdb_is_portable(reader))
-        key_refuse(feed, fetched,
+    else if (outflow->terms.is_file && !gf_rdb_is_portable(reader))
+        key_refuse(outflow, fetched,
                    "is a stream that Redis 8.8 and Valkey 9.1 cannot read from a file; "
                    "let them follow with REPLICAOF, or use gofish-rdb-export");
     else
         fetch->take(fetch, fetched);
     if (!gf_rdb_ok(&reader->cursor))
-        key_refuse(feed, fetched, "has a damaged value");
+        key_refuse(outflow, fetched, "has a damaged value");
     gf_rdb_reader_deinit(reader);
 }
 
-static void absence_hand_over(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes name)
+static void absence_hand_over(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes name)
 {
-    if (gf_fetch_has_database(fetch->feed, db))
+    if (gf_fetch_has_database(fetch->outflow, db))
         fetch->take(fetch, &(struct gf_fetched){.db = db, .key.name = name});
 }
 
 /* A tree counts as absent, so the replica drops a value that the key had before. */
-static void tree_leave_out(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes name)
+static void tree_leave_out(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes name)
 {
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
     struct gf_bytes quoted = gf_text_head(name, QUOTED_MAX);
-    bool is_allowed = feed->worker->settings.export_skip_trees;
+    bool is_allowed = outflow->worker->settings.export_skip_trees;
 
-    if (feed->terms.is_file && !is_allowed)
-        key_refuse(feed, &(struct gf_fetched){.db = db, .key.name = name},
+    if (outflow->terms.is_file && !is_allowed)
+        key_refuse(outflow, &(struct gf_fetched){.db = db, .key.name = name},
                    "is a tree, which Redis cannot hold: see export-skip-trees");
-    else if (!feed->has_met_tree)
-        gf_incident_log(feed->worker, GF_INCIDENT_REPLICA_LOST,
+    else if (!outflow->has_met_tree)
+        gf_incident_log(outflow->worker, GF_INCIDENT_REPLICA_LOST,
                         "SYNC: trees are left out, because Redis cannot hold them; "
                         "the first is key '%.*s' of database %u%s",
                         (int)quoted.size, quoted.data, db,
                         is_allowed ? ""
                                    : ". CATCH-UP needs export-skip-trees to count the replica");
-    loss_forget(&feed->marked_streams, db, name);
-    loss_note(feed, &feed->trees, db, name);
-    feed->has_met_tree = true;
+    loss_forget(&outflow->marked_streams, db, name);
+    loss_note(outflow, &outflow->trees, db, name);
+    outflow->has_met_tree = true;
     absence_hand_over(fetch, db, name);
 }
 
@@ -142,22 +144,22 @@ static bool key_read(struct gf_query *query, struct gf_fetched *fetched)
 }
 
 /* A replica needs no retry: the key has changed, so it is sent again. */
-static void key_take(struct gf_feed_fetch *fetch, struct gf_query *batch,
+static void key_take(struct gf_outflow_fetch *fetch, struct gf_query *batch,
                      struct gf_fetched *fetched)
 {
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
     struct gf_query retry = {0};
-    bool is_steady = key_read(batch, fetched) || !feed->terms.is_file;
+    bool is_steady = key_read(batch, fetched) || !outflow->terms.is_file;
 
     for (uint32_t i = 0; i < RETRIES && !is_steady; i++) {
         gf_query_deinit(&retry);
-        retry = (struct gf_query){.feed = feed};
+        retry = (struct gf_query){.outflow = outflow};
         key_ask(&retry, fetched->key.name);
         gf_query_run(&retry);
         is_steady = key_read(&retry, fetched);
     }
-    loss_forget(&feed->trees, fetched->db, fetched->key.name);
-    loss_forget(&feed->marked_streams, fetched->db, fetched->key.name);
+    loss_forget(&outflow->trees, fetched->db, fetched->key.name);
+    loss_forget(&outflow->marked_streams, fetched->db, fetched->key.name);
     if (fetched->payload.size == 0)
         absence_hand_over(fetch, fetched->db, fetched->key.name);
     else if (gf_payload_is_own(fetched->payload) && fetched->payload.data[0] == GF_TYPE_REVISIONS)
@@ -165,14 +167,14 @@ static void key_take(struct gf_feed_fetch *fetch, struct gf_query *batch,
     else
         value_hand_over(fetch, fetched);
     gf_query_deinit(&retry);
-    gf_pace_step(&feed->pace, 1 + (uint32_t)(fetched->payload.size / GF_PACE_STEP_SIZE));
+    gf_pace_step(&outflow->pace, 1 + (uint32_t)(fetched->payload.size / GF_PACE_STEP_SIZE));
 }
 
 /* Takes its keys off `names`, and their replies off `sizes`. */
-static void batch_fetch(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes *names,
+static void batch_fetch(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes *names,
                         struct gf_query *sizes)
 {
-    struct gf_query batch = {.feed = fetch->feed};
+    struct gf_query batch = {.outflow = fetch->outflow};
     struct gf_bytes asked = *names;
 
     for (uint64_t size = 0; names->size > 0 && size < BATCH_SIZE;) {
@@ -182,28 +184,28 @@ static void batch_fetch(struct gf_feed_fetch *fetch, uint32_t db, struct gf_byte
         key_ask(&batch, gf_resp_next_text(names));
     }
     gf_query_run(&batch);
-    while (asked.size > names->size && gf_feed_is_on(fetch->feed))
+    while (asked.size > names->size && gf_outflow_is_on(fetch->outflow))
         key_take(fetch, &batch,
                  &(struct gf_fetched){.db = db, .key.name = gf_resp_next_text(&asked)});
     gf_query_deinit(&batch);
 }
 
-static void database_select(struct gf_feed *feed, uint32_t db)
+static void database_select(struct gf_outflow *outflow, uint32_t db)
 {
-    struct gf_query query = {.feed = feed};
+    struct gf_query query = {.outflow = outflow};
     char text[GF_I64_TEXT_MAX];
 
-    if (feed->bridge.conn->session.db != db)
+    if (outflow->bridge.conn->session.db != db)
         (void)gf_query_ask(&query, GF_QUERY_WORDS(GF_BYTES("SELECT"), gf_bytes_of_u64(text, db)));
     gf_query_deinit(&query);
 }
 
 /* Returns the names of the other keys, which lie in `others`. Without this, each renewal of a lease
  * would cost a DUMP of its whole tree. */
-static struct gf_bytes trees_leave_out(struct gf_feed_fetch *fetch, uint32_t db,
+static struct gf_bytes trees_leave_out(struct gf_outflow_fetch *fetch, uint32_t db,
                                        struct gf_bytes names, struct gf_buf *others)
 {
-    struct gf_query types = {.feed = fetch->feed};
+    struct gf_query types = {.outflow = fetch->outflow};
 
     for (struct gf_bytes rest = names; rest.size > 0;) {
         struct gf_bytes name = gf_resp_next_text(&rest);
@@ -211,26 +213,26 @@ static struct gf_bytes trees_leave_out(struct gf_feed_fetch *fetch, uint32_t db,
         gf_query_add(&types, GF_QUERY_WORDS(GF_BYTES("TYPE"), name));
     }
     gf_query_run(&types);
-    while (names.size > 0 && gf_feed_is_on(fetch->feed)) {
+    while (names.size > 0 && gf_outflow_is_on(fetch->outflow)) {
         struct gf_bytes name = gf_resp_next(&names);
 
         if (gf_bytes_equal(gf_query_next(&types), GF_BYTES("+revtree\r\n")))
             tree_leave_out(fetch, db, gf_resp_body(name));
         else
             gf_buf_add(others, name);
-        gf_pace_step(&fetch->feed->pace, 1);
+        gf_pace_step(&fetch->outflow->pace, 1);
     }
     gf_query_deinit(&types);
     return gf_buf_bytes(others);
 }
 
-void gf_fetch_keys(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes names)
+void gf_fetch_keys(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes names)
 {
-    struct gf_query sizes = {.feed = fetch->feed};
+    struct gf_query sizes = {.outflow = fetch->outflow};
     struct gf_buf others = {0};
 
-    database_select(fetch->feed, db);
-    if (fetch->feed->has_met_tree)
+    database_select(fetch->outflow, db);
+    if (fetch->outflow->has_met_tree)
         names = trees_leave_out(fetch, db, names, &others);
     for (struct gf_bytes rest = names; rest.size > 0;) {
         struct gf_bytes name = gf_resp_next_text(&rest);
@@ -238,19 +240,19 @@ void gf_fetch_keys(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes nam
         gf_query_add(&sizes, GF_QUERY_WORDS(GF_BYTES("MEMORY"), GF_BYTES("USAGE"), name));
     }
     gf_query_run(&sizes);
-    while (names.size > 0 && gf_feed_is_on(fetch->feed))
+    while (names.size > 0 && gf_outflow_is_on(fetch->outflow))
         batch_fetch(fetch, db, &names, &sizes);
     gf_query_deinit(&sizes);
     gf_buf_deinit(&others);
 }
 
-void gf_fetch_database(struct gf_feed_fetch *fetch, uint32_t db)
+void gf_fetch_database(struct gf_outflow_fetch *fetch, uint32_t db)
 {
     uint64_t cursor = 0;
 
-    database_select(fetch->feed, db);
+    database_select(fetch->outflow, db);
     do {
-        struct gf_query query = {.feed = fetch->feed};
+        struct gf_query query = {.outflow = fetch->outflow};
         char text[GF_I64_TEXT_MAX];
         struct gf_bytes words[] = {GF_BYTES("SCAN"),  gf_bytes_of_u64(text, cursor),
                                    GF_BYTES("COUNT"), GF_BYTES(SCAN_COUNT),
@@ -260,21 +262,21 @@ void gf_fetch_database(struct gf_feed_fetch *fetch, uint32_t db)
         if (gf_bytes_parse_u64(gf_resp_next_text(&page), &cursor) && gf_resp_is(page, '*'))
             gf_fetch_keys(fetch, db, gf_resp_body(page));
         else
-            gf_feed_fail(fetch->feed, "SCAN has given no keys");
+            gf_outflow_fail(fetch->outflow, "SCAN has given no keys");
         gf_query_deinit(&query);
-        gf_feed_ping(fetch->feed);
-    } while (cursor != 0 && !fetch->has_enough && gf_feed_is_on(fetch->feed));
+        gf_outflow_ping(fetch->outflow);
+    } while (cursor != 0 && !fetch->has_enough && gf_outflow_is_on(fetch->outflow));
 }
 
 struct gf_bytes gf_fetch_libraries(struct gf_query *query)
 {
     static const char of_valkey[] = "server.register_function";
-    const struct gf_feed_terms *terms = &query->feed->terms;
+    const struct gf_outflow_terms *terms = &query->outflow->terms;
     struct gf_bytes payload =
         gf_resp_body(gf_query_ask(query, GF_QUERY_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("DUMP"))));
 
     if (!terms->is_file && !terms->is_valkey && payload.size > 0 &&
         memmem(payload.data, payload.size, of_valkey, strlen(of_valkey)))
-        gf_feed_fail(query->feed, "a library calls %s, which Redis lacks", of_valkey);
+        gf_outflow_fail(query->outflow, "a library calls %s, which Redis lacks", of_valkey);
     return payload;
 }

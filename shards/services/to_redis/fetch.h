@@ -1,5 +1,6 @@
-/* Reads keys and libraries for a feed, on its fiber. What the replica cannot take fails the feed.
- * Only trees of the REV commands and marks of streams are left out instead, and noted in gf_feed.
+/* Reads keys and libraries for an outflow, on its fiber. What the replica cannot take fails the
+ * outflow. Only trees of the REV commands and marks of streams are left out instead, and noted in
+ * gf_outflow.
  *
  * It holds about a megabyte of values at a time, or one larger value.
  */
@@ -7,7 +8,7 @@
 
 #include "protocol/rdb/convert.h"
 
-struct gf_feed;
+struct gf_outflow;
 struct gf_query;
 
 struct gf_fetched {
@@ -18,22 +19,22 @@ struct gf_fetched {
 };
 
 /* Embedded in whoever wants the keys. */
-struct gf_feed_fetch {
-    struct gf_feed *feed;
-    void (*take)(struct gf_feed_fetch *fetch, struct gf_fetched *fetched);
+struct gf_outflow_fetch {
+    struct gf_outflow *outflow;
+    void (*take)(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched);
     const char *type; /* the walk of a database takes only such keys; or NULL */
     bool has_enough;  /* set by `take`: the walk of a database may end */
 };
 
 /* gf_fetch_keys - `names` is a row of RESP strings. */
-void gf_fetch_keys(struct gf_feed_fetch *fetch, uint32_t db, struct gf_bytes names);
+void gf_fetch_keys(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes names);
 
 /* gf_fetch_database - misses no key that is there all the time. It takes none twice, because our
  * SCAN repeats none: Redis would abort on such a file. */
-void gf_fetch_database(struct gf_feed_fetch *fetch, uint32_t db);
+void gf_fetch_database(struct gf_outflow_fetch *fetch, uint32_t db);
 
 /* gf_fetch_libraries - the payload of FUNCTION DUMP, which lies in `query`. */
 struct gf_bytes gf_fetch_libraries(struct gf_query *query);
 
 /* gf_fetch_has_database - the replica has it, as far as the settings tell. */
-bool gf_fetch_has_database(const struct gf_feed *feed, uint64_t db);
+bool gf_fetch_has_database(const struct gf_outflow *outflow, uint64_t db);

@@ -4,7 +4,7 @@
 #include "core/core.h"
 #include "core/error.h"
 #include "core/text.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 
 #define BUSY_NS 50000000u
 
@@ -24,39 +24,40 @@ void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t
     for (uint32_t i = 0; i < count; i++) {
         header_add(&query->bytes, '$', words[i].size);
         if (gf_buf_append(&query->bytes, words[i]) != GF_OK)
-            gf_feed_fail(query->feed, "there is no memory for the name of a key");
+            gf_outflow_fail(query->outflow, "there is no memory for the name of a key");
         gf_buf_add(&query->bytes, GF_BYTES("\r\n"));
     }
     query->count++;
 }
 
-bool gf_query_outwait(struct gf_feed *feed, struct gf_bytes replies)
+bool gf_query_outwait(struct gf_outflow *outflow, struct gf_bytes replies)
 {
-    const struct gf_core *core = feed->bridge.core;
+    const struct gf_core *core = outflow->bridge.core;
     uint64_t end_ns = core->now_ns + BUSY_NS;
 
     while (!gf_text_take(&replies, "-BUSY ")) {
         if (gf_resp_next(&replies).size == 0)
             return false;
     }
-    while (gf_feed_wait(feed) && core->now_ns < end_ns)
+    while (gf_outflow_wait(outflow) && core->now_ns < end_ns)
         continue;
-    return gf_feed_is_on(feed);
+    return gf_outflow_is_on(outflow);
 }
 
-/* Returns the replies; none if the feed has failed. */
-static struct gf_buf commands_run(struct gf_feed *feed, struct gf_bytes commands, uint32_t count)
+/* Returns the replies; none if the outflow has failed. */
+static struct gf_buf commands_run(struct gf_outflow *outflow, struct gf_bytes commands,
+                                  uint32_t count)
 {
-    struct gf_bridge *bridge = &feed->bridge;
+    struct gf_bridge *bridge = &outflow->bridge;
     struct gf_buf bytes = {0};
 
-    if (gf_feed_is_on(feed) && gf_buf_append(&bytes, commands) != GF_OK)
-        gf_feed_fail(feed, "there is no memory for the name of a key");
-    if (!gf_feed_is_on(feed))
+    if (gf_outflow_is_on(outflow) && gf_buf_append(&bytes, commands) != GF_OK)
+        gf_outflow_fail(outflow, "there is no memory for the name of a key");
+    if (!gf_outflow_is_on(outflow))
         return bytes;
     gf_bridge_submit(bridge, &bytes, count);
     while (bridge->owed_count > 0) {
-        if (!gf_feed_wait(feed))
+        if (!gf_outflow_wait(outflow))
             return bytes;
     }
     bytes = bridge->replies;
@@ -71,27 +72,27 @@ void gf_query_run(struct gf_query *query)
 
     do {
         gf_buf_deinit(&replies);
-        replies = commands_run(query->feed, gf_buf_bytes(&query->bytes), query->count);
-    } while (gf_query_outwait(query->feed, gf_buf_bytes(&replies)));
+        replies = commands_run(query->outflow, gf_buf_bytes(&query->bytes), query->count);
+    } while (gf_query_outwait(query->outflow, gf_buf_bytes(&replies)));
     gf_buf_deinit(&query->bytes);
     query->bytes = replies;
     query->rest = gf_buf_bytes(&replies);
 }
 
-struct gf_bytes gf_query_check(struct gf_feed *feed, struct gf_bytes reply)
+struct gf_bytes gf_query_check(struct gf_outflow *outflow, struct gf_bytes reply)
 {
     if (gf_resp_is(reply, '-')) {
         struct gf_bytes why = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
 
         (void)gf_text_take(&why, "ERR ");
-        gf_feed_fail(feed, "%.*s", (int)why.size, why.data);
+        gf_outflow_fail(outflow, "%.*s", (int)why.size, why.data);
     }
-    return gf_feed_is_on(feed) ? reply : GF_BYTES("");
+    return gf_outflow_is_on(outflow) ? reply : GF_BYTES("");
 }
 
 struct gf_bytes gf_query_next(struct gf_query *query)
 {
-    return gf_query_check(query->feed, gf_resp_next(&query->rest));
+    return gf_query_check(query->outflow, gf_resp_next(&query->rest));
 }
 
 struct gf_bytes gf_query_ask(struct gf_query *query, const struct gf_bytes *words, uint32_t count)

@@ -10,7 +10,7 @@
 #include "protocol/rdb/trie.h"
 #include "protocol/rdb/value_requests.h"
 #include "shards/server.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 #include "shards/services/to_redis/tap.h"
 #include "shards/worker.h"
@@ -26,18 +26,18 @@ struct change {
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-static void word_write(struct gf_feed *feed, struct gf_bytes word)
+static void word_write(struct gf_outflow *outflow, struct gf_bytes word)
 {
-    gf_resp_put_header(&feed->out, '$', word.size);
-    gf_pace_append(&feed->pace, &feed->out, word);
-    gf_chain_append(&feed->out, GF_BYTES("\r\n"));
+    gf_resp_put_header(&outflow->out, '$', word.size);
+    gf_pace_append(&outflow->pace, &outflow->out, word);
+    gf_chain_append(&outflow->out, GF_BYTES("\r\n"));
 }
 
-static void command_write(struct gf_feed *feed, const struct gf_bytes *words, uint32_t count)
+static void command_write(struct gf_outflow *outflow, const struct gf_bytes *words, uint32_t count)
 {
-    gf_resp_put_header(&feed->out, '*', count);
+    gf_resp_put_header(&outflow->out, '*', count);
     for (uint32_t i = 0; i < count; i++)
-        word_write(feed, words[i]);
+        word_write(outflow, words[i]);
 }
 
 static void select_write(struct gf_resend *resend, uint32_t db)
@@ -45,99 +45,99 @@ static void select_write(struct gf_resend *resend, uint32_t db)
     char text[GF_I64_TEXT_MAX];
 
     if (resend->db != db)
-        command_write(resend->fetch.feed,
+        command_write(resend->fetch.outflow,
                       GF_QUERY_WORDS(GF_BYTES("SELECT"), gf_bytes_of_u64(text, db)));
     resend->db = db;
 }
 
-static void converted_write(struct gf_feed *feed, struct gf_rdb_reader *reader)
+static void converted_write(struct gf_outflow *outflow, struct gf_rdb_reader *reader)
 {
     struct gf_chain payload = {0};
 
-    gf_rdb_convert_to_payload(reader, feed->terms.rdb_version, &payload);
+    gf_rdb_convert_to_payload(reader, outflow->terms.rdb_version, &payload);
     gf_chain_seal(&payload);
-    gf_resp_put_header(&feed->out, '$', gf_chain_size(&payload));
+    gf_resp_put_header(&outflow->out, '$', gf_chain_size(&payload));
     while (!gf_chain_empty(&payload)) {
         struct gf_bytes piece = gf_chunk_bytes(payload.first);
 
-        gf_pace_append(&feed->pace, &feed->out, piece);
+        gf_pace_append(&outflow->pace, &outflow->out, piece);
         gf_chain_consume(&payload, piece.size);
-        gf_pace_step(&feed->pace, (uint32_t)(piece.size / GF_PACE_STEP_SIZE));
+        gf_pace_step(&outflow->pace, (uint32_t)(piece.size / GF_PACE_STEP_SIZE));
     }
-    gf_chain_append(&feed->out, GF_BYTES("\r\n"));
+    gf_chain_append(&outflow->out, GF_BYTES("\r\n"));
     gf_chain_clear(&payload);
 }
 
-static void restore_write(struct gf_feed *feed, struct gf_fetched *fetched)
+static void restore_write(struct gf_outflow *outflow, struct gf_fetched *fetched)
 {
-    gf_resp_put_header(&feed->out, '*', 6);
-    word_write(feed, GF_BYTES("RESTORE"));
-    word_write(feed, fetched->key.name);
-    gf_resp_put_number(&feed->out, fetched->key.expire_ms);
-    if (feed->terms.rdb_version >= GF_RDB_VERSION_VALKEY &&
+    gf_resp_put_header(&outflow->out, '*', 6);
+    word_write(outflow, GF_BYTES("RESTORE"));
+    word_write(outflow, fetched->key.name);
+    gf_resp_put_number(&outflow->out, fetched->key.expire_ms);
+    if (outflow->terms.rdb_version >= GF_RDB_VERSION_VALKEY &&
         gf_rdb_has_field_expiry(&fetched->reader))
-        converted_write(feed, &fetched->reader);
+        converted_write(outflow, &fetched->reader);
     else
-        word_write(feed, fetched->payload);
-    word_write(feed, GF_BYTES("REPLACE"));
-    word_write(feed, GF_BYTES("ABSTTL"));
+        word_write(outflow, fetched->payload);
+    word_write(outflow, GF_BYTES("REPLACE"));
+    word_write(outflow, GF_BYTES("ABSTTL"));
 }
 
 struct rebuild {
     struct gf_rdb_requests requests;
-    struct gf_feed *feed;
+    struct gf_outflow *outflow;
 };
 
 static bool request_done(struct gf_rdb_requests *requests)
 {
-    struct gf_feed *feed = gf_container(requests, struct rebuild, requests)->feed;
+    struct gf_outflow *outflow = gf_container(requests, struct rebuild, requests)->outflow;
     size_t size = gf_chain_size(&requests->chain);
 
-    gf_chain_splice(&feed->out, &requests->chain);
-    gf_pace_step(&feed->pace, 1 + (uint32_t)(size / GF_PACE_STEP_SIZE));
-    return gf_feed_is_on(feed);
+    gf_chain_splice(&outflow->out, &requests->chain);
+    gf_pace_step(&outflow->pace, 1 + (uint32_t)(size / GF_PACE_STEP_SIZE));
+    return gf_outflow_is_on(outflow);
 }
 
 /* By the commands of its type, where a payload would not do. */
-static void rebuild_write(struct gf_feed *feed, struct gf_fetched *fetched)
+static void rebuild_write(struct gf_outflow *outflow, struct gf_fetched *fetched)
 {
-    struct rebuild rebuild = {.feed = feed};
+    struct rebuild rebuild = {.outflow = outflow};
     struct gf_rdb_key key = fetched->key;
     char text[GF_I64_TEXT_MAX];
 
-    command_write(feed, GF_QUERY_WORDS(GF_BYTES("UNLINK"), key.name));
+    command_write(outflow, GF_QUERY_WORDS(GF_BYTES("UNLINK"), key.name));
     fetched->reader.key = key.name;
     gf_rdb_requests_init(&rebuild.requests, request_done);
     gf_rdb_value_read(&fetched->reader, &rebuild.requests);
     gf_rdb_requests_deinit(&rebuild.requests);
     if (key.expire_ms != 0)
-        command_write(feed, GF_QUERY_WORDS(GF_BYTES("PEXPIREAT"), key.name,
-                                           gf_bytes_of_u64(text, key.expire_ms)));
+        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("PEXPIREAT"), key.name,
+                                              gf_bytes_of_u64(text, key.expire_ms)));
 }
 
-static void key_write(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
+static void key_write(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched)
 {
     struct gf_resend *resend = gf_container(fetch, struct gf_resend, fetch);
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
     size_t size = fetched->payload.size;
 
     select_write(resend, fetched->db);
     if (size == 0)
-        command_write(feed, GF_QUERY_WORDS(GF_BYTES("UNLINK"), fetched->key.name));
+        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("UNLINK"), fetched->key.name));
     else if (gf_rdb_is_portable(&fetched->reader))
-        restore_write(feed, fetched);
+        restore_write(outflow, fetched);
     else
-        rebuild_write(feed, fetched);
+        rebuild_write(outflow, fetched);
     if (size >= LARGE_SIZE && resend->resting.size < RESTING_SIZE_MAX)
         (void)gf_key_queue_push(&resend->resting, fetched->db, fetched->key.name,
-                                feed->worker->core->now_ns + size * REST_NS_PER_BYTE);
+                                outflow->worker->core->now_ns + size * REST_NS_PER_BYTE);
 }
 
 void gf_resend_module_values(struct gf_resend *resend)
 {
     static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME, GF_RDB_TRIE_NAME};
 
-    for (uint32_t db = 0; db < resend->fetch.feed->worker->settings.databases; db++) {
+    for (uint32_t db = 0; db < resend->fetch.outflow->worker->settings.databases; db++) {
         for (size_t i = 0; i < GF_COUNT(types) && resend->lacks_module_values[db]; i++) {
             resend->fetch.type = types[i];
             gf_fetch_database(&resend->fetch, db);
@@ -146,7 +146,7 @@ void gf_resend_module_values(struct gf_resend *resend)
     resend->fetch.type = NULL;
 }
 
-static void losses_forget(struct gf_feed *feed, struct gf_key_queue *losses, uint32_t db)
+static void losses_forget(struct gf_outflow *outflow, struct gf_key_queue *losses, uint32_t db)
 {
     struct gf_queued_key *next;
 
@@ -154,30 +154,30 @@ static void losses_forget(struct gf_feed *feed, struct gf_key_queue *losses, uin
         next = gf_key_queue_next(losses, key);
         if (key->node.db == db)
             gf_key_queue_remove(losses, key);
-        gf_pace_step(&feed->pace, 1);
+        gf_pace_step(&outflow->pace, 1);
     }
 }
 
 void gf_resend_database(struct gf_resend *resend, uint32_t db)
 {
-    struct gf_feed *feed = resend->fetch.feed;
+    struct gf_outflow *outflow = resend->fetch.outflow;
 
-    losses_forget(feed, &feed->trees, db);
-    losses_forget(feed, &feed->marked_streams, db);
-    if (gf_fetch_has_database(feed, db)) {
+    losses_forget(outflow, &outflow->trees, db);
+    losses_forget(outflow, &outflow->marked_streams, db);
+    if (gf_fetch_has_database(outflow, db)) {
         select_write(resend, db);
-        command_write(feed, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
+        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
     }
     gf_fetch_database(&resend->fetch, db);
 }
 
 void gf_resend_libraries(struct gf_resend *resend)
 {
-    struct gf_query query = {.feed = resend->fetch.feed};
+    struct gf_query query = {.outflow = resend->fetch.outflow};
     struct gf_bytes payload = gf_fetch_libraries(&query);
 
-    command_write(query.feed, GF_QUERY_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("RESTORE"), payload,
-                                             GF_BYTES("FLUSH")));
+    command_write(query.outflow, GF_QUERY_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("RESTORE"), payload,
+                                                GF_BYTES("FLUSH")));
     gf_query_deinit(&query);
 }
 
@@ -213,7 +213,7 @@ void gf_resend_keys(struct gf_resend *resend, struct gf_bytes pairs, uint64_t si
     uint32_t count = 0;
 
     if (pairs_count > GF_TAP_KEYS_MAX) {
-        gf_feed_fail(resend->fetch.feed, "a node has reported too many keys");
+        gf_outflow_fail(resend->fetch.outflow, "a node has reported too many keys");
         return;
     }
     for (; pairs_count > 0; pairs_count--) {
@@ -246,7 +246,7 @@ uint64_t gf_resend_rested(struct gf_resend *resend)
 
     for (key = gf_key_queue_next(&resend->resting, NULL); key; key = next) {
         next = gf_key_queue_next(&resend->resting, key);
-        if (key->time_ns <= resend->fetch.feed->worker->core->now_ns)
+        if (key->time_ns <= resend->fetch.outflow->worker->core->now_ns)
             gf_key_queue_remove(&resend->resting, key);
     }
     for (key = gf_key_queue_next(&resend->postponed, NULL); key; key = next) {
@@ -258,14 +258,14 @@ uint64_t gf_resend_rested(struct gf_resend *resend)
     return key ? key->time_ns : UINT64_MAX;
 }
 
-void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed)
+void gf_resend_init(struct gf_resend *resend, struct gf_outflow *outflow)
 {
-    resend->fetch = (struct gf_feed_fetch){.feed = feed, .take = key_write};
+    resend->fetch = (struct gf_outflow_fetch){.outflow = outflow, .take = key_write};
     resend->db = UINT32_MAX;
     resend->lacks_module_values =
-        gf_alloc_zero(GF_MEMORY_OTHER, feed->worker->settings.databases * sizeof(bool));
-    gf_key_queue_init(&resend->resting, feed->worker->server->hash_seed);
-    gf_key_queue_init(&resend->postponed, feed->worker->server->hash_seed);
+        gf_alloc_zero(GF_MEMORY_OTHER, outflow->worker->settings.databases * sizeof(bool));
+    gf_key_queue_init(&resend->resting, outflow->worker->server->hash_seed);
+    gf_key_queue_init(&resend->postponed, outflow->worker->server->hash_seed);
 }
 
 void gf_resend_deinit(struct gf_resend *resend)

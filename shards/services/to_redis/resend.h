@@ -1,4 +1,4 @@
-/* Writes the commands that make a replica's keys what they are now. For the feed's fiber.
+/* Writes the commands that make a replica's keys what they are now. For the outflow's fiber.
  *
  * A key goes as a whole. So a large one *rests* after it was sent, for a time that grows with its
  * size. Its changes in that time go together when the rest is over.
@@ -9,14 +9,14 @@
 #include "shards/services/to_redis/key_queue.h"
 
 struct gf_resend {
-    struct gf_feed_fetch fetch;
+    struct gf_outflow_fetch fetch;
     uint32_t db;                   /* that the replica has selected; UINT32_MAX at first */
     struct gf_key_queue resting;   /* each until its time */
     struct gf_key_queue postponed; /* unsent since their time; each goes once it does not rest */
     bool *lacks_module_values;     /* by database: the snapshot has left some out; owned */
 };
 
-void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed);
+void gf_resend_init(struct gf_resend *resend, struct gf_outflow *outflow);
 void gf_resend_deinit(struct gf_resend *resend);
 
 /* gf_resend_keys - `pairs` is the array of a tap's report. No change is older than `since_ns`. */

@@ -1,4 +1,4 @@
-/* The replicas of this node, for INFO and ROLE. A feed writes its own entry; all cores read. */
+/* The replicas of this node, for INFO and ROLE. An outflow writes its own entry; all cores read. */
 #pragma once
 
 #include <stdatomic.h>
@@ -46,7 +46,7 @@ void gf_roster_release(struct gf_roster_entry *entry);
 void gf_roster_write(struct gf_roster_entry *entry, const struct gf_replica *replica);
 struct gf_replicas gf_roster_read(const struct gf_roster *roster);
 
-/* gf_replica_offset - each feed counts its own bytes. This is the offset to show beside the
+/* gf_replica_offset - each outflow counts its own bytes. This is the offset to show beside the
  * master's: the two are equal when the replica lacks nothing. */
 static inline uint64_t gf_replica_offset(const struct gf_replica *replica, uint64_t master_offset)
 {

@@ -3,7 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 #include "shards/services/to_redis/resend.h"
 #include "shards/services/to_redis/snapshot.h"
@@ -19,7 +19,7 @@ struct checkpoint {
 };
 
 struct rounds {
-    struct gf_feed *feed;
+    struct gf_outflow *outflow;
     struct gf_export_sources *sources;
     struct gf_resend resend;
     uint64_t reported_ns; /* the taps have reported all changes from before this time */
@@ -45,30 +45,30 @@ static uint64_t earlier_of(uint64_t a_ns, uint64_t b_ns)
 
 static void progress_show(struct rounds *rounds, bool has_unsent)
 {
-    struct gf_feed *feed = rounds->feed;
+    struct gf_outflow *outflow = rounds->outflow;
 
-    feed->status.synced_ns = rounds->reached.time_ns;
-    feed->status.is_complete =
-        rounds->reached.time_ns > rounds->begun_ns && feed->audit.state != GF_AUDIT_IMPOSSIBLE &&
-        (!rounds->reached.lacks_trees || feed->worker->settings.export_skip_trees) &&
-        (!rounds->reached.lacks_marks || feed->worker->settings.export_skip_stream_marks);
-    has_unsent |= !feed->status.is_complete;
-    feed->status.offset = feed->offset + has_unsent;
-    feed->status.lacking = rounds->sent.offset - rounds->reached.offset + has_unsent;
+    outflow->status.synced_ns = rounds->reached.time_ns;
+    outflow->status.is_complete =
+        rounds->reached.time_ns > rounds->begun_ns && outflow->audit.state != GF_AUDIT_IMPOSSIBLE &&
+        (!rounds->reached.lacks_trees || outflow->worker->settings.export_skip_trees) &&
+        (!rounds->reached.lacks_marks || outflow->worker->settings.export_skip_stream_marks);
+    has_unsent |= !outflow->status.is_complete;
+    outflow->status.offset = outflow->offset + has_unsent;
+    outflow->status.lacking = rounds->sent.offset - rounds->reached.offset + has_unsent;
 }
 
 static void checkpoint_advance(struct rounds *rounds)
 {
-    struct gf_feed *feed = rounds->feed;
+    struct gf_outflow *outflow = rounds->outflow;
 
-    if (feed->acked_offset < rounds->awaited.offset || !gf_audit_has_passed(feed))
+    if (outflow->acked_offset < rounds->awaited.offset || !gf_audit_has_passed(outflow))
         return;
     rounds->reached = rounds->awaited;
     rounds->awaited = rounds->sent;
     if (rounds->reached.offset == rounds->sent.offset)
         rounds->reached = rounds->sent;
     else
-        gf_audit_ask(feed);
+        gf_audit_ask(outflow);
 }
 
 /* ---- a round --------------------------------------------------------------------------------- */
@@ -76,7 +76,7 @@ static void checkpoint_advance(struct rounds *rounds)
 /* Sends the keys of one core's report (tap.h), and adds the rest to `news`. */
 static void report_take(struct rounds *rounds, struct gf_bytes fields, struct news *news)
 {
-    const struct gf_worker *worker = rounds->feed->worker;
+    const struct gf_worker *worker = rounds->outflow->worker;
     int64_t ownership = gf_resp_number(gf_resp_next(&fields));
     bool has_libraries = gf_resp_number(gf_resp_next(&fields)) != 0;
     struct gf_bytes databases = gf_resp_next_text(&fields);
@@ -85,7 +85,7 @@ static void report_take(struct rounds *rounds, struct gf_bytes fields, struct ne
     struct gf_bytes db;
 
     if (worker->layout.splits_keys && ownership != rounds->sources->ownership)
-        gf_feed_fail(rounds->feed, GF_TAP_MOVED);
+        gf_outflow_fail(rounds->outflow, GF_TAP_MOVED);
     if (has_libraries || databases.size > 0 || gf_resp_count(pairs) > 0)
         progress_show(rounds, true);
     news->has_libraries |= has_libraries;
@@ -100,7 +100,7 @@ static void report_take(struct rounds *rounds, struct gf_bytes fields, struct ne
 /* Returns the age of the oldest change that the taps have not reported; or -1. */
 static int64_t changes_send(struct rounds *rounds)
 {
-    uint64_t databases = rounds->feed->worker->settings.databases;
+    uint64_t databases = rounds->outflow->worker->settings.databases;
     struct news news = {.is_replaced = gf_alloc_zero(GF_MEMORY_OTHER, databases * sizeof(bool)),
                         .age_ns = -1};
 
@@ -125,25 +125,25 @@ static int64_t changes_send(struct rounds *rounds)
 /* Returns whether the next round is due at once. */
 static bool round_run(struct rounds *rounds)
 {
-    struct gf_feed *feed = rounds->feed;
-    uint64_t offset = feed->offset;
-    uint64_t start_ns = feed->worker->core->now_ns;
+    struct gf_outflow *outflow = rounds->outflow;
+    uint64_t offset = outflow->offset;
+    uint64_t start_ns = outflow->worker->core->now_ns;
     int64_t age_ns = changes_send(rounds);
     uint64_t postponed_ns = gf_resend_rested(&rounds->resend);
     bool has_sent;
 
-    gf_feed_flush(feed);
-    has_sent = feed->offset != offset;
+    gf_outflow_flush(outflow);
+    has_sent = outflow->offset != offset;
     if (has_sent)
-        rounds->sent.offset = feed->offset;
+        rounds->sent.offset = outflow->offset;
     if (age_ns < (int64_t)(start_ns - rounds->reported_ns))
         rounds->reported_ns = start_ns - (age_ns > 0 ? (uint64_t)age_ns : 0);
     rounds->sent.time_ns = earlier_of(rounds->reported_ns, postponed_ns);
-    rounds->sent.lacks_trees = feed->trees.size > 0;
-    rounds->sent.lacks_marks = feed->marked_streams.size > 0;
+    rounds->sent.lacks_trees = outflow->trees.size > 0;
+    rounds->sent.lacks_marks = outflow->marked_streams.size > 0;
     checkpoint_advance(rounds);
-    gf_feed_ping(feed);
-    gf_feed_flush(feed);
+    gf_outflow_ping(outflow);
+    gf_outflow_flush(outflow);
     progress_show(rounds, age_ns >= 0 || postponed_ns != UINT64_MAX);
     return has_sent && age_ns >= 0;
 }
@@ -151,56 +151,57 @@ static bool round_run(struct rounds *rounds)
 /* A replica finds the end of the snapshot only if nothing follows it. */
 static void rounds_run(struct rounds *rounds)
 {
-    struct gf_feed *feed = rounds->feed;
+    struct gf_outflow *outflow = rounds->outflow;
 
-    while (!feed->has_acked && gf_feed_await_replica(feed))
+    while (!outflow->has_acked && gf_outflow_await_replica(outflow))
         continue;
-    if (!gf_feed_is_on(feed))
+    if (!gf_outflow_is_on(outflow))
         return;
-    gf_conn_log(feed->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
-    feed->offset = feed->acked_offset = 0;
-    feed->status.is_online = true;
-    gf_audit_begin(feed);
+    gf_conn_log(outflow->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
+    outflow->offset = outflow->acked_offset = 0;
+    outflow->status.is_online = true;
+    gf_audit_begin(outflow);
     gf_resend_module_values(&rounds->resend);
-    gf_feed_flush(feed);
-    rounds->sent.offset = feed->offset;
-    while (round_run(rounds) || gf_feed_await_replica(feed))
+    gf_outflow_flush(outflow);
+    rounds->sent.offset = outflow->offset;
+    while (round_run(rounds) || gf_outflow_await_replica(outflow))
         continue;
 }
 
-static void replica_serve(struct gf_feed *feed, struct gf_export_sources *sources)
+static void replica_serve(struct gf_outflow *outflow, struct gf_export_sources *sources)
 {
     struct rounds rounds = {
-        .feed = feed,
+        .outflow = outflow,
         .sources = sources,
-        .reported_ns = feed->status.synced_ns,
-        .begun_ns = feed->status.synced_ns,
-        .awaited.time_ns = feed->status.synced_ns,
-        .reached.time_ns = feed->status.synced_ns,
+        .reported_ns = outflow->status.synced_ns,
+        .begun_ns = outflow->status.synced_ns,
+        .awaited.time_ns = outflow->status.synced_ns,
+        .reached.time_ns = outflow->status.synced_ns,
     };
 
-    gf_resend_init(&rounds.resend, feed);
+    gf_resend_init(&rounds.resend, outflow);
     gf_export_snapshot_send(sources, &rounds.resend);
     rounds_run(&rounds);
     gf_resend_deinit(&rounds.resend);
 }
 
-void gf_export_run(struct gf_feed *feed)
+void gf_export_run(struct gf_outflow *outflow)
 {
-    struct gf_query query = {.feed = feed};
+    struct gf_query query = {.outflow = outflow};
     struct gf_export_sources sources;
 
     (void)gf_query_ask(&query,
                        GF_QUERY_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
     gf_query_deinit(&query);
-    if (gf_feed_is_barred(feed))
-        gf_feed_fail(feed, "there was data that this Redis cannot hold, moments ago: see the log");
-    gf_export_sources_open(&sources, feed);
+    if (gf_outflow_is_barred(outflow))
+        gf_outflow_fail(outflow,
+                        "there was data that this Redis cannot hold, moments ago: see the log");
+    gf_export_sources_open(&sources, outflow);
     gf_export_snapshot_prepare(&sources);
-    gf_export_sources_tap(&sources, feed->terms.is_file ? "guard" : "open");
-    if (feed->terms.is_file)
+    gf_export_sources_tap(&sources, outflow->terms.is_file ? "guard" : "open");
+    if (outflow->terms.is_file)
         gf_export_snapshot_send(&sources, NULL);
     else
-        replica_serve(feed, &sources);
+        replica_serve(outflow, &sources);
     gf_export_sources_close(&sources);
 }

@@ -1,4 +1,4 @@
-/* The course of a feed: the snapshot, and then rounds that send what has changed.
+/* The course of an outflow: the snapshot, and then rounds that send what has changed.
  *
  * The taps are open before the snapshot begins, and a key is read after its note was taken. So each
  * change is in what is sent, or has a note. Once the replica acknowledges a round, it has all
@@ -6,7 +6,7 @@
  */
 #pragma once
 
-struct gf_feed;
+struct gf_outflow;
 
-/* gf_export_run - the code of a feed. */
-void gf_export_run(struct gf_feed *feed);
+/* gf_export_run - the code of an outflow. */
+void gf_export_run(struct gf_outflow *outflow);

@@ -7,8 +7,8 @@
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/writer.h"
-#include "shards/services/to_redis/feed.h"
 #include "shards/services/to_redis/fetch.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 #include "shards/services/to_redis/resend.h"
 #include "shards/services/to_redis/sources.h"
@@ -18,14 +18,14 @@
 #define NEWLINE_NS 1000000000u
 
 struct snapshot {
-    struct gf_feed_fetch fetch;
+    struct gf_outflow_fetch fetch;
     struct gf_resend *resend;
     uint32_t db; /* of the last key; UINT32_MAX before the first */
 };
 
 /* A walk that sends no key. */
 struct trial {
-    struct gf_feed_fetch fetch;
+    struct gf_outflow_fetch fetch;
     uint64_t newline_ns;
 };
 
@@ -35,130 +35,132 @@ struct trial {
  * hashes whose fields no longer expire. */
 static bool database_is_suspect(const struct gf_export_sources *sources, uint32_t db)
 {
-    bool is_any_suspect = !gf_fetch_has_database(sources->feed, db);
+    bool is_any_suspect = !gf_fetch_has_database(sources->outflow, db);
     char pattern[40];
 
-    if (!is_any_suspect && sources->feed->terms.rdb_version >= GF_RDB_VERSION_FIELD_EXPIRY)
+    if (!is_any_suspect && sources->outflow->terms.rdb_version >= GF_RDB_VERSION_FIELD_EXPIRY)
         return false;
     snprintf(pattern, sizeof(pattern), "db%u:*%s", db, is_any_suspect ? "" : "subexpiry=[1-9]*");
     for (uint32_t i = 0; i < sources->count; i++) {
         for (struct gf_bytes lines = gf_export_sources_text(sources, i); lines.size > 0;) {
             if (gf_bytes_match(gf_bytes_of(pattern), gf_text_cut(&lines, '\n'), false))
                 return true;
-            gf_pace_step(&sources->feed->pace, 1);
+            gf_pace_step(&sources->outflow->pace, 1);
         }
     }
     return false;
 }
 
 /* Bare newlines keep a replica waiting for its reply. */
-static void key_try(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
+static void key_try(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched)
 {
     struct trial *trial = gf_container(fetch, struct trial, fetch);
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
 
     fetch->has_enough |= gf_rdb_has_field_expiry(&fetched->reader);
-    if (!gf_feed_is_on(feed) || feed->worker->core->now_ns - trial->newline_ns < NEWLINE_NS)
+    if (!gf_outflow_is_on(outflow) ||
+        outflow->worker->core->now_ns - trial->newline_ns < NEWLINE_NS)
         return;
-    trial->newline_ns = feed->worker->core->now_ns;
-    gf_chain_append(&feed->conn->out, GF_BYTES("\n"));
-    gf_conn_flush_later(feed->conn);
+    trial->newline_ns = outflow->worker->core->now_ns;
+    gf_chain_append(&outflow->conn->out, GF_BYTES("\n"));
+    gf_conn_flush_later(outflow->conn);
 }
 
-/* A file takes the later version if a key needs it. For a replica, that key fails the feed. */
-static void database_try(struct gf_feed *feed, uint32_t db)
+/* A file takes the later version if a key needs it. For a replica, that key fails the outflow. */
+static void database_try(struct gf_outflow *outflow, uint32_t db)
 {
-    struct trial trial = {{.feed = feed, .take = key_try}, feed->worker->core->now_ns};
-    uint32_t version = feed->terms.rdb_version;
+    struct trial trial = {{.outflow = outflow, .take = key_try}, outflow->worker->core->now_ns};
+    uint32_t version = outflow->terms.rdb_version;
 
-    if (feed->terms.is_file)
-        feed->terms.rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
+    if (outflow->terms.is_file)
+        outflow->terms.rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
     gf_fetch_database(&trial.fetch, db);
     if (!trial.fetch.has_enough)
-        feed->terms.rdb_version = version;
+        outflow->terms.rdb_version = version;
 }
 
 void gf_export_snapshot_prepare(struct gf_export_sources *sources)
 {
-    struct gf_feed *feed = sources->feed;
+    struct gf_outflow *outflow = sources->outflow;
 
-    if (feed->terms.rdb_version == 0)
-        feed->terms.rdb_version = (uint32_t)feed->worker->settings.export_rdb_version;
-    if (feed->terms.omits_keys)
+    if (outflow->terms.rdb_version == 0)
+        outflow->terms.rdb_version = (uint32_t)outflow->worker->settings.export_rdb_version;
+    if (outflow->terms.omits_keys)
         return;
     gf_export_sources_ask(sources, GF_QUERY_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));
-    for (uint32_t db = 0; db < feed->worker->settings.databases; db++) {
+    for (uint32_t db = 0; db < outflow->worker->settings.databases; db++) {
         if (database_is_suspect(sources, db))
-            database_try(feed, db);
+            database_try(outflow, db);
     }
 }
 
 /* ---- the file -------------------------------------------------------------------------------- */
 
-static void libraries_write(struct gf_feed *feed, struct gf_bytes payload)
+static void libraries_write(struct gf_outflow *outflow, struct gf_bytes payload)
 {
     struct gf_rdb_reader reader;
 
-    if (!gf_rdb_payload_verify(&reader, payload, &feed->pace)) {
-        gf_feed_fail(feed, "the libraries are damaged");
+    if (!gf_rdb_payload_verify(&reader, payload, &outflow->pace)) {
+        gf_outflow_fail(outflow, "the libraries are damaged");
         return;
     }
     while (gf_rdb_functions_next(&reader))
-        gf_rdb_function_write(&feed->out, reader.library);
+        gf_rdb_function_write(&outflow->out, reader.library);
     gf_rdb_reader_deinit(&reader);
 }
 
 /* Returns whether the key goes as a command later. A server survives one that it cannot take. */
 static bool key_postpone(struct gf_resend *resend, const struct gf_fetched *fetched)
 {
-    struct gf_feed *feed = resend->fetch.feed;
+    struct gf_outflow *outflow = resend->fetch.outflow;
 
-    if (fetched->reader.type == GF_RDB_MODULE_2 && gf_feed_is_for_server(feed)) {
+    if (fetched->reader.type == GF_RDB_MODULE_2 && gf_outflow_is_for_server(outflow)) {
         resend->lacks_module_values[fetched->db] = true;
         return true;
     }
     if (gf_rdb_is_portable(&fetched->reader))
         return false;
     if (!gf_key_queue_push(&resend->postponed, fetched->db, fetched->key.name,
-                           feed->status.synced_ns))
-        gf_feed_fail(feed, "there is no memory for the name of a key");
+                           outflow->status.synced_ns))
+        gf_outflow_fail(outflow, "there is no memory for the name of a key");
     return true;
 }
 
 /* An auxiliary field, which loaders ignore, keeps a replica from timing out meanwhile. */
-static void filler_write(struct gf_feed *feed)
+static void filler_write(struct gf_outflow *outflow)
 {
-    if (feed->worker->core->now_ns - feed->status.heard_ns < NEWLINE_NS)
+    if (outflow->worker->core->now_ns - outflow->status.heard_ns < NEWLINE_NS)
         return;
-    gf_rdb_write_number(&feed->out, GF_RDB_AUX, 1);
-    gf_rdb_write_string(&feed->out, GF_BYTES("gofish-filler"));
-    gf_rdb_write_string(&feed->out, GF_BYTES(""));
-    gf_feed_flush(feed);
+    gf_rdb_write_number(&outflow->out, GF_RDB_AUX, 1);
+    gf_rdb_write_string(&outflow->out, GF_BYTES("gofish-filler"));
+    gf_rdb_write_string(&outflow->out, GF_BYTES(""));
+    gf_outflow_flush(outflow);
 }
 
-static void key_write(struct gf_feed_fetch *fetch, struct gf_fetched *fetched)
+static void key_write(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched)
 {
     struct snapshot *snapshot = gf_container(fetch, struct snapshot, fetch);
-    struct gf_feed *feed = fetch->feed;
+    struct gf_outflow *outflow = fetch->outflow;
 
     if (fetched->payload.size == 0)
         return;
     if (snapshot->resend && key_postpone(snapshot->resend, fetched)) {
-        filler_write(feed);
+        filler_write(outflow);
         return;
     }
     if (snapshot->db != fetched->db) {
         snapshot->db = fetched->db;
-        gf_rdb_write_number(&feed->out, GF_RDB_DATABASE, 1);
-        gf_rdb_write_length(&feed->out, fetched->db);
+        gf_rdb_write_number(&outflow->out, GF_RDB_DATABASE, 1);
+        gf_rdb_write_length(&outflow->out, fetched->db);
     }
-    gf_rdb_convert_to_record(&fetched->reader, feed->terms.rdb_version, fetched->key, &feed->out);
+    gf_rdb_convert_to_record(&fetched->reader, outflow->terms.rdb_version, fetched->key,
+                             &outflow->out);
 }
 
 /* See counts.h. An older leader does not tell. */
-static int64_t count_ask(struct gf_feed *feed, struct gf_bytes subject)
+static int64_t count_ask(struct gf_outflow *outflow, struct gf_bytes subject)
 {
-    struct gf_query query = {.feed = feed};
+    struct gf_query query = {.outflow = outflow};
     int64_t count;
 
     gf_query_add(&query, GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("COUNT"), subject));
@@ -171,45 +173,46 @@ static int64_t count_ask(struct gf_feed *feed, struct gf_bytes subject)
 /* A replica gets moved data afterwards, and a file cannot. */
 static void keys_write(struct snapshot *snapshot, struct gf_export_sources *sources)
 {
-    struct gf_feed *feed = sources->feed;
-    int64_t moves = feed->terms.is_file ? count_ask(feed, GF_BYTES("MOVES")) : 0;
-    int64_t changes = feed->terms.is_file ? count_ask(feed, GF_BYTES("CHANGES")) : 0;
+    struct gf_outflow *outflow = sources->outflow;
+    int64_t moves = outflow->terms.is_file ? count_ask(outflow, GF_BYTES("MOVES")) : 0;
+    int64_t changes = outflow->terms.is_file ? count_ask(outflow, GF_BYTES("CHANGES")) : 0;
 
-    for (uint32_t db = 0; db < feed->worker->settings.databases; db++)
+    for (uint32_t db = 0; db < outflow->worker->settings.databases; db++)
         gf_fetch_database(&snapshot->fetch, db);
-    if (!feed->terms.is_file)
+    if (!outflow->terms.is_file)
         return;
     gf_export_sources_tap(sources, "poll");
-    if (count_ask(feed, GF_BYTES("CHANGES")) != changes &&
-        count_ask(feed, GF_BYTES("MOVES")) != moves)
-        gf_feed_fail(feed, "the file may lack what RENAME, LMOVE or the like have moved meanwhile; "
-                           "use CLIENT PAUSE, or gofish-backup");
+    if (count_ask(outflow, GF_BYTES("CHANGES")) != changes &&
+        count_ask(outflow, GF_BYTES("MOVES")) != moves)
+        gf_outflow_fail(outflow,
+                        "the file may lack what RENAME, LMOVE or the like have moved meanwhile; "
+                        "use CLIENT PAUSE, or gofish-backup");
 }
 
 static void file_write(struct gf_export_sources *sources, struct gf_bytes libraries,
                        struct gf_resend *resend)
 {
-    struct gf_feed *feed = sources->feed;
+    struct gf_outflow *outflow = sources->outflow;
     struct snapshot snapshot = {
-        .fetch = {.feed = feed, .take = key_write}, .resend = resend, .db = UINT32_MAX};
+        .fetch = {.outflow = outflow, .take = key_write}, .resend = resend, .db = UINT32_MAX};
     uint64_t checksum = 0;
 
-    gf_feed_flush(feed);
-    feed->checksum = &checksum;
-    gf_rdb_write_header(&feed->out, feed->terms.rdb_version);
-    if (!feed->terms.omits_libraries)
-        libraries_write(feed, libraries);
-    if (!feed->terms.omits_keys)
+    gf_outflow_flush(outflow);
+    outflow->checksum = &checksum;
+    gf_rdb_write_header(&outflow->out, outflow->terms.rdb_version);
+    if (!outflow->terms.omits_libraries)
+        libraries_write(outflow, libraries);
+    if (!outflow->terms.omits_keys)
         keys_write(&snapshot, sources);
-    gf_rdb_write_number(&feed->out, GF_RDB_END, 1);
-    gf_feed_flush(feed);
-    feed->checksum = NULL;
-    gf_rdb_write_number(&feed->out, checksum, GF_RDB_CHECKSUM_SIZE);
+    gf_rdb_write_number(&outflow->out, GF_RDB_END, 1);
+    gf_outflow_flush(outflow);
+    outflow->checksum = NULL;
+    gf_rdb_write_number(&outflow->out, checksum, GF_RDB_CHECKSUM_SIZE);
 }
 
-static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
+static struct gf_bytes id_draw(const struct gf_outflow *outflow, char id[ID_SIZE])
 {
-    struct gf_driver *driver = feed->worker->core->driver;
+    struct gf_driver *driver = outflow->worker->core->driver;
 
     driver->ops->random(driver, id, ID_SIZE);
     for (uint32_t i = 0; i < ID_SIZE; i++)
@@ -217,26 +220,26 @@ static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
     return (struct gf_bytes){id, ID_SIZE};
 }
 
-/* No two feeds send the same bytes, so each has a replication id of its own. */
+/* No two outflows send the same bytes, so each has a replication id of its own. */
 void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_resend *resend)
 {
-    struct gf_feed *feed = sources->feed;
-    struct gf_query query = {.feed = feed};
+    struct gf_outflow *outflow = sources->outflow;
+    struct gf_query query = {.outflow = outflow};
     struct gf_bytes libraries = gf_fetch_libraries(&query);
     char id[ID_SIZE];
     struct gf_bytes mark;
 
-    if (feed->terms.is_psync) {
-        gf_chain_append(&feed->out, GF_BYTES("+FULLRESYNC "));
-        gf_chain_append(&feed->out, id_draw(feed, id));
-        gf_chain_append(&feed->out, GF_BYTES(" 0\r\n"));
+    if (outflow->terms.is_psync) {
+        gf_chain_append(&outflow->out, GF_BYTES("+FULLRESYNC "));
+        gf_chain_append(&outflow->out, id_draw(outflow, id));
+        gf_chain_append(&outflow->out, GF_BYTES(" 0\r\n"));
     }
-    mark = id_draw(feed, id);
-    gf_chain_append(&feed->out, GF_BYTES("$EOF:"));
-    gf_chain_append(&feed->out, mark);
-    gf_chain_append(&feed->out, GF_BYTES("\r\n"));
+    mark = id_draw(outflow, id);
+    gf_chain_append(&outflow->out, GF_BYTES("$EOF:"));
+    gf_chain_append(&outflow->out, mark);
+    gf_chain_append(&outflow->out, GF_BYTES("\r\n"));
     file_write(sources, libraries, resend);
-    gf_chain_append(&feed->out, mark);
-    gf_feed_flush(feed);
+    gf_chain_append(&outflow->out, mark);
+    gf_outflow_flush(outflow);
     gf_query_deinit(&query);
 }

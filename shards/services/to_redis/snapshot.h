@@ -1,4 +1,4 @@
-/* The first part of a feed: an RDB file with all keys, each as it was when the walk came by. */
+/* The first part of an outflow: an RDB file with all keys, each as it was when the walk came by. */
 #pragma once
 
 struct gf_export_sources;

@@ -13,7 +13,7 @@
 #include "shards/execution/requests/session.h"
 #include "shards/services/to_redis/catch_up.h"
 #include "shards/services/to_redis/counts.h"
-#include "shards/services/to_redis/feed.h"
+#include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/rounds.h"
 #include "shards/services/to_redis/tap.h"
 #include "shards/worker.h"
@@ -21,9 +21,9 @@
 #define VALKEY_WITH_FIELD_EXPIRY 9u
 
 struct gf_export {
-    struct gf_feed_terms terms;
-    struct gf_feed *feed; /* of a replica; or NULL */
-    struct gf_tap *tap;   /* of a feed's connection to this node; or NULL */
+    struct gf_outflow_terms terms;
+    struct gf_outflow *outflow; /* of a replica; or NULL */
+    struct gf_tap *tap;         /* of an outflow's connection to this node; or NULL */
 };
 
 static struct gf_export *export_of(struct gf_conn *conn)
@@ -39,8 +39,8 @@ void gf_export_leave(struct gf_conn *conn)
 {
     if (!conn->exporting)
         return;
-    if (conn->exporting->feed)
-        gf_feed_leave(conn->exporting->feed);
+    if (conn->exporting->outflow)
+        gf_outflow_leave(conn->exporting->outflow);
     gf_tap_close(conn->exporting->tap);
     gf_free(GF_MEMORY_OTHER, conn->exporting);
     conn->exporting = NULL;
@@ -53,7 +53,7 @@ static void refuse(struct gf_exec *x, const char *why)
 
 /* ---- SYNC, PSYNC ----------------------------------------------------------------------------- */
 
-static const char *why_no_feed(const struct gf_conn *conn)
+static const char *why_no_outflow(const struct gf_conn *conn)
 {
     const struct gf_session *session = &conn->session;
 
@@ -70,7 +70,7 @@ static const char *why_no_feed(const struct gf_conn *conn)
 static void sync_run(struct gf_exec *x)
 {
     struct gf_conn *conn = gf_session_of(x)->conn;
-    const char *why = why_no_feed(conn);
+    const char *why = why_no_outflow(conn);
 
     if (conn->limits && !gf_rights_allow_reading_all(conn->limits)) {
         gf_reply_error_explain(x->reply, GF_MSG_NOPERM,
@@ -82,8 +82,8 @@ static void sync_run(struct gf_exec *x)
         return;
     }
     conn->exporting->terms.is_psync = x->args->count > 1;
-    conn->exporting->feed = gf_feed_create(conn, &conn->exporting->terms, gf_export_run);
-    if (!conn->exporting->feed) {
+    conn->exporting->outflow = gf_outflow_create(conn, &conn->exporting->terms, gf_export_run);
+    if (!conn->exporting->outflow) {
         refuse(x, "this node has too many replicas");
         return;
     }
@@ -96,7 +96,7 @@ static void sync_run(struct gf_exec *x)
 
 /* ---- REPLCONF: the terms. Each returns whether the value is good. ---------------------------- */
 
-static bool port_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool port_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     uint64_t port;
 
@@ -107,7 +107,7 @@ static bool port_take(struct gf_feed_terms *terms, struct gf_bytes value)
     return true;
 }
 
-static bool ip_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool ip_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     if (value.size >= sizeof(terms->ip) || gf_text_has_any(value, GF_BYTES(",= \r\n\0")))
         return false;
@@ -116,7 +116,7 @@ static bool ip_take(struct gf_feed_terms *terms, struct gf_bytes value)
 }
 
 /* Redis does not tell its version, but only Redis 8 offers a second channel by this name. */
-static bool capability_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool capability_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     terms->takes_eof |= gf_bytes_is(value, "eof");
     terms->takes_psync2 |= gf_bytes_is(value, "psync2");
@@ -125,7 +125,7 @@ static bool capability_take(struct gf_feed_terms *terms, struct gf_bytes value)
     return true;
 }
 
-static bool version_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool version_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     uint64_t major;
 
@@ -137,13 +137,13 @@ static bool version_take(struct gf_feed_terms *terms, struct gf_bytes value)
     return true;
 }
 
-static bool rdb_only_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool rdb_only_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     terms->is_file = gf_bytes_is(value, "1");
     return terms->is_file || gf_bytes_is(value, "0");
 }
 
-static bool filter_take(struct gf_feed_terms *terms, struct gf_bytes value)
+static bool filter_take(struct gf_outflow_terms *terms, struct gf_bytes value)
 {
     if (value.size > 0 && !gf_bytes_is(value, "functions"))
         return false;
@@ -156,12 +156,12 @@ static bool filter_take(struct gf_feed_terms *terms, struct gf_bytes value)
 
 static void ack_run(struct gf_exec *x, struct gf_export *state, struct gf_bytes value)
 {
-    if (!state->feed || !gf_bytes_parse_u64(value, &state->feed->acked_offset)) {
+    if (!state->outflow || !gf_bytes_parse_u64(value, &state->outflow->acked_offset)) {
         refuse(x, "only a replica can acknowledge an offset");
         return;
     }
-    state->feed->has_acked = true;
-    gf_audit_note_ack(&state->feed->audit, state->feed->acked_offset);
+    state->outflow->has_acked = true;
+    gf_audit_note_ack(&state->outflow->audit, state->outflow->acked_offset);
     gf_reply_ok(x->reply);
 }
 
@@ -195,7 +195,7 @@ static void tap_run(struct gf_exec *x, struct gf_export *state, struct gf_bytes 
 
 static const struct option {
     const char *name;
-    bool (*take)(struct gf_feed_terms *terms, struct gf_bytes value);
+    bool (*take)(struct gf_outflow_terms *terms, struct gf_bytes value);
     void (*run)(struct gf_exec *x, struct gf_export *state, struct gf_bytes value);
 } options[] = {
     {.name = "listening-port", .take = port_take},

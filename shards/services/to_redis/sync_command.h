@@ -3,5 +3,5 @@
 
 struct gf_conn;
 
-/* gf_export_leave - the connection closes: its feed or its tap ends. */
+/* gf_export_leave - the connection closes: its outflow or its tap ends. */
 void gf_export_leave(struct gf_conn *conn);

@@ -1,6 +1,6 @@
-/* A tap: each core of a node notes which keys change, until a feed fetches the notes.
+/* A tap: each core of a node notes which keys change, until an outflow fetches the notes.
  *
- * It belongs to the connection by which the feed reaches the node. "REPLCONF tap open" makes it,
+ * It belongs to the connection by which the outflow reaches the node. "REPLCONF tap open" makes it,
  * and "REPLCONF tap poll" takes the oldest notes. Both answer a string with each core's report:
  *
  *   [ownership, libraries_changed, [db ...], [db, key, db, key ...], age_ns]

@@ -1,4 +1,4 @@
-/* A feed: the work for one replica, as straight code on a fiber of the replica's core.
+/* An outflow: the work for one replica, as straight code on a fiber of the replica's core.
  *
  * Happy path: the code reads through `bridge`, appends to `out`, and steps `pace`. That sends
  * `out`, lets others run, and waits while the replica is slow.
@@ -6,7 +6,7 @@
  * Failure: the first one is logged, and closes the replica's connection. From then on no wait
  * waits, all replies are empty, and output is dropped. So the code runs to its end.
  *
- * On close: the same. The feed frees itself when its code has ended and the bridge is closed.
+ * On close: the same. The outflow frees itself when its code has ended and the bridge is closed.
  */
 #pragma once
 
@@ -19,7 +19,7 @@
 #include "shards/services/to_redis/roster.h"
 
 /* What a client has said with REPLCONF, and how it has asked. */
-struct gf_feed_terms {
+struct gf_outflow_terms {
     char ip[GF_ADDRESS_TEXT_MAX]; /* or empty */
     uint16_t port;
     uint32_t rdb_version; /* the best that it loads; 0: not known */
@@ -33,10 +33,10 @@ struct gf_feed_terms {
     bool is_psync;
 };
 
-struct gf_feed {
+struct gf_outflow {
     struct gf_worker *worker;
     struct gf_conn *conn; /* the replica's; NULL once it closes */
-    struct gf_feed_terms terms;
+    struct gf_outflow_terms terms;
     struct gf_bridge bridge;
     bool has_met_tree;         /* from then on, fetch.c asks for the type of each key first */
     struct gf_key_queue trees; /* that were left out, and still exist */
@@ -57,51 +57,51 @@ struct gf_feed {
     struct gf_replica status;
     struct gf_roster_entry *entry; /* shows `status` */
 
-    void (*run)(struct gf_feed *feed);
+    void (*run)(struct gf_outflow *outflow);
     struct gf_fibers fibers;
     struct gf_fiber *fiber; /* NULL before and after `run` */
     struct gf_op wake;
     struct gf_timer timer;
 };
 
-/* gf_feed_create - `run` begins in a later turn. NULL: the node has GF_REPLICAS_MAX. */
-struct gf_feed *gf_feed_create(struct gf_conn *conn, const struct gf_feed_terms *terms,
-                               void (*run)(struct gf_feed *feed));
+/* gf_outflow_create - `run` begins in a later turn. NULL: the node has GF_REPLICAS_MAX. */
+struct gf_outflow *gf_outflow_create(struct gf_conn *conn, const struct gf_outflow_terms *terms,
+                                     void (*run)(struct gf_outflow *outflow));
 
-/* gf_feed_leave - the replica's connection closes. */
-void gf_feed_leave(struct gf_feed *feed);
+/* gf_outflow_leave - the replica's connection closes. */
+void gf_outflow_leave(struct gf_outflow *outflow);
 
-void gf_feed_wake(struct gf_feed *feed);
-void gf_feed_fail(struct gf_feed *feed, const char *format, ...)
+void gf_outflow_wake(struct gf_outflow *outflow);
+void gf_outflow_fail(struct gf_outflow *outflow, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-static inline bool gf_feed_is_on(const struct gf_feed *feed)
+static inline bool gf_outflow_is_on(const struct gf_outflow *outflow)
 {
-    return feed->conn != NULL;
+    return outflow->conn != NULL;
 }
 
-/* gf_feed_is_for_server - the replica introduces itself as a Redis or Valkey does. */
-static inline bool gf_feed_is_for_server(const struct gf_feed *feed)
+/* gf_outflow_is_for_server - the replica introduces itself as a Redis or Valkey does. */
+static inline bool gf_outflow_is_for_server(const struct gf_outflow *outflow)
 {
-    const struct gf_feed_terms *terms = &feed->terms;
+    const struct gf_outflow_terms *terms = &outflow->terms;
 
     return terms->is_psync && terms->takes_psync2 && terms->has_told_port && !terms->is_file;
 }
 
-/* gf_feed_bar - this replica would only fail again. For 30 s, gf_feed_is_barred says so. */
-void gf_feed_bar(const struct gf_feed *feed);
-bool gf_feed_is_barred(const struct gf_feed *feed);
+/* gf_outflow_bar - this replica would only fail again. For 30 s, gf_outflow_is_barred says so. */
+void gf_outflow_bar(const struct gf_outflow *outflow);
+bool gf_outflow_is_barred(const struct gf_outflow *outflow);
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
-/* gf_feed_wait - until gf_feed_wake, or for some milliseconds. Returns gf_feed_is_on. */
-bool gf_feed_wait(struct gf_feed *feed);
+/* gf_outflow_wait - until gf_outflow_wake, or for some milliseconds. Returns gf_outflow_is_on. */
+bool gf_outflow_wait(struct gf_outflow *outflow);
 
-/* gf_feed_await_replica - the same, but it fails if the replica has long been silent. */
-bool gf_feed_await_replica(struct gf_feed *feed);
+/* gf_outflow_await_replica - the same, but it fails if the replica has long been silent. */
+bool gf_outflow_await_replica(struct gf_outflow *outflow);
 
-/* gf_feed_ping - once a second, if the replica is online. Only between two commands. */
-void gf_feed_ping(struct gf_feed *feed);
+/* gf_outflow_ping - once a second, if the replica is online. Only between two commands. */
+void gf_outflow_ping(struct gf_outflow *outflow);
 
-/* gf_feed_flush - sends `out`, and waits until the replica has taken most of it. */
-void gf_feed_flush(struct gf_feed *feed);
+/* gf_outflow_flush - sends `out`, and waits until the replica has taken most of it. */
+void gf_outflow_flush(struct gf_outflow *outflow);
