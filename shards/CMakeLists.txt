@@ -90,6 +90,7 @@ gf_library(shards
   admin/commands/feed_command.c
   admin/commands/site_command.c
   admin/commands/info_command.c
+  admin/commands/info_hints.c
   admin/commands/info_memory.c
   admin/commands/info_node.c
   admin/commands/info_stats.c

@@ -8,8 +8,8 @@
 #include "core/text.h"
 
 static const char *const passing_errors[] = {
-    "LOADING", "CLUSTERDOWN", "TRYAGAIN", "MASTERDOWN", "UNBLOCKED",      "NOREPLICAS",
-    "BUSY ",   "READONLY",    "OOM",      "MISCONF",    "ERR max number",
+    "LOADING", "CLUSTERDOWN", "TRYAGAIN", "MASTERDOWN", "UNBLOCKED", "NOREPLICAS",
+    "BUSY ",   "READONLY",    "OOM",      "MISCONF",    "HINTSFULL", "ERR max number",
 };
 
 static bool request_done(struct gf_rdb_requests *requests)

@@ -11,6 +11,7 @@ const char *notes_refusal(struct gf_bytes cause)
     static const char *const causes[][2] = {
         {"memory", "its memory is full, or that of a node with its copies (OOM)"},
         {"disk", "its disk is full, or that of a node with its copies (MISCONF)"},
+        {"hints", "too many changes wait for a feed or for the other site (HINTSFULL)"},
         {"script", "a script runs for too long (BUSY)"},
         {"replica", "it follows another server (READONLY)"},
     };

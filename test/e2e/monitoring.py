@@ -305,10 +305,11 @@ class Prometheus(unittest.TestCase):
             self.scrape(node.http_port for node in cluster)
             cluster.wait_ready()
             work(cluster.wait_leader())
+            self.assertFalse(cluster.wait_leader().call("FEED.CREATE", "changes", "PREFIX", "none:").is_error())
             self.holds("sum(gofish_ready) == 3 and count(gofish_core_busy_seconds_total > 0) == 4")
             self.holds('count(redis_instance_info{role="master"}) == 1 and sum(gofish_core_keys) == 6')
             self.check_panels(lambda title: not re.search("spread|Certificate", title))
-            self.check_names(get(cluster[0].http_port), "gofish_raft", "gofish_core")
+            self.check_names(get(cluster[0].http_port), "gofish_raft", "gofish_core", "gofish_hints")
             cluster[1].kill()
             cluster[2].kill()
             for alert, count in (("Down", 2), ("PeerMissing", 2), ("NoLeader", 1), ("NotReady", 1)):

@@ -84,7 +84,7 @@ groups:
       - alert: GofishRefusesWrites
         expr: >-
           min_over_time(gofish_takes_writes[2m]) == 0 or
-          sum without (err) (increase(redis_errors_total{err=~"OOM|MISCONF|BUSY|READONLY|CLUSTERDOWN"}[2m])) > 0
+          sum without (err) (increase(redis_errors_total{err=~"OOM|HINTSFULL|MISCONF|BUSY|READONLY|CLUSTERDOWN"}[2m])) > 0
           and gofish_ready
         for: 3m
         labels: {severity: critical}
@@ -143,3 +143,15 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} cannot write or read values on disk. See its log."}
+
+      - alert: GofishHintsLag
+        expr: gofish_hints_lag_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "Changes on {{ $labels.instance }} wait long for {{ $labels.destination }}. See INFO hints."}
+
+      - alert: GofishHintsNearlyFull
+        expr: gofish_hints_bytes > 0.8 * gofish_hints_limit_bytes
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} is close to hints-max-size for {{ $labels.destination }}, where writes fail."}

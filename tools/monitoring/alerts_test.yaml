@@ -287,3 +287,27 @@ tests:
             exp_annotations: {summary: "ill cannot write or read values on disk. See its log."}
           - exp_labels: {instance: ill-reader, severity: critical}
             exp_annotations: {summary: "ill-reader cannot write or read values on disk. See its log."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_hints_lag_seconds{instance="ill",destination="site"}', values: '0+60x20'}
+      - {series: 'gofish_hints_lag_seconds{instance="ill",destination="feed0"}', values: '59x20'}
+    alert_rule_test:
+      - alertname: GofishHintsLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, destination: site, severity: warning}
+            exp_annotations: {summary: "Changes on ill wait long for site. See INFO hints."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_hints_bytes{instance="ill",destination="site"}', values: '81x20'}
+      - {series: 'gofish_hints_limit_bytes{instance="ill",destination="site"}', values: '100x20'}
+      - {series: 'gofish_hints_bytes{instance="ill",destination="feed0"}', values: '79x20'}
+      - {series: 'gofish_hints_limit_bytes{instance="ill",destination="feed0"}', values: '100x20'}
+    alert_rule_test:
+      - alertname: GofishHintsNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, destination: site, severity: critical}
+            exp_annotations: {summary: "ill is close to hints-max-size for site, where writes fail."}

@@ -5,6 +5,7 @@
  *   role_command.c   replication
  *   info_memory.c    memory
  *   info_stats.c     stats, commandstats, errorstats, latencystats, keyspace, cores
+ *   info_hints.c     hints
  *   figures_command  figures
  *
  * Figures that are simply added up over the cores are rows of gauges.def and need no code here.
@@ -48,6 +49,7 @@ void gf_info_gauges(const struct gf_report *report, const char *section, struct 
     X(persistence, "Persistence", DEFAULT)                                                         \
     X(stats, "Stats", DEFAULT)                                                                     \
     X(replication, "Replication", DEFAULT)                                                         \
+    X(hints, "Hints", DEFAULT)                                                                     \
     X(cpu, "CPU", DEFAULT)                                                                         \
     X(cores, "Cores", DEFAULT)                                                                     \
     X(modules, "Modules", DEFAULT)                                                                 \

@@ -203,6 +203,7 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         core->memory[kind] =
             atomic_load_explicit(&worker->core->memory.bytes[kind], memory_order_relaxed);
     memcpy(core->errors, worker->errors, sizeof(core->errors));
+    memcpy(core->hints, worker->hints->figures, sizeof(core->hints));
     if (worker->stats.script_errors)
         core->script_errors = *worker->stats.script_errors;
     core->databases =

@@ -11,6 +11,7 @@
 #include "shards/base/partitions/router.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/services/from_redis/progress.h"
+#include "shards/storage/hints/hints.h"
 
 struct gf_conn;
 struct gf_exec;
@@ -44,8 +45,9 @@ struct gf_report_core {
     struct gf_error_codes script_errors;    /* not of a sum */
     uint8_t counted[GF_PARTITIONS_MAX / 8]; /* a bit for each partition that is in `databases` */
     uint32_t uncounted;
-    struct gf_source_progress source;  /* not of a sum */
-    struct gf_report_db *databases;    /* by number; owned by the report */
+    struct gf_hint_figures hints[GF_DESTINATIONS_MAX]; /* not of a sum */
+    struct gf_source_progress source;                  /* not of a sum */
+    struct gf_report_db *databases;                    /* by number; owned by the report */
     struct gf_command_stats *commands; /* by row id; owned. Of a sum, without histograms */
 };
 

@@ -7,6 +7,7 @@
 #define COMMAND(text) .line = "cmdstat_*", .field = (text), .labels = "cmd=$1"
 #define DATABASE(text) .line = "db*", .field = (text), .labels = "db=$line"
 #define CORE(text) .line = "core*", .field = (text), .labels = "core=$1"
+#define HINTS(text) .line = "hints_to_*", .field = (text), .labels = "destination=$1"
 #define PEER(text) .line = "node*", .field = (text), .labels = "peer_host=host,peer_port=port"
 
 #define INSTANCE                                                                                   \
@@ -170,6 +171,20 @@ const struct gf_metric gf_metric_table[] = {
     {GAUGE("gofish_core_connections"), CORE("connections"), .help = "Clients of the core."},
     {GAUGE("gofish_core_keys"), CORE("keys"), .help = "Keys of the core."},
     {GAUGE("gofish_core_data_bytes"), CORE("data_bytes"), .help = "Memory of those keys."},
+
+    /* Feeds and the other site. No label names a stream, because metrics need no login. */
+    {GAUGE("gofish_hints_keys"), HINTS("keys"), .help = "Keys whose changes wait."},
+    {GAUGE("gofish_hints_bytes"), HINTS("bytes"), .help = "Memory of the changes that wait."},
+    {GAUGE("gofish_hints_limit_bytes"), HINTS("limit"),
+     .help = "Above it, writes to covered keys are refused."},
+    {GAUGE("gofish_hints_lag_seconds"), HINTS("lag_ms"), .divisor = 1e3,
+     .help = "Age of the oldest change that waits."},
+    {GAUGE("gofish_hints_failing"), HINTS("failing"),
+     .help = "1 if the last delivery has failed. INFO hints says why."},
+    {COUNTER("gofish_hints_delivered_total"), HINTS("delivered"),
+     .help = "Entries for a feed, or messages to the other site."},
+    {COUNTER("gofish_hints_conflicts_total"), HINTS("conflicts"),
+     .help = "Writes that have lost a merge on this node."},
 
     /* Values on disk. */
     {GAUGE("gofish_cold_file_bytes"), .line = "cold_file_bytes",

@@ -11,8 +11,8 @@ static const struct {
     const char *name, *code;
 } causes[GF_OBSTACLES_COUNT] = {
     [GF_OBSTACLE_NONE] = {"no", NULL},          [GF_OBSTACLE_REPLICA] = {"replica", "READONLY "},
-    [GF_OBSTACLE_SCRIPT] = {"script", "BUSY "}, [GF_OBSTACLE_MEMORY] = {"memory", "OOM "},
-    [GF_OBSTACLE_DISK] = {"disk", "MISCONF "},
+    [GF_OBSTACLE_SCRIPT] = {"script", "BUSY "}, [GF_OBSTACLE_HINTS] = {"hints", "HINTSFULL "},
+    [GF_OBSTACLE_MEMORY] = {"memory", "OOM "},  [GF_OBSTACLE_DISK] = {"disk", "MISCONF "},
 };
 
 void gf_obstacle_note(struct gf_worker *worker, enum gf_obstacle cause)

@@ -11,6 +11,7 @@ enum gf_obstacle {
     GF_OBSTACLE_NONE,
     GF_OBSTACLE_REPLICA, /* it follows a Redis */
     GF_OBSTACLE_SCRIPT,  /* one runs for too long */
+    GF_OBSTACLE_HINTS,   /* too many wait for a feed or for the other site */
     GF_OBSTACLE_MEMORY,  /* its own, or that of a node with its copies */
     GF_OBSTACLE_DISK,    /* the same */
     GF_OBSTACLES_COUNT

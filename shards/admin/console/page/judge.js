@@ -6,10 +6,13 @@ const CERTIFICATE_WARNING_S = 7 * 86400;
 const BACKUP_WARNING_S = 26 * 3600;
 const COLD_USABLE = 0.8; // GF_COLD_FULL_PERCENT
 const COLD_KEYS_WARNING = 2 / 3; // of maxmemory
+const HINTS_WARNING = 0.8; // of their limit
+const LAG_WARNING_MS = 60_000;
 
 const REFUSALS = {
   memory: 'its memory is full, or that of a node with its copies',
   disk: 'its disk is full, or that of a node with its copies',
+  hints: 'too many changes wait for a feed or for the other site',
   script: 'a script runs for too long',
   replica: 'it follows another server',
 };
@@ -34,6 +37,21 @@ function sourceNote(info) {
   return `Read-only replica of ${info.source_host}:${info.source_port}: ${words}.`;
 }
 
+const unescaped = text => String(text).replace(/%(2C|3D|25)/g, decodeURIComponent);
+
+// The feeds and the other site. A limited user is told neither streams nor errors.
+export const destinations = info => info.rows(/hints_to_(.+)/).map(it => ({
+  ...it,
+  name: it.id === 'site' ? 'the other site' : 'stream' in it ? `the feed ${unescaped(it.stream)}` : it.id,
+  error: it.failing ? unescaped(it.error ?? 'delivery fails') : '',
+  isNearlyFull: it.bytes > HINTS_WARNING * it.limit,
+}));
+
+const hintWarnings = it => [
+  it.lag_ms > LAG_WARNING_MS && `Changes have waited ${seconds(it.lag_ms / 1000)} for ${it.name}.`,
+  it.isNearlyFull && `The changes for ${it.name} are at ${percent(it.bytes / it.limit)} of hints-max-size. At the limit, writes fail.`,
+];
+
 export function ownWarnings(info) {
   const used = info.maxmemory_full_perc / 100;
   const coldErrors = info.cold_write_errors + info.cold_read_errors;
@@ -48,6 +66,7 @@ export function ownWarnings(info) {
       `The keys of values on disk take ${percent(coldKeys)} of maxmemory, and leave little for hot values.`,
     coldErrors > 0 && `The disk of cold-dir has had ${plural(coldErrors, 'error')}.`,
     info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
+    ...destinations(info).flatMap(hintWarnings),
     info.source_state && sourceNote(info),
     info.source_index_failures > 0 &&
       `${plural(info.source_index_failures, 'failure')} in following the source's indexes. First, ${info.source_index_error}.`,

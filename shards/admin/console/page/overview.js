@@ -5,7 +5,7 @@ import { describe, figuresOf, isCluster, isSpread } from './cluster.js';
 import { $, badge, button, code, element, meter, note, replaceTable, table } from './dom.js';
 import { read } from './figures.js';
 import { count, microseconds, percent, perSecond, seconds, size } from './format.js';
-import { coldShare, lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
+import { coldShare, destinations, lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
 import { parse, sum } from './report.js';
 
 const POLL_MS = 2000;
@@ -82,6 +82,15 @@ function showLoad(info) {
       meter(it.usec / total, 'blue'), count(it.calls), microseconds(it.usec_per_call)])));
 }
 
+function showHints(info) {
+  const headings = ['For', '>Keys', '>Memory', 'Of the limit', '>Lag', '>Delivered', '>Conflicts', 'Error'];
+  const rows = destinations(info).map(it => [it.name, count(it.keys), size(it.bytes),
+    meter(Math.min(it.bytes / it.limit, 1), it.isNearlyFull ? 'warn' : 'teal'), seconds(it.lag_ms / 1000),
+    count(it.delivered), count(it.conflicts), it.error]);
+  $('hints-card').hidden = rows.length === 0;
+  replaceTable('hints', table(headings, rows));
+}
+
 function evictionFacts(info) {
   if (!Number(info.evicted_keys)) return {};
   const idle = { 'Idle when evicted': seconds(info.evicted_idle_seconds) };
@@ -134,6 +143,7 @@ async function refresh() {
   showNodes(cluster, reading, figuresOf(info, info)[0]?.name);
   offerNodes(cluster.nodes.map(node => node.name));
   addReading(reading);
+  showHints(info);
   showLoad(info);
   showFacts(info);
 }
