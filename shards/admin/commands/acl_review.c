@@ -1,4 +1,4 @@
-/* A change of users also reaches what their clients have begun before: waits, subscriptions and
+/* A change of users or feeds also reaches what clients have begun before: waits, subscriptions and
  * MONITOR. */
 #include "shards/admin/commands/acl_command.h"
 #include "shards/cluster/routing/blocked.h"
@@ -88,6 +88,8 @@ void gf_acl_apply_settings(struct gf_worker *worker)
     gf_denials_trim(&worker->denials, worker->settings.acllog_max_len);
     if (!users_update(worker))
         return;
+    for (uint32_t i = 0; i < worker->users.count; i++)
+        gf_rights_forget(worker->users.by_name[i], worker->plugins->registry);
     for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 

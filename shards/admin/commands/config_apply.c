@@ -90,10 +90,10 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     if (slow_us >= 0 && slow_us < 1000)
         worker->attention |= GF_ATTENTION_TIMING;
     gf_eviction_apply_settings(worker);
+    gf_hints_apply_settings(worker); /* the rights depend on the feeds */
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
-    gf_hints_apply_settings(worker);
     gf_indexes_apply_settings(worker);
     gf_usage_apply_settings(worker);
     gf_pause_apply_settings(worker);

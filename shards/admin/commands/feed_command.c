@@ -1,6 +1,7 @@
 /* FEED.CREATE, FEED.DROP and FEED.LIST. */
 #include "shards/admin/commands/destination_edit.h"
 #include "shards/base/settings/notify_flags.h"
+#include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/session.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
@@ -21,6 +22,15 @@ static const char *feed_add(struct gf_destination_edit *edit)
     return NULL;
 }
 
+static bool may_write(struct gf_exec *x, struct gf_bytes stream)
+{
+    const struct gf_conn *conn = gf_session_of(x)->conn;
+    struct gf_rights_request request =
+        gf_permit_request_of(conn, x->command, x->args->words, x->args->count);
+
+    return !conn->limits || gf_rights_allow_writing(conn->limits, &request, stream);
+}
+
 static void feed_create(struct gf_exec *x)
 {
     struct gf_destination feed;
@@ -30,6 +40,8 @@ static void feed_create(struct gf_exec *x)
         gf_reply_error_text(x->reply, error);
     else if (x->args->count > GF_DESTINATION_WORDS_MAX)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
+    else if (!may_write(x, feed.stream))
+        gf_reply_error_text(x->reply, "NOPERM this user may not write to this stream");
     else if (gf_destination_edit_permits(x, &feed))
         gf_destination_edit_start(x, feed_add);
 }
@@ -44,9 +56,16 @@ static const char *feed_remove(struct gf_destination_edit *edit)
     return NULL;
 }
 
+/* The stream stays, and is then open to all who may read its name. So a user must not drop a
+ * feed whose keys it may not read. */
 static void feed_drop(struct gf_exec *x)
 {
-    gf_destination_edit_start(x, feed_remove);
+    const struct gf_destinations *all = gf_session_of(x)->worker->destinations;
+    const struct gf_destination *feed =
+        all ? gf_destinations_find_feed(all, x->args->words[1]) : NULL;
+
+    if (!feed || !gf_session_of(x)->conn->limits || gf_destination_edit_permits(x, feed))
+        gf_destination_edit_start(x, feed_remove);
 }
 
 static void feed_describe(const struct gf_destination *feed, struct gf_reply *reply)

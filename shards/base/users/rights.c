@@ -8,6 +8,7 @@
 #include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/partitions/keys.h"
+#include "shards/base/settings/destinations.h"
 
 #define ALLOWED ((struct gf_denial){.reason = GF_DENIED_NOTHING})
 
@@ -155,6 +156,40 @@ static bool command_is_allowed(struct gf_selector *selector, const struct gf_rig
     return *verdict == ALWAYS;
 }
 
+/* ---- feeds ----------------------------------------------------------------------------------- */
+
+static bool patterns_cover_feed(const struct gf_rules *keys, const struct gf_destination *feed)
+{
+    for (uint32_t i = 0; i < feed->prefixes_count; i++) {
+        if (!patterns_cover(keys, feed->prefixes[i], GF_GRANT_READ))
+            return false;
+    }
+    return true;
+}
+
+/* The key is the stream of a feed that shows more than these rules do. That bars every command,
+ * because some show entries although their rows only say that they write: XCLAIM does. */
+static bool is_barred_stream(const struct gf_rules *keys, const struct gf_rights_request *r,
+                             struct gf_bytes key)
+{
+    const struct gf_destination *feed =
+        r->destinations && r->db == 0 ? gf_destinations_find_feed(r->destinations, key) : NULL;
+
+    return feed && !patterns_cover_feed(keys, feed);
+}
+
+static bool prefix_has_barred_stream(const struct gf_user *user, const struct gf_destinations *all)
+{
+    for (uint32_t feeds = all ? all->defined & GF_ALL_FEEDS : 0; feeds != 0;) {
+        const struct gf_destination *feed = &all->all[gf_destinations_pop(&feeds)];
+
+        if (gf_bytes_equal(gf_text_head(feed->stream, user->prefix.size), user->prefix) &&
+            !patterns_cover_feed(&user->selectors[0].rules[GF_RULES_KEYS], feed))
+            return true;
+    }
+    return false;
+}
+
 /* ---- keys and channels ----------------------------------------------------------------------- */
 
 /* A module's row may not say what it does with its keys. */
@@ -184,7 +219,10 @@ static struct gf_denial keys_check(const struct gf_rules *rules, const struct gf
     if (keys.count == 0 && command->key_first > 0 && (uint32_t)command->key_first < r->words_count)
         keys.indexes[keys.count++] = (uint32_t)command->key_first; /* of a malformed request */
     for (uint32_t i = 0; i < keys.count && !denial.reason; i++) {
-        if (!patterns_grant(rules, r->words[keys.indexes[i]], need_of(r, keys.indexes[i])))
+        struct gf_bytes key = r->words[keys.indexes[i]];
+
+        if (!patterns_grant(rules, key, need_of(r, keys.indexes[i])) ||
+            is_barred_stream(rules, r, key))
             denial = (struct gf_denial){.reason = GF_DENIED_KEY, .word = keys.indexes[i]};
     }
     gf_keys_deinit(&keys);
@@ -240,7 +278,8 @@ struct gf_denial gf_rights_check(struct gf_user *user, const struct gf_rights_re
     user->is_quick[row_id] = user->prefix.data && user->selectors[0].verdicts[row_id] == ALWAYS &&
                              gf_command_has_one_key(r->command) && !r->command->finds_more &&
                              !(r->command->flags & (GF_PUBSUB | GF_HOME | GF_DISABLED)) &&
-                             r->command->subcommands_count == 0;
+                             r->command->subcommands_count == 0 &&
+                             !prefix_has_barred_stream(user, r->destinations);
     for (uint32_t i = 1; i < user->selectors_count && told.reason; i++) {
         struct gf_denial next = selector_check(&user->selectors[i], r);
 
@@ -273,6 +312,12 @@ void gf_rights_prepare(struct gf_user *user, const struct gf_registry *registry)
         user->selectors[i].verdicts = gf_alloc_zero(GF_MEMORY_OTHER, rows_count);
     if (rules[GF_RULES_DATABASES].has_all)
         user->prefix = prefix_of(&rules[GF_RULES_KEYS]);
+}
+
+void gf_rights_forget(struct gf_user *user, const struct gf_registry *registry)
+{
+    if (user->is_quick)
+        memset(user->is_quick, 0, gf_registry_rows_max(registry) * sizeof(*user->is_quick));
 }
 
 bool gf_rights_are_unlimited(const struct gf_user *user)
@@ -313,17 +358,29 @@ static bool selector_runs(struct gf_selector *selector, const struct gf_rights_r
            command_is_allowed(selector, r);
 }
 
-bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *r,
-                             struct gf_bytes key)
+static bool key_is_allowed(struct gf_user *user, const struct gf_rights_request *r,
+                           struct gf_bytes key, uint8_t need)
 {
     for (uint32_t i = 0; i < user->selectors_count; i++) {
         struct gf_selector *selector = &user->selectors[i];
 
-        if (patterns_grant(&selector->rules[GF_RULES_KEYS], key, GF_GRANT_READ) &&
+        if (patterns_grant(&selector->rules[GF_RULES_KEYS], key, need) &&
             selector_runs(selector, r))
             return true;
     }
     return false;
+}
+
+bool gf_rights_allow_finding(struct gf_user *user, const struct gf_rights_request *r,
+                             struct gf_bytes key)
+{
+    return key_is_allowed(user, r, key, GF_GRANT_READ);
+}
+
+bool gf_rights_allow_writing(struct gf_user *user, const struct gf_rights_request *r,
+                             struct gf_bytes key)
+{
+    return key_is_allowed(user, r, key, GF_GRANT_WRITE);
 }
 
 uint64_t gf_rights_finding_digest(struct gf_user *user, const struct gf_rights_request *r,

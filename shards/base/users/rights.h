@@ -4,6 +4,8 @@
 #include "modules/module.h"
 #include "shards/base/users/user.h"
 
+struct gf_destinations;
+
 /* If all selectors refuse, the reason that comes last here is told. */
 enum gf_denial_reason {
     GF_DENIED_NOTHING,
@@ -29,6 +31,8 @@ struct gf_rights_request {
     uint32_t words_count;
     uint32_t db;
     uint32_t databases; /* of the server */
+    /* Or NULL. Only gf_rights_check reads them; a change of the settings frees them. */
+    const struct gf_destinations *destinations;
 };
 
 /* gf_rights_are_unlimited - no request can be denied. */
@@ -36,6 +40,9 @@ bool gf_rights_are_unlimited(const struct gf_user *user);
 
 /* gf_rights_prepare - before the first check. It may be repeated. */
 void gf_rights_prepare(struct gf_user *user, const struct gf_registry *registry);
+
+/* gf_rights_forget - after a change of the feeds, on which gf_rights_allow_quickly depends. */
+void gf_rights_forget(struct gf_user *user, const struct gf_registry *registry);
 
 struct gf_denial gf_rights_check(struct gf_user *user, const struct gf_rights_request *request);
 
@@ -68,6 +75,10 @@ uint64_t gf_rights_finding_digest(struct gf_user *user, const struct gf_rights_r
  * begins with one of the prefixes. */
 bool gf_rights_allow_prefixes(struct gf_user *user, const struct gf_rights_request *request,
                               const struct gf_bytes *prefixes, uint32_t count, enum gf_grant need);
+
+/* gf_rights_allow_writing - a request may write this key, which it does not name as one. */
+bool gf_rights_allow_writing(struct gf_user *user, const struct gf_rights_request *request,
+                             struct gf_bytes key);
 
 /* gf_rights_allow_reading_all - every key of every database. */
 bool gf_rights_allow_reading_all(const struct gf_user *user);

@@ -164,9 +164,11 @@ static struct gf_user *user_of_entry(const struct gf_users *old, struct gf_bytes
     return user;
 }
 
+/* A feed changes who may use its stream. */
 static uint64_t digest_of(const struct gf_settings *settings)
 {
-    const char *texts[] = {settings->user, settings->requirepass, settings->second_password};
+    const char *texts[] = {settings->user, settings->requirepass, settings->second_password,
+                           settings->hint_destinations};
     uint64_t digest = 0;
 
     for (size_t i = 0; i < GF_COUNT(texts); i++)

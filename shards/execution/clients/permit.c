@@ -54,6 +54,7 @@ struct gf_rights_request gf_permit_request(const struct gf_worker *worker,
         .words = words,
         .words_count = count,
         .databases = (uint32_t)worker->settings.databases,
+        .destinations = worker->destinations,
     };
 }
 

@@ -149,7 +149,8 @@ static enum gf_admission_verdict check_loading(struct gf_admission *a)
         return GF_ADMIT_GO;
     }
     if (((a->command->flags & GF_LOADING_OK) && !checks_watches(a)) ||
-        (!a->conn->transaction && gf_loading_admits(a->worker, a->command, a->words)))
+        (!a->conn->transaction &&
+         gf_loading_admits(a->worker, a->command, a->words, a->conn->limits != NULL)))
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_LOADING);
     return GF_ADMIT_REFUSE;

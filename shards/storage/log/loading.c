@@ -381,15 +381,15 @@ static bool is_loaded(const struct gf_server *server, uint32_t partition)
 }
 
 bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *command,
-                       const struct gf_bytes *words)
+                       const struct gf_bytes *words, bool is_limited)
 {
     const struct gf_server *server = worker->server;
 
     /* A crash discards the new logs of a move until the first core has switched to them. */
     if (!gf_command_has_one_key(command) || former_cores(worker) > 0)
         return false;
-    /* That partition's log says which writes need hints. */
-    if ((command->flags & GF_WRITE) && !is_loaded(server, GF_LIBRARIES_PARTITION))
+    /* That partition's log says which writes need hints, and who may read a feed's stream. */
+    if (((command->flags & GF_WRITE) || is_limited) && !is_loaded(server, GF_LIBRARIES_PARTITION))
         return false;
     return is_loaded(server, gf_router_partition(&server->router, words[command->key_first]));
 }

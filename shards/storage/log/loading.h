@@ -77,6 +77,7 @@ void gf_loading_leave(struct gf_worker *worker);
 bool gf_loading_has_left(const struct gf_worker *worker);
 
 /* gf_loading_admits - meanwhile: this command, whose words are as many as it wants, has one key,
- * and the core that owns it serves. */
+ * and the core that owns it serves. A write, or any command of a limited user, also needs the core
+ * that reads the shared settings. */
 bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *command,
-                       const struct gf_bytes *words);
+                       const struct gf_bytes *words, bool is_limited);
