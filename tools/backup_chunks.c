@@ -6,6 +6,7 @@
 #include "raft/group.h"
 #include "raft/members.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/definition.h"
 #include "shards/storage/log/hooks.h"
 #include "tools/backup_joints.h"
 
@@ -86,6 +87,34 @@ static bool is_left_out(const struct backup_chunks *chunks, bool is_outdated)
     return gf_bytes_is(words[0], "CLUSTER");
 }
 
+static bool sets_destinations(const struct gf_entry_reader *reader)
+{
+    return reader->words_count == 4 && gf_bytes_is(reader->words[0], "CONFIG") &&
+           gf_bytes_is(reader->words[2], "HINT-DESTINATIONS");
+}
+
+/* Adds the command that was read last, with only its feeds. A restored node that called the other
+ * site would pass for the original, and send it old data. */
+static void destinations_sift(struct backup_chunks *chunks)
+{
+    const struct gf_bytes *old = chunks->reader.words;
+    struct gf_bytes words[] = {old[0], old[1], old[2], GF_BYTES("")};
+    struct gf_definition line = {0};
+
+    chunks->feeds.size = 0;
+    chunks->was_linked = false;
+    for (struct gf_bytes rest = old[3]; gf_definition_next(&rest, &line);) {
+        if (gf_bytes_is(line.kind, "feed"))
+            gf_definition_write(&chunks->feeds, "feed", line.words, line.words_count);
+        else
+            chunks->was_linked = true;
+    }
+    if (!chunks->without_feeds)
+        words[3] = gf_buf_bytes(&chunks->feeds);
+    gf_entry_add_words(&chunks->sifted, &(struct gf_entry_state){0}, &(struct gf_entry_seen){0},
+                       words, GF_COUNT(words));
+}
+
 /* Returns false if the entry does not read. */
 static bool entry_give(struct backup_chunks *chunks, uint16_t id, struct gf_bytes entry,
                        bool is_outdated)
@@ -107,12 +136,15 @@ static bool entry_give(struct backup_chunks *chunks, uint16_t id, struct gf_byte
         if (what == GF_ENTRY_WRITTEN && partition->keys == KEYS_SOME)
             partition->keys = KEYS_ALL;
         if (what == GF_ENTRY_RAN && id == GF_LIBRARIES_PARTITION &&
-            is_left_out(chunks, is_outdated)) {
+            (is_left_out(chunks, is_outdated) || sets_destinations(&chunks->reader))) {
             struct gf_bytes step = chunks->reader.command;
             struct gf_bytes front = gf_text_head(entry, (size_t)(step.data - entry.data));
 
             gf_buf_add(&chunks->sifted, front);
-            nothing_add(&chunks->sifted);
+            if (sets_destinations(&chunks->reader) && !is_outdated)
+                destinations_sift(chunks);
+            else
+                nothing_add(&chunks->sifted);
             entry = gf_text_skip(entry, front.size + step.size);
         }
     }
@@ -311,6 +343,7 @@ void backup_chunks_deinit(struct backup_chunks *chunks)
     gf_free(GF_MEMORY_OTHER, chunks->joints);
     gf_free(GF_MEMORY_OTHER, chunks->partitions);
     gf_free(GF_MEMORY_OTHER, chunks->places);
+    gf_buf_deinit(&chunks->feeds);
     gf_buf_deinit(&chunks->shared);
     gf_buf_deinit(&chunks->sifted);
     gf_entry_reader_deinit(&chunks->reader);

@@ -23,6 +23,11 @@ struct backup_chunks {
     void (*record)(struct backup_chunks *chunks, const struct gf_record *record);
     uint64_t node; /* id of the new log */
     bool without_settings;
+    bool without_feeds; /* no courier may change the data */
+
+    /* Of the latest `hint-destinations`. No record ever gets the link to the other site. */
+    struct gf_buf feeds; /* their lines */
+    bool was_linked;
 
     struct gf_archive_origin origin;
     struct gf_log_place *places;         /* by partition; owned */

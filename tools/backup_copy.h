@@ -26,3 +26,7 @@ void backup_copy_keys(struct backup_copy *copy);
  * warns      about an index or a user that the target has in another form
  */
 void backup_copy_shared(struct backup_link *source, struct backup_claim *target, bool warns);
+
+/* backup_copy_feeds - creates those of backup_chunks.feeds. Call it after the last key, so that the
+ * restore itself makes no entries. */
+void backup_copy_feeds(struct gf_bytes lines, struct backup_claim *target);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "core/text.h"
 #include "tools/backup_copy.h"
 #include "tools/server_facts.h"
 
@@ -148,6 +149,7 @@ void backup_load_finish(struct backup_load *load, uint64_t id, uint64_t time_ms)
         if (slices_send(load, goes_on || pass > 0))
             break;
     }
+    backup_copy_feeds(gf_buf_bytes(&load->spool.chunks.feeds), &load->target);
     backup_claim_end(&load->target);
     is_unfinished = false;
     progress_end(&load->progress);

@@ -202,6 +202,13 @@ int backup_verify(const struct backup_request *request)
     return has_good && !has_bad ? EXIT_SUCCESS : CLIENT_FAILED;
 }
 
+static void link_tell(bool was_linked)
+{
+    if (was_linked)
+        fprintf(stderr, "warning: the link to the other site is not restored, and the changes that "
+                        "waited for it are not sent\n");
+}
+
 static void restore_tell(const struct reader *reader, const char *target)
 {
     const struct backup_request *request = reader->request;
@@ -231,6 +238,7 @@ int backup_restore_dir(const struct backup_request *request)
     if (!reader_run(&reader))
         client_fail(CLIENT_FAILED, "nothing was restored");
     backup_target_finish(&target);
+    link_tell(target.was_linked);
     backup_store_close(reader.store);
     restore_tell(&reader, request->dir);
     return EXIT_SUCCESS;
@@ -275,6 +283,7 @@ int backup_restore_running(const struct backup_request *request)
         client_fail(CLIENT_FAILED, "nothing was restored");
     backup_store_close(reader.store);
     backup_load_finish(&load, reader.header.id, reader.reached_ms);
+    link_tell(load.spool.chunks.was_linked);
     restore_tell(&reader,
                  backup_file_path(target, "%s:%s", request->server.host, request->server.port));
     return EXIT_SUCCESS;

@@ -171,8 +171,10 @@ void backup_restore_chunk(struct backup_restore *restore, struct gf_bytes chunk)
     must_read(backup_chunks_add(&restore->chunks, chunk));
 }
 
-void backup_restore_finish(struct backup_restore *restore)
+bool backup_restore_finish(struct backup_restore *restore)
 {
+    bool was_linked;
+
     if (restore->source == &restore->chunks)
         must_read(backup_chunks_finish(&restore->chunks));
     for (uint16_t core = 0; core < restore->router.cores_count; core++) {
@@ -180,9 +182,11 @@ void backup_restore_finish(struct backup_restore *restore)
         gf_wal_close(restore->logs[core].wal);
     }
     datadir_write(restore);
+    was_linked = restore->source->was_linked;
     backup_chunks_deinit(&restore->chunks);
     gf_router_deinit(&restore->router);
     gf_core_deinit(&restore->core);
     gf_core_enter(NULL);
     gf_free(GF_MEMORY_OTHER, restore);
+    return was_linked;
 }

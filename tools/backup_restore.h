@@ -30,5 +30,8 @@ void backup_restore_chunk(struct backup_restore *restore, struct gf_bytes chunk)
 /* backup_restore_record - in place of the chunks, if the options have a source. */
 void backup_restore_record(struct backup_restore *restore, const struct gf_record *record);
 
-/* backup_restore_finish - frees it. The files are on the disk when it returns. */
-void backup_restore_finish(struct backup_restore *restore);
+/* backup_restore_finish - frees it. The files are on the disk when it returns.
+ *
+ * Returns    whether a link to another site was left out
+ */
+bool backup_restore_finish(struct backup_restore *restore);

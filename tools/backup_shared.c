@@ -1,4 +1,4 @@
-/* Copies what belongs to no key: libraries, indexes and users. See backup_copy.h. */
+/* Copies what belongs to no key: libraries, indexes, feeds and users. See backup_copy.h. */
 #include <stdio.h>
 
 #include "core/text.h"
@@ -37,22 +37,30 @@ static void libraries_copy(struct shared *shared, struct backup_link *source,
 
 /* ---- indexes --------------------------------------------------------------------------------- */
 
+/* Sends a command with the definition's words from `first` on. */
+static struct client_element definition_send(struct shared *shared, const char *command,
+                                             uint32_t first)
+{
+    struct gf_rdb_requests *requests = &shared->link->requests;
+
+    backup_link_add(shared->link, "SELECT 0");
+    gf_rdb_request_begin_alone(requests, command);
+    for (uint32_t i = first; i < shared->definition.words_count; i++)
+        gf_rdb_request_add(requests, shared->definition.words[i]);
+    gf_rdb_request_end(requests);
+    backup_link_drain(shared->link, 1);
+    return backup_link_read_any(shared->link);
+}
+
 static void definition_step(void *context)
 {
     struct shared *shared = context;
     const struct gf_definition *definition = &shared->definition;
-    struct gf_rdb_requests *requests = &shared->link->requests;
     bool is_alias = gf_bytes_is(definition->kind, GF_DEFINITION_ALIAS);
-    struct client_element answer;
+    struct client_element answer =
+        definition_send(shared, is_alias ? "FT.ALIASUPDATE" : "FT.CREATE", 0);
     char name[CLIENT_QUOTED_MAX + 4];
 
-    backup_link_add(shared->link, "SELECT 0");
-    gf_rdb_request_begin_alone(requests, is_alias ? "FT.ALIASUPDATE" : "FT.CREATE");
-    for (uint32_t i = 0; i < definition->words_count; i++)
-        gf_rdb_request_add(requests, definition->words[i]);
-    gf_rdb_request_end(requests);
-    backup_link_drain(shared->link, 1);
-    answer = backup_link_read_any(shared->link);
     if (answer.type != '-')
         return;
     client_quote(definition->words[0], name);
@@ -99,6 +107,40 @@ static void indexes_copy(struct shared *shared, struct backup_link *source,
         backup_claim_try(target, is_synonyms ? synonyms_step : definition_step, shared);
     }
     gf_entry_reader_deinit(&reader);
+}
+
+/* ---- feeds ----------------------------------------------------------------------------------- */
+
+#define STREAM_WORD 2u /* of a line: the arguments of FEED.CREATE begin there */
+
+static void feed_step(void *context)
+{
+    struct shared *shared = context;
+    const struct gf_definition *definition = &shared->definition;
+    struct client_element answer = definition_send(shared, "FEED.CREATE", STREAM_WORD);
+    char name[CLIENT_QUOTED_MAX + 4];
+
+    client_quote(definition->words[STREAM_WORD], name);
+    if (answer.type == '-' && !gf_bytes_match(GF_BYTES("*a feed already*"), answer.text, false))
+        client_stop("the target refuses the feed '%s': %.*s", name, (int)answer.text.size,
+                    answer.text.data);
+    if (answer.type == '-')
+        fprintf(stderr, "warning: the target keeps its own feed '%s'\n", name);
+    fprintf(stderr,
+            "warning: the feed '%s' lacks any changes that were on their way to it, and the "
+            "expiries since the backup\n",
+            name);
+}
+
+void backup_copy_feeds(struct gf_bytes lines, struct backup_claim *target)
+{
+    struct shared shared = {.link = &target->link};
+
+    while (gf_definition_next(&lines, &shared.definition)) {
+        if (shared.definition.words_count <= STREAM_WORD)
+            client_stop("the backup is damaged: a feed has no stream");
+        backup_claim_try(target, feed_step, &shared);
+    }
 }
 
 /* ---- users ----------------------------------------------------------------------------------- */

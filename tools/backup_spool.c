@@ -147,8 +147,10 @@ static void chunk_take(struct backup_marks *marks, struct gf_bytes chunk)
 
 void backup_spool_open(struct backup_spool *spool, const char *dir, bool without_settings)
 {
-    *spool = (struct backup_spool){
-        .chunks = {.record = record_add, .node = 1, .without_settings = without_settings}};
+    *spool = (struct backup_spool){.chunks = {.record = record_add,
+                                              .node = 1,
+                                              .without_settings = without_settings,
+                                              .without_feeds = true}};
     backup_marks_open(&spool->marks, dir, chunk_take);
     spool->outline = file_open(spool);
 }
@@ -264,6 +266,6 @@ void backup_spool_extract(struct backup_spool *spool, struct backup_range range,
             record.index = ++last_indexes[record.group];
         backup_restore_record(restore, &record);
     }
-    backup_restore_finish(restore);
+    (void)backup_restore_finish(restore); /* the spool knows */
     gf_free(GF_MEMORY_OTHER, last_indexes);
 }

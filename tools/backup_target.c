@@ -129,7 +129,7 @@ void backup_target_finish(struct backup_target *target)
 {
     backup_marks_close(&target->marks);
     note_write();
-    backup_restore_finish(target->restore);
+    target->was_linked = backup_restore_finish(target->restore);
     dir_demand_empty(target->dir); /* a server may have started there meanwhile */
     if (target->exists)
         draft_move_all(target->dir);

@@ -15,6 +15,7 @@ struct backup_target {
     int lock_fd;
     struct backup_marks marks; /* takes the records */
     struct backup_restore *restore;
+    bool was_linked; /* once finished: the backup had a link to another site */
 };
 
 /* backup_target_open - refuses a directory that has anything in it. */
