@@ -12,6 +12,7 @@
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "raft/refresh.h"
+#include "shards/base/partitions/hidden.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/partitions/name_table.h"
 #include "shards/server.h"
@@ -137,6 +138,17 @@ struct call {
     struct gf_keys keys;
 };
 
+/* Gives the number that a client's database has in memory. */
+static bool db_parse(const struct gf_worker *worker, struct gf_bytes word, uint64_t *ret_db)
+{
+    uint64_t db;
+
+    if (!gf_bytes_parse_u64(word, &db))
+        return false;
+    *ret_db = gf_hidden_exchange(worker->settings.databases, (uint32_t)db);
+    return true;
+}
+
 static void call_init(const struct gf_worker *worker, struct call *call)
 {
     const struct gf_entry_reader *reader = worker->replay.step->reader;
@@ -158,7 +170,7 @@ static void call_init(const struct gf_worker *worker, struct call *call)
     for (uint32_t i = 1 + call->keys.count; i < call->count; i++) {
         uint64_t db;
 
-        if (gf_bytes_parse_u64(call->words[i], &db))
+        if (db_parse(worker, call->words[i], &db))
             call->target_db = db;
     }
 }
@@ -227,14 +239,14 @@ static bool call_set_aside(struct gf_worker *worker, const struct call *call)
 }
 
 /* FLUSHDB and SWAPDB also act on the keys that are set aside. */
-static void databases_follow(struct salvage_partition *partition, const struct call *call)
+static void databases_follow(const struct gf_worker *worker, const struct call *call)
 {
+    struct salvage_partition *partition = current_of(worker);
     bool flushes = gf_bytes_is(call->words[0], "FLUSHDB");
     uint64_t a = 0, b = 0;
 
-    if (!flushes &&
-        !(call->command && gf_bytes_is(call->words[0], "SWAPDB") &&
-          gf_bytes_parse_u64(call->words[1], &a) && gf_bytes_parse_u64(call->words[2], &b)))
+    if (!flushes && !(call->command && gf_bytes_is(call->words[0], "SWAPDB") &&
+                      db_parse(worker, call->words[1], &a) && db_parse(worker, call->words[2], &b)))
         return;
     for (struct gf_link *link = gf_list_peek_front(&partition->keys), *next; link; link = next) {
         struct lost_key *lost = gf_container(link, struct lost_key, link);
@@ -267,7 +279,7 @@ static void step_succeed(struct gf_worker *worker, const struct call *call)
             if (!(call_key_flags(call, i) & GF_KEY_RO))
                 lost_free(partition, lost_find(worker, call->target_db, call_key(call, i)));
         }
-        databases_follow(partition, call);
+        databases_follow(worker, call);
     } else if (worker->replay.step->what == GF_ENTRY_VALUE) {
         const struct gf_partition *data = worker->replay.partitions[worker->replay.partition];
         struct lost_key *lost = lost_find(worker, reader->seen.db, reader->value.key);
@@ -349,12 +361,12 @@ bool gf_salvage_note_crash(struct gf_worker *worker)
 static void key_give_up(struct gf_worker *worker, const struct lost_key *lost, struct gf_buf *lines)
 {
     char *quoted = gf_alloc(GF_MEMORY_OTHER, GF_QUOTED_SIZE(lost->key.size));
-    uint32_t db = (uint32_t)lost->db;
+    uint32_t db = gf_hidden_exchange(worker->settings.databases, (uint32_t)lost->db);
 
     gf_text_format(lines, "%u %s\n", db, gf_replay_quote(lost->key, quoted));
     if (worker->replay.salvage->keys_logged++ < LOGGED_MAX)
         gf_log_line(GF_LOG_WARNING, "salvage: set aside in database %u: %s", db, quoted);
-    if (worker->durable.replicas && db < worker->settings.databases)
+    if (worker->durable.replicas && lost->db < worker->settings.databases + GF_HIDDEN_COUNT)
         gf_record_evicted(worker, db, lost->key);
     gf_free(GF_MEMORY_OTHER, quoted);
 }
