@@ -130,6 +130,13 @@ class OneNode(BrowserCase):
             client.call("CONFIG", "SET", "maxmemory", 15000)
         self.sees("#health", "The keys of values on disk take")
 
+    def test_the_overview_tells_of_a_feed(self):
+        for line in "SET a,b string", "FEED.CREATE a,b", "SET key v", "CONFIG SET hints-max-size 10":
+            self.call(*line.split())
+        self.open(self.port)
+        self.sees("#hints", "the feed a,b 1", "WRONGTYPE")
+        self.sees("#health", "Needs attention", "of hints-max-size")
+
     def test_the_overview_tells_of_a_source(self):
         self.open(self.port)
         with start_source("redis-server", "--databases", 17) as source:
