@@ -42,7 +42,7 @@ HARMLESS = {
     "shutdown": "ABORT", "failover": "ABORT", "replicaof": "NO ONE", "slaveof": "NO ONE", "client|kill": "ID 99999999",
     "client|pause": "0 WRITE", "cluster|drain": "CANCEL", "cluster|spread": "too many", "cluster|failover": "too many",
     "migrate": "127.0.0.1 {port} never 0 1", "cluster|meet": "127.0.0.1 {port}", "sync": "too many",
-    "psync": "", "debug|sleep": "0", "debug|spin": "0",
+    "psync": "", "debug|sleep": "0", "debug|spin": "0", "site.link": "127.0.0.1 {port} PREFIX never",
 }
 
 
@@ -56,8 +56,9 @@ class Attempt(NamedTuple):
         """But DEBUG DIGEST, which is there to look at a node's own copy."""
         return b"write" in self.flags or (b"readonly" in self.flags and b"admin" not in self.flags)
 
-    def only_defines_indexes(self):
-        return (self.name.startswith(("ft.create", "ft.alter", "ft.alias", "ft.synupdate", "ft._dropall"))
+    def only_defines(self):
+        """Indexes or feeds."""
+        return (self.name.startswith(("feed.", "ft.create", "ft.alter", "ft.alias", "ft.synupdate", "ft._dropall"))
                 or self.name == ("ft.drop" if len(self.words) > 2 else "ft.dropindex"))
 
 
@@ -76,7 +77,8 @@ def attempts_for(node):
 
 def is_refused(text, error):
     """Or an earlier check of admission has objected."""
-    return any(it in text for it in (error, b"not allowed from script", b"not allowed inside", b"number of arg"))
+    return any(it in text for it in (error, b"not allowed from script", b"not allowed inside", b"number of arg",
+                                     b"only the server itself can use HINTS"))
 
 
 class States:
@@ -154,7 +156,7 @@ class States:
         before = self.contents()
         told = self.receive(self.send())
         self.assert_answered(told)
-        self.assert_refused(told, b"READONLY", lambda it: b"write" in it.flags and not it.only_defines_indexes())
+        self.assert_refused(told, b"READONLY", lambda it: b"write" in it.flags and not it.only_defines())
         self.assertEqual(self.contents(), before)
 
     def test_stopping(self):

@@ -74,7 +74,8 @@ class Paths:
     def test_a_user_who_may_do_nothing(self):
         docs = self.connect()
         docs.call("HELLO", 3)
-        requests = [command_docs.request(name, arguments, random.Random(1), KEYS)
+        requests = [[name, "127.0.0.1", self.server.port, "PREFIX", "never"] if name == "site.link"
+                    else command_docs.request(name, arguments, random.Random(1), KEYS)
                     for name, arguments in command_docs.read(docs).items()
                     if name.split("|")[0] not in ("auth", "hello", "quit", "reset", "health", "sentinel")]
         self.assertGreater(len(requests), 300)
