@@ -74,8 +74,9 @@ class Paths:
     def test_a_user_who_may_do_nothing(self):
         docs = self.connect()
         docs.call("HELLO", 3)
-        requests = [[name, "127.0.0.1", self.server.port, "PREFIX", "never"] if name == "site.link"
-                    else command_docs.request(name, arguments, random.Random(1), KEYS)
+        itself = ["127.0.0.1", self.server.port, "PREFIX", "never"]
+        fixed = {"site.link": itself, "site._store": [1, 0, *itself]}
+        requests = [[name, *fixed[name]] if name in fixed else command_docs.request(name, arguments, random.Random(1), KEYS)
                     for name, arguments in command_docs.read(docs).items()
                     if name.split("|")[0] not in ("auth", "hello", "quit", "reset", "health", "sentinel")]
         self.assertGreater(len(requests), 300)

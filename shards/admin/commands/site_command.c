@@ -178,7 +178,11 @@ static const struct gf_command commands[] = {
         .name = "SITE._STORE", .run = site_store, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -7,
         .since = "8.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Internal. The last step of SITE.LINK.",
-        GF_ARGS({.name = "word", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
+        GF_ARGS({.name = "link", .type = GF_ARG_INTEGER}, {.name = "side", .type = GF_ARG_INTEGER},
+                {.name = "host", .type = GF_ARG_STRING}, {.name = "port", .type = GF_ARG_INTEGER},
+                {.name = "prefix", .type = GF_ARG_STRING, .token = "PREFIX",
+                 .flags = GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN},
+                OPTION("tls", "TLS"), OPTION("allow-races", "ALLOW-RACES")),
     },
 };
 /* clang-format on */

@@ -1,6 +1,7 @@
 /* The commands that couriers send. As commands they get a key's lock, its leader, its value from
  * disk, and an answer that waits for the commit. Admission keeps clients from HINTS. */
 #include "core/text.h"
+#include "modules/command/command.h"
 #include "shards/services/courier/site_steps.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/storage/hints/departure.h"
@@ -170,17 +171,22 @@ SUBCOMMANDS(FUNCTION)
 FUNCTION(HELLO, gf_site_step_hello, 0)
 FUNCTION(MERGE, gf_site_step_merge, 0)
 
+/* Each row has as many of them as its arity says. */
+#define ARGUMENT(more) {.name = "argument", .type = GF_ARG_STRING, .flags = (more)}
+static const struct gf_arg arguments[] = {
+    {.name = "key", .type = GF_ARG_KEY}, ARGUMENT(0), ARGUMENT(0), ARGUMENT(0),
+    ARGUMENT(GF_ARG_MULTIPLE),
+};
+
 #define ROW(word, function, words, more, text)                                                     \
     {.name = #word, .run = run_##word,     .arity = (words), .flags = GF_HINTS_FLAGS | GF_ADMIN,   \
      .more_flags = GF_EDITS_HINTS | (more), .traits = GF_STRICT,                                   \
      .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,         \
      .since = "8.0.0", .group = "server", .complexity = "O(N), N = changes",                       \
      .summary = "Internal. " text,                                                                 \
-     GF_ARGS({.name = "key", .type = GF_ARG_KEY},                                                  \
-             {.name = "argument", .type = GF_ARG_STRING,                                           \
-              .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE})},
+     .args = arguments, .args_count = ((words) < 0 ? -(words) : (words)) - 2},
 
-static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW)};
+static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW) GF_HELP_ROW("8.0.0", "server")};
 
 #define NUMBER(text) {.name = (text), .type = GF_ARG_INTEGER}
 #define SITE_ROW \
