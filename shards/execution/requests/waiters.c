@@ -14,6 +14,7 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/waiter.h"
+#include "shards/storage/hints/linked_key.h"
 #include "shards/worker.h"
 
 #define NS_PER_MS 1000000u
@@ -298,6 +299,7 @@ static bool pop_read_timeout(struct gf_waiter *waiter)
         .args = &args,
         .reply = &reply,
         .now_ms = gf_core_now_ms(worker->core),
+        .db = waiter->request->conn->session.db,
         .space = &space,
         .command = waiter->command,
         .limits = &worker->limits,
@@ -308,7 +310,8 @@ static bool pop_read_timeout(struct gf_waiter *waiter)
 
     gf_args_init(&args, waiter->words, waiter->words_count);
     gf_reply_init(&reply, &waiter->request->reply, waiter->request->resp);
-    waiter->command->run(&x);
+    if (!gf_linked_key_refuses(worker, &x, false))
+        waiter->command->run(&x);
     if (!wait.waits)
         gf_request_drop_reply(waiter->request);
     waiter->timeout_ms = wait.timeout_ms;
