@@ -5,6 +5,7 @@
 
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/stub.h"
+#include "modules/lists/lists.h"
 #include "modules/sites/effect.h"
 #include "modules/sites/hint.h"
 #include "protocol/rdb/format.h"
@@ -103,16 +104,36 @@ static const char *check_restore(struct gf_site_key *key, const struct gf_site_w
     return type_refusal((uint8_t)payload.data[0], payload.size);
 }
 
+static bool write_moves_element(const struct gf_site_write *write)
+{
+    return gf_site_write_is_in(write, "list") && write->row->key_last == 2;
+}
+
+size_t gf_site_moved_size(const struct gf_site_write *write, struct gf_object *source)
+{
+    struct gf_list_value list;
+    struct gf_element element;
+
+    if (!write_moves_element(write) || !source || gf_object_type(source) != GF_TYPE_LIST ||
+        gf_object_is_stub(source))
+        return 0;
+    gf_list_open((struct gf_place){0}, source, &list);
+    gf_list_peek(&list, gf_bytes_is(gf_site_word(write, 3), "LEFT"), &element);
+    return element.is_number ? sizeof(element.number) : element.prefix.size + element.rest.size;
+}
+
 /* A command that edits a whole value is taken to add its words, or this key's share of them. */
 static const char *check_growth(struct gf_site_key *key, const struct gf_site_write *write)
 {
     const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
     bool is_mset = strcmp(write->row->name, "JSON.MSET") == 0;
     bool is_set = is_mset || strcmp(write->row->name, "JSON.SET") == 0;
-    size_t size = 0;
+    size_t size = write->moved_size;
 
+    if (write_moves_element(write) && gf_bytes_equal(write->words[1], key->name))
+        return NULL;
     if (gf_site_kind_of(object) == GF_SITE_WHOLE)
-        size = value_size(key->keyspace(key, GF_SITE_DATA), object);
+        size += value_size(key->keyspace(key, GF_SITE_DATA), object);
     else if (object)
         return NULL;
     for (uint32_t i = 2; i < write->count; i++) {

@@ -7,6 +7,7 @@
 #include "shards/cluster/routing/calls.h"
 #include "shards/cluster/routing/copies.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
 struct sequence {
@@ -35,6 +36,26 @@ static bool ends(const struct sequence *s, struct gf_bytes reply)
 
 /* Each of these returns false if it has found nothing, and has not answered. */
 
+/* A list that is linked to another site may refuse the element, so its push comes first. */
+static bool linked_list_move(const struct sequence *s, bool from_left, bool to_left)
+{
+    struct gf_bytes index = gf_bytes_of(from_left ? "0" : "-1");
+    struct gf_bytes reply = ask(s, "LINDEX", s->words[1], &index);
+    struct gf_bytes element;
+
+    if (ends(s, reply))
+        return true;
+    element = gf_resp_body(reply);
+    if (ends(s, ask(s, to_left ? "LPUSH" : "RPUSH", s->words[2], &element)))
+        return true;
+    reply = ask(s, from_left ? "LPOP" : "RPOP", s->words[1], NULL);
+    if (gf_resp_is(reply, '-'))
+        (void)gf_coordinator_fail(s->c, GF_TXN_NO_MEMORY);
+    else if (reply.size > 0)
+        gf_call_reply_with(s->call, reply);
+    return true;
+}
+
 static bool list_move(const struct sequence *s)
 {
     bool has_sides = s->call->words_count >= 5;
@@ -47,6 +68,8 @@ static bool list_move(const struct sequence *s)
         return true;
     if (gf_resp_number(reply) == 0)
         return false;
+    if (gf_hints_site_of(s->c->batch->hold.worker, s->words[2]))
+        return linked_list_move(s, from_left, to_left);
     if (ends(s, ask(s, "LLEN", s->words[2], NULL)))
         return true;
     reply = ask(s, from_left ? "LPOP" : "RPOP", s->words[1], NULL);

@@ -73,21 +73,32 @@ static struct gf_keyspace *view_keyspace(struct gf_site_key *key, enum gf_site_d
     return space->find(space, db_of(view->worker, db), key->name);
 }
 
-/* Why the value of the first key must not come to the key in word `at`. */
-static const char *arrival_refusal(struct gf_exec *x, uint32_t at)
+/* The whole value of the first key comes to the key in word `at`. */
+static bool value_arrives(const struct gf_exec *x, uint32_t at)
 {
     struct gf_bytes name = gf_bytes_of(x->command->name);
-    bool arrives =
-        at == 1 ? x->db != 0
-                : gf_bytes_is(name, "COPY") || gf_bytes_match(GF_BYTES("RENAME*"), name, false);
-    const struct gf_object *object;
-    struct gf_place from;
+    bool sorts_all = gf_bytes_is(name, "SORT");
 
-    if (!arrives)
-        return NULL;
-    from = gf_place_of(x, x->db, x->args->words[1]);
-    object = gf_keyspace_peek_key(from.keyspace, from.hash, from.key, x->now_ms);
-    return object ? gf_site_value_refusal(from.keyspace, object) : NULL;
+    if (at == 1)
+        return x->db != 0;
+    for (uint32_t i = 2; sorts_all && i < x->args->count; i++)
+        sorts_all = !gf_bytes_is(x->args->words[i], "LIMIT");
+    return sorts_all || gf_bytes_is(name, "COPY") ||
+           gf_bytes_match(GF_BYTES("RENAME*"), name, false);
+}
+
+static struct gf_object *source_of(struct gf_exec *x)
+{
+    struct gf_place from = gf_place_of(x, x->db, x->args->words[1]);
+
+    return gf_keyspace_peek_key(from.keyspace, from.hash, from.key, x->now_ms);
+}
+
+static const char *arrival_refusal(struct gf_exec *x, uint32_t at)
+{
+    const struct gf_object *object = value_arrives(x, at) ? source_of(x) : NULL;
+
+    return object ? gf_site_value_refusal(gf_exec_keyspace(x, x->args->words[1]), object) : NULL;
 }
 
 static const char *key_refusal(struct view *view, uint32_t at)
@@ -95,10 +106,12 @@ static const char *key_refusal(struct view *view, uint32_t at)
     struct gf_exec *x = view->x;
     struct gf_bytes name = x->args->words[at];
     const struct gf_destination *site = gf_hints_site_of(view->worker, name);
-    const struct gf_site_write write = write_of(x);
+    struct gf_site_write write = write_of(x);
 
     if (!site || !gf_capture_may_change(x, at))
         return NULL;
+    if (at == 2 && x->command->key_first == 1)
+        write.moved_size = gf_site_moved_size(&write, source_of(x));
     view->key =
         (struct gf_site_key){.name = name,
                              .hash = gf_keyspace_hash(view->worker->server->hash_seed, name),
