@@ -41,6 +41,7 @@
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/upkeep.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 #include "shards/admin/commands/shared_state.h"
 
@@ -385,6 +386,11 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
         error = gf_settings_check(&settings, conflict, sizeof(conflict));
         if (error == GF_OK && gf_session_of(x)->worker->layout.has_peers)
             error = gf_access_check(&settings, conflict, sizeof(conflict));
+        if (settings.import_mode && !gf_session_of(x)->worker->settings.import_mode &&
+            gf_hints_destination(gf_session_of(x)->worker, GF_SITE_INDEX)) {
+            snprintf(conflict, sizeof(conflict), "a linked site cannot import: unlink it first");
+            error = GF_EINVAL;
+        }
         if (strcmp(conflict, why) != 0) /* this value has caused it */
             name = x->args->words[i];
         memcpy(why, conflict, sizeof(why));

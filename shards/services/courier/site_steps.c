@@ -71,6 +71,8 @@ static const char *why_no_link(const struct gf_worker *worker, struct gf_bytes k
 {
     if (!worker->record.on)
         return "ERR a site needs a log: --durability must not be none";
+    if (gf_source_clock_is_on(&worker->source_clock))
+        return "ERR a site cannot be linked under REPLICAOF or import-mode";
     if (key.size > GF_DESTINATION_WORD_MAX)
         return "ERR a prefix has at most 1024 bytes";
     if (worker->destinations && gf_destinations_find_feed(worker->destinations, key))
