@@ -119,6 +119,25 @@ static bool link_store(struct gf_courier *courier, const struct gf_destination *
     return gf_courier_next(courier, &replies).size > 0;
 }
 
+/* Two sites that invite each other would never make contact. At least one of them sees it here.
+ * If the other site does not answer now, the link stays, and its courier tells what is wrong. */
+static bool rival_check(struct gf_site_dialog *dialog)
+{
+    struct gf_courier *courier = dialog->courier;
+    struct gf_site_facts other;
+    bool has_rival = gf_site_dialog_ask(dialog, 0, &other) && other.of[GF_FACT_LINK] != 0 &&
+                     other.of[GF_FACT_LINK] != dialog->site->number;
+
+    gf_site_dialog_close(dialog);
+    courier->error[0] = '\0';
+    if (!has_rival)
+        return true;
+    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("SITE.UNLINK")));
+    (void)gf_courier_run(courier); /* else the next SITE.LINK asks for it */
+    return gf_courier_fail(courier,
+                           "the other site was linked at the same time: link one after the other");
+}
+
 bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_destination site;
@@ -129,7 +148,8 @@ bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words,
     GF_ASSERT(!error);
     has_side = leftovers_await(courier) && side_choose(&dialog, &site);
     gf_site_dialog_close(&dialog);
-    return has_side && keys_check(courier, &site) && link_store(courier, &site, words, count);
+    return has_side && keys_check(courier, &site) && link_store(courier, &site, words, count) &&
+           rival_check(&dialog);
 }
 
 /* ---- waiting --------------------------------------------------------------------------------- */
