@@ -110,6 +110,7 @@ static void contact_miss(struct carrier *c)
     if (is_steward(worker) && patience_ns != 0 &&
         worker->core->now_ns > c->contact_ns + patience_ns)
         (void)site_unlink(c->courier, "site-give-up-after has passed without contact");
+    gf_site_dialog_close(&c->dialog); /* the address may lead to another server next time */
     gf_courier_end_round(c->courier, GF_COURIER_IDLE);
     gf_courier_sleep(c->courier, RETRY_NS);
 }

@@ -111,14 +111,12 @@ static struct gf_bytes reply_ask(struct gf_site_dialog *dialog)
     return GF_BYTES("");
 }
 
-static bool connection_ensure(struct gf_site_dialog *dialog)
+static bool connection_open(struct gf_site_dialog *dialog)
 {
     struct gf_worker *worker = dialog->courier->worker;
     const struct gf_settings *settings = &worker->settings;
     const struct gf_source_address *address = &dialog->site->address;
 
-    if (dialog->outbound.state == GF_OUTBOUND_OPEN)
-        return true;
     hang_up(dialog);
     gf_outbound_init(&dialog->outbound, worker, &routines_of(dialog)->wake);
     dialog->outbound.needs_tls = dialog->site->needs_tls;
@@ -156,14 +154,32 @@ static bool facts_parse(struct gf_courier *courier, struct gf_bytes reply,
     return true;
 }
 
+/* A site that heard its own beat would take it for the other's, and that one for restored. */
+static bool peer_check(struct gf_site_dialog *dialog)
+{
+    struct gf_site_facts peer;
+
+    hello_add(dialog, 0, 0);
+    if (!facts_parse(dialog->courier, reply_ask(dialog), &peer))
+        return false;
+    if (peer.of[GF_FACT_LINK] == dialog->site->number &&
+        peer.of[GF_FACT_SIDE] == dialog->site->side)
+        return gf_courier_fail(dialog->courier,
+                               "the address leads to this site, or to a copy of it");
+    return true;
+}
+
 bool gf_site_dialog_ask(struct gf_site_dialog *dialog, uint64_t beat,
                         struct gf_site_facts *ret_facts)
 {
     struct gf_core *core = dialog->courier->worker->core;
     uint64_t asked_ms, time_ms;
 
-    if (!connection_ensure(dialog))
+    if (dialog->outbound.state != GF_OUTBOUND_OPEN &&
+        !(connection_open(dialog) && peer_check(dialog))) {
+        hang_up(dialog);
         return false;
+    }
     asked_ms = gf_core_now_ms(core);
     hello_add(dialog, dialog->site->number, beat);
     if (!facts_parse(dialog->courier, reply_ask(dialog), ret_facts))
