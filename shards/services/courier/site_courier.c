@@ -46,7 +46,8 @@ static bool site_unlink(struct gf_courier *courier, const char *why)
 }
 
 /* Each beat that a site has told was committed there. So `before` is compared with what the other
- * site says later, and that with what this one says afterwards. */
+ * site says later, and that with what this one says afterwards. A beat grows only after the
+ * other site has seen it, so a gap shows older data even if only one site could call the other. */
 static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
                           const struct gf_site_facts *other)
 {
@@ -59,26 +60,29 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
                                "the other site has been unlinked or restored, or has another link");
     if (other->of[GF_FACT_SIDE] == site->side)
         return gf_courier_fail(c->courier, "the address leads to this site, or to a copy of it");
-    if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN])
+    if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN] ||
+        other->of[GF_FACT_SEEN] < before->of[GF_FACT_BEAT])
         return gf_courier_fail(c->courier, "the other site has been restored to older data");
     if (!gf_site_dialog_ask_own(&c->dialog, &c->own) || c->own.of[GF_FACT_LINK] != site->number)
         return false;
-    if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN])
+    if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN] ||
+        c->own.of[GF_FACT_SEEN] + 1 < other->of[GF_FACT_BEAT])
         return site_unlink(c->courier, "this site has been restored to older data");
     return true;
 }
 
-static void beat_store(struct carrier *c)
+static void beat_store(struct carrier *c, uint64_t beat)
 {
-    char beat[GF_I64_TEXT_MAX];
+    char text[GF_I64_TEXT_MAX];
     struct gf_bytes replies;
 
     gf_courier_add(c->courier,
                    GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("BEAT"), c->dialog.site->prefixes[0],
-                                 c->link, gf_bytes_of_u64(beat, c->own.of[GF_FACT_BEAT] + 1),
+                                 c->link, gf_bytes_of_u64(text, beat),
                                  gf_bytes_of(c->copy.is_over ? "1" : "0")));
     replies = gf_courier_run(c->courier);
-    c->own.of[GF_FACT_BEAT] += gf_courier_next(c->courier, &replies).size > 0;
+    if (gf_courier_next(c->courier, &replies).size > 0)
+        c->own.of[GF_FACT_BEAT] = beat;
 }
 
 static bool contact_renew(struct carrier *c)
@@ -98,7 +102,7 @@ static bool contact_renew(struct carrier *c)
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
     c->contact_ns = worker->core->now_ns;
     if (is_steward(worker))
-        beat_store(c);
+        beat_store(c, before.of[GF_FACT_BEAT] + 1);
     return true;
 }
 
@@ -197,7 +201,7 @@ static void copy_advance(struct carrier *c)
         return;
     for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++) {
         if (c->copy.is_over)
-            beat_store(c);
+            beat_store(c, c->own.of[GF_FACT_BEAT]);
     }
 }
 

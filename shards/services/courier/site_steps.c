@@ -112,7 +112,8 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
     }
     if (site && gf_bytes_equal(site->prefixes[0], edit->key)) {
         facts_begin(edit, GF_FACT_LINK, site->number);
-        fact_raise(edit, GF_FACT_SEEN, site->number == link ? beat : 0);
+        if (site->number == link && beat == fact_read(edit, GF_FACT_SEEN) + 1)
+            fact_raise(edit, GF_FACT_SEEN, beat); /* a gap stays, and shows older data */
     } else if (!site && link != 0 && beat == 0) {
         facts_begin(edit, GF_FACT_INVITATION, link);
         (void)state_run(edit,

@@ -31,7 +31,7 @@ enum gf_site_fact {
     GF_FACT_TERMS,      /* gf_destination_terms */
     GF_FACT_INVITATION, /* the number of that link; or 0 */
     GF_FACT_BEAT,       /* grows with each second of contact, so it shows a return to older data */
-    GF_FACT_SEEN,       /* the other site's highest beat */
+    GF_FACT_SEEN,       /* the other site's beat, or the one before */
     GF_FACT_IS_COPIED,  /* the first copy has given each key its hint */
     GF_FACTS_COUNT
 };
