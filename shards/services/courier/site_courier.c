@@ -26,6 +26,7 @@ struct carrier {
     struct gf_site_facts own;
     struct gf_bytes link; /* its number, as a word */
     uint64_t deadline_ms; /* of messages, by the other site's clock; 0: there is no contact */
+    uint64_t size_max;    /* GF_FACT_SIZE_MAX of the other site */
     uint64_t contact_ns;  /* the last one; or the courier's start */
 };
 
@@ -100,6 +101,7 @@ static bool contact_renew(struct carrier *c)
         !partner_check(c, &before, &other))
         return false;
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
+    c->size_max = other.of[GF_FACT_SIZE_MAX];
     c->contact_ns = worker->core->now_ns;
     if (is_steward(worker))
         beat_store(c, before.of[GF_FACT_BEAT] + 1);
@@ -155,15 +157,30 @@ struct letters {
     struct gf_bytes message, receipt;
 };
 
-static bool letter_next(struct gf_courier *courier, struct letters *it)
+/* A request that ended the connection would hold up all keys behind it. */
+static bool letter_fits(struct carrier *c, const struct letters *it)
 {
+    struct gf_bytes key = gf_text_head(it->picked.key, GF_SITE_KEY_SHOWN_SIZE);
+
+    if (it->picked.key.size + it->message.size <= c->size_max)
+        return true;
+    return gf_courier_fail(
+        c->courier,
+        "the key '%.*s' exceeds the other site's proto-max-bulk-len or client-query-buffer-limit",
+        (int)key.size, key.data);
+}
+
+static bool letter_next(struct carrier *c, struct letters *it)
+{
+    struct gf_courier *courier = c->courier;
+
     while (gf_pickup_next(&it->keys, &it->picked)) {
         struct gf_bytes pair = gf_resp_body(gf_courier_next(courier, &it->replies));
 
         gf_courier_step(courier);
         it->message = gf_resp_next_text(&pair);
         it->receipt = gf_resp_next_text(&pair);
-        if (it->message.size > 0)
+        if (it->message.size > 0 && letter_fits(c, it))
             return true;
     }
     return false;
@@ -175,7 +192,7 @@ static struct gf_bytes messages_send(struct carrier *c, struct letters it)
     struct gf_bytes side = gf_bytes_of_u64(numbers[0], c->dialog.site->side);
     struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], c->deadline_ms);
 
-    while (letter_next(c->courier, &it))
+    while (letter_next(c, &it))
         gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link,
                                                  side, deadline, it.message));
     return gf_site_dialog_run(&c->dialog);
@@ -183,7 +200,7 @@ static struct gf_bytes messages_send(struct carrier *c, struct letters it)
 
 static void receipts_settle(struct carrier *c, struct letters it, struct gf_bytes outcomes)
 {
-    while (letter_next(c->courier, &it)) {
+    while (letter_next(c, &it)) {
         if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
             gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
                                                      it.picked.key, c->link, it.receipt));

@@ -4,7 +4,6 @@
 #include "core/text.h"
 
 #define PAGE_KEYS "1000"
-#define KEY_SHOWN_SIZE 60u
 
 static void adopt_add(const struct gf_site_scan *scan, struct gf_bytes key)
 {
@@ -31,7 +30,7 @@ static bool reply_check(struct gf_site_scan *scan, struct gf_bytes key, struct g
     struct gf_bytes reply = *replies;
 
     if (gf_text_take(&reply, "-ERR ")) {
-        key = gf_text_head(key, KEY_SHOWN_SIZE);
+        key = gf_text_head(key, GF_SITE_KEY_SHOWN_SIZE);
         reply = gf_text_cut(&reply, '\r');
         return gf_courier_fail(scan->courier, "the key '%.*s' cannot be sent: %.*s", (int)key.size,
                                key.data, (int)reply.size, reply.data);

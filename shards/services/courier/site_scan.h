@@ -4,6 +4,8 @@
 
 #include "shards/services/courier/courier.h"
 
+#define GF_SITE_KEY_SHOWN_SIZE 60u /* in an error */
+
 /* The owner sets the first paragraph, and zeroes the rest. */
 struct gf_site_scan {
     struct gf_courier *courier;

@@ -10,6 +10,7 @@
 
 #define INVITATION_MS "60000" /* the inviting site renews it */
 #define ERASE_STEPS 4u        /* of one merge */
+#define FRAME_SIZE 1024u      /* more than the other words of SITE.MERGE */
 #define COPY_PART 4u          /* of the limit of hints: the rest is for clients */
 
 static uint64_t number_next(struct gf_args *args)
@@ -80,6 +81,13 @@ static const char *why_no_link(const struct gf_worker *worker, struct gf_bytes k
     return NULL;
 }
 
+static uint64_t message_size_max(const struct gf_worker *worker)
+{
+    uint64_t size = worker->settings.client_query_buffer_limit - FRAME_SIZE;
+
+    return size < worker->limits.bulk_size_max ? size : worker->limits.bulk_size_max;
+}
+
 static void facts_reply(struct gf_exec *x, struct gf_key_edit *edit)
 {
     const struct gf_destination *site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX);
@@ -89,6 +97,7 @@ static void facts_reply(struct gf_exec *x, struct gf_key_edit *edit)
         [GF_FACT_LINK] = site ? site->number : 0,
         [GF_FACT_SIDE] = site ? site->side : 0,
         [GF_FACT_TERMS] = site ? gf_destination_terms(site) : 0,
+        [GF_FACT_SIZE_MAX] = message_size_max(edit->cause.worker),
     };
 
     gf_reply_array(x->reply, GF_FACTS_COUNT);

@@ -29,6 +29,7 @@ enum gf_site_fact {
     GF_FACT_LINK, /* its number; 0: the site has none */
     GF_FACT_SIDE,
     GF_FACT_TERMS,      /* gf_destination_terms */
+    GF_FACT_SIZE_MAX,   /* of a key and its message: more could end the connection */
     GF_FACT_INVITATION, /* the number of that link; or 0 */
     GF_FACT_BEAT,       /* grows with each second of contact, so it shows a return to older data */
     GF_FACT_SEEN,       /* the other site's beat, or the one before */
