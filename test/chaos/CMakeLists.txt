@@ -20,5 +20,8 @@ endif()
 gf_add_test(chaos_witness BUILDS release LIMIT 180 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/witness_cut.py
                     --server $<TARGET_FILE:gofish>)
-set_tests_properties(chaos_short chaos chaos_spread chaos_copies chaos_witness
+gf_add_test(chaos_sites BUILDS full LIMIT 900 WAITS
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_cut.py
+                    --server $<TARGET_FILE:gofish>)
+set_tests_properties(chaos_short chaos chaos_spread chaos_copies chaos_witness chaos_sites
                      PROPERTIES SKIP_RETURN_CODE 77)
