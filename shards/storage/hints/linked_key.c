@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "modules/keyspace/stub.h"
-#include "modules/place.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/server.h"
 #include "shards/storage/hints/capture.h"
@@ -89,9 +88,11 @@ static bool value_arrives(const struct gf_exec *x, uint32_t at)
 
 static struct gf_object *source_of(struct gf_exec *x)
 {
-    struct gf_place from = gf_place_of(x, x->db, x->args->words[1]);
+    struct gf_bytes key = x->args->words[1];
+    const struct gf_keyspace *keyspace = gf_exec_keyspace(x, key);
+    uint64_t hash = gf_keyspace_hash(gf_keyspace_context_of(keyspace)->hash_seed, key);
 
-    return gf_keyspace_peek_key(from.keyspace, from.hash, from.key, x->now_ms);
+    return gf_keyspace_peek_key(keyspace, hash, key, x->now_ms);
 }
 
 static const char *arrival_refusal(struct gf_exec *x, uint32_t at)

@@ -1,4 +1,4 @@
-/* A key that the other site covers: lends it and its hints to modules/sites/, which has the rules. */
+/* A key that the other site covers: lends it and its hints to the rules in modules/sites/. */
 #pragma once
 
 #include "modules/sites/sites.h"
