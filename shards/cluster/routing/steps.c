@@ -228,14 +228,12 @@ bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct
     return true;
 }
 
-/* A value may have expired on its way. The log does not get it, so no later leader could tell.
- * The other site has a say in the expiry of its keys. */
+/* A value may have expired on its way. The log does not get it, so no later leader could tell. */
 static void arrival_reap(const struct gf_edit_cause *cause, const struct gf_parcel *parcel)
 {
     struct gf_key_edit edit;
 
-    if (parcel->db != 0 || gf_hints_covering(cause->worker, parcel->key) == 0 ||
-        gf_hints_site_of(cause->worker, parcel->key))
+    if (parcel->db != 0 || gf_hints_covering(cause->worker, parcel->key) == 0)
         return;
     gf_key_edit_init(&edit, cause, parcel->key);
     gf_departure_reap(&edit);

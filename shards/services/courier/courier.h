@@ -43,7 +43,7 @@ struct gf_couriers {
     struct gf_courier sweeper;
 };
 
-/* gf_courier_start - `courier` has its worker, and perhaps a destination or a client; the rest is zero. */
+/* gf_courier_start - it has its worker, and perhaps a destination or a client. All else is zero. */
 void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier *courier));
 
 /* gf_courier_goes_on - the node takes writes, and the destination is still there. */

@@ -79,6 +79,9 @@ static void command_run(const struct gf_key_edit *edit, struct gf_exec *x)
     context->untouched = !(x->command->flags & GF_WRITE);
     x->command->run(x);
     context->untouched = was_untouched;
+    /* The write that it belongs to must not count without its hint. */
+    if (hidden < GF_HIDDEN_COUNT && x->reply->failed && x->reply->failure == GF_MSG_OOM)
+        gf_durable_give_up(worker, "there is no memory for a hint");
     if (!x->changed)
         return;
     if (hidden < GF_DESTINATIONS_MAX)
