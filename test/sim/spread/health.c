@@ -384,6 +384,12 @@ const char *sim_health_lack(struct sim_cluster *cluster)
                 return "a move does not end, or a node does not follow the map";
         }
     }
+    for (uint16_t node = 0; node < first->directory->map.nodes_count; node++) {
+        const struct gf_map_node *it = &first->directory->map.nodes[node];
+
+        if (it->life != 0 && it->cut_life != 0)
+            return "a node that is given up for a cut still has its last lease";
+    }
     lack = map_lack(&first->directory->map, cluster->size);
     return lack ? lack : voters_lack(cluster, &first->directory->map);
 }
