@@ -22,6 +22,8 @@
     "this condition could hold at both sites at once: link them with ALLOW-RACES to accept that"
 #define POP "both sites could hand out the same element: link them with ALLOW-RACES to accept that"
 
+#define OPTIONS_MAX 16         /* words after the pairs of MSETEX */
+#define MSET_WORDS 192         /* of JSON.MSET, searched before each key for the same key */
 #define FILTER_ERROR_RATE 0.01 /* BF.INSERT's default */
 
 struct rule {
@@ -128,6 +130,8 @@ static const char *check_growth(struct gf_site_key *key, const struct gf_site_wr
     const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
     bool is_mset = strcmp(write->row->name, "JSON.MSET") == 0;
     bool is_set = is_mset || strcmp(write->row->name, "JSON.SET") == 0;
+    uint32_t first = is_mset && write->key_at > MSET_WORDS ? write->key_at - MSET_WORDS : 2;
+    uint32_t end = is_mset ? write->key_at + 3 : write->count;
     size_t size = write->moved_size;
 
     if (write_moves_element(write) && gf_bytes_equal(write->words[1], key->name))
@@ -136,10 +140,10 @@ static const char *check_growth(struct gf_site_key *key, const struct gf_site_wr
         size += value_size(key->keyspace(key, GF_SITE_DATA), object);
     else if (object)
         return NULL;
-    for (uint32_t i = 2; i < write->count; i++) {
-        struct gf_bytes word = write->words[i];
+    for (uint32_t i = first; i < end; i++) {
+        struct gf_bytes word = gf_site_word(write, i);
 
-        if (is_mset && !gf_bytes_equal(write->words[i - (i - 1) % 3], key->name))
+        if (is_mset && !gf_bytes_equal(gf_site_word(write, i - (i - 1) % 3), key->name))
             continue;
         if (is_set && i % 3 == 2 && (gf_bytes_is(word, "$") || gf_bytes_is(word, ".")))
             size = 0; /* the path is the root */
@@ -230,7 +234,11 @@ static bool json_set_has_condition(const struct gf_site_write *write)
 
 static bool msetex_has_condition(const struct gf_site_write *write)
 {
-    return has_condition_from(write, 2 + 2 * (uint32_t)gf_site_word_number(write, 1, 0));
+    uint32_t first = 2 + 2 * (uint32_t)gf_site_word_number(write, 1, 0);
+
+    /* This runs for each key, so a long tail is not searched: it counts as a condition. */
+    return first < write->count &&
+           (write->count - first > OPTIONS_MAX || has_condition_from(write, first));
 }
 
 /* ---- amounts ---- */

@@ -31,6 +31,7 @@ struct gf_site_write {
     const struct gf_bytes *words; /* their arity is checked, and nothing else */
     uint32_t count;
     uint64_t seed;     /* the command's gf_exec.seed, which tells what SPOP takes */
+    uint32_t key_at;   /* for a refusal: the word that names this key */
     size_t moved_size; /* for a refusal: of the element that LMOVE and its kin bring to this key */
 
     /* What gf_site_before_write saw: */

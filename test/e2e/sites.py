@@ -131,6 +131,16 @@ class Merges(Linked):
         self.assertEqual(watcher.pipeline([("MULTI",), ("EXEC",)])[1], resp.NULL_ARRAY)
         self.assertEqual(resp.plain(cache.read()), [b"invalidate", [b"s:watched"]])
 
+    def test_a_woken_pop_merges_by_member(self):
+        with cut(*self.sites), self.east.client() as waiter:
+            write(self.west, "ZADD s:{w}1 1 west; ZADD s:{w}2 1 west")
+            waiter.send("BZPOPMIN", "s:{w}1", "s:{w}2", 0)
+            write(self.east, "PING")
+            write(self.east, "MULTI; ZADD s:{w}2 1 a 2 b; ZADD s:{w}1 1 a 2 b; EXEC")
+            waiter.read()
+        settle(*self.sites)
+        self.both(self.sites, ("ZINTER", 2, "s:{w}1", "s:{w}2"), [b"west", b"b"])
+
     def test_a_delivery_breaks_no_watch(self):
         with self.east.client() as watcher:
             with cut(self.west):
@@ -175,6 +185,15 @@ class Merges(Linked):
         settle(*self.sites)
         self.assertEqual(self.east.ask_all([("LLEN", "long"), ("LLEN", key), ("LINDEX", key, 0)]), [3, 2, b"a"])
         self.east.ask("DEL", *SPREAD_KEYS)
+
+    def test_each_document_of_one_command_has_its_own_limit(self):
+        text = '"' + "x" * (600 << 10) + '"'
+        self.east.ask("JSON.MSET", "s:{d}1", "$", text, "s:{d}2", "$", text)
+        self.refuses(self.east, ("JSON.MSET", "s:{d}3", "$", "1", "s:{d}2", "$.a", text), "1 MiB")
+        self.refuses(self.east, ("JSON.MSET", "s:{d}3", "$", f"[{text}]", "s:{d}3", "$.a", text), "1 MiB")
+        self.east.ask("JSON.MSET", *(word for i in range(3) for word in (f"s:{{d}}{i}", "$", i)))
+        settle(*self.sites)
+        self.both(self.sites, ("JSON.GET", "s:{d}2"), b"2")
 
 
 class MergesOverNodes(Merges):
@@ -235,6 +254,16 @@ class RefusedOverNodes(Refused):
 
 
 class Hints(SitesCase):
+    def test_a_pop_that_repeats_its_key_lists_the_members_once(self):
+        sites = east, _ = self.site(), self.site()
+        link(*sites, "ALLOW-RACES")
+        east.ask("ZADD", "s:z", *(word for i in range(1001) for word in (i, f"{i:0200}")))
+        before = east.nodes[0].peak_rss_bytes()
+        east.ask("ZMPOP", 2000, *["s:z"] * 2000, "MIN", "COUNT", 1000)
+        self.assertLess(east.nodes[0].peak_rss_bytes() - before, 200 << 20)
+        settle(*sites)
+        self.both(sites, ("ZCARD", "s:z"), 1)
+
     def test_the_limit(self):
         east, west = self.site("--hints-max-size", "64kb"), self.site()
         east.ask("MSET", *(f"s:old:{i // 2}" for i in range(6000)))

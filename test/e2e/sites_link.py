@@ -43,6 +43,12 @@ class Page(SitesCase):
 
 
 class Refusals(SitesCase):
+    def test_invitations_are_bounded(self):
+        east = self.site()
+        answers = self.enterContext(east.client()).pipeline([("SITE.HELLO", f"{{a}}{i}", 7, 0) for i in range(100)])
+        self.assertEqual(sum("invitations" in str(answer) for answer in answers), 68)
+        self.assertEqual(east.ask("SITE.HELLO", "{a}0", 8, 0)[INVITATION], 8)
+
     def test_wrong_arguments(self):
         east = self.site()
         port = east.gateway.address[1]

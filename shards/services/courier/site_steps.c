@@ -9,6 +9,7 @@
 #include "shards/worker.h"
 
 #define INVITATION_MS "60000" /* the inviting site renews it */
+#define INVITATIONS_MAX 32u   /* in one partition */
 #define ERASE_STEPS 4u        /* of one merge */
 #define FRAME_SIZE 1024u      /* more than the other words of SITE.MERGE */
 #define COPY_PART 4u          /* of the limit of hints: the rest is for clients */
@@ -106,6 +107,14 @@ static void facts_reply(struct gf_exec *x, struct gf_key_edit *edit)
                      (int64_t)(fact < GF_COUNT(given) ? given[fact] : fact_read(edit, fact)));
 }
 
+static bool invitation_fits(struct gf_key_edit *edit)
+{
+    uint32_t db = gf_hints_db(edit->cause.worker, GF_HIDDEN_STATE);
+
+    return fact_read(edit, GF_FACT_INVITATION) != 0 ||
+           gf_keyspace_count(gf_partition_keyspace(edit->partition, db)) < INVITATIONS_MAX;
+}
+
 void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
 {
     const struct gf_destination *site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX);
@@ -124,6 +133,10 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
         if (site->number == link && beat == fact_read(edit, GF_FACT_SEEN) + 1)
             fact_raise(edit, GF_FACT_SEEN, beat); /* a gap stays, and shows older data */
     } else if (!site && link != 0 && beat == 0) {
+        if (!invitation_fits(edit)) {
+            gf_reply_error_text(x->reply, "ERR too many open invitations: try again in a minute");
+            return;
+        }
         facts_begin(edit, GF_FACT_INVITATION, link);
         (void)state_run(edit,
                         GF_EDIT_WORDS(GF_BYTES("PEXPIRE"), edit->key, GF_BYTES(INVITATION_MS)));

@@ -111,6 +111,7 @@ static const char *key_refusal(struct view *view, uint32_t at)
 
     if (!site || !gf_capture_may_change(x, at))
         return NULL;
+    write.key_at = at;
     if (at == 2 && x->command->key_first == 1)
         write.moved_size = gf_site_moved_size(&write, source_of(x));
     view->key =
@@ -176,7 +177,11 @@ void gf_site_writes_prepare(struct gf_site_writes *writes, struct gf_key_edit *e
         .has_changed = gf_command_is_sum(x->command) && (x->command->key_flags & GF_KEY_RM),
     };
     struct gf_linked_key linked;
+    size_t count;
+    const struct written *all = written_of(writes, &count);
 
+    if (count > 0 && all[count - 1].write.members > 0)
+        return; /* a pop takes from its first key that has members */
     gf_site_before_write(gf_linked_key_open(&linked, edit), &it.write);
     written_add(writes, &it);
 }
