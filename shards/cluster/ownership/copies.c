@@ -20,6 +20,7 @@
 
 struct gf_copies {
     const char *loss;
+    bool gives_up;      /* as in the last order */
     uint64_t quorum_ns; /* when all served groups last had a majority */
     struct gf_tenure_watch watch;
     uint64_t deposed_version;
@@ -149,6 +150,12 @@ void gf_copies_depose(struct gf_worker *worker, const char *why)
     gf_ownership_poke(worker);
 }
 
+void gf_copies_note_undecided(struct gf_worker *worker)
+{
+    if (worker->nodes->copies->gives_up)
+        worker->nodes->copies->loss = "it stops, and has an undecided write";
+}
+
 uint64_t gf_copies_deposed_version(const struct gf_worker *worker)
 {
     return worker->nodes->copies->deposed_version;
@@ -216,8 +223,8 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     order->may_begin[id] = is_owner && gf_copies_may_begin(worker, id);
     if (is_owner)
         gf_inheritance_look(worker, id);
-    if (has_locks && order->gives_up)
-        worker->nodes->copies->loss = "it stops, and has an undecided write";
+    if (has_locks)
+        gf_copies_note_undecided(worker);
     if (is_owner && it->move != 0 && !has_locks && worker->nodes->copies->wish.number == 0 &&
         worker->core->now_ns >= worker->nodes->copies->rest_end_ns &&
         (standing.has_heir || state == GF_SERVING_FOLLOWED))
@@ -240,6 +247,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     bool had_lanes = gf_carriers_have_map(worker->peers);
     bool lacks_quorum = false;
 
+    copies->gives_up = order->gives_up;
     report->tenure.is_open = worker->durable.open;
     report->is_behind = order->tenure == GF_TENURE_OPENING || worker->directory->self == GF_NO_NODE;
     report->is_pending = order->tenure != GF_TENURE_STEADY;

@@ -78,3 +78,7 @@ uint64_t gf_copies_loss_version(const struct gf_worker *worker);
 /* gf_copies_depose - on any core: memory has a change that the log must not get, and that cannot be
  * undone. The caller keeps its keys until the log is abandoned (log/serving.h). */
 void gf_copies_depose(struct gf_worker *worker, const char *why);
+
+/* gf_copies_note_undecided - keys of this core wait for the outcome of a joint. A node that stops
+ * with its partitions is deposed then, because nobody may be left to tell the outcome. */
+void gf_copies_note_undecided(struct gf_worker *worker);

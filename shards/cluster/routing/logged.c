@@ -75,8 +75,10 @@ bool gf_logged_resolve(struct gf_hold *hold)
     while (!wait.is_over && !is_deposed(hold) && !gf_inquiry_is_long(inquiry))
         gf_hold_yield(hold, LOOK_NS);
     hold->txn.terms.busy = GF_TXN_DOWN;
-    while (!wait.is_over && !is_deposed(hold))
+    while (!wait.is_over && !is_deposed(hold)) {
+        gf_copies_note_undecided(hold->worker);
         gf_hold_yield(hold, REFUSAL_NS);
+    }
     hold->txn.terms.busy = GF_TXN_GO;
     gf_inquiry_destroy(inquiry);
     gf_cut_spoil(hold->worker);
