@@ -17,7 +17,7 @@ from support.fixture import eventually, run, start_server
 from support.server import ROOT, SANITIZED, Server, free_port
 
 FAKETIME = [] if SANITIZED else glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-TIME, LINK, INVITATION, BEAT = 1, 2, 6, 7   # in the answer of SITE.HELLO
+TIME, LINK, INVITATION = 1, 2, 6   # in the answer of SITE.HELLO
 
 
 def fact(site, index):
@@ -123,7 +123,8 @@ class Refusals(SitesCase):
             west.gateway.change = lambda data: answer
             self.refuses(east, link_to(west), "^ERR .")
         rest = [it for it in answers if not it.startswith(b":")]
-        west.gateway.change = lambda data: rest.pop() if rest and data == b":1\r\n" else data
+        merged = re.compile(rb"\A(\*10\r\n(:\d+\r\n){10})?:1\r\n")   # perhaps behind the answer to a beat
+        west.gateway.change = lambda data: merged.sub(lambda it: (it[1] or b"") + rest.pop(), data) if rest else data
         link(east, west)
         east.ask("INCR", "s:n")
         deliver(east)
@@ -299,20 +300,16 @@ class Ends(SitesCase):
         west.wait_ready()
         self.relink(east, west)
 
-    def await_beats(self, site):
-        goal = fact(site, BEAT) + 4
-        self.assertTrue(eventually(lambda: fact(site, BEAT) >= goal, 60, pause=0.2))
-
     def test_the_address_leads_to_the_caller_for_a_time(self):
         east, west = self.pair()
         addresses = west.gateway.addresses
         with cut(east):
-            self.await_beats(east)
+            east.ask("SET", "s:a", 1)
+            deliver(east)
             west.gateway.addresses = east.gateway.addresses
             west.gateway.reset()
             east.leader().wait_log("leads to this site")
             west.gateway.addresses = addresses
-        self.await_beats(west)
         for site in east, west:
             site.ask("INCR", "s:n")
         deliver(east, west)
@@ -327,16 +324,14 @@ class Ends(SitesCase):
         self.check_old_copy(east, west, sender=east)
 
     def check_old_copy(self, east, west, sender):
-        """Since the copy of west, only the sender could call the other site."""
+        """The copy of west lacks a single change, and only the sender could call the other site."""
         node, copy = west.leader(), self.enterContext(tempfile.TemporaryDirectory())
         with cut(sender):
-            node.end()
+            node.pause()   # like a snapshot of its volume
             shutil.copytree(node.directory, copy, dirs_exist_ok=True, ignore=shutil.ignore_patterns("stderr"))
-            node.start()
-            west.wait_ready()
+            node.resume()
             sender.ask("INCRBY", "s:n", 5)
             deliver(sender)
-            self.await_beats(sender)
             node.kill()
         node.wipe()
         shutil.copytree(copy, node.directory, dirs_exist_ok=True)

@@ -160,7 +160,7 @@ static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
     X(MESSAGE, gf_site_step_message,  4, 0,                 "What the other site lacks of a key.") \
     X(SETTLE,  gf_site_step_settle,   5, 0,                 "The other site has merged a message.") \
     X(ADOPT,   gf_site_step_adopt,    4, GF_NEEDS_NO_VALUE, "Puts a key into the first copy.") \
-    X(BEAT,    gf_site_step_beat,     6, GF_NEEDS_NO_VALUE, "Notes a contact with the other site.") \
+    X(COPIED,  gf_site_step_copied,   4, GF_NEEDS_NO_VALUE, "All keys are in the first copy.") \
     X(AGE,     gf_site_step_age,      3, GF_NEEDS_NO_VALUE, "How old a partition's hints are.") \
     X(EXPIRE,  key_expire,            3, 0,                 "Removes a key that has expired.") \
     X(SWEEP,   orphan_sweep,          4, GF_NEEDS_NO_VALUE, "Removes a hint that nobody wants.")
@@ -195,10 +195,11 @@ static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW) GF_HELP_ROW("8.
 
 static const struct gf_command commands[] = {
     {
-        .name = "SITE.HELLO", .run = run_HELLO, .flags = GF_HINTS_FLAGS | GF_DANGEROUS, .arity = 4,
+        .name = "SITE.HELLO", .run = run_HELLO, .flags = GF_HINTS_FLAGS | GF_DANGEROUS, .arity = -4,
         .more_flags = GF_EDITS_HINTS | GF_NEEDS_NO_VALUE, SITE_ROW, .complexity = "O(1)",
         .summary = "Sent by the other site: asks for this one's link and time.",
-        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, NUMBER("link"), NUMBER("beat")),
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, NUMBER("link"), NUMBER("beat"),
+                {.name = "step", .type = GF_ARG_TOKEN, .token = "STEP", .flags = GF_ARG_OPTIONAL}),
     },
     {
         .name = "SITE.MERGE", .run = run_MERGE, .flags = GF_HINTS_FLAGS | GF_DANGEROUS | GF_GROWS,

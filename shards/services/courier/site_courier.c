@@ -16,7 +16,7 @@
 #define ROUND_PAGES 32u       /* of the first copy */
 #define PART_SIZE (64u << 10) /* of a collection in one message, about */
 #define RETRY_NS (GF_SECOND_NS / 2)
-#define COPY_BEAT 2u /* by then, all nodes make hints for their writes */
+#define COPY_CONTACTS 2u /* by then, all nodes make hints for their writes */
 
 struct carrier {
     struct gf_courier *courier;
@@ -28,6 +28,7 @@ struct carrier {
     uint64_t deadline_ms; /* of messages, by the other site's clock; 0: there is no contact */
     uint64_t size_max;    /* GF_FACT_SIZE_MAX of the other site */
     uint64_t contact_ns;  /* the last one; or the courier's start */
+    uint64_t contacts_count;
 };
 
 static bool is_steward(const struct gf_worker *worker)
@@ -47,8 +48,7 @@ static bool site_unlink(struct gf_courier *courier, const char *why)
 }
 
 /* Each beat that a site has told was committed there. So `before` is compared with what the other
- * site says later, and that with what this one says afterwards. A beat grows only after the
- * other site has seen it, so a gap shows older data even if only one site could call the other. */
+ * site says later, and that with what this one says afterwards. */
 static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
                           const struct gf_site_facts *other)
 {
@@ -61,29 +61,23 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
                                "the other site has been unlinked or restored, or has another link");
     if (other->of[GF_FACT_SIDE] == site->side)
         return gf_courier_fail(c->courier, "the address leads to this site, or to a copy of it");
-    if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN] ||
-        other->of[GF_FACT_SEEN] < before->of[GF_FACT_BEAT])
+    if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN])
         return gf_courier_fail(c->courier, "the other site has been restored to older data");
     if (!gf_site_dialog_ask_own(&c->dialog, &c->own) || c->own.of[GF_FACT_LINK] != site->number)
         return false;
-    if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN] ||
-        c->own.of[GF_FACT_SEEN] + 1 < other->of[GF_FACT_BEAT])
+    if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN])
         return site_unlink(c->courier, "this site has been restored to older data");
     return true;
 }
 
-static void beat_store(struct carrier *c, uint64_t beat)
+/* Returns this site's new beat; or 0. */
+static uint64_t beat_raise(struct carrier *c)
 {
-    char text[GF_I64_TEXT_MAX];
     struct gf_bytes replies;
 
-    gf_courier_add(c->courier,
-                   GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("BEAT"), c->dialog.site->prefixes[0],
-                                 c->link, gf_bytes_of_u64(text, beat),
-                                 gf_bytes_of(c->copy.is_over ? "1" : "0")));
+    gf_site_dialog_add_beat(&c->dialog, 0, true);
     replies = gf_courier_run(c->courier);
-    if (gf_courier_next(c->courier, &replies).size > 0)
-        c->own.of[GF_FACT_BEAT] = beat;
+    return gf_site_dialog_next_beat(&c->dialog, &replies);
 }
 
 static bool contact_renew(struct carrier *c)
@@ -103,9 +97,9 @@ static bool contact_renew(struct carrier *c)
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
     c->size_max = other.of[GF_FACT_SIZE_MAX];
     c->contact_ns = worker->core->now_ns;
-    if (is_steward(worker))
-        beat_store(c, before.of[GF_FACT_BEAT] + 1);
-    return true;
+    c->contacts_count++;
+    /* An idle site beats too, or a copy that is started beside it could take its place. */
+    return !is_steward(worker) || beat_raise(c) > 0;
 }
 
 static void contact_miss(struct carrier *c)
@@ -140,14 +134,19 @@ static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object 
     return has_parts && size > PART_SIZE ? PART_SIZE : size;
 }
 
-static struct gf_bytes messages_read(struct carrier *c)
+/* The caller owns the replies. */
+static struct gf_buf messages_read(struct carrier *c)
 {
     struct gf_bytes keys = gf_buf_bytes(&c->pickup.keys);
+    struct gf_buf replies;
 
     for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(c->courier))
         gf_courier_add(c->courier,
                        GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), it.key, c->link));
-    return gf_courier_run(c->courier);
+    (void)gf_courier_run(c->courier); /* the replies must outlast the next run */
+    replies = c->courier->replies;
+    c->courier->replies = (struct gf_buf){0};
+    return replies;
 }
 
 /* Goes through the keys of the round that have a message. */
@@ -186,20 +185,39 @@ static bool letter_next(struct carrier *c, struct letters *it)
     return false;
 }
 
-static struct gf_bytes messages_send(struct carrier *c, struct letters it)
+static struct gf_bytes messages_send(struct carrier *c, struct letters it, uint64_t beat)
 {
     char numbers[2][GF_I64_TEXT_MAX];
     struct gf_bytes side = gf_bytes_of_u64(numbers[0], c->dialog.site->side);
     struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], c->deadline_ms);
 
+    gf_site_dialog_add_beat(&c->dialog, beat, false);
     while (letter_next(c, &it))
         gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link,
                                                  side, deadline, it.message));
+    gf_site_dialog_add_beat(&c->dialog, beat, true);
     return gf_site_dialog_run(&c->dialog);
+}
+
+/* The other site's beat after its merges, which is the last reply; or 0. */
+static uint64_t beat_of(struct carrier *c, struct gf_bytes outcomes)
+{
+    struct gf_bytes last = outcomes;
+
+    for (; outcomes.size > 0; gf_courier_step(c->courier))
+        last = gf_resp_next(&outcomes);
+    return gf_site_dialog_next_beat(&c->dialog, &last);
 }
 
 static void receipts_settle(struct carrier *c, struct letters it, struct gf_bytes outcomes)
 {
+    uint64_t seen;
+
+    (void)gf_courier_next(c->courier, &outcomes); /* of the first SITE.HELLO */
+    seen = beat_of(c, outcomes);
+    if (seen == 0)
+        return;
+    gf_site_dialog_add_beat(&c->dialog, seen, false);
     while (letter_next(c, &it)) {
         if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
             gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
@@ -213,21 +231,33 @@ static void receipts_settle(struct carrier *c, struct letters it, struct gf_byte
 /* A new steward begins anew: a cursor does not outlast a change of the cores. */
 static void copy_advance(struct carrier *c)
 {
+    struct gf_bytes replies;
+
     if (!is_steward(c->courier->worker) || c->own.of[GF_FACT_IS_COPIED] ||
-        c->own.of[GF_FACT_BEAT] < COPY_BEAT)
+        c->contacts_count < COPY_CONTACTS)
         return;
-    for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++) {
-        if (c->copy.is_over)
-            beat_store(c, c->own.of[GF_FACT_BEAT]);
-    }
+    for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++)
+        continue;
+    if (!c->copy.is_over)
+        return;
+    gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("COPIED"),
+                                             c->dialog.site->prefixes[0], c->link));
+    replies = gf_courier_run(c->courier);
+    c->own.of[GF_FACT_IS_COPIED] = gf_courier_next(c->courier, &replies).size > 0;
 }
 
 static void round_run(struct carrier *c)
 {
     enum gf_courier_load load = gf_pickup_fill(&c->pickup);
-    struct letters letters = {.keys = gf_buf_bytes(&c->pickup.keys), .replies = messages_read(c)};
+    struct gf_buf replies = messages_read(c);
+    struct letters letters = {.keys = gf_buf_bytes(&c->pickup.keys),
+                              .replies = gf_buf_bytes(&replies)};
+    struct letters first = letters;
+    uint64_t beat = letter_next(c, &first) ? beat_raise(c) : 0;
 
-    receipts_settle(c, letters, messages_send(c, letters));
+    if (beat != 0)
+        receipts_settle(c, letters, messages_send(c, letters, beat));
+    gf_buf_deinit(&replies);
     copy_advance(c);
     gf_courier_end_round(c->courier, load);
 }

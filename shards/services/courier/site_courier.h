@@ -1,10 +1,11 @@
-/* Brings a core's hints to the other site. A round is three pipelines (site_steps.h):
+/* Brings a core's hints to the other site. A round has three steps, with a beat behind each of the
+ * first two (site_steps.h):
  *
  *     HINTS MESSAGE here  -->  SITE.MERGE there  -->  HINTS SETTLE here
  *
  * Each second it checks who the other site is, and gets its time. That gives the deadline of the
- * messages that are read afterwards. One courier of the whole site is the *steward*: it also counts
- * the beats, runs the first copy, and gives up after `site-give-up-after`.
+ * messages that are read afterwards. One courier of the whole site is the *steward*: it also
+ * beats at each contact, runs the first copy, and gives up after `site-give-up-after`.
  */
 #pragma once
 

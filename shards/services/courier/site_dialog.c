@@ -133,13 +133,14 @@ static bool connection_open(struct gf_site_dialog *dialog)
 
 /* ---- facts ----------------------------------------------------------------------------------- */
 
-static void hello_add(struct gf_site_dialog *dialog, uint64_t link, uint64_t beat)
+static void hello_add(struct gf_site_dialog *dialog, uint64_t link, uint64_t beat, bool steps)
 {
     char numbers[2][GF_I64_TEXT_MAX];
+    const struct gf_bytes words[] = {GF_BYTES("SITE.HELLO"), dialog->site->prefixes[0],
+                                     gf_bytes_of_u64(numbers[0], link),
+                                     gf_bytes_of_u64(numbers[1], beat), GF_BYTES("STEP")};
 
-    gf_courier_add(dialog->courier, GF_EDIT_WORDS(GF_BYTES("SITE.HELLO"), dialog->site->prefixes[0],
-                                                  gf_bytes_of_u64(numbers[0], link),
-                                                  gf_bytes_of_u64(numbers[1], beat)));
+    gf_courier_add(dialog->courier, words, GF_COUNT(words) - !steps);
 }
 
 static bool facts_parse(struct gf_courier *courier, struct gf_bytes reply,
@@ -159,7 +160,7 @@ static bool peer_check(struct gf_site_dialog *dialog)
 {
     struct gf_site_facts peer;
 
-    hello_add(dialog, 0, 0);
+    hello_add(dialog, 0, 0, false);
     if (!facts_parse(dialog->courier, reply_ask(dialog), &peer))
         return false;
     if (peer.of[GF_FACT_LINK] == dialog->site->number &&
@@ -181,7 +182,7 @@ bool gf_site_dialog_ask(struct gf_site_dialog *dialog, uint64_t beat,
         return false;
     }
     asked_ms = gf_core_now_ms(core);
-    hello_add(dialog, dialog->site->number, beat);
+    hello_add(dialog, dialog->site->number, beat, false);
     if (!facts_parse(dialog->courier, reply_ask(dialog), ret_facts))
         return false;
     time_ms = ret_facts->of[GF_FACT_TIME_MS];
@@ -196,7 +197,24 @@ bool gf_site_dialog_ask_own(struct gf_site_dialog *dialog, struct gf_site_facts 
 {
     struct gf_bytes replies;
 
-    hello_add(dialog, 0, 0);
+    hello_add(dialog, 0, 0, false);
     replies = gf_courier_run(dialog->courier);
     return facts_parse(dialog->courier, gf_courier_next(dialog->courier, &replies), ret_facts);
+}
+
+void gf_site_dialog_add_beat(struct gf_site_dialog *dialog, uint64_t seen, bool steps)
+{
+    hello_add(dialog, dialog->site->number, seen, steps);
+}
+
+uint64_t gf_site_dialog_next_beat(struct gf_site_dialog *dialog, struct gf_bytes *replies)
+{
+    struct gf_site_facts facts;
+
+    if (!facts_parse(dialog->courier, gf_courier_next(dialog->courier, replies), &facts))
+        return 0;
+    if (facts.of[GF_FACT_LINK] == dialog->site->number)
+        return facts.of[GF_FACT_BEAT];
+    (void)gf_courier_fail(dialog->courier, "a site has been unlinked");
+    return 0;
 }

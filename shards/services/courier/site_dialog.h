@@ -27,4 +27,9 @@ bool gf_site_dialog_ask(struct gf_site_dialog *dialog, uint64_t beat,
                         struct gf_site_facts *ret_facts);
 bool gf_site_dialog_ask_own(struct gf_site_dialog *dialog, struct gf_site_facts *ret_facts);
 
+/* gf_site_dialog_add_beat - adds SITE.HELLO to the courier's pipeline, for either site.
+ * gf_site_dialog_next_beat - takes its reply. Returns the beat of that site; 0 after a failure. */
+void gf_site_dialog_add_beat(struct gf_site_dialog *dialog, uint64_t seen, bool steps);
+uint64_t gf_site_dialog_next_beat(struct gf_site_dialog *dialog, struct gf_bytes *replies);
+
 void gf_site_dialog_close(struct gf_site_dialog *dialog);

@@ -121,6 +121,7 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
     const char *error = why_no_link(edit->cause.worker, edit->key);
     uint64_t link = number_next(x->args);
     uint64_t beat = number_next(x->args);
+    bool steps = gf_args_skip_if(x->args, "STEP");
 
     if (!gf_args_finish(x->args, x->reply))
         return;
@@ -130,9 +131,11 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
     }
     if (site && gf_bytes_equal(site->prefixes[0], edit->key)) {
         facts_begin(edit, GF_FACT_LINK, site->number);
-        if (site->number == link && beat == fact_read(edit, GF_FACT_SEEN) + 1)
-            fact_raise(edit, GF_FACT_SEEN, beat); /* a gap stays, and shows older data */
-    } else if (!site && link != 0 && beat == 0) {
+        if (site->number == link) {
+            fact_raise(edit, GF_FACT_SEEN, beat);
+            fact_raise(edit, GF_FACT_BEAT, fact_read(edit, GF_FACT_BEAT) + steps);
+        }
+    } else if (!site && link != 0 && beat == 0 && !steps) {
         if (!invitation_fits(edit)) {
             gf_reply_error_text(x->reply, "ERR too many open invitations: try again in a minute");
             return;
@@ -144,17 +147,14 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
     facts_reply(x, edit);
 }
 
-void gf_site_step_beat(struct gf_exec *x, struct gf_key_edit *edit)
+void gf_site_step_copied(struct gf_exec *x, struct gf_key_edit *edit)
 {
     uint64_t link = number_next(x->args);
-    uint64_t beat = number_next(x->args);
-    uint64_t is_copied = number_next(x->args);
 
     if (!link_check(x, edit, link))
         return;
     facts_begin(edit, GF_FACT_LINK, link);
-    fact_raise(edit, GF_FACT_BEAT, beat);
-    fact_raise(edit, GF_FACT_IS_COPIED, is_copied);
+    fact_raise(edit, GF_FACT_IS_COPIED, true);
     gf_reply_ok(x->reply);
 }
 
