@@ -41,7 +41,7 @@ struct gf_site_head {
 
     uint64_t phase;    /* enum gf_site_phase */
     uint64_t cursor;   /* in that phase */
-    uint64_t step;     /* changes with those two, so that an old receipt does not move them */
+    uint64_t step;     /* counts the phases begun, so that an old receipt moves no cursor */
     uint64_t round_ms; /* when this round's first part was read; 0 until that is confirmed */
     struct gf_site_cause cause;
 

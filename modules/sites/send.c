@@ -14,10 +14,12 @@ struct receipt {
     uint64_t read_ms;
     uint64_t top;  /* of the head at the read: a higher stamp is a later write */
     uint64_t step; /* of the head at the read */
+    uint64_t from; /* the cursor at which this part began */
     uint64_t round_ms;
     uint64_t phase; /* of the next part */
     uint64_t cursor;
     uint64_t ends_round;
+    uint64_t has_sequel; /* the next part is of the same phase, and so of the same step */
 };
 
 #define RECEIPT_NUMBERS (sizeof(struct receipt) / sizeof(uint64_t))
@@ -101,17 +103,19 @@ static void part_read(struct part *part, struct receipt *receipt)
 
     gf_site_message_begin(part->message, &part->hint);
     if (head->phase != GF_SITE_SEND_RECORDS) {
-        receipt->cursor = part_fill(part, GF_SITE_DATA, head->cursor);
+        receipt->cursor = part_fill(part, GF_SITE_DATA, receipt->from);
         receipt->phase = receipt->cursor != 0 ? GF_SITE_SEND_VALUE : GF_SITE_SEND_RECORDS;
-        part->has_value = head->cursor == 0 && receipt->cursor == 0;
+        part->has_value = receipt->from == 0 && receipt->cursor == 0;
         if (!part->has_value)
             return;
     }
-    receipt->cursor = part_fill(part, GF_SITE_UNCONFIRMED, head->cursor);
+    receipt->cursor = part_fill(part, GF_SITE_UNCONFIRMED, receipt->from);
     receipt->ends_round = receipt->cursor == 0;
 }
 
-bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf *receipt)
+/* The part behind `previous`; without one, the part behind the last confirmed one. */
+static bool message_read(struct gf_site_key *key, const struct receipt *previous,
+                         struct gf_buf *message, struct gf_buf *receipt)
 {
     struct part part = {.message = message, .size_limit = message->size + PART_SIZE};
     const struct gf_site_head *head = &part.hint.head;
@@ -119,12 +123,15 @@ bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf
     uint64_t numbers[RECEIPT_NUMBERS];
 
     gf_site_hint_open(&part.hint, key);
-    if (head->since_ms == 0 || expiry_is_due(&part.hint))
+    if (head->since_ms == 0 || expiry_is_due(&part.hint) ||
+        (previous && previous->step != head->step))
         return false;
     sent.top = head->top;
     sent.step = head->step;
-    sent.round_ms = head->round_ms != 0 ? head->round_ms : key->now_ms;
+    sent.from = previous ? previous->cursor : head->cursor;
+    sent.round_ms = previous ? previous->round_ms : head->round_ms ?: key->now_ms;
     part_read(&part, &sent);
+    sent.has_sequel = sent.cursor != 0 && sent.phase == head->phase;
 
     memcpy(numbers, &sent, sizeof(numbers));
     for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
@@ -132,6 +139,11 @@ bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf
     gf_buf_add(receipt, gf_site_bytes(&part.recorded));
     gf_buf_deinit(&part.recorded);
     return true;
+}
+
+bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf *receipt)
+{
+    return message_read(key, NULL, message, receipt);
 }
 
 /* Checks the whole receipt, and leaves the loader at its ids. */
@@ -149,6 +161,24 @@ static bool receipt_load(struct gf_loader *loader, uint64_t now_ms, struct recei
            now_ms < receipt->read_ms + GF_SITE_TICKET_MS;
 }
 
+bool gf_site_has_sequel(struct gf_bytes receipt)
+{
+    struct gf_loader loader = gf_site_loader(receipt);
+    struct receipt sent;
+
+    return receipt_load(&loader, 0, &sent) && sent.has_sequel;
+}
+
+bool gf_site_read_sequel(struct gf_site_key *key, struct gf_bytes previous, struct gf_buf *message,
+                         struct gf_buf *receipt)
+{
+    struct gf_loader loader = gf_site_loader(previous);
+    struct receipt sent;
+
+    return receipt_load(&loader, key->now_ms, &sent) && sent.has_sequel &&
+           message_read(key, &sent, message, receipt);
+}
+
 static void cell_confirm(struct gf_site_hint *hint, struct gf_bytes id, uint64_t top)
 {
     struct gf_site_cell cell;
@@ -162,13 +192,15 @@ static void cell_confirm(struct gf_site_hint *hint, struct gf_bytes id, uint64_t
 
 static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
 {
+    bool is_next = sent->step == head->step && sent->from == head->cursor;
+
     if (head->deadline_stamp <= sent->top)
         head->sends_deadline = false;
-    if (sent->ends_round && sent->round_ms > head->since_ms)
+    if (sent->ends_round && (is_next || sent->from == 0) && sent->round_ms > head->since_ms)
         head->since_ms = sent->round_ms;
-    if (sent->step != head->step)
+    if (!is_next)
         return;
-    head->step++;
+    head->step += !sent->has_sequel;
     head->phase = sent->phase;
     head->cursor = sent->cursor;
     head->round_ms = sent->ends_round ? 0 : sent->round_ms;

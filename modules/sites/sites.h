@@ -102,6 +102,13 @@ uint64_t gf_site_unconfirmed_since_ms(const struct gf_object *hint);
  */
 bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf *receipt);
 
+/* gf_site_read_sequel - the same for the part behind the receipt `previous`, which need not be
+ * confirmed yet. The key advances as far as its parts are confirmed in their order.
+ * gf_site_has_sequel - there may be such a part. A floor has none: it must arrive first. */
+bool gf_site_read_sequel(struct gf_site_key *key, struct gf_bytes previous, struct gf_buf *message,
+                         struct gf_buf *receipt);
+bool gf_site_has_sequel(struct gf_bytes receipt);
+
 /* gf_site_confirm - the other site has merged the message of this receipt. A receipt that is
  * malformed, or older than GF_SITE_TICKET_MS, is ignored. May read the value.
  *

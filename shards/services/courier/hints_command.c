@@ -157,7 +157,7 @@ static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
     X(READ,    records_read,          4, GF_NEEDS_NO_VALUE, "A key's oldest records for a feed.") \
     X(DELIVER, records_deliver,      -7, 0,                 "Adds records to a feed's stream.") \
     X(CONFIRM, records_confirm,       6, GF_NEEDS_NO_VALUE, "Removes records that were delivered.") \
-    X(MESSAGE, gf_site_step_message,  4, 0,                 "What the other site lacks of a key.") \
+    X(MESSAGE, gf_site_step_message,  5, 0,                 "What the other site lacks of a key.") \
     X(SETTLE,  gf_site_step_settle,   5, 0,                 "The other site has merged a message.") \
     X(ADOPT,   gf_site_step_adopt,    4, GF_NEEDS_NO_VALUE, "Puts a key into the first copy.") \
     X(COPIED,  gf_site_step_copied,   4, GF_NEEDS_NO_VALUE, "All keys are in the first copy.") \

@@ -11,13 +11,19 @@
 #define ROUND_SIZE_MAX (4u << 20)
 #define MAXMEMORY_PART 128u /* for the rounds of all cores; each has a few copies of its bytes */
 
-static bool has_room(const struct gf_pickup *pickup)
+bool gf_pickup_has_room(const struct gf_pickup *pickup)
 {
     const struct gf_worker *worker = pickup->courier->worker;
     uint64_t share = worker->settings.maxmemory / MAXMEMORY_PART / worker->server->cores_count;
 
     return pickup->keys_count < pickup->keys_max && pickup->size < ROUND_SIZE_MAX &&
            (share == 0 || pickup->size < share);
+}
+
+void gf_pickup_put(struct gf_buf *keys, const struct gf_picked *picked)
+{
+    gf_buf_add(keys, (struct gf_bytes){(const char *)picked, sizeof(*picked)});
+    gf_buf_add(keys, picked->key);
 }
 
 static void hint_add(struct gf_pickup *pickup, const struct gf_object *hint)
@@ -27,8 +33,7 @@ static void hint_add(struct gf_pickup *pickup, const struct gf_object *hint)
 
     if (size == 0)
         return;
-    gf_buf_add(&pickup->keys, (struct gf_bytes){(const char *)&picked, sizeof(picked)});
-    gf_buf_add(&pickup->keys, picked.key);
+    gf_pickup_put(&pickup->keys, &picked);
     pickup->keys_count++;
     pickup->size += size;
 }
@@ -39,7 +44,7 @@ static bool hint_visit(void *context, struct gf_object *hint)
 
     if (!pickup->first.data || !gf_bytes_equal(pickup->first, gf_object_key(hint)))
         hint_add(pickup, hint);
-    return has_room(pickup);
+    return gf_pickup_has_room(pickup);
 }
 
 static void first_add(struct gf_pickup *pickup, const struct gf_keyspace *keyspace)
@@ -59,7 +64,7 @@ static bool partition_search(struct gf_pickup *pickup, uint64_t *cursor)
     struct gf_worker *worker = pickup->courier->worker;
     bool is_whole = *cursor == 0;
 
-    for (uint32_t count = 0; count < pickup->partition_keys_max && has_room(pickup);
+    for (uint32_t count = 0; count < pickup->partition_keys_max && gf_pickup_has_room(pickup);
          count += STEP_KEYS) {
         struct gf_keyspace *keyspace = gf_hints_keyspace(worker, pickup->partition, pickup->hidden);
 
@@ -84,14 +89,14 @@ enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup)
         pickup->cursors = gf_alloc_zero(GF_MEMORY_OTHER, worker->owned_count * sizeof(uint64_t));
     gf_buf_deinit(&pickup->keys);
     pickup->size = pickup->keys_count = 0;
-    for (uint32_t i = 0; i < worker->owned_count && has_room(pickup); i++) {
+    for (uint32_t i = 0; i < worker->owned_count && gf_pickup_has_room(pickup); i++) {
         pickup->place = pickup->place + 1 < worker->owned_count ? pickup->place + 1 : 0;
         pickup->partition = worker->owned[pickup->place];
         is_behind |= partition_search(pickup, &pickup->cursors[pickup->place]);
     }
     if (pickup->keys_count == 0)
         return GF_COURIER_IDLE;
-    return is_behind || !has_room(pickup) ? GF_COURIER_BEHIND : GF_COURIER_BUSY;
+    return is_behind || !gf_pickup_has_room(pickup) ? GF_COURIER_BEHIND : GF_COURIER_BUSY;
 }
 
 bool gf_pickup_next(struct gf_bytes *rest, struct gf_picked *ret_picked)

@@ -32,7 +32,12 @@ struct gf_pickup {
 /* gf_pickup_fill - replaces `keys`, and goes on where the last round ended. */
 enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup);
 
-/* gf_pickup_next - takes a key off the bytes of `keys`. false: none is left. */
+/* gf_pickup_has_room - the round's `keys_count` and `size` allow more. */
+bool gf_pickup_has_room(const struct gf_pickup *pickup);
+
+/* gf_pickup_put - appends a key in the form of `keys`.
+ * gf_pickup_next - takes one off such bytes. false: none is left. */
+void gf_pickup_put(struct gf_buf *keys, const struct gf_picked *picked);
 bool gf_pickup_next(struct gf_bytes *rest, struct gf_picked *ret_picked);
 
 void gf_pickup_deinit(struct gf_pickup *pickup);

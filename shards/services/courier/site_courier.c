@@ -29,6 +29,7 @@ struct carrier {
     uint64_t size_max;    /* GF_FACT_SIZE_MAX of the other site */
     uint64_t contact_ns;  /* the last one; or the courier's start */
     uint64_t contacts_count;
+    uint64_t trip_ns; /* how long the last contact took */
 };
 
 static bool is_steward(const struct gf_worker *worker)
@@ -83,6 +84,7 @@ static uint64_t beat_raise(struct carrier *c)
 static bool contact_renew(struct carrier *c)
 {
     const struct gf_worker *worker = c->courier->worker;
+    uint64_t began_ns = worker->core->now_ns;
     struct gf_site_facts before, other;
 
     if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
@@ -97,6 +99,7 @@ static bool contact_renew(struct carrier *c)
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
     c->size_max = other.of[GF_FACT_SIZE_MAX];
     c->contact_ns = worker->core->now_ns;
+    c->trip_ns = c->contact_ns - began_ns;
     c->contacts_count++;
     /* An idle site beats too, or a copy that is started beside it could take its place. */
     return !is_steward(worker) || beat_raise(c) > 0;
@@ -134,6 +137,12 @@ static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object 
     return has_parts && size > PART_SIZE ? PART_SIZE : size;
 }
 
+static void message_ask(struct carrier *c, struct gf_bytes key, struct gf_bytes previous)
+{
+    gf_courier_add(c->courier,
+                   GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), key, c->link, previous));
+}
+
 /* The caller owns the replies. */
 static struct gf_buf messages_read(struct carrier *c)
 {
@@ -141,8 +150,7 @@ static struct gf_buf messages_read(struct carrier *c)
     struct gf_buf replies;
 
     for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(c->courier))
-        gf_courier_add(c->courier,
-                       GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), it.key, c->link));
+        message_ask(c, it.key, GF_BYTES(""));
     (void)gf_courier_run(c->courier); /* the replies must outlast the next run */
     replies = c->courier->replies;
     c->courier->replies = (struct gf_buf){0};
@@ -183,6 +191,36 @@ static bool letter_next(struct carrier *c, struct letters *it)
             return true;
     }
     return false;
+}
+
+/* Adds further parts of large collections to the round, and returns all its letters. That goes on
+ * for a round trip at most, so other keys wait no more than twice as long. */
+static struct letters sequels_read(struct carrier *c, struct gf_buf *replies)
+{
+    const struct gf_core *core = c->courier->worker->core;
+    uint64_t end_ns = core->now_ns + (c->trip_ns < GF_SECOND_NS ? c->trip_ns : GF_SECOND_NS);
+    struct gf_buf *keys = &c->pickup.keys, more = {0};
+    size_t keys_at = 0, replies_at = 0;
+
+    /* A closed client has left replies out, and further ones would meet the wrong keys. */
+    while (keys_at < keys->size && core->now_ns < end_ns && c->courier->client.is_open) {
+        struct letters it = {.keys = gf_text_skip(gf_buf_bytes(keys), keys_at),
+                             .replies = gf_text_skip(gf_buf_bytes(replies), replies_at)};
+
+        keys_at = keys->size;
+        replies_at = c->pickup.size = replies->size;
+        for (more.size = 0; gf_pickup_has_room(&c->pickup) && letter_next(c, &it);) {
+            if (!gf_site_has_sequel(it.receipt))
+                continue;
+            message_ask(c, it.picked.key, it.receipt);
+            gf_pickup_put(&more, &it.picked);
+            c->pickup.size += PART_SIZE;
+        }
+        gf_buf_add(keys, gf_buf_bytes(&more));
+        gf_buf_add(replies, gf_courier_run(c->courier));
+    }
+    gf_buf_deinit(&more);
+    return (struct letters){.keys = gf_buf_bytes(keys), .replies = gf_buf_bytes(replies)};
 }
 
 static struct gf_bytes messages_send(struct carrier *c, struct letters it, uint64_t beat)
@@ -250,8 +288,7 @@ static void round_run(struct carrier *c)
 {
     enum gf_courier_load load = gf_pickup_fill(&c->pickup);
     struct gf_buf replies = messages_read(c);
-    struct letters letters = {.keys = gf_buf_bytes(&c->pickup.keys),
-                              .replies = gf_buf_bytes(&replies)};
+    struct letters letters = sequels_read(c, &replies);
     struct letters first = letters;
     uint64_t beat = letter_next(c, &first) ? beat_raise(c) : 0;
 

@@ -162,13 +162,18 @@ void gf_site_step_copied(struct gf_exec *x, struct gf_key_edit *edit)
 
 void gf_site_step_message(struct gf_exec *x, struct gf_key_edit *edit)
 {
+    uint64_t link = number_next(x->args);
+    struct gf_bytes previous = gf_args_next(x->args);
     struct gf_buf message = {0}, receipt = {0};
     struct gf_linked_key linked;
+    struct gf_site_key *key;
 
-    if (!link_check(x, edit, number_next(x->args)))
+    if (!link_check(x, edit, link))
         return;
     gf_departure_reap(edit);
-    if (gf_site_read(gf_linked_key_open(&linked, edit), &message, &receipt)) {
+    key = gf_linked_key_open(&linked, edit);
+    if (previous.size == 0 ? gf_site_read(key, &message, &receipt)
+                           : gf_site_read_sequel(key, previous, &message, &receipt)) {
         gf_reply_array(x->reply, 2);
         gf_reply_bulk(x->reply, gf_buf_bytes(&message));
         gf_reply_bulk(x->reply, gf_buf_bytes(&receipt));

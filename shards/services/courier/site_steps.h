@@ -6,7 +6,8 @@
  *   SITE.MERGE key link side deadline message   1: merged; 0: send it again
  *
  * From this site's couriers:
- *   HINTS MESSAGE key link                      the next message and its receipt; or nothing
+ *   HINTS MESSAGE key link previous             the next message and its receipt; or nothing.
+ *                                               `previous` is empty, or the receipt before it
  *   HINTS SETTLE key link receipt               that message is merged; 1: there is more to send
  *   HINTS ADOPT key link                        the first copy; 1: pause it. Link 0 only checks
  *   HINTS COPIED key link                       sets GF_FACT_IS_COPIED

@@ -221,6 +221,21 @@ Test(sites, a_large_value_is_copied_and_erased_in_steps)
     both_answer("HLEN k", ":1\r\n");
 }
 
+Test(sites, a_sequel_ends_with_its_value)
+{
+    struct gf_buf second = {0};
+
+    fill(&a, true, 1000);
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(deliver().refusal);
+    cr_expect(gf_site_read_sequel(site_key(&a, KEY), gf_site_bytes(&receipt), &message, &second));
+    run(&a, "SET k 1");
+    cr_expect_not(
+        gf_site_read_sequel(site_key(&a, KEY), gf_site_bytes(&second), &message, &receipt));
+    both_answer("GET k", "$1\r\n1\r\n");
+    gf_buf_deinit(&second);
+}
+
 Test(sites, the_lag_of_a_busy_key_stays_short)
 {
     run(&a, "SET k 0");

@@ -53,23 +53,38 @@ static void packet_delay(struct packet *packet)
     packet->due_ms = run.alone.exec.now_ms + sites_below(&run, limit_ms);
 }
 
-static void packets_read(uint8_t from)
+/* The key's next message, and at times its sequels. */
+static void key_read(struct gf_site_key *key)
 {
-    struct gf_loader keys = site_names(&run.sites[from], GF_SITE_UNCONFIRMED, &names);
+    struct gf_buf previous = {0};
 
-    while (gf_loader_left(&keys) > 0) {
-        struct gf_site_key *key = site_key(&run.sites[from], gf_load_bytes(&keys));
+    do {
         struct packet *packet = &packets[sites_below(&run, PACKETS_MAX)];
+        struct gf_buf *message = &packet->message, *receipt = &packet->receipt;
 
-        packet->name.size = packet->message.size = packet->receipt.size = 0;
+        packet->name.size = message->size = receipt->size = 0;
         gf_buf_add(&packet->name, key->name);
-        check(gf_site_read(key, &packet->message, &packet->receipt), "a hint has no message");
-        packet->from = from;
+        check(previous.size == 0
+                  ? gf_site_read(key, message, receipt)
+                  : gf_site_read_sequel(key, gf_site_bytes(&previous), message, receipt),
+              "a hint has no message");
+        packet->from = key->site;
         packet->read_ms = run.alone.exec.now_ms;
         packet->is_used = chance(85);
         packet->is_merged = false;
         packet_delay(packet);
-    }
+        previous.size = 0;
+        gf_buf_add(&previous, gf_site_bytes(receipt));
+    } while (gf_site_has_sequel(gf_site_bytes(&previous)) && chance(70));
+    gf_buf_deinit(&previous);
+}
+
+static void packets_read(uint8_t from)
+{
+    struct gf_loader keys = site_names(&run.sites[from], GF_SITE_UNCONFIRMED, &names);
+
+    while (gf_loader_left(&keys) > 0)
+        key_read(site_key(&run.sites[from], gf_load_bytes(&keys)));
 }
 
 static void packet_arrive(struct packet *packet)
