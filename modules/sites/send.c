@@ -42,7 +42,8 @@ const char *gf_site_adopt(struct gf_site_key *key)
     if (!object)
         return NULL;
     refusal = gf_site_value_refusal(key->keyspace(key, GF_SITE_DATA), object);
-    if (refusal)
+    /* A write may have taken the value past its limit since SITE.LINK has checked it. */
+    if (refusal && !gf_site_type_goes_whole(gf_object_type(object)))
         return refusal;
     gf_site_hint_open(&hint, key);
     if (hint.head.phase == GF_SITE_SEND_RECORDS) {

@@ -328,6 +328,16 @@ Test(sites, what_cannot_be_merged_is_refused)
     cr_expect(strstr(gf_site_adopt(site_key(&b, KEY)), "a stream"));
 }
 
+Test(sites, a_value_that_one_write_takes_past_its_limit_is_sent)
+{
+    run(&a, "BF.RESERVE k 0.0001 30 EXPANSION 30000");
+    for (uint32_t i = 0; i < 31; i++)
+        cr_assert_eq(site_run(&a, "BF.ADD k %u", i)[0], ':');
+    cr_expect(strstr(site_run(&a, "BF.ADD k more"), "1 MiB"));
+    cr_expect_null(gf_site_adopt(site_key(&a, KEY)));
+    both_answer("BF.CARD k", ":31\r\n");
+}
+
 Test(sites, a_list_stops_growing_at_its_limit)
 {
     uint32_t count = 0;
