@@ -295,6 +295,21 @@ class Hints(SitesCase):
         settle(east, west)
         self.both((east, west), ("MGET", "s:0", "s:new"), [None, b"1"])
 
+    def test_a_round_that_exceeds_the_memory_shrinks(self):
+        east, west = self.enterContext(Site("node", "--maxmemory", "100mb", cores=1)), self.site()
+        for i in range(48):
+            east.ask("HSET", f"s:{i // 4}", i, bytes(1550000))
+        link(east, west)
+        deliver(east)
+        self.assertEqual(west.ask_all([("HLEN", f"s:{i}") for i in range(12)]), [4] * 12)
+
+    def test_a_round_that_outlasts_each_connection_shrinks(self):
+        east, west = self.pair()
+        with cut(west):
+            east.ask("MSET", *(f"s:{i // 2}" for i in range(2000)))
+            west.gateway.change = lambda data: b"?" if data.count(b":1\r\n") > 200 else data
+        settle(east, west)
+
     def test_they_outlast_rewrites_and_restarts(self):
         east, west = self.pair()
         node = east.leader()

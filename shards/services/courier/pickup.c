@@ -16,8 +16,16 @@ bool gf_pickup_has_room(const struct gf_pickup *pickup)
     const struct gf_worker *worker = pickup->courier->worker;
     uint64_t share = worker->settings.maxmemory / MAXMEMORY_PART / worker->server->cores_count;
 
-    return pickup->keys_count < pickup->keys_max && pickup->size < ROUND_SIZE_MAX &&
+    return pickup->keys_count < pickup->keys_max &&
+           pickup->size < (pickup->size_limit ?: ROUND_SIZE_MAX) &&
            (share == 0 || pickup->size < share);
+}
+
+/* gf_pickup_fill doubles the limit first. */
+void gf_pickup_shrink(struct gf_pickup *pickup, uint64_t divisor)
+{
+    GF_ASSERT(divisor > 1);
+    pickup->size_limit = pickup->size / divisor / 2 + 1;
 }
 
 void gf_pickup_put(struct gf_buf *keys, const struct gf_picked *picked)
@@ -89,6 +97,7 @@ enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup)
         pickup->cursors = gf_alloc_zero(GF_MEMORY_OTHER, worker->owned_count * sizeof(uint64_t));
     gf_buf_deinit(&pickup->keys);
     pickup->size = pickup->keys_count = 0;
+    pickup->size_limit = pickup->size_limit < ROUND_SIZE_MAX / 2 ? 2 * pickup->size_limit : 0;
     for (uint32_t i = 0; i < worker->owned_count && gf_pickup_has_room(pickup); i++) {
         pickup->place = pickup->place + 1 < worker->owned_count ? pickup->place + 1 : 0;
         pickup->partition = worker->owned[pickup->place];

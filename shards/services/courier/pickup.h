@@ -27,10 +27,15 @@ struct gf_pickup {
     struct gf_buf keys; /* for gf_pickup_next; those of a partition are together */
     uint32_t keys_count;
     size_t size;
+    size_t size_limit; /* after gf_pickup_shrink; or 0 */
 };
 
 /* gf_pickup_fill - replaces `keys`, and goes on where the last round ended. */
 enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup);
+
+/* gf_pickup_shrink - this round was too large. The next has its size divided by `divisor`, or one
+ * key. Each further one may have twice as much. */
+void gf_pickup_shrink(struct gf_pickup *pickup, uint64_t divisor);
 
 /* gf_pickup_has_room - the round's `keys_count` and `size` allow more. */
 bool gf_pickup_has_room(const struct gf_pickup *pickup);

@@ -13,8 +13,9 @@
 #include "shards/worker.h"
 
 #define ROUND_KEYS 32768u
-#define ROUND_PAGES 32u       /* of the first copy */
-#define PART_SIZE (64u << 10) /* of a collection in one message, about */
+#define ROUND_PAGES 32u             /* of the first copy */
+#define PART_SIZE (64u << 10)       /* of a collection in one message, about */
+#define ROUND_NS (5 * GF_SECOND_NS) /* aimed at on a slow link; well below GF_SITE_TICKET_MS */
 #define RETRY_NS (GF_SECOND_NS / 2)
 #define COPY_CONTACTS 2u /* by then, all nodes make hints for their writes */
 
@@ -284,17 +285,26 @@ static void copy_advance(struct carrier *c)
     c->own.of[GF_FACT_IS_COPIED] = gf_courier_next(c->courier, &replies).size > 0;
 }
 
+/* A round confirms nothing if it exceeds the memory for replies, the life of its connection, or the
+ * time of its receipts. The same round would fail again. */
 static void round_run(struct carrier *c)
 {
+    const struct gf_core *core = c->courier->worker->core;
+    uint64_t began_ns = core->now_ns;
     enum gf_courier_load load = gf_pickup_fill(&c->pickup);
     struct gf_buf replies = messages_read(c);
     struct letters letters = sequels_read(c, &replies);
+    bool has_overflowed = !c->courier->client.is_open;
     struct letters first = letters;
     uint64_t beat = letter_next(c, &first) ? beat_raise(c) : 0;
 
     if (beat != 0)
         receipts_settle(c, letters, messages_send(c, letters, beat));
     gf_buf_deinit(&replies);
+    if (core->now_ns > began_ns + 2 * ROUND_NS)
+        gf_pickup_shrink(&c->pickup, (core->now_ns - began_ns) / ROUND_NS);
+    else if (has_overflowed || c->dialog.outbound.state != GF_OUTBOUND_OPEN)
+        gf_pickup_shrink(&c->pickup, 4);
     copy_advance(c);
     gf_courier_end_round(c->courier, load);
 }
