@@ -114,6 +114,21 @@ static void front_load(struct gf_loader *loader, uint8_t sender, struct gf_site_
         gf_loader_fail(loader);
 }
 
+bool gf_site_only_removes(struct gf_bytes message)
+{
+    struct gf_loader loader = gf_site_loader(message);
+    struct gf_site_cell cell;
+
+    if (gf_load_u64(&loader) != VERSION)
+        return false;
+    front_load(&loader, gf_load_u64(&loader) & 1, &(struct gf_site_message){0});
+    while (gf_site_message_next(&loader, &cell)) {
+        if (gf_site_cell_is_live(&cell))
+            return false;
+    }
+    return gf_loader_ok(&loader);
+}
+
 const char *gf_site_message_parse(struct gf_site_key *key, struct gf_bytes bytes,
                                   struct gf_site_message *ret_message)
 {

@@ -124,6 +124,9 @@ struct gf_site_merged {
     uint32_t lost_count; /* writes of either site that lost against a concurrent one */
 };
 
+/* gf_site_only_removes - a merge of these bytes adds nothing to a value. */
+bool gf_site_only_removes(struct gf_bytes message);
+
 /* gf_site_merge - merges any bytes that the other site has sent. An invalid message changes
  * nothing. A merge can leave something to send. Its runs must not reach gf_site_after_write. */
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message);

@@ -162,6 +162,17 @@ class Merges(Linked):
             self.assertEqual([found.get(f"{key}:{it}".encode(), (0, None))[1] for it in ("from", "to", "z", "new")],
                              [[b"b", b"x"], [b"a", b"c", b"y"], [b"b", b"2", b"c", b"3"], None])
 
+    def test_two_full_sites_take_each_others_removals(self):
+        self.east.ask_all([("DEL", *SPREAD_KEYS), *(("HSET", key, "a", 1, "b", 2) for key in SPREAD_KEYS)])
+        deliver(self.east)
+        for node in self.east.nodes + self.west.nodes:
+            node.call("CONFIG", "SET", "maxmemory", 1)
+            self.addCleanup(node.call, "CONFIG", "SET", "maxmemory", 0)
+        self.east.ask("DEL", SPREAD_KEYS[0])
+        self.west.ask_all([("HDEL", key, "a", "b") for key in SPREAD_KEYS[1:]])
+        deliver(*self.sites)
+        self.both(self.sites, ("EXISTS", *SPREAD_KEYS), 0)
+
     def test_a_del_that_finds_nothing_outlasts_a_crash(self):
         keys = [f"s:unseen:{i}" for i in range(16)]
         with cut(*self.sites):

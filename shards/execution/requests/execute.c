@@ -63,6 +63,13 @@ static __attribute__((noinline)) bool run_make_room(struct gf_worker *worker, si
     return has_room;
 }
 
+/* A full site takes the other's deletions, or two full sites would keep their hints for ever. */
+static __attribute__((noinline)) bool run_merges_removal(const struct gf_run *run)
+{
+    return (run->command->more_flags & GF_EDITS_HINTS) &&
+           gf_site_only_removes(run->words[run->words_count - 1]);
+}
+
 /* Would it grow memory over the limit? While there is none, nothing is added up. */
 static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run *run)
 {
@@ -72,7 +79,7 @@ static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run 
         run->part || run->admitted)
         return false;
     size = gf_words_size(run->words, run->words_count);
-    return over_memory(worker, size) && !run_make_room(worker, size);
+    return over_memory(worker, size) && !run_make_room(worker, size) && !run_merges_removal(run);
 }
 
 static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
