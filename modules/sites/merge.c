@@ -168,6 +168,12 @@ static void clash_resolve(struct merge *merge)
     merge->result.lost_count++;
 }
 
+/* Without stamps, the sites differ only in what the second took during its SITE.LINK. It yields. */
+static bool old_yields(const struct merge *merge, uint64_t stamp, uint64_t their_stamp)
+{
+    return merge->key->site == 1 && stamp == GF_STAMP_OLD && their_stamp == GF_STAMP_OLD;
+}
+
 static void cell_merge(struct merge *merge, struct gf_site_cell *theirs)
 {
     const struct gf_site_head *head = &merge->hint.head;
@@ -178,6 +184,8 @@ static void cell_merge(struct merge *merge, struct gf_site_cell *theirs)
 
     (void)gf_site_cell_erase(theirs, gf_stamp_max(head->floor, head->erasing));
     gf_site_hint_load(&merge->hint, object, theirs->id, &old);
+    if (old_yields(merge, old.stamp, theirs->stamp) && !gf_bytes_equal(old.base, theirs->base))
+        old.stamp = GF_STAMP_NEVER;
     cell = old;
     if (!gf_site_cell_join(&cell, theirs)) {
         bool is_concurrent = written < head->floor
@@ -195,12 +203,16 @@ static void cell_merge(struct merge *merge, struct gf_site_cell *theirs)
 
 /* ---- the deadline ---- */
 
-static void deadline_merge(struct gf_site_head *head, const struct gf_site_message *message)
+static void deadline_merge(struct merge *merge)
 {
+    const struct gf_site_message *message = &merge->message;
+    struct gf_site_head *head = &merge->hint.head;
+
     /* The other site may forget this stamp before it hears of the expiry. */
     if (message->deadline_stamp >= head->cause.expired_stamp)
         head->cause.expired_stamp = GF_STAMP_NEVER;
-    if (message->deadline_stamp > head->deadline_stamp) {
+    if (message->deadline_stamp > head->deadline_stamp ||
+        old_yields(merge, head->deadline_stamp, message->deadline_stamp)) {
         head->deadline_ms = message->deadline_ms;
         head->deadline_stamp = message->deadline_stamp;
         head->sends_deadline = false;
@@ -239,7 +251,7 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
     if (merge.message.floor != GF_STAMP_NEVER)
         floor_merge(&merge);
     head->top = gf_stamp_max(head->top, merge.message.top);
-    deadline_merge(head, &merge.message);
+    deadline_merge(&merge);
     while (!merge.result.refusal && gf_site_message_next(&merge.message.cells, &cell))
         cell_merge(&merge, &cell);
     erased_delete(&merge);

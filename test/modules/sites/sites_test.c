@@ -221,6 +221,17 @@ Test(sites, a_large_value_is_copied_and_erased_in_steps)
     both_answer("HLEN k", ":1\r\n");
 }
 
+Test(sites, the_first_site_wins_where_both_first_copies_have_a_cell)
+{
+    (void)exec_run(&a.exec, "HSET k both a first a");
+    (void)exec_run(&b.exec, "HSET k both b second b");
+    (void)exec_run(&b.exec, "EXPIRE k 1000");
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(gf_site_adopt(site_key(&b, KEY)));
+    both_answer("HMGET k both second", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+    both_answer("TTL k", ":-1\r\n");
+}
+
 Test(sites, a_sequel_ends_with_its_value)
 {
     struct gf_buf second = {0};
