@@ -204,6 +204,17 @@ void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *ce
     batch_end_word(batch, offset);
 }
 
+/* As after a first copy. A head for each copied key could take more memory than the data. */
+static bool hint_has_no_stamps(struct gf_site_hint *hint)
+{
+    const struct gf_site_head *head = &hint->head;
+
+    return head->floor == GF_STAMP_NEVER && head->erasing == GF_STAMP_NEVER && head->exists &&
+           head->deadline_stamp == GF_STAMP_OLD &&
+           hint->lasting.count + hint->expiring.count == 0 &&
+           !gf_site_find(hint->key, GF_SITE_STAMPS);
+}
+
 bool gf_site_hint_close(struct gf_site_hint *hint)
 {
     enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(hint->key, GF_SITE_DATA));
@@ -223,7 +234,8 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
         gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
         gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
     }
-    batch_add_head(has_work ? &hint->unconfirmed : &hint->expiring, head);
+    if (has_work || !hint_has_no_stamps(hint))
+        batch_add_head(has_work ? &hint->unconfirmed : &hint->expiring, head);
     gf_site_hint_flush(hint);
     return has_work;
 }

@@ -12,9 +12,10 @@
 
 struct receipt {
     uint64_t read_ms;
-    uint64_t top;  /* of the head at the read: a higher stamp is a later write */
-    uint64_t step; /* of the head at the read */
-    uint64_t from; /* the cursor at which this part began */
+    uint64_t top;   /* of the head at the read: a higher stamp is a later write */
+    uint64_t step;  /* of the head at the read */
+    uint64_t floor; /* the same; without a floor, the head may go and its steps begin again */
+    uint64_t from;  /* the cursor at which this part began */
     uint64_t round_ms;
     uint64_t phase; /* of the next part */
     uint64_t cursor;
@@ -114,6 +115,11 @@ static void part_read(struct part *part, struct receipt *receipt)
     receipt->ends_round = receipt->cursor == 0;
 }
 
+static bool receipt_is_current(const struct receipt *sent, const struct gf_site_head *head)
+{
+    return sent->step == head->step && sent->floor == head->floor;
+}
+
 /* The part behind `previous`; without one, the part behind the last confirmed one. */
 static bool message_read(struct gf_site_key *key, const struct receipt *previous,
                          struct gf_buf *message, struct gf_buf *receipt)
@@ -125,10 +131,11 @@ static bool message_read(struct gf_site_key *key, const struct receipt *previous
 
     gf_site_hint_open(&part.hint, key);
     if (head->since_ms == 0 || expiry_is_due(&part.hint) ||
-        (previous && previous->step != head->step))
+        (previous && !receipt_is_current(previous, head)))
         return false;
     sent.top = head->top;
     sent.step = head->step;
+    sent.floor = head->floor;
     sent.from = previous ? previous->cursor : head->cursor;
     sent.round_ms = previous ? previous->round_ms : head->round_ms ?: key->now_ms;
     part_read(&part, &sent);
@@ -193,7 +200,7 @@ static void cell_confirm(struct gf_site_hint *hint, struct gf_bytes id, uint64_t
 
 static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
 {
-    bool is_next = sent->step == head->step && sent->from == head->cursor;
+    bool is_next = receipt_is_current(sent, head) && sent->from == head->cursor;
 
     if (head->deadline_stamp <= sent->top)
         head->sends_deadline = false;

@@ -232,6 +232,18 @@ Test(sites, the_first_site_wins_where_both_first_copies_have_a_cell)
     both_answer("TTL k", ":-1\r\n");
 }
 
+Test(sites, a_first_copy_leaves_no_stamps_and_its_receipt_confirms_no_later_write)
+{
+    (void)exec_run(&a.exec, "SET k old");
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(deliver().refusal);
+    cr_expect_not(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
+    cr_expect_eq(site_digest(&a, GF_SITE_STAMPS) | site_digest(&b, GF_SITE_STAMPS), 0);
+    run(&a, "DEL k");
+    cr_expect(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
+    both_answer("EXISTS k", ":0\r\n");
+}
+
 Test(sites, a_sequel_ends_with_its_value)
 {
     struct gf_buf second = {0};
