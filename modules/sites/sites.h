@@ -36,6 +36,7 @@ struct gf_site_write {
 
     /* What gf_site_before_write saw: */
     bool is_prepared;
+    bool restates;        /* it names only members that are there, so it may change nothing */
     uint8_t effect;       /* enum gf_site_effect */
     uint8_t kind;         /* enum gf_site_kind */
     uint64_t deadline_ms; /* 0 = none */
@@ -72,7 +73,8 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write);
  * may come between the two. Without gf_site_before_write, the whole value counts as replaced.
  *
  * It may also be called for a DEL that found no key. That deletes a value which has not arrived
- * yet, or which has expired here and was renewed at the other site. */
+ * yet, or which has expired here and was renewed at the other site. The same holds for a write that
+ * `restates` and has not failed: it beats an earlier removal there. */
 void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write);
 
 void gf_site_write_deinit(struct gf_site_write *write);

@@ -39,6 +39,18 @@ static void scores_note(struct gf_site_key *key, struct gf_buf *cells)
     *cells = noted;
 }
 
+static bool write_restates(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_loader ids = gf_site_loader(gf_site_bytes(&write->cells));
+    bool restates = write->effect == GF_SITE_WRITES && write->row->key_last == 1 &&
+                    (write->kind == GF_SITE_SET || write->kind == GF_SITE_ZSET);
+    char text[GF_PACKED_TEXT_MAX];
+
+    for (struct gf_bytes value; restates && gf_loader_left(&ids) > 0;)
+        restates = gf_site_get(gf_site_find(key, GF_SITE_DATA), gf_load_bytes(&ids), text, &value);
+    return restates;
+}
+
 void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
 {
     const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
@@ -49,6 +61,7 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     write->number = 0;
     write->cells.size = 0;
     write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
+    write->restates = write_restates(key, write);
     if (write->effect == GF_SITE_INCREMENTS)
         write->has_number = counter_get(key, counter_id(write), &write->number);
     else if (write->effect == GF_SITE_MAY_WRITE)

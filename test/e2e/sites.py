@@ -45,6 +45,8 @@ class Merges(Linked):
         ("DEL K", "HINCRBY K f 5", "HINCRBY K f 2", "HGET K f", b"7"),
         ("HSET K a 0 b 0", "HSET K a 1 b 1 c 1", "HSET K a 2; HDEL K b", "HMGET K a b c", [b"2", None, b"1"]),
         ("SADD K a", "SREM K a; SADD K b", "SADD K c", "SMISMEMBER K a b c", [0, 1, 1]),
+        ("SADD K a b", "SREM K a", "SADD K a", "SCARD K", 2),
+        ("ZADD K 1 a", "ZADD K 2 a", "MULTI; ZADD K 1 a; EXISTS a b c d; EXEC", "ZSCORE K a", b"1"),
         ("ZADD K 1 a", "ZINCRBY K 5 a; ZADD K 9 b", "ZINCRBY K 2 a", "ZMSCORE K a b", [b"3", b"9"]),
         ("SET K 1", "INCRBYFLOAT K 0.25", "INCRBYFLOAT K 0.5", "GET K", b"1.5"),
         ("SET K a", "APPEND K b", "APPEND K c", "GET K", b"ac"),

@@ -155,7 +155,7 @@ const char *site_run_words(struct site_fixture *site, const struct gf_bytes *wor
     reply.size++; /* with its zero */
     gf_buf_add(&site->answer, reply);
     for (uint32_t i = 0; i < keys; i++) {
-        if (key_has_changed(site, names[i]))
+        if (key_has_changed(site, names[i]) || (writes[i].restates && site->answer.data[0] != '-'))
             gf_site_after_write(site_key(site, names[i]), &writes[i]);
         gf_site_write_deinit(&writes[i]);
     }

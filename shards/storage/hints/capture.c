@@ -246,7 +246,7 @@ void gf_capture_end(struct gf_capture *capture)
             gf_site_writes_note(&capture->site, edit.key);
         gf_key_edit_deinit(&edit);
     }
-    capture->has_stamped = gf_site_writes_end(&capture->site, &capture->cause);
+    capture->has_stamped = gf_site_writes_end(&capture->site, &capture->cause, capture->x);
     gf_buf_deinit(&capture->changes);
     gf_buf_deinit(&capture->said);
 }

@@ -201,7 +201,8 @@ void gf_site_writes_note(struct gf_site_writes *writes, struct gf_bytes key)
     written_add(writes, &(struct written){.key = key, .has_changed = true});
 }
 
-bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_cause *cause)
+bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_cause *cause,
+                        const struct gf_exec *x)
 {
     size_t count;
     struct written *all = written_of(writes, &count);
@@ -211,6 +212,7 @@ bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_caus
         struct gf_linked_key linked;
         struct gf_key_edit edit;
 
+        all[i].has_changed |= all[i].write.restates && !x->reply->failed;
         if (all[i].has_changed && gf_hints_site_of(cause->worker, all[i].key)) {
             gf_key_edit_init(&edit, cause, all[i].key);
             gf_site_after_write(gf_linked_key_open(&linked, &edit), &all[i].write);

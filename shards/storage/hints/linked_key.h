@@ -37,4 +37,5 @@ void gf_site_writes_prepare(struct gf_site_writes *writes, struct gf_key_edit *e
 void gf_site_writes_note(struct gf_site_writes *writes, struct gf_bytes key);
 
 /* gf_site_writes_end - stamps the changes, and frees all. Returns whether there were any. */
-bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_cause *cause);
+bool gf_site_writes_end(struct gf_site_writes *writes, const struct gf_edit_cause *cause,
+                        const struct gf_exec *x);
