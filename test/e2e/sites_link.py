@@ -279,6 +279,7 @@ class Ends(SitesCase):
             site.ask("INCRBY", "s:n", 5)
         deliver(east, west)
         west.ask("SITE.UNLINK")
+        self.assertTrue(eventually(lambda: east.ask("SITE.WAIT", 1000) == 0, 30))
         east.ask("SET", "s:unsent", 1)
         self.assertEqual(east.ask("SITE.WAIT", 300), 0)
         self.refuses(west, link_to(east), "SITE.UNLINK there first")

@@ -27,6 +27,7 @@ struct gf_courier {
     uint64_t busy_ns;    /* when it last had work */
     uint64_t failing_ns; /* since when its rounds fail; or 0 */
     bool has_warned;
+    bool has_lost_partner; /* by its last answer, the other site may lack what it has confirmed */
 
     struct gf_self_client client;
     struct gf_chain commands; /* of the next pipeline */

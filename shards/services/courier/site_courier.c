@@ -56,6 +56,7 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
 {
     const struct gf_destination *site = c->dialog.site;
 
+    c->courier->has_lost_partner = true;
     if (other->of[GF_FACT_LINK] == 0 && before->of[GF_FACT_BEAT] == 0 && site->side == 0)
         return gf_courier_fail(c->courier, "the other site has not sent its SITE.LINK yet");
     if (other->of[GF_FACT_LINK] != site->number)
@@ -65,6 +66,7 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
         return gf_courier_fail(c->courier, "the address leads to this site, or to a copy of it");
     if (other->of[GF_FACT_BEAT] < before->of[GF_FACT_SEEN])
         return gf_courier_fail(c->courier, "the other site has been restored to older data");
+    c->courier->has_lost_partner = false;
     if (!gf_site_dialog_ask_own(&c->dialog, &c->own) || c->own.of[GF_FACT_LINK] != site->number)
         return false;
     if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN])

@@ -204,7 +204,8 @@ bool gf_site_link_await(struct gf_courier *courier)
 
     while (link != 0 && link_of(worker) == link && gf_courier_goes_on(courier) && !have_passed) {
         has_copy = has_copy || is_copied(courier);
-        have_passed = has_copy && goals_look(courier, goals_ms);
+        have_passed = has_copy && goals_look(courier, goals_ms) &&
+                      !worker->couriers->carriers[GF_SITE_INDEX].has_lost_partner;
         if (!have_passed)
             gf_courier_sleep(courier, LOOK_NS);
     }
