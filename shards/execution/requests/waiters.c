@@ -30,6 +30,17 @@ static void conn_unblock(struct gf_conn *conn)
     conn->blocked = false;
 }
 
+/* The connection will get no answer from its waiter. */
+static void conn_detach(struct gf_conn *conn)
+{
+    struct gf_request *request = conn->waiter->request;
+
+    conn_unblock(conn);
+    gf_list_remove(&request->link);
+    conn->requests_count--;
+    request->conn = NULL;
+}
+
 void gf_waiter_answered(struct gf_waiter *waiter)
 {
     struct gf_request *request = waiter->request;
@@ -54,9 +65,14 @@ void gf_waiter_answered(struct gf_waiter *waiter)
 void gf_waiter_released(struct gf_waiter *waiter)
 {
     struct gf_request *request = waiter->request;
+    struct gf_conn *conn = request->conn;
     struct gf_reply reply;
 
     GF_ASSERT(waiter->end != GF_WAIT_GOES_ON);
+    if (conn && conn->blocked && conn->state == GF_CONN_DRAINING) {
+        conn_detach(conn);
+        gf_conn_flush_later(conn); /* that closes it */
+    }
     atomic_fetch_or(&waiter->ticket, GF_TICKET_CLOSED);
     gf_wait_step_everywhere(waiter->home, waiter, GF_WAIT_LEAVE, waiter->places_count);
     gf_reply_init(&reply, &request->reply, request->resp);
@@ -151,10 +167,9 @@ void gf_waiters_leave(struct gf_conn *conn)
     /* A connection that drains gets the answer of a command that does not have to wait. */
     if (!waiter || (!conn->blocked && conn->state == GF_CONN_DRAINING))
         return;
-    conn_unblock(conn);
-    gf_list_remove(&waiter->request->link);
-    conn->requests_count--;
-    waiter->request->conn = NULL;
+    /* It also gets an element that has been popped for it. So it stays until the ticket is free. */
+    if (conn->state != GF_CONN_DRAINING)
+        conn_detach(conn);
     (void)waiter_end(waiter, GF_WAIT_GONE);
 }
 

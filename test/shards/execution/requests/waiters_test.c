@@ -264,6 +264,21 @@ Test(waiters, that_are_gone_while_their_answer_is_under_way_lose_nothing_else)
     clients_close();
 }
 
+/* A leader that hands over closes its blocked clients so. The element is in no other place. */
+Test(waiters, that_are_closed_while_their_answer_is_under_way_still_get_it)
+{
+    clients_open();
+    node_client_format(&clients[0], "BZPOPMIN %s %s 0\r\n", near, far);
+    expect_blocked(1);
+    node_client_format(&clients[3], "ZADD %s 1 a\r\n", far);
+    turn(1);
+    (void)node_enter(&node, 0);
+    gf_conn_close(clients[0].conn, true);
+    expect_popped(&clients[0], far, "a");
+    expect_blocked(0);
+    clients_close();
+}
+
 /* A hot queue must not wait for the cores of the other keys. */
 Test(waiters, of_keys_on_several_cores_are_served_by_one_of_them_alone)
 {
