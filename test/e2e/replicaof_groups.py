@@ -78,6 +78,18 @@ class Following(Case):
                              [[b"%d" % (4 * ROUNDS), b"3"], numbers[::-1], b'{"a":7}', 3 * ROUNDS + 3,
                               resp.plain(resp.OK), b"%d" % (2 * ROUNDS)])
 
+    def check_nothing_builds_on_a_refused_write(self, *nodes):
+        """Each round also shows that a new copy can write again."""
+        texts = ["RPUSH # x;RPOP #"] * 3   # on several cores and nodes
+        for key, text in zip("abcdef", texts):
+            call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
+            self.begin(*nodes)
+            self.source.apply(f"RPUSH {key} 1 2")
+            call(nodes[0], "CONFIG", "SET", "maxmemory", 1)
+            self.source.send(encode(text.replace("#", key)))
+            wait_for(self.talker, state="stopped", error="OOM")
+            self.assertEqual(resp.plain(call(self.talker, "LRANGE", key, 0, -1)), [b"1", b"2"], text)
+
 
 class OneNode(Following):
     def setUp(self):
@@ -88,6 +100,9 @@ class OneNode(Following):
         self.server.kill()
         self.server.restart()
         self.assertTrue(eventually(lambda: call(self.server, "GET", "jobs").value == b"%d" % (4 * ROUNDS), WAIT_S))
+
+    def test_nothing_builds_on_a_refused_write(self):
+        self.check_nothing_builds_on_a_refused_write(self.server)
 
     def test_half_a_transaction_neither_runs_nor_holds_up_the_others(self):
         half = encode("MULTI;INCR a")
@@ -160,16 +175,19 @@ class Clusters(Following):
         with Cluster(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
             cluster.wait_ready()
             self.check_shared_commits(*cluster)
+            self.check_nothing_builds_on_a_refused_write(*cluster)
 
     def test_spread_with_copies(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster)
+            self.check_nothing_builds_on_a_refused_write(*cluster)
 
     def test_spread_cache(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster, is_cache=True)
+            self.check_nothing_builds_on_a_refused_write(*cluster)
 
 
 if __name__ == "__main__":

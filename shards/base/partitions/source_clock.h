@@ -22,6 +22,7 @@ struct gf_worker;
 struct gf_source_clock {
     uint64_t lag_ms;    /* of REPLICAOF; or 0 */
     uint64_t import_ms; /* when import-mode began; or 0 */
+    uint32_t refusal;   /* enum gf_message_id: see gf_source_mode_note_error; or 0 */
 };
 
 /* gf_source_clock_is_on - this server neither frees expired keys nor evicts. */

@@ -580,8 +580,13 @@ checks_run(struct gf_admission *a, enum gf_path path)
 
 static enum gf_admission_verdict admit_on(struct gf_admission *a, enum gf_path path)
 {
+    enum gf_admission_verdict verdict;
+
     GF_ASSERT(path != SCRIPT);
-    return checks_run(a, path);
+    verdict = checks_run(a, path);
+    if (verdict == GF_ADMIT_REFUSE && (a->conn->attention & GF_ATTENTION_SOURCE) && a->command)
+        gf_source_mode_note_error(a->worker, a->command, a->reply->failure);
+    return verdict;
 }
 
 /* A refused EXEC answers EXECABORT, with the original error as the reason. */

@@ -23,6 +23,7 @@
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/route.h"
 #include "shards/execution/requests/slice.h"
+#include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/words.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/command.h"
@@ -90,6 +91,7 @@ static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
     run->reply->failed = false;
     gf_stats_count_error(worker, message);
     gf_worker_stats_of(worker, run->command)->rejected++;
+    gf_source_mode_note_error(worker, run->command, message);
 }
 
 /* The home core has checked too. But it may not have known yet that this core's disk is full, or
@@ -106,6 +108,8 @@ static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const st
     if ((worker->attention & GF_ATTENTION_DISK) && !run->part && !run->admitted &&
         gf_durable_admits(worker, run->command->flags) == GF_DURABLE_FULL)
         return GF_MSG_DISK_FULL;
+    if (worker->source_clock.refusal != GF_MSG_NONE && !run->part && !run->admitted)
+        return gf_source_mode_refusal(worker, run->command);
     return GF_MSG_NONE;
 }
 
@@ -118,6 +122,7 @@ static void run_failed(struct gf_worker *worker, struct gf_run *run)
         return;
     gf_worker_stats_of(worker, run->command)->failed++;
     gf_stats_count_error(worker, run->failure);
+    gf_source_mode_note_error(worker, run->command, run->failure);
 }
 
 static inline struct gf_worker *timer_of(struct gf_worker *worker, const struct gf_run *run)

@@ -16,6 +16,7 @@
 #include "shards/execution/requests/request_fetch.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/slice.h"
+#include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/storage/cold/command.h"
@@ -314,6 +315,7 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
     gf_reply_end(&reply);
     gf_stats_count_error(worker, reply.failure);
     gf_worker_stats_of(worker, request->command)->rejected++;
+    gf_source_mode_note_error(worker, request->command, error);
     request->state = GF_REQUEST_DONE;
 }
 

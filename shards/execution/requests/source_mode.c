@@ -16,6 +16,28 @@ bool gf_source_mode_is_stale(const struct gf_worker *worker, uint64_t user)
     return GF_USER_IS_SOURCE(user) && user != gf_source_mode_user(worker);
 }
 
+/* While the data is the source's, nobody else writes keys, except for the couriers. */
+static bool is_write_of_source(const struct gf_worker *worker, const struct gf_command *command)
+{
+    return worker->source_clock.lag_ms != 0 &&
+           (command->flags & (GF_WRITE | GF_HOME)) == GF_WRITE &&
+           !(command->more_flags & GF_EDITS_HINTS);
+}
+
+void gf_source_mode_note_error(struct gf_worker *worker, const struct gf_command *command,
+                               enum gf_message_id error)
+{
+    if ((error == GF_MSG_OOM || error == GF_MSG_DISK_FULL || error == GF_MSG_HINTS_FULL) &&
+        is_write_of_source(worker, command))
+        worker->source_clock.refusal = error;
+}
+
+enum gf_message_id gf_source_mode_refusal(const struct gf_worker *worker,
+                                          const struct gf_command *command)
+{
+    return is_write_of_source(worker, command) ? worker->source_clock.refusal : GF_MSG_NONE;
+}
+
 static bool changes_data(const struct gf_command *command, const struct gf_bytes *words,
                          uint32_t count)
 {
@@ -58,7 +80,7 @@ static enum gf_message_id why_refused(const struct gf_admission *a)
     if (session && GF_USER_IS_SOURCE(session->user)) {
         bool is_current = leads && session->user == gf_source_mode_user(a->worker);
 
-        return is_current ? GF_MSG_NONE : GF_MSG_CLUSTER_DOWN;
+        return is_current ? gf_source_mode_refusal(a->worker, a->command) : GF_MSG_CLUSTER_DOWN;
     }
     if (session && !leads)
         return GF_MSG_NONE; /* the leader decides: it may have cut over already */

@@ -412,6 +412,8 @@ void gf_source_apply_settings(struct gf_worker *worker)
     worker->attention &= ~(uint32_t)GF_ATTENTION_SOURCE;
     worker->attention |= follows ? GF_ATTENTION_SOURCE : 0;
     worker->source_clock.lag_ms = lags ? GF_SOURCE_CLOCK_LAG_MS : 0;
+    if (!lags || status.state < GF_SOURCE_LOADING || status.state == GF_SOURCE_STOPPED)
+        worker->source_clock.refusal = GF_MSG_NONE; /* no copy writes */
 }
 
 void gf_source_tick(struct gf_worker *worker)

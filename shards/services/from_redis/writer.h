@@ -1,7 +1,7 @@
 /* The sink that runs commands on this server, through a connection of the source's user.
  *
- * They go in batches of 512 KB. An error in any reply ends the attempt; the rest of that batch has
- * run by then. All calls are for one routine, and may wait.
+ * They go in batches of 512 KB. An error in any reply ends the attempt; the rest of that batch may
+ * have run by then. All calls are for one routine, and may wait.
  */
 #pragma once
 
