@@ -81,6 +81,7 @@ class Following(Case):
     def check_nothing_builds_on_a_refused_write(self, *nodes):
         """Each round also shows that a new copy can write again."""
         texts = ["RPUSH # x;RPOP #"] * 3   # on several cores and nodes
+        texts += ["RPUSH # x;MULTI;RPOP #;EXEC", "RPUSH # x;RENAME # other", "MULTI;RPUSH # x;EXEC;RPOP #"]
         for key, text in zip("abcdef", texts):
             call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
             self.begin(*nodes)

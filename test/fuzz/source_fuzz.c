@@ -161,7 +161,8 @@ static void stream_read(struct gf_translator *translator, struct gf_bytes rest)
     struct gf_words words = {0};
 
     for (struct gf_bytes from = rest; request_next(&rest, &words); from = rest) {
-        if (gf_source_group_may_begin(translator, words.items, words.count))
+        if (!translator->is_in_group && !translator->is_in_transaction &&
+            gf_source_traits_of(translator, words.items, words.count).may_begin_group)
             group_check(*translator, from);
         (void)gf_translate(translator, words.items, words.count);
     }

@@ -60,6 +60,7 @@ struct stream {
     uint64_t offset;       /* of `in` */
     uint64_t whole_offset; /* the last one outside of a transaction or group */
     uint64_t group_end;    /* the offset behind the last group */
+    bool is_batch_closed;  /* no further command or transaction may join the writer's batch */
 };
 
 static bool stream_refuse(struct stream *stream, struct gf_bytes what, const char *why)
@@ -95,6 +96,7 @@ static void group_begin(struct stream *stream, struct gf_bytes rest)
         return;
     GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("MULTI"));
     stream->translator.is_in_group = true;
+    stream->is_batch_closed = true;
     stream->group_end = stream->offset + size;
 }
 
@@ -104,6 +106,20 @@ static void group_end(struct stream *stream)
     GF_ASSERT(!stream->translator.is_in_transaction);
     GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("EXEC"));
     stream->translator.is_in_group = false;
+}
+
+/* A core that has refused a write refuses the later ones (requests/source_mode.h), but the other
+ * cores do not know of that. So a write that may need several of them has a batch to itself. */
+static void batch_choose(struct stream *stream, uint32_t words_count, struct gf_bytes rest)
+{
+    struct gf_source_traits traits =
+        gf_source_traits_of(translator_of(stream), stream->words.items, words_count);
+
+    if (stream->is_batch_closed || traits.may_span_slots)
+        (void)gf_source_writer_flush(stream->writer); /* after a failure, it drops the rest */
+    stream->is_batch_closed = traits.may_span_slots;
+    if (traits.may_begin_group)
+        group_begin(stream, rest);
 }
 
 /* Returns whether it has taken a command off `rest`. */
@@ -120,8 +136,8 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
         return stream_refuse(stream, *rest, "is no command, or exceeds proto-max-bulk-len");
     if (result == GF_PARSE_MORE)
         return false;
-    if (gf_source_group_may_begin(translator_of(stream), stream->words.items, parsed.words_count))
-        group_begin(stream, *rest);
+    if (!stream->translator.is_in_group && !stream->translator.is_in_transaction)
+        batch_choose(stream, parsed.words_count, *rest);
     if (parsed.words_count > 0)
         why = gf_translate(translator_of(stream), stream->words.items, parsed.words_count);
     if (why)

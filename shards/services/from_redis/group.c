@@ -73,15 +73,15 @@ static struct member member_of(const struct gf_translator *translator, struct gf
     return member_of_keys(command, words, count);
 }
 
-bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf_bytes *words,
-                               uint32_t count)
+struct gf_source_traits gf_source_traits_of(const struct gf_translator *translator,
+                                            struct gf_bytes *words, uint32_t count)
 {
-    enum kind kind;
+    enum kind kind = count > 0 ? member_of(translator, words, count).kind : KIND_PLAIN;
 
-    if (translator->is_in_group || translator->is_in_transaction || count == 0)
-        return false;
-    kind = member_of(translator, words, count).kind;
-    return kind == KIND_STALLS || kind == KIND_SESSION || kind == KIND_MULTI;
+    return (struct gf_source_traits){
+        .may_begin_group = kind == KIND_STALLS || kind == KIND_SESSION || kind == KIND_MULTI,
+        .may_span_slots = kind != KIND_PLAIN && kind != KIND_SESSION,
+    };
 }
 
 static bool command_next(struct gf_parser *parser, struct gf_bytes *rest, struct gf_words *words)

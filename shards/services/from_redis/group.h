@@ -23,9 +23,14 @@ struct gf_source_group_limits {
     bool is_cache; /* spread, without copies */
 };
 
-/* gf_source_group_may_begin - with this command. */
-bool gf_source_group_may_begin(const struct gf_translator *translator, struct gf_bytes *words,
-                               uint32_t count);
+/* Of a command outside of any group or transaction. */
+struct gf_source_traits {
+    bool may_begin_group;
+    bool may_span_slots; /* it, or the transaction that it begins */
+};
+
+struct gf_source_traits gf_source_traits_of(const struct gf_translator *translator,
+                                            struct gf_bytes *words, uint32_t count);
 
 /* gf_source_group_size - of the group at the start of `stream`. 0: none would save a commit. */
 size_t gf_source_group_size(const struct gf_translator *translator,
