@@ -5,6 +5,7 @@ import os
 import re
 import select
 import socket
+import time
 
 import backup_running
 import refused_writes
@@ -129,7 +130,6 @@ class Users(Case):
             self.send(client, "XRANGE s:other - +")
             self.refused(client, self.READS[0])
         self.send(self.user(nodes[-1], "whole", "~s:* %R~a* %R~b:* +@all"), *self.READS, "FEED.DROP s:feed")
-        self.wait(lambda: info(nodes[0], "hints")["hints_destinations"] == "0")   # a follower learns it later
         self.send(clients[0], *self.READS)
 
     def test_one_node(self):
@@ -139,6 +139,27 @@ class Users(Case):
         with Cluster(*OPTIONS, *FEW, secret=True, election_ms=3000) as cluster:
             cluster.wait_ready()
             self.check_stream(cluster.nodes)
+
+    def test_a_new_feed_waits_for_a_follower(self):
+        cluster = self.enterContext(Cluster(*OPTIONS, *FEW, secret=True, election_ms=6000))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        slow, quick = cluster.others(leader)
+        reader, maker = self.user(slow, "half", "~s:* +@all"), self.enterContext(leader.client())
+        self.send(reader, "READONLY", self.READS[0])
+        patient_until = time.monotonic() + 3
+        slow.pause()
+        maker.send("FEED.CREATE", "s:feed", "VALUES")
+        maker.send("SET", "answered", 1)
+        self.wait(lambda: figures(quick).get("stream"))
+        self.send(leader, "SET b:1 secret")
+        time.sleep(0.3)
+        has_waited = self.send(leader, "EXISTS answered s:feed") == 0 or time.monotonic() > patient_until
+        slow.resume()
+        self.assertTrue(has_waited)
+        self.assertEqual(maker.read(), OK)
+        self.refused(reader, self.READS[0])
+        self.wait(lambda: changed_keys(leader, "s:feed") == ["answered", "b:1"])
 
     def test_spread(self):
         with Spread(partitions=8, secret=True, election_ms=3000) as cluster:

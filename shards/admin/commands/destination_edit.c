@@ -60,6 +60,7 @@ static const struct gf_shared_edit_kind edit_kind = {
                .deinit = edit_deinit},
     .decide = edit_decide,
     .apply_settings = gf_worker_apply_settings,
+    .awaits_followers = true,
 };
 
 void gf_destination_edit_start(struct gf_exec *x, gf_destination_editor *editor)

@@ -61,7 +61,7 @@ struct gf_shared_edit_kind {
      * promise, which must wait until all earlier edits are committed too. */
     bool (*decide)(struct gf_worker *keeper, struct gf_shared_edit *edit);
     void (*apply_settings)(struct gf_worker *worker); /* on each core that has the new values */
-    bool awaits_followers; /* the client's next step may be AUTH on another node */
+    bool awaits_followers; /* they judge their own clients by the new values */
 };
 
 /* The first member of the command's own struct. */

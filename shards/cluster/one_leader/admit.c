@@ -6,6 +6,7 @@
 #include "shards/cluster/one_leader/place.h"
 #include "shards/cluster/one_leader/state.h"
 #include "shards/cluster/one_leader/upstream.h"
+#include "shards/execution/clients/access_status.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/worker.h"
 
@@ -115,6 +116,14 @@ static bool misses_revocations(const struct gf_worker *worker)
                                             (GF_NODE_BROKEN | GF_NODE_FULL_MEMORY));
 }
 
+/* Each partition is applied on its own, so a stream can have entries before its feed is known. */
+static bool may_misjudge(const struct gf_admission *a)
+{
+    uint64_t leader_access = a->worker->gate->leader_access;
+
+    return a->conn->limits && leader_access != 0 && leader_access != gf_access_status(a->worker);
+}
+
 static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
 {
     if (!a->worker->view.readable || gf_gate_is_overdue(a->worker, a->worker->gate->access_ns))
@@ -161,7 +170,7 @@ enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
             return refuse(a, GF_MSG_REPLICA_OTHER_CORES);
         return is_readable ? run_here(a) : refuse(a, GF_MSG_LOADING);
     case GF_PLACE_ANY_DATA:
-        return is_readable ? run_here(a) : run_on_leader(a);
+        return is_readable && !may_misjudge(a) ? run_here(a) : run_on_leader(a);
     case GF_PLACE_LEADER:
         return run_on_leader(a);
     case GF_PLACE_SPLIT:

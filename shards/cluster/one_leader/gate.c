@@ -242,8 +242,10 @@ void gf_gate_look(struct gf_worker *worker)
     gf_access_look(worker);
     if (view->leader == GF_NO_SEAT || !worker->access.is_unconfirmed)
         gate->access_ns = worker->core->now_ns;
-    if (view->leader != GF_NO_SEAT)
+    if (view->leader != GF_NO_SEAT) {
         gate->has_old_access = worker->access.is_unconfirmed;
+        gate->leader_access = view->seats[view->leader].status.access;
+    }
     if (view->role != gate->role)
         change_role(gate, view->role);
     gate->has_loaded |= view->readable || view->role == GF_ROLE_LEADER ||

@@ -6,6 +6,7 @@
 #include "shards/cluster/one_leader/conversion.h"
 #include "shards/cluster/one_leader/policy.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/execution/clients/access_status.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -25,7 +26,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
         .term = standing->first_term,
         .offset = standing->offset,
         .lag_ms = standing->lag_ms,
-        .access = gf_access_digest(worker),
+        .access = gf_access_status(worker),
         .data_size = data_size > 0 ? (uint64_t)data_size : 1,
         .sentinel_port = (uint16_t)worker->settings.sentinel_port,
     };

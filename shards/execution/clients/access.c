@@ -9,7 +9,9 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "shards/base/partitions/lifecycle.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/base/users/history.h"
+#include "shards/execution/clients/access_status.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/baseline_file.h"
 #include "shards/execution/clients/conn_log.h"
@@ -221,15 +223,31 @@ uint64_t gf_access_digest(const struct gf_worker *worker)
     return worker->access.digest;
 }
 
+/* Each feed has a random number. */
+uint64_t gf_access_status(const struct gf_worker *worker)
+{
+    const struct gf_destinations *all = worker->destinations;
+    uint64_t status = gf_access_digest(worker);
+
+    for (uint32_t feeds = all ? all->defined & GF_ALL_FEEDS : 0; feeds != 0;)
+        status ^= all->all[gf_destinations_pop(&feeds)].number >> (64 - GF_ACCESS_FEED_BITS);
+    return status;
+}
+
+static bool logins_agree(uint64_t status, uint64_t other)
+{
+    return (status ^ other) >> GF_ACCESS_FEED_BITS == 0;
+}
+
 bool gf_access_is_spreading(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
-    uint64_t digest = gf_access_digest(worker);
+    uint64_t own = gf_access_status(worker);
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         const struct gf_seat_view *node = &view->seats[seat];
 
-        if (seat != view->self && node->connected && node->status.access != digest &&
+        if (seat != view->self && node->connected && node->status.access != own &&
             !(node->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_FULL_MEMORY)))
             return view->role == GF_ROLE_LEADER;
     }
@@ -299,7 +317,7 @@ static uint32_t seats_opened_by(const struct gf_view *view, uint64_t digest)
     for (uint32_t seat = 0; seat < view->seats_count && digest != 0; seat++) {
         const struct gf_node_status *status = &view->seats[seat].status;
 
-        if (status->access == view->seats[view->self].status.access &&
+        if (logins_agree(status->access, view->seats[view->self].status.access) &&
             includes(status->passwords, digest))
             seats |= 1u << seat;
     }
@@ -331,7 +349,7 @@ void gf_access_look(struct gf_worker *worker)
     worker->access.is_unconfirmed =
         view->role != GF_ROLE_LEADER &&
         (view->leader == GF_NO_SEAT ||
-         view->seats[view->leader].status.access != gf_access_digest(worker));
+         !logins_agree(view->seats[view->leader].status.access, gf_access_digest(worker)));
     if (!was_unconfirmed || worker->access.is_unconfirmed)
         return;
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;

@@ -16,6 +16,7 @@
 #define DELIVERY_RECORDS 256u     /* of one command: about 0.2 ms */
 #define DELIVERY_SIZE (32u << 10) /* ... or so many bytes, and one record */
 #define DELIVERY_HEAD_WORDS 7u
+#define FOLLOWERS_REST_NS 1000000u
 
 struct origin {
     uint64_t token;
@@ -211,6 +212,18 @@ static void receipts_confirm(struct carrier *carrier, struct gf_bytes replies)
     }
 }
 
+/* A follower must not get an entry before it knows who may read the stream. After an election
+ * timeout it has at least heard that it is behind (one_leader/admit.c). */
+static void followers_await(struct gf_courier *courier)
+{
+    const struct gf_worker *worker = courier->worker;
+    uint64_t end_ns = worker->core->now_ns + worker->settings.cluster_election_timeout * 1000000u;
+
+    while (worker->layout.replicates_settings && gf_courier_goes_on(courier) &&
+           gf_access_is_spreading(worker) && worker->core->now_ns < end_ns)
+        gf_courier_sleep(courier, FOLLOWERS_REST_NS);
+}
+
 void gf_feed_courier_run(struct gf_courier *courier)
 {
     const struct gf_worker *worker = courier->worker;
@@ -229,6 +242,7 @@ void gf_feed_courier_run(struct gf_courier *courier)
         .partitions = gf_alloc(GF_MEMORY_OTHER, count * sizeof(uint16_t)),
     };
 
+    followers_await(courier);
     if (gf_courier_goes_on(courier))
         gf_buf_add(&carrier.stream, gf_hints_destination(worker, courier->index)->stream);
     while (gf_courier_goes_on(courier)) {
