@@ -116,6 +116,8 @@ extern const struct gf_type gf_hash_type;
 bool gf_hash_gone(const struct gf_object *object, uint64_t now_ms);
 /* gf_hash_purge_fields - fields whose time has come go, of a big hash some. */
 void gf_hash_purge_fields(struct gf_purge *purge);
+/* gf_hash_backdate_fields - all such fields stay, but have expired by to_ms, an earlier time. */
+void gf_hash_backdate_fields(struct gf_purge *purge, uint64_t to_ms);
 
 /* Words of commands about expiry (hashes_expire.c). They return false when what they found is a
  * mistake, and have answered it then. */

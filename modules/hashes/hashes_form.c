@@ -93,6 +93,26 @@ void gf_hash_purge_fields(struct gf_purge *purge)
     }
 }
 
+void gf_hash_backdate_fields(struct gf_purge *purge, uint64_t to_ms)
+{
+    struct gf_hash_packed packed = {.expiring = true};
+    struct gf_dict_entry entry;
+
+    GF_ASSERT(gf_object_goes(purge->object));
+    if ((purge->object->flags & GF_OBJECT_POINTER) != 0) {
+        gf_dict_backdate(gf_hash_dict(purge->object), to_ms, purge->now_ms);
+        return;
+    }
+    packed.block = gf_block_of(purge->keyspace, purge->hash, purge->object);
+    for (size_t at = gf_hash_packed_first(&packed); at < packed.block.size;
+         at = gf_hash_packed_read(&packed, at, &entry)) {
+        gf_hash_packed_read(&packed, at, &entry);
+        if (entry.expire_ms > to_ms && entry.expire_ms <= purge->now_ms)
+            (void)gf_hash_packed_set_expire(&packed, at, to_ms); /* it needs no more room */
+    }
+    purge->object = packed.block.object;
+}
+
 void gf_hash_purge(struct gf_hash *hash)
 {
     struct gf_exec *x = hash->x;

@@ -7,6 +7,7 @@
  */
 #include "core/assert.h"
 #include "modules/keyspace/event_class.h"
+#include "modules/keyspace/expired.h"
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/observer.h"
@@ -89,6 +90,18 @@ static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
     return purge.more;
 }
 
+void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, bool spares)
+{
+    keyspace->spares_parts = spares;
+}
+
+static bool keeps_parts(const struct gf_keyspace *keyspace, const struct gf_object *object)
+{
+    if (keyspace->spares_parts && !keyspace->context->purged)
+        return !keyspace->heap->keeps || keyspace->heap->keeps(keyspace, object, GF_EVENT_HASH);
+    return gf_keyspace_keeps(keyspace, object, GF_EVENT_HASH);
+}
+
 /* Objects may move, and removing one may free the bucket: collect first. */
 static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
 {
@@ -100,7 +113,7 @@ static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
         struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used));
 
         if (gf_object_goes(object) && !gf_object_is_over(object, slice->now_ms) &&
-            !gf_keyspace_keeps(keyspace, object, GF_EVENT_HASH))
+            !keeps_parts(keyspace, object))
             entries[count++] = (struct gf_table_entry){
                 .hash = gf_table_hash(&keyspace->table, object), .object = object};
     }

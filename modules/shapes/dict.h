@@ -169,6 +169,9 @@ bool gf_dict_is_over(struct gf_dict *dict, uint64_t now_ms);
  * Returns how many. */
 uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget);
 
+/* gf_dict_backdate - entries that expire after to_ms, and by until_ms, expire at to_ms. */
+void gf_dict_backdate(struct gf_dict *dict, uint64_t to_ms, uint64_t until_ms);
+
 /* As a whole: */
 
 /* gf_dict_copy - into one that was not initialised. False when there is no memory. pace: NULL, or

@@ -205,3 +205,32 @@ uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget)
         dict_tighten(dict);
     return purged;
 }
+
+/* One entry, because the bucket may move. Returns whether there was one. */
+static bool bucket_backdate_one(struct gf_dict *dict, uint32_t index, uint64_t to_ms,
+                                uint64_t until_ms)
+{
+    const struct gf_dict_bucket *bucket = *gf_dict_slot(dict, index);
+    const char *at = bucket->entries;
+
+    for (uint32_t i = 0; i < bucket->count; i++) {
+        char text[GF_PACKED_TEXT_MAX];
+        struct gf_dict_entry entry;
+
+        at = gf_dict_entry_read(dict, bucket->expiring, at, &entry);
+        if (entry.expire_ms > to_ms && entry.expire_ms <= until_ms)
+            return gf_dict_set_expire(dict, gf_packed_text(&entry.key, text), to_ms);
+    }
+    return false;
+}
+
+void gf_dict_backdate(struct gf_dict *dict, uint64_t to_ms, uint64_t until_ms)
+{
+    if (dict->first_expire_ms > until_ms)
+        return;
+    for (uint32_t index = bucket_next_expired(dict, 0, until_ms); index < dict->buckets_count;
+         index = bucket_next_expired(dict, index + 1, until_ms)) {
+        while (bucket_backdate_one(dict, index, to_ms, until_ms))
+            continue;
+    }
+}

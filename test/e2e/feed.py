@@ -257,6 +257,52 @@ class Values(Case):
         self.assertEqual(self.check_details("set value", "expire None", "expired value")[2]["value"], "last")
 
 
+class Fields(Case):
+    """The search for expired fields stands still, so that something else meets them first."""
+    OPTIONS = "--enable-debug-command", "yes", "--partitions", 8
+    EVENTS = {"k{t}some": "hset hexpire hexpired", "k{t}all": "hset hexpire hexpired del",
+              "k{t}large": "hset hexpire hexpired"}
+
+    def expire(self, life_ms=1):
+        self.send("FEED.CREATE changes PREFIX k VALUES", "DEBUG SET-ACTIVE-EXPIRE 0", "HSET k{t}some f 1 g 1",
+                  "HSET k{t}all f 1", ["HSET", "k{t}large", "f", 1, *range(4000)],
+                  *(f"HPEXPIRE {key} {life_ms} FIELDS 1 f" for key in self.EVENTS))
+        time.sleep(0.01)
+
+    def test_a_write_replaces_them(self):
+        self.start(*self.OPTIONS)
+        self.expire()
+        self.send(*(f"SET {key} 1" for key in self.EVENTS))
+        self.check_events({key: f"{events} set" for key, events in self.EVENTS.items()})
+
+    def test_a_rewrite_and_a_start(self):
+        self.start(*self.OPTIONS)
+        self.expire()
+        self.send("BGREWRITEAOF", "SAVE")
+        self.server.end()
+        self.restart(*self.OPTIONS)
+        self.check_events(self.EVENTS)
+
+    def check_script(self, call, more):
+        """They expire after its start, and before it gets their keys."""
+        self.start(*self.OPTIONS)
+        self.expire(60)
+        script = f"for i = 1, 50000000 do end for _, key in ipairs(ARGV) do assert({call}) end"
+        self.send(["EVAL", script, 0, *self.EVENTS])
+        self.send("DEBUG SET-ACTIVE-EXPIRE 1")
+        self.check_events({key: events + more for key, events in self.EVENTS.items()})
+        digest = self.send("DEBUG DIGEST")
+        self.server.end()
+        self.restart(*self.OPTIONS)
+        self.assertEqual(self.send("DEBUG DIGEST"), digest)
+
+    def test_a_script_reads_them_late(self):
+        self.check_script("not redis.call('HGET', key, 'f')", "")
+
+    def test_a_script_writes_them_late(self):
+        self.check_script("redis.call('HINCRBY', key, 'f', 1) == 1", " hincrby")
+
+
 class Hints(Case):
     def test_they_wait_through_starts_with_other_options(self):
         self.start()
@@ -391,6 +437,20 @@ class Clusters(Case):
         self.use(cluster.wait_leader())
         self.count_up()
         self.check_counts(2)
+
+    def test_the_next_leader_tells_of_the_other_expired_fields(self):
+        cluster = self.enterContext(Cluster("--partitions", 8))
+        cluster.wait_ready()
+        self.use(cluster.wait_leader())
+        keys = [f"k{{t}}{n}" for n in range(20000)]
+        self.send("FEED.CREATE changes EVENTS g",
+                  ["EVAL", "for _, key in ipairs(KEYS) do redis.call('HSETEX', key, 'PX', 1000, 'FIELDS', 1, 'f', 1) end",
+                   len(keys), *keys])
+        while self.send("DBSIZE") > len(keys) - 2000:
+            pass
+        self.server.kill()
+        self.use(cluster.wait_leader())
+        self.assertEqual(len(self.entries(len(keys))), len(keys))
 
     def test_hints_wait_through_cluster_spread(self):
         cluster = self.enterContext(Convertible("--partitions", 8))

@@ -2,6 +2,7 @@
 #include "shards/execution/scripts/late_keys.h"
 
 #include "core/alloc.h"
+#include "modules/hashes/hashes.h"
 #include "modules/keyspace/stub.h"
 #include "modules/row.h"
 #include "shards/server.h"
@@ -35,8 +36,22 @@ static bool key_locate(const struct gf_hold *hold, struct gf_bytes name, struct 
     return is_late;
 }
 
+static bool fields_backdate(const struct gf_hold *hold, const struct late_key *key,
+                            struct gf_keyspace *keyspace, struct gf_object *object)
+{
+    struct gf_purge purge = {
+        .keyspace = keyspace, .hash = key->hash, .object = object, .now_ms = key->since_ms};
+
+    if (!object || gf_object_type(object) != GF_TYPE_HASH || !gf_object_goes(object))
+        return false;
+    gf_hash_backdate_fields(&purge, hold->slice.now_ms);
+    gf_object_access_rewind(&key->partition->context, purge.object, hold->slice.now_ms,
+                            key->since_ms);
+    return true;
+}
+
 /* An expired key that needs a hint cannot be removed by a read. It gets an earlier deadline, which
- * hides it from the script as well. Returns whether it is such a key. */
+ * hides it from the script as well. So do fields. Returns whether it is such a key. */
 static bool key_backdate(const struct gf_hold *hold, const struct late_key *key,
                          struct gf_keyspace *keyspace)
 {
@@ -48,7 +63,7 @@ static bool key_backdate(const struct gf_hold *hold, const struct late_key *key,
     object = gf_keyspace_peek_key(keyspace, key->hash, key->name, 0);
     deadline_ms = object ? gf_object_expire_ms(object) : 0;
     if (deadline_ms == 0 || deadline_ms > key->since_ms)
-        return false;
+        return fields_backdate(hold, key, keyspace, object);
     if (deadline_ms > hold->slice.now_ms)
         (void)gf_keyspace_set_expire(keyspace, key->hash, object, hold->slice.now_ms);
     return true;

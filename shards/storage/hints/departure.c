@@ -1,6 +1,8 @@
 /* See departure.h. */
 #include "shards/storage/hints/departure.h"
 
+#include "modules/keyspace/catch_up.h"
+#include "modules/keyspace/freed.h"
 #include "modules/keyspace/stub.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
@@ -63,6 +65,8 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     bool evicts = class == GF_EVENT_EVICTED;
     uint16_t partition;
 
+    if (class == GF_EVENT_HASH && !gf_keyspace_context_of(keyspace)->purged)
+        return covering & GF_ALL_FEEDS; /* a replay, or a follower */
     if (covering == 0 && !(evicts && gf_destinations_find_feed(worker->destinations, key)))
         return false;
     partition = partition_of(worker, key);
@@ -111,17 +115,22 @@ static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struc
     gf_key_edit_init(edit, &cause, key);
 }
 
-static void event_note(struct gf_worker *worker, struct gf_bytes key, uint32_t class,
-                       const char *event)
+static void event_note(struct gf_key_edit *edit, uint32_t class, const char *event)
 {
     const struct gf_feed_change change = {.class = class,
                                           .event = gf_bytes_of(event),
                                           .is_bare = class != GF_EVENT_EVICTED,
-                                          .alive_ms = gf_core_now_ms(worker->core)};
+                                          .alive_ms = edit->cause.now_ms};
+
+    (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
+}
+
+static void eviction_note(struct gf_worker *worker, struct gf_bytes key)
+{
     struct gf_key_edit edit;
 
     edit_begin(&edit, worker, key);
-    (void)gf_feed_hints_add(&edit, gf_hints_covering(worker, key), &change);
+    event_note(&edit, GF_EVENT_EVICTED, "evicted");
     gf_key_edit_deinit(&edit);
 }
 
@@ -133,7 +142,7 @@ void gf_departure_note(struct gf_worker *worker, const struct gf_object *object,
     if (gf_hints_covering(worker, key) == 0 || is_followed(worker, partition_of(worker, key)))
         return;
     if (class == GF_EVENT_EVICTED) {
-        event_note(worker, key, class, "evicted");
+        eviction_note(worker, key);
         return;
     }
     edit_begin(&edit, worker, key);
@@ -144,22 +153,57 @@ void gf_departure_note(struct gf_worker *worker, const struct gf_object *object,
 void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key)
 {
     GF_ASSERT(!worker->record.on);
-    event_note(worker, key, GF_EVENT_EVICTED, "evicted");
+    eviction_note(worker, key);
 }
 
 /* The removal is logged, or a start or the next leader could tell of it again. */
+static void fields_note(struct gf_key_edit *edit, bool ended)
+{
+    event_note(edit, GF_EVENT_HASH, "hexpired");
+    if (ended)
+        event_note(edit, GF_EVENT_GENERIC, "del");
+    gf_key_edit_log_expiry(edit);
+}
+
+/* A search may lag behind the clock. With a later time, a replay would free more than was told. */
+static uint64_t search_time_ms(struct gf_keyspace *keyspace)
+{
+    uint64_t freed_ms = gf_keyspace_take_freed_ms(keyspace);
+
+    gf_keyspace_note_freed(keyspace, freed_ms);
+    return freed_ms;
+}
+
+/* A start does not know which hashes are covered, so it frees fields only as the log says. */
+static bool logs_fields(struct gf_worker *worker, struct gf_bytes key)
+{
+    return (gf_hints_defined(worker) & GF_ALL_FEEDS) && is_free(worker, key) &&
+           (gf_hints_covering(worker, key) != 0 || log_has_room(worker));
+}
+
 void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended)
 {
     struct gf_key_edit edit;
 
-    if (!(gf_hints_covering(worker, key) & GF_ALL_FEEDS) || !is_free(worker, key))
-        return;
-    event_note(worker, key, GF_EVENT_HASH, "hexpired");
-    if (ended)
-        event_note(worker, key, GF_EVENT_GENERIC, "del");
-    edit_begin(&edit, worker, key);
-    gf_key_edit_log_expiry(&edit);
-    gf_key_edit_deinit(&edit);
+    if (worker->hints->reaping) {
+        fields_note(worker->hints->reaping, ended);
+    } else if (logs_fields(worker, key)) {
+        edit_begin(&edit, worker, key);
+        edit.cause.now_ms = search_time_ms(edit.partition->databases[0]);
+        fields_note(&edit, ended);
+        gf_key_edit_deinit(&edit);
+    }
+}
+
+/* One entry stands for all fields that have expired, so the rest of a large hash may stay. */
+static void fields_reap(struct gf_key_edit *edit)
+{
+    struct gf_hints *hints = edit->cause.worker->hints;
+
+    hints->reaping = edit;
+    (void)gf_keyspace_catch_up(edit->partition->databases[0], edit->hash, edit->key,
+                               edit->cause.now_ms);
+    hints->reaping = NULL;
 }
 
 void gf_departure_reap(struct gf_key_edit *edit)
@@ -167,8 +211,13 @@ void gf_departure_reap(struct gf_key_edit *edit)
     struct gf_worker *worker = edit->cause.worker;
     struct gf_object *object = gf_key_edit_peek(edit, 0, 0);
 
-    if (!object || !has_expired(object, edit->cause.now_ms))
+    if (!object)
         return;
+    if (!has_expired(object, edit->cause.now_ms)) {
+        if (gf_object_goes(object))
+            fields_reap(edit);
+        return;
+    }
     expiry_note(edit, gf_object_expire_ms(object));
     gf_events_gone(&worker->events, 0, edit->key, GF_EVENT_EXPIRED, "expired");
     gf_keyspace_remove(edit->partition->databases[0], edit->hash, object);

@@ -3,6 +3,8 @@
  * Only its leader may remove such a key, and it logs that together with the hints. Followers, a
  * start and a rewrite keep the key until then (gf_hidden_keeps_expired). So neither a crash nor a
  * failover loses an expiry, or repeats one.
+ *
+ * The same holds for the fields of a hash that a feed covers (GF_EXPIRY_SPARES_FIELDS_MS).
  */
 #pragma once
 
@@ -24,7 +26,8 @@ void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key);
 /* gf_departure_note_fields - some of its fields have expired; with `ended`, the last ones. */
 void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended);
 
-/* gf_departure_reap - removes the key if it has expired, before a write replaces it. */
+/* gf_departure_reap - removes the key if it has expired, or else some of its expired fields,
+ * before a write replaces them. */
 void gf_departure_reap(struct gf_key_edit *edit);
 
 /* gf_departure_take_overdue - expired keys whose last values must first come from disk. Each has

@@ -24,6 +24,7 @@ struct gf_hints {
     struct gf_capture *captures; /* that run or pause, the latest first; borrowed */
     struct gf_survey *survey;    /* NULL until there is a destination; owned */
     struct gf_buf overdue;       /* see gf_departure_take_overdue */
+    struct gf_key_edit *reaping; /* while gf_departure_reap frees its fields; borrowed */
     struct gf_hint_figures figures[GF_DESTINATIONS_MAX];
 };
 

@@ -3,8 +3,10 @@
 #include "modules/keyspace/expired.h"
 #include "raft/journal.h"
 #include "shards/base/partitions/hidden.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/record_page.h"
+#include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
 #define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
@@ -26,6 +28,7 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     const struct gf_journal *journal = worker->durable.journal;
     struct gf_entry_state *state = &worker->record.states[partition];
     uint64_t limit_ms = expired_limit_ms(worker, partition);
+    struct gf_buf *entry;
 
     until_ms = until_ms < limit_ms ? until_ms : limit_ms;
     if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
@@ -35,7 +38,10 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
             state->expired_ms + (gf_record_is_replicated(&worker->record) ? 1 : EXPIRED_EVERY_MS) &&
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
-    gf_entry_add_expired(gf_page_of_log(worker, partition).entry, state, until_ms);
+    entry = gf_page_of_log(worker, partition).entry;
+    if (worker->destinations && (worker->destinations->defined & GF_ALL_FEEDS))
+        gf_entry_add_expired(entry, state, GF_EXPIRY_SPARES_FIELDS_MS);
+    gf_entry_add_expired(entry, state, until_ms);
     state->expired_ms = until_ms;
     state->expired_at = gf_journal_appended(journal);
 }

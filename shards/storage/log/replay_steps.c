@@ -3,6 +3,7 @@
 
 #include "core/extent.h"
 #include "core/reserve.h"
+#include "modules/keyspace/expired.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
@@ -27,6 +28,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     gf_salvage_forget(&worker->replay, partition);
     log->state = state;
     log->walk = (struct gf_entry_walk){0};
+    log->expired_ms = 0; /* the new keyspace does not know which fields to spare */
     for (uint32_t db = 0; db < worker->replay.partitions[partition]->databases_count; db++)
         gf_partition_clear(worker->replay.partitions[partition], db);
     if (partition != GF_LIBRARIES_PARTITION || !worker->layout.logs_shared_state)
@@ -59,7 +61,14 @@ static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t u
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
+    bool spares = log->expired_ms == GF_EXPIRY_SPARES_FIELDS_MS;
 
+    if (spares || replay->partitions[partition]->databases[0]) /* a rewrite may yet fill it */
+        gf_keyspace_spare_parts(gf_partition_keyspace(replay->partitions[partition], 0), spares);
+    if (until_ms == GF_EXPIRY_SPARES_FIELDS_MS) {
+        log->expired_ms = until_ms;
+        return;
+    }
     gf_clock_watch_logged(&worker->clock_watch, until_ms);
     if (!gf_replay_is_sliced(replay) || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
         worker->stats.expired_at_start += gf_expiry_replay(worker->replay.partitions[partition],
