@@ -497,6 +497,30 @@ class Clusters(Case):
         self.assertTrue(lost)
         self.wait(lambda: all(flushed(stream) == lost for stream in streams))
 
+    def test_a_feed_begins_within_a_write_that_is_then_undone(self):
+        def events():
+            return [it["event"] for it in self.entries(0, f"changes{tag}") if it["key"]]
+
+        cluster = self.cache()
+        owner = cluster.map_leader()
+        coordinator = cluster.others(owner)[0]
+        tag = "{%s}" % cluster.key_on(owner)
+        self.use(owner)
+        self.send(["ZADD", tag, *range(20000)])
+        doomed = self.enterContext(coordinator.client())
+        for words in (["MULTI"], ["SET", cluster.key_on(coordinator, "other"), 1],
+                      ["ZUNIONSTORE", f"k{tag}", 400, *[tag] * 400], ["EXEC"]):
+            doomed.send(*words)
+        time.sleep(0.2)
+        self.send(f"FEED.CREATE changes{tag} PREFIX k")
+        coordinator.kill()
+        self.wait(lambda: not self.client.call("EXISTS", f"k{tag}").is_error())
+        if self.send(f"EXISTS k{tag}"):
+            self.skipTest("the write was too quick")
+        self.send(f"SET k{tag} 1")
+        self.wait(lambda: "set" in events())
+        self.assertEqual(events(), ["set"])
+
     def test_a_node_limits_the_hints_of_transactions_from_other_nodes(self):
         cluster = self.cache("--hints-max-size", "100kb")
         keys = [cluster.key_on(node, "k") for node in cluster.nodes[1:]]

@@ -139,33 +139,55 @@ static void value_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, b
     undo->size += record->parcel.size;
 }
 
-static void feed_hint_keep(struct gf_undo *undo, uint32_t index, struct gf_bytes key)
+static void feed_hint_keep(struct gf_undo *undo, uint32_t index, struct gf_key_edit *edit)
 {
-    const struct gf_edit_cause cause = gf_undo_cause_of(&undo->batch->hold);
-    struct gf_undo_record *record = key_record_add(undo, gf_hints_db(cause.worker, index), key);
-    struct gf_key_edit edit;
+    struct gf_undo_record *record =
+        key_record_add(undo, gf_hints_db(edit->cause.worker, index), edit->key);
 
     if (!record)
         return;
-    gf_key_edit_init(&edit, &cause, key);
     record->kind = FEED;
-    record->length = gf_feed_hint_length(&edit, index);
+    record->length = gf_feed_hint_length(edit, index);
+}
+
+/* Also those of no destination: one may be defined while the write pauses. */
+static void hints_keep(struct gf_undo *undo, struct gf_bytes key)
+{
+    const struct gf_edit_cause cause = gf_undo_cause_of(&undo->batch->hold);
+    uint32_t first_db = gf_hints_db(cause.worker, 0);
+    struct gf_key_edit edit;
+
+    gf_key_edit_init(&edit, &cause, key);
+    for (uint32_t hidden = 0; hidden < GF_HIDDEN_COUNT; hidden++) {
+        if (hidden == GF_HIDDEN_STATE || !gf_key_edit_peek(&edit, first_db + hidden, 0))
+            continue;
+        if (hidden < GF_FEEDS_MAX)
+            feed_hint_keep(undo, hidden, &edit);
+        else
+            value_keep(undo, first_db + hidden, key, false);
+    }
     gf_key_edit_deinit(&edit);
 }
 
 static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
 {
-    const struct gf_worker *worker = undo->batch->hold.worker;
-    uint32_t covering;
-
     value_keep(undo, db, key, may_lose);
-    covering = db == 0 ? gf_hints_covering(worker, key) : 0;
-    for (uint32_t feeds = covering & GF_ALL_FEEDS; feeds != 0;)
-        feed_hint_keep(undo, gf_destinations_pop(&feeds), key);
-    if (covering >> GF_SITE_INDEX & 1) {
-        value_keep(undo, gf_hints_db(worker, GF_SITE_INDEX), key, false);
-        value_keep(undo, gf_hints_db(worker, GF_HIDDEN_STAMPS), key, false);
-    }
+    if (db == 0)
+        hints_keep(undo, key);
+}
+
+/* A change without a record may be the first hint of a kept key. */
+static void new_hint_note(struct gf_undo *undo, const struct gf_event *event, uint64_t hash)
+{
+    uint32_t hidden = event->db - gf_hints_db(undo->batch->hold.worker, 0);
+    struct gf_undo_record *record;
+
+    if (hidden >= GF_HIDDEN_COUNT || hidden == GF_HIDDEN_STATE ||
+        !gf_key_table_find(&undo->keys, 0, hash, event->key))
+        return;
+    record = key_record_add(undo, event->db, event->key);
+    record->kind = hidden < GF_FEEDS_MAX ? FEED : KEY;
+    record->is_changed = true;
 }
 
 static struct gf_undo *undo_of(struct gf_event_sink *sink)
@@ -181,6 +203,8 @@ static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
 
     if (found)
         gf_container(found, struct gf_undo_record, keyed)->is_changed = true;
+    else
+        new_hint_note(undo, event, hash);
 }
 
 static struct gf_undo_record *database_record_add(struct gf_undo *undo, enum kind kind, uint32_t db)
