@@ -9,6 +9,7 @@
 
 struct shared {
     struct backup_link *link; /* to the target */
+    const struct backup_claim *claim;
     bool warns;
     struct gf_buf libraries; /* as FUNCTION DUMP answers */
     struct gf_definition definition;
@@ -113,6 +114,17 @@ static void indexes_copy(struct shared *shared, struct backup_link *source,
 
 #define STREAM_WORD 2u /* of a line: the arguments of FEED.CREATE begin there */
 
+/* Tells the stream's readers of the gap. A second try gives the entry the same `id`. */
+static bool gap_mark(struct shared *shared)
+{
+    const struct backup_claim *claim = shared->claim;
+
+    backup_link_add(shared->link, "XADD %b * key %b event gap time %u id %u",
+                    shared->definition.words[STREAM_WORD], GF_BYTES(""), claim->time_ms,
+                    (claim->id ^ claim->time_ms) & INT64_MAX);
+    return backup_link_read_any(shared->link).type != '-';
+}
+
 static void feed_step(void *context)
 {
     struct shared *shared = context;
@@ -128,13 +140,15 @@ static void feed_step(void *context)
         fprintf(stderr, "warning: the target keeps its own feed '%s'\n", name);
     fprintf(stderr,
             "warning: the feed '%s' lacks any changes that were on their way to it, and the "
-            "expiries since the backup\n",
-            name);
+            "expiries since the backup; %s\n",
+            name,
+            gap_mark(shared) ? "a `gap` entry tells its readers"
+                             : "tell its readers, because its stream takes no entry");
 }
 
 void backup_copy_feeds(struct gf_bytes lines, struct backup_claim *target)
 {
-    struct shared shared = {.link = &target->link};
+    struct shared shared = {.link = &target->link, .claim = target};
 
     while (gf_definition_next(&lines, &shared.definition)) {
         if (shared.definition.words_count <= STREAM_WORD)

@@ -197,10 +197,11 @@ class Backups(Case):
             self.assertEqual(changed_keys(node, "flowing"), sorted(KEYS))
 
         self.send(nodes[0], "FEED.DROP stuck", "FEED.DROP flowing", "FLUSHALL")
-        self.assertIn("the feed 'stuck' lacks any changes that were on their way", self.load(nodes[-1].port))
+        self.assertRegex(self.load(nodes[-1].port), "the feed 'stuck' lacks any changes .*; tell its readers")
+        self.assertEqual(self.send(nodes[0], "XRANGE flowing - +")[-1][1][:4], [b"key", b"", b"event", b"gap"])
         self.assertEqual(self.send(nodes[0], "DBSIZE"), len(KEYS) + 2)
         self.assertEqual(self.send(nodes[0], "DEL stuck", "SET k:new v", "FEED.LIST"), feeds)
-        self.wait(lambda: changed_keys(nodes[0], "flowing") == sorted([*KEYS, "k:new"]))
+        self.wait(lambda: changed_keys(nodes[0], "flowing") == sorted([*KEYS, "", "k:new"]))
         self.wait(lambda: changed_keys(nodes[0], "stuck") == ["k:new"])
 
     def test_one_node(self):
