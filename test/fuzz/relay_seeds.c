@@ -145,5 +145,8 @@ const struct gf_bytes fuzz_seeds[] = {
              "r get |0 :1\nc EVAL \"return(redis.call('get','c'))\" 1 a\n"),
     GF_BYTES("r PUBSUB *2 $1 x :9223372036854775807\nc PUBSUB NUMSUB x\n"
              "r CLIENT :9223372036854775807\nc CLIENT UNBLOCK 1\n"),
+    /* A stop, while a prepared write is in doubt and nobody can tell its outcome. */
+    GF_BYTES("==\nn 0 0 2 9 1 0\nn 1 1 3 10 1 0\nw 1\ne 1 2 0 1 1 9 1 1 1\ne 0 2 0 2 1 9 1 1 1\n"
+             "w 1\n4 @lock 1 9 $v 0 #=a,=b\n4 @call 0 2 MSET a 1 b 2\n4 @prepare #0,1,2,3\nw 2\n"),
     {0},
 };
