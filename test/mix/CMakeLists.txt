@@ -4,8 +4,9 @@ gf_add_test(mix_checks BUILDS quick LIMIT 60
 set(redis $ENV{GF_NEWEST}) # see test/README.md
 list(FILTER redis INCLUDE REGEX "redis-server$")
 list(TRANSFORM redis PREPEND --redis=)
+# These plans have all types, pieces, keys at the edge, and with a log a second site.
 set(layouts single leader spread cache)
-set(seeds   790    347    61     2722) # their plans have all types, pieces, and keys at the edge
+set(seeds   790    347    61     2722)
 foreach(layout seed IN ZIP_LISTS layouts seeds)
   gf_add_test(mix_${layout} BUILDS release LIMIT 600 LABELS e2e soak NEEDS backup
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>

@@ -8,6 +8,7 @@ from commands import SCRIPT, Maker, flat
 from conn import Conn, ask, info
 from contents import STREAM, check_copy, checked_contents, compare, contents
 from layout import stop
+from links import LinkedMaker
 from support.fixture import eventually
 from support.server import DISASTERS
 
@@ -75,6 +76,9 @@ def begin_endless_script(run, node):
         make.lag = run.chance.randrange(run.counts["requests"] + 1)
         swaps = run.plan.flushes and run.chance.random() < 0.003
         commands.append(["SWAPDB", 0, 1] if swaps else make.command())
+    if run.link:
+        make = LinkedMaker(run, run.chance)
+        commands += [make.command() for _ in range(100)]
     script = SCRIPT.replace("return out", "redis.log(redis.LOG_WARNING, 'endless') while true do end")
     conn.send(["EVAL", script, 0, *flat(commands)])
     run.counts["undone"] += eventually(lambda: "endless" in node.log(), 30)

@@ -1,15 +1,17 @@
 #!/usr/bin/python3
-"""The checks of histories and tokens can say no."""
+"""The checks of histories, tokens and sites can say no."""
 
 import pathlib
 import random
 import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+TEST = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(TEST), str(TEST / "e2e")]
 
 import tokens                                    # noqa: E402
 from appends import Transaction, check_history   # noqa: E402
+from links import Increment, check_sites         # noqa: E402
 from plan import Plan                            # noqa: E402
 from run import Run                              # noqa: E402
 
@@ -42,6 +44,29 @@ class Checks(unittest.TestCase):
         for second, is_wrong in ("5 1 2", False), ("6 2 2", False), ("5 2 2", True), ("4 2 2", True):
             data = {(tokens.FENCE_DATABASE, "guarded"): ["list", -1, ["5 1 1", second]]}
             self.assertEqual(bool(findings(tokens.check_fencing, data)), is_wrong)
+
+    def test_sites(self):
+        def text(value, expiry=-1):
+            return ["string", expiry, str(value)]
+
+        def field(value):
+            return ["hash", -1, [("n", str(value), -1)]]
+
+        right = {"s:1": text("a"), "n:plain0": text(4), "h:booked0": field(4), "account-h:booked0": text(2)}
+        increments = [Increment(key, *it) for key in ("n:plain0", "h:booked0") for it in ((4, True), (1, False))]
+        for expected, at_both, at_one in (
+                ("^$", {}, {"s1": text("not linked")}),
+                ("^$", {"n:plain0": text(5)}, {}),
+                ("other data", {}, {"s:1": text("b")}),
+                ("other data", {}, {"s:1": text("a", 7)}),
+                ("other data", {}, {"s:2": text("a")}),
+                ("bounds", {"n:plain0": text(3)}, {}),
+                ("bounds", {"n:plain0": text(6)}, {}),
+                ("ledgers", {"h:booked0": field(5)}, {}),
+                ("ledgers", {}, {"account-h:booked0": text(3)})):
+            sites = [{(0, key): value for key, value in (right | at_both | more).items()} for more in ({}, at_one)]
+            for near, far in sites, sites[::-1]:
+                self.assertRegex(findings(check_sites, near, far, increments), expected)
 
 
 if __name__ == "__main__":

@@ -74,13 +74,15 @@ def atomic(run, chance, commands):
 class Maker:
     """With a prefix it has keys of its own, and makes only commands with predictable replies."""
 
-    def __init__(self, run, chance, text=COMMANDS, databases=(0, 0, 1, 2), prefix=""):
+    def __init__(self, run, chance, text=COMMANDS, databases=(0, 0, 1, 2), prefix="", types=""):
         self.run, self.plan, self.chance = run, run.plan, chance
         self.databases, self.prefix = databases, prefix
+        self.types = types or self.plan.types
+        self.edge_share = 0.7
         rows = [row.strip() for row in re.split("[;\n]", text)]
         self.templates = [row.lstrip("?").split() for row in rows
                           if not is_left_out(self.plan, row) and not (prefix and row[0] == "?")]
-        self.templates = [it for it in self.templates if type_of(it) in self.plan.types + "*!"]
+        self.templates = [it for it in self.templates if type_of(it) in self.types + "*!"]
         self.lease, self.last_type, self.last_key = 1, "s", None
         self.lag = 0   # it uses the keys of so many requests ago
 
@@ -90,11 +92,16 @@ class Maker:
             return self.last_key or self.key("*")
         if kind != "=":
             is_any = kind == "*" or (chance.random() < 0.005 and not plan.source)
-            self.last_type = chance.choice(plan.types) if is_any else kind
+            self.last_type = chance.choice(self.types) if is_any else kind
+        self.last_key = Key(self.name())
+        return self.last_key
+
+    def name(self):
+        """Of a key with the last type."""
+        chance, plan = self.chance, self.plan
         first = (self.run.counts["requests"] - self.lag) // plan.drift
         number = chance.randrange(3) if self.prefix else first + chance.randrange(plan.keys)
-        self.last_key = Key(f"{self.prefix}{self.last_type}{number}" + "{tag}" * (number % 3 == 2))
-        return self.last_key
+        return f"{self.prefix}{self.last_type}{number}" + "{tag}" * (number % 3 == 2)
 
     def is_large(self):
         return self.chance.random() < self.plan.large
@@ -155,7 +162,7 @@ class Maker:
 
     def group(self):
         chance, dice = self.chance, self.chance.random()
-        if self.plan.edge and not self.prefix and chance.random() < 0.7:
+        if self.plan.edge and not self.prefix and chance.random() < self.edge_share:
             return self.at_the_edge()
         commands = [self.command() for _ in range(chance.choice([1, 2, 3, 6, 20]))]
         if dice < 0.07:

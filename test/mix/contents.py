@@ -47,10 +47,10 @@ def details_request(key, kind, value):
     return ["REV.INFO", key, "LOCKS"] if kind == "revtree" else ["PING"]
 
 
-def contents(run, server, as_redis=False):
+def contents(run, server, as_redis=False, databases=DATABASES):
     """Type, expiry and value by database and key; and by name what is no key."""
     surely, data = Conn(server).surely, {}
-    for database in DATABASES:
+    for database in databases:
         _, keys = surely([["SELECT", database], ["KEYS", "*"]])
         if len(set(keys)) < len(keys):
             run.found("KEYS lists a key twice", database)

@@ -5,6 +5,7 @@ import threading
 import time
 import traceback
 
+import links
 import noise
 import probes
 from appends import appender
@@ -20,6 +21,7 @@ def clients_for(plan):
         **dict.fromkeys((noise.mixer, noise.blaster, noise.admin, appender, ring, probes.cacher), True),
         noise.filler: plan.ballast,
         feeder: plan.feed,
+        **dict.fromkeys((links.near_writer, links.far_writer, links.cutter), plan.site),
         fencer: plan.has_log,
         probes.counter: plan.keeps_writes,
         probes.sleeper: plan.keeps_writes,

@@ -21,6 +21,7 @@ from commands import LIBRARY                           # noqa: E402
 from conn import Conn, ask                             # noqa: E402
 from contents import check_redis                       # noqa: E402
 from layout import Layout                              # noqa: E402
+from links import Link                                 # noqa: E402
 from load import load                                  # noqa: E402
 from plan import FAULTS, Plan                          # noqa: E402
 from run import PATIENCE_S, Run                        # noqa: E402
@@ -85,6 +86,9 @@ def play(layout, options):
     run.patiently(lambda: Conn(run.nodes[0]).surely(INDEXES + FIRST + [["SAVE"]] * plan.has_log))
     if plan.feed:
         feeds.begin(layout)
+    if plan.site:
+        run.link = Link(layout)
+        run.link.begin()
     with contextlib.ExitStack() as beside:
         if plan.archive:
             beside.enter_context(archived(layout))
@@ -93,6 +97,8 @@ def play(layout, options):
         with following(layout, options.redis) if plan.source else contextlib.nullcontext():
             load(layout, options.seconds)
         run.say("checking")
+        if plan.site:
+            run.link.check()
         return afterwards.data_at_rest(run)
 
 
@@ -117,6 +123,8 @@ def check(layout, data, seed):
         afterwards.check_conversion(layout, data)
     if plan.has_log and seed % 3:   # the other seeds keep the processes, so that a leak shows
         afterwards.check_restart(layout, data)
+    if plan.site:
+        run.link.end()
     afterwards.check_memory(run)
 
 
@@ -144,6 +152,8 @@ def is_clean(binary, seed, options):
         except ServerFailed as failure:
             run.found("a server has failed", failure)
         run.is_over.set()
+        if run.link:
+            run.link.close()
         afterwards.check_logs(run)
         if run.findings and options.keep:
             keep(layout, options.keep / f"{options.layout}-{seed}-{time.time():.0f}")

@@ -7,7 +7,8 @@ FAULTS = {layout: f"kill term pause hold evict_clients {more}".split() for layou
     "cache": "join drain",
 }.items()}
 CLIENTS = [*["mixer"] * 4, "blaster", *["appender"] * 3, *["twin", "ring", "fencer"] * 2,
-           "sleeper", "searcher", "listener", "counter", "filler", "admin", "cacher", "feeder"]
+           "sleeper", "searcher", "listener", "counter", "filler", "admin", "cacher", "feeder",
+           "near_writer", "near_writer", "far_writer", "cutter"]
 
 
 class Plan:
@@ -18,6 +19,7 @@ class Plan:
         for name, _, text in (override.partition("=") for override in overrides):
             kind = type(getattr(self, name))
             setattr(self, name, list(filter(None, text.split(","))) if kind is list else kind(text))
+        self.site *= layout != "cache" and not self.source   # a link needs a log, and refuses REPLICAOF
         self.text = " ".join(f"{name}={','.join(value) if isinstance(value, list) else value}"
                              for name, value in vars(self).items() if value != CLIENTS)
 
@@ -56,6 +58,7 @@ class Plan:
         self.edge = pick([0, 0, 1])               # many keys expire while a transaction uses them
         self.policy = self.policy.replace("lru", pick(["lru", "hits"]))
         self.feed = pick(["", self.types[::3], self.types[1::3]])   # the types that a feed covers
+        self.site = int(chance.random() > 0.45)   # a second one; database 0 then refuses flushes
         self.cold = 0                             # values go to disk between commands
         self.timeout = 1000                       # of elections
         self.without = ""                         # a regular expression for templates to leave out

@@ -32,6 +32,7 @@ class Run:
         self.model = None      # a quiet server with one core
         self.source = None     # the Redis that the nodes follow
         self.copy = None       # a feeds.Copy
+        self.link = None       # a links.Link
 
         self.history = []      # of appends.Transaction
         self.fenced = []       # the acknowledged writes under a lock
