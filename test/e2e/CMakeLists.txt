@@ -313,6 +313,7 @@ set_property(TEST sites_faults sites_faults_async sites_faults_cold APPEND PROPE
 e2e_once(crash_order 120 release --cores 4)
 e2e_once(tree_rewinds    400 asan NEEDS backup)
 e2e_once(hints_operating 400 release NEEDS backup cluster compare inspect rdb_export rdb_import)
+e2e_once(hints_promises  400 release NEEDS inspect tally)
 e2e_once(refused_writes  400 release NEEDS cluster)
 e2e_once(repair 600 release NEEDS backup fault)
 e2e_part(repair 600 asan OneNode SpreadCopies.test_one_element_of_any_type_is_found NEEDS backup fault)
