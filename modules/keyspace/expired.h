@@ -33,6 +33,7 @@ struct gf_expired_work gf_keyspace_remove_expired(struct gf_keyspace *keyspace, 
 /* gf_keyspace_remove_if_expired - the key with this hash. Returns its bytes, or 0 if it stays. */
 size_t gf_keyspace_remove_if_expired(struct gf_keyspace *keyspace, uint64_t hash, uint64_t now_ms);
 
-/* gf_keyspace_spare_parts - while it is set, a purge of which nobody is told asks gf_heap.keeps
- * too. If there is no such function, it leaves all values alone. */
-void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, bool spares);
+/* The values that a purge leaves alone if nobody is told of it. */
+enum gf_spared { GF_SPARES_NONE, GF_SPARES_KEPT /* by gf_heap.keeps */, GF_SPARES_ALL };
+
+void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, enum gf_spared spared);

@@ -28,7 +28,7 @@ struct gf_keyspace {
     uint32_t purge_line;  /* where the next purge slice goes on */
     uint32_t clear_line;  /* and the next clear slice */
     bool heap_owned;
-    bool spares_parts;                      /* expired.h */
+    uint8_t spared;                         /* enum gf_spared */
     const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */
     uint64_t uses_since_ms;                 /* uses.h; 0: none are noted */
     struct gf_buf uses;                     /* ... the notes; owned */

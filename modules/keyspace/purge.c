@@ -90,16 +90,17 @@ static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
     return purge.more;
 }
 
-void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, bool spares)
+void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, enum gf_spared spared)
 {
-    keyspace->spares_parts = spares;
+    keyspace->spared = (uint8_t)spared;
 }
 
 static bool keeps_parts(const struct gf_keyspace *keyspace, const struct gf_object *object)
 {
-    if (keyspace->spares_parts && !keyspace->context->purged)
-        return !keyspace->heap->keeps || keyspace->heap->keeps(keyspace, object, GF_EVENT_HASH);
-    return gf_keyspace_keeps(keyspace, object, GF_EVENT_HASH);
+    if (keyspace->spared == GF_SPARES_NONE || keyspace->context->purged)
+        return gf_keyspace_keeps(keyspace, object, GF_EVENT_HASH);
+    return keyspace->spared == GF_SPARES_ALL ||
+           (keyspace->heap->keeps && keyspace->heap->keeps(keyspace, object, GF_EVENT_HASH));
 }
 
 /* Objects may move, and removing one may free the bucket: collect first. */

@@ -275,6 +275,14 @@ class Fields(Case):
         self.send(*(f"SET {key} 1" for key in self.EVENTS))
         self.check_events({key: f"{events} set" for key, events in self.EVENTS.items()})
 
+    def test_a_write_that_meets_many_keeps_its_own_entry(self):
+        self.start(*self.OPTIONS)
+        self.send("DEBUG SET-ACTIVE-EXPIRE 0", "HSET k f 1", ["HSETEX", "k", "PX", 1, "FIELDS", 2000, *range(4000)],
+                  "FEED.CREATE changes VALUES")
+        time.sleep(0.01)
+        self.send("HSET k x 1")
+        self.assertEqual([it["event"] for it in self.entries(3) if "command" in it], ["hset"])
+
     def test_a_rewrite_and_a_start(self):
         self.start(*self.OPTIONS)
         self.expire()
@@ -439,7 +447,7 @@ class Clusters(Case):
         self.check_counts(2)
 
     def test_the_next_leader_tells_of_the_other_expired_fields(self):
-        cluster = self.enterContext(Cluster("--partitions", 8))
+        cluster = self.enterContext(Cluster("--partitions", 8, "--enable-debug-command", "yes"))
         cluster.wait_ready()
         self.use(cluster.wait_leader())
         keys = [f"k{{t}}{n}" for n in range(20000)]
@@ -448,6 +456,8 @@ class Clusters(Case):
                    len(keys), *keys])
         while self.send("DBSIZE") > len(keys) - 2000:
             pass
+        self.send("DEBUG SET-ACTIVE-EXPIRE 0")
+        time.sleep(2)   # the followers' search passes the leader's
         self.server.kill()
         self.use(cluster.wait_leader())
         self.assertEqual(len(self.entries(len(keys))), len(keys))

@@ -224,3 +224,14 @@ uint32_t gf_destinations_covering(const struct gf_destinations *destinations, st
     }
     return set != 0 && gf_destinations_find_feed(destinations, key) ? 0 : set;
 }
+
+uint64_t gf_destinations_mark(const struct gf_destinations *destinations)
+{
+    uint64_t sum = 0;
+
+    if (!destinations || !(destinations->defined & GF_ALL_FEEDS))
+        return 0;
+    for (uint32_t feeds = destinations->defined & GF_ALL_FEEDS; feeds != 0;)
+        sum += destinations->all[gf_destinations_pop(&feeds)].number;
+    return 1 + sum % GF_FEEDS_MARK_MAX;
+}

@@ -204,8 +204,9 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     enum gf_feed_detail detail;
 
     change->alive_ms = capture->cause.now_ms;
-    change->is_bare |=
-        gf_bytes_is(change->event, "expire") || gf_bytes_is(change->event, "persist");
+    change->is_bare |= gf_bytes_is(change->event, "expire") ||
+                       gf_bytes_is(change->event, "persist") ||
+                       gf_bytes_is(change->event, "hexpired");
     if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
         if (is_xadd(x))
             gf_feed_words_write_xadd(&capture->said, x->args->words, x->args->count, edit);

@@ -66,12 +66,13 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     uint16_t partition;
 
     if (class == GF_EVENT_HASH && !gf_keyspace_context_of(keyspace)->purged)
-        return covering & GF_ALL_FEEDS; /* a replay, or a follower */
+        return covering & GF_ALL_FEEDS; /* a replay, or a copy in a spread cluster */
     if (covering == 0 && !(evicts && gf_destinations_find_feed(worker->destinations, key)))
         return false;
     partition = partition_of(worker, key);
     if (is_followed(worker, partition))
-        return false;
+        return class == GF_EVENT_HASH && (covering & GF_ALL_FEEDS) &&
+               worker->partitions[partition]->databases[0] == keyspace;
     if (worker->partitions[partition]->databases[0] != keyspace)
         return evicts && !gf_hints_is_served(worker, partition);
     if (covering == 0 || !is_free(worker, key))

@@ -6,7 +6,6 @@
 #include "shards/base/settings/destinations.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/record_page.h"
-#include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
 #define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
@@ -28,6 +27,7 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     const struct gf_journal *journal = worker->durable.journal;
     struct gf_entry_state *state = &worker->record.states[partition];
     uint64_t limit_ms = expired_limit_ms(worker, partition);
+    uint64_t mark = gf_destinations_mark(worker->destinations);
     struct gf_buf *entry;
 
     until_ms = until_ms < limit_ms ? until_ms : limit_ms;
@@ -39,8 +39,8 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
     entry = gf_page_of_log(worker, partition).entry;
-    if (worker->destinations && (worker->destinations->defined & GF_ALL_FEEDS))
-        gf_entry_add_expired(entry, state, GF_EXPIRY_SPARES_FIELDS_MS);
+    if (mark != 0)
+        gf_entry_add_expired(entry, state, mark);
     gf_entry_add_expired(entry, state, until_ms);
     state->expired_ms = until_ms;
     state->expired_at = gf_journal_appended(journal);

@@ -4,9 +4,11 @@
 #include "core/extent.h"
 #include "core/reserve.h"
 #include "modules/keyspace/expired.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
+#include "shards/storage/log/upkeep.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/storage/log/replay_pieces.h"
@@ -56,16 +58,32 @@ void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, u
         replay->safe = epoch;
 }
 
+/* Only its leader may free a field that a feed covers. `before_ms` is of the previous EXPIRED. */
+static enum gf_spared fields_spare(const struct gf_worker *worker, struct gf_partition *partition,
+                                   uint64_t before_ms)
+{
+    enum gf_spared spared = GF_SPARES_NONE;
+
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        if (partition->databases[db]) /* it may have been database 0 before a SWAPDB */
+            gf_keyspace_spare_parts(partition->databases[db], spared);
+    }
+    if (before_ms != 0 && before_ms <= GF_FEEDS_MARK_MAX) {
+        spared = before_ms == gf_destinations_mark(worker->destinations) ? GF_SPARES_KEPT
+                                                                         : GF_SPARES_ALL;
+        gf_keyspace_spare_parts(gf_partition_keyspace(partition, 0), spared);
+    }
+    return spared;
+}
+
 /* A follower leaves expiry to the background, as its leader does. Old entries would outrun that. */
 static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
-    bool spares = log->expired_ms == GF_EXPIRY_SPARES_FIELDS_MS;
+    enum gf_spared spared = fields_spare(worker, replay->partitions[partition], log->expired_ms);
 
-    if (spares || replay->partitions[partition]->databases[0]) /* a rewrite may yet fill it */
-        gf_keyspace_spare_parts(gf_partition_keyspace(replay->partitions[partition], 0), spares);
-    if (until_ms == GF_EXPIRY_SPARES_FIELDS_MS) {
+    if (until_ms <= GF_FEEDS_MARK_MAX) {
         log->expired_ms = until_ms;
         return;
     }
@@ -73,7 +91,8 @@ static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t u
     if (!gf_replay_is_sliced(replay) || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
         worker->stats.expired_at_start += gf_expiry_replay(worker->replay.partitions[partition],
                                                            until_ms, log->read_size, replay->pace);
-    log->expired_ms = until_ms;
+    /* The background of a follower spares only what its own feeds cover. */
+    log->expired_ms = spared == GF_SPARES_ALL && gf_worker_follows(worker) ? 0 : until_ms;
     log->read_size = 0;
 }
 

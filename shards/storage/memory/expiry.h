@@ -25,10 +25,6 @@ struct gf_partition;
 struct gf_victim;
 struct gf_worker;
 
-/* An EXPIRED with this time says that the next one does not hold for the fields that a feed covers
- * (hints/departure.h). Each log must say so itself, because a start learns of the feeds last. */
-#define GF_EXPIRY_SPARES_FIELDS_MS 1u
-
 /* gf_expiry_has_any - some key or field of the partition has an expiry. */
 bool gf_expiry_has_any(const struct gf_partition *partition);
 
