@@ -195,13 +195,13 @@ static void read_expired(uint64_t until_ms)
 Test(replay, removes_what_has_expired_by_the_clock_of_the_log)
 {
     read_command("SET", keys[0], "a");
-    read_command("PEXPIREAT", keys[0], "100");
-    read_expired(99);
+    read_command("PEXPIREAT", keys[0], "100000");
+    read_expired(99999);
     cr_assert_eq(keys_in_memory(), 1);
-    read_command("PEXPIREAT", keys[0], "200"); /* saves it, though both times are long past */
-    read_expired(199);
+    read_command("PEXPIREAT", keys[0], "200000"); /* saves it, though both times are long past */
+    read_expired(199999);
     cr_assert_eq(keys_in_memory(), 1);
-    read_expired(200);
+    read_expired(200000);
     cr_assert_eq(keys_in_memory(), 0);
 }
 
