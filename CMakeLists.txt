@@ -21,8 +21,10 @@ option(GF_SYSTEM_ALLOC "the system's malloc instead of mimalloc, for sanitizers"
 option(GF_TESTS "build tests and benches" ON)
 option(GF_OWN_RUNNER "unit tests without Criterion's runner, for sanitizers" OFF)
 
-# Warnings are errors with the compiler of CI. A warning that only a newer one gives stops no user.
-if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 13)
+# Warnings are errors with the compiler and flags of CI. A warning that only a newer one gives, or a
+# package's hardening, stops no user.
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 13
+   AND NOT CMAKE_C_FLAGS MATCHES _FORTIFY_SOURCE)
   set(werror -Werror)
 endif()
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wswitch-enum
