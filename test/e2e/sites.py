@@ -309,9 +309,10 @@ class Hints(SitesCase):
         self.both((east, west), ("MGET", "s:0", "s:new"), [None, b"1"])
 
     def test_a_round_that_exceeds_the_memory_shrinks(self):
-        east, west = self.enterContext(Site("node", "--maxmemory", "100mb", cores=1)), self.site()
+        east, west = self.enterContext(Site("node", cores=1)), self.site()
         for i in range(48):
             east.ask("HSET", f"s:{i // 4}", i, bytes(1550000))
+        east.ask("CONFIG", "SET", "maxmemory", "100mb")
         link(east, west)
         deliver(east)
         self.assertEqual(west.ask_all([("HLEN", f"s:{i}") for i in range(12)]), [4] * 12)
