@@ -12,6 +12,7 @@
 #include "shards/worker.h"
 
 #define BATCH_SIZE (1u << 20) /* bytes of memory of the values that are read together */
+#define MAXMEMORY_PART 128u   /* for a batch, which exists up to three times on its way */
 #define SCAN_COUNT "512"
 #define RETRIES 8u      /* of a key whose expiry changes around its DUMP */
 #define QUOTED_MAX 100u /* bytes of a key in the log */
@@ -175,9 +176,11 @@ static void batch_fetch(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_b
                         struct gf_query *sizes)
 {
     struct gf_query batch = {.outflow = fetch->outflow};
+    uint64_t part = fetch->outflow->worker->settings.maxmemory / MAXMEMORY_PART;
+    uint64_t size_limit = part != 0 && part < BATCH_SIZE ? part : BATCH_SIZE;
     struct gf_bytes asked = *names;
 
-    for (uint64_t size = 0; names->size > 0 && size < BATCH_SIZE;) {
+    for (uint64_t size = 0; names->size > 0 && size < size_limit;) {
         int64_t usage = gf_resp_number(gf_query_next(sizes));
 
         size += usage > 0 ? (uint64_t)usage : 0;

@@ -9,10 +9,12 @@
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
 #include "shards/storage/cold/state.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define READING_MAX 128u /* background reads begin only below half of these two */
 #define READING_SIZE_MAX (2u << 20)
+#define READING_PART 64u /* of maxmemory, for the reads of all cores */
 #define AHEAD_KEYS 64u
 #define AHEAD_SIZE (1u << 20)
 
@@ -184,13 +186,21 @@ static void read_done(struct gf_op *op, int result)
         fetch->done(fetch);
 }
 
+static uint64_t reading_size_limit(const struct gf_worker *worker)
+{
+    uint64_t share = worker->settings.maxmemory / READING_PART / worker->server->cores_count;
+
+    return share != 0 && share < READING_SIZE_MAX ? share : READING_SIZE_MAX;
+}
+
 static void reads_start(struct gf_cold *cold)
 {
+    uint64_t size_limit = reading_size_limit(cold->worker);
     struct gf_driver *driver = cold->worker->core->driver;
 
     for (uint32_t rank = 0; rank < GF_COUNT(cold->queues); rank++) {
         while (!gf_list_empty(&cold->queues[rank]) && cold->reading_count < READING_MAX >> rank &&
-               cold->reading_size < READING_SIZE_MAX >> rank) {
+               cold->reading_size <= size_limit >> rank) {
             struct gf_cold_read *read =
                 gf_container(gf_list_pop_front(&cold->queues[rank]), struct gf_cold_read, link);
 
