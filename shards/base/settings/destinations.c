@@ -151,6 +151,7 @@ static bool line_add(struct gf_destinations *destinations, struct gf_definition 
     it->words_count = line->words_count;
     line->words = NULL;
     destinations->defined |= 1u << index;
+    destinations->feeds_mark ^= index == GF_SITE_INDEX ? 0 : number;
     initials_add(destinations, (uint32_t)index);
     return true;
 }
@@ -223,15 +224,4 @@ uint32_t gf_destinations_covering(const struct gf_destinations *destinations, st
         set |= (uint32_t)gf_destination_has_prefix_of(&destinations->all[index], key) << index;
     }
     return set != 0 && gf_destinations_find_feed(destinations, key) ? 0 : set;
-}
-
-uint64_t gf_destinations_mark(const struct gf_destinations *destinations)
-{
-    uint64_t sum = 0;
-
-    if (!destinations || !(destinations->defined & GF_ALL_FEEDS))
-        return 0;
-    for (uint32_t feeds = destinations->defined & GF_ALL_FEEDS; feeds != 0;)
-        sum += destinations->all[gf_destinations_pop(&feeds)].number;
-    return 1 + sum % GF_FEEDS_MARK_MAX;
 }

@@ -40,6 +40,7 @@ struct gf_destination {
 };
 
 struct gf_destinations {
+    uint64_t feeds_mark;                /* the XOR of the feeds' numbers, which are random */
     uint32_t defined;                   /* a set */
     uint16_t by_initial[UINT8_MAX + 1]; /* the set that may cover a key with this first byte */
     struct gf_destination all[GF_DESTINATIONS_MAX];
@@ -61,11 +62,11 @@ const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t cou
 const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
                                       struct gf_destination *ret_site);
 
-/* gf_destinations_mark - a hash of which feeds there are, 1 to GF_FEEDS_MARK_MAX; 0 without any.
- * In a log, an EXPIRED with a mark for its time says that the next one does not hold for the fields
- * that those feeds cover. A start or a follower may not know them yet. It takes NULL too. */
-#define GF_FEEDS_MARK_MAX 65535u
-uint64_t gf_destinations_mark(const struct gf_destinations *destinations);
+/* gf_destinations_mark - a hash of which feeds there are; 0 without any, or for NULL. */
+static inline uint64_t gf_destinations_mark(const struct gf_destinations *destinations)
+{
+    return destinations ? destinations->feeds_mark : 0;
+}
 
 /* gf_destination_terms - a hash of what both sites must agree on. */
 uint64_t gf_destination_terms(const struct gf_destination *site);

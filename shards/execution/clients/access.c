@@ -223,15 +223,11 @@ uint64_t gf_access_digest(const struct gf_worker *worker)
     return worker->access.digest;
 }
 
-/* Each feed has a random number. */
 uint64_t gf_access_status(const struct gf_worker *worker)
 {
-    const struct gf_destinations *all = worker->destinations;
-    uint64_t status = gf_access_digest(worker);
+    uint64_t feeds = gf_destinations_mark(worker->destinations) >> (64 - GF_ACCESS_FEED_BITS);
 
-    for (uint32_t feeds = all ? all->defined & GF_ALL_FEEDS : 0; feeds != 0;)
-        status ^= all->all[gf_destinations_pop(&feeds)].number >> (64 - GF_ACCESS_FEED_BITS);
-    return status;
+    return gf_access_digest(worker) ^ feeds;
 }
 
 static bool logins_agree(uint64_t status, uint64_t other)

@@ -8,8 +8,8 @@
 #include "core/core.h"
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
-#include "shards/storage/cold/state.h"
 #include "shards/server.h"
+#include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
 #define READING_MAX 128u /* background reads begin only below half of these two */

@@ -4,7 +4,7 @@
  * start and a rewrite keep the key until then (gf_hidden_keeps_expired). So neither a crash nor a
  * failover loses an expiry, or repeats one.
  *
- * The same holds for the fields of a hash that a feed covers (gf_destinations_mark).
+ * The same holds for the fields of a hash that a feed covers (EXPIRED in log/entry.h).
  */
 #pragma once
 

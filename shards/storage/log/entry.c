@@ -345,10 +345,13 @@ void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
     entry_commit(entry, put_number(put_byte(at, (uint8_t)step), epoch));
 }
 
-void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms)
+void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms,
+                          uint64_t feeds_mark)
 {
     char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
 
+    if (feeds_mark != 0)
+        at = put_u64(put_byte(at, STEP_SEED), feeds_mark);
     at = put_u64(put_byte(at, STEP_TIME), until_ms);
     entry_commit(entry, put_u64(put_byte(at, STEP_TIME), until_ms));
     state->now_ms = until_ms;

@@ -22,7 +22,8 @@
  *   STORE       8 bytes; when it    a VALUE that is the draft with this id
  *               expires; key
  *   EXPIRED     (TIME, twice)       no later step has seen an earlier time (expiry.h); written so
- *                                   that versions which do not know it pass over it
+ *                                   that versions which do not know it pass over it. A SEED in
+ *                                   front is gf_destinations_mark: those feeds' fields must stay
  *   JOINT       8 bytes; number of  a command over several cores did this: it counts when each of
  *               partitions, each;   these partitions has its own with the same 8 bytes, or when
  *               size, an entry      DONE says so
@@ -161,7 +162,8 @@ void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
 void gf_entry_add_draft(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_value *piece, const struct gf_chain *bytes);
 
-void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms);
+void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms,
+                          uint64_t feeds_mark);
 void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms);
 void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
                        const struct gf_entry_seen *seen, struct gf_bytes notes);
@@ -204,7 +206,7 @@ enum gf_entry_result {
     GF_ENTRY_RAN,     /* `seen` and `words` are set */
     GF_ENTRY_VALUE,   /* `seen` and `value` are set */
     GF_ENTRY_DRAFT,   /* `value` is set */
-    GF_ENTRY_EXPIRED, /* `seen.now_ms` is set */
+    GF_ENTRY_EXPIRED, /* `seen.now_ms` is set, and `seen.seed` to the mark of feeds */
     GF_ENTRY_JOINT,   /* `joint` is set */
     GF_ENTRY_DONE,    /* `joint.number` is set */
     GF_ENTRY_ABORT,   /* the same */

@@ -27,8 +27,6 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     const struct gf_journal *journal = worker->durable.journal;
     struct gf_entry_state *state = &worker->record.states[partition];
     uint64_t limit_ms = expired_limit_ms(worker, partition);
-    uint64_t mark = gf_destinations_mark(worker->destinations);
-    struct gf_buf *entry;
 
     until_ms = until_ms < limit_ms ? until_ms : limit_ms;
     if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
@@ -38,10 +36,8 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
             state->expired_ms + (gf_record_is_replicated(&worker->record) ? 1 : EXPIRED_EVERY_MS) &&
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
-    entry = gf_page_of_log(worker, partition).entry;
-    if (mark != 0)
-        gf_entry_add_expired(entry, state, mark);
-    gf_entry_add_expired(entry, state, until_ms);
+    gf_entry_add_expired(gf_page_of_log(worker, partition).entry, state, until_ms,
+                         gf_destinations_mark(worker->destinations));
     state->expired_ms = until_ms;
     state->expired_at = gf_journal_appended(journal);
 }

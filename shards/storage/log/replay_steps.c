@@ -8,12 +8,12 @@
 #include "shards/storage/log/compact_room.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
-#include "shards/storage/log/upkeep.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/storage/log/replay_pieces.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/scrub.h"
+#include "shards/storage/log/upkeep.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/worker.h"
 
@@ -58,9 +58,10 @@ void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, u
         replay->safe = epoch;
 }
 
-/* Only its leader may free a field that a feed covers. `before_ms` is of the previous EXPIRED. */
+/* Only its leader may free a field that a feed covers. A start or a follower may not know the
+ * feeds of the log yet, and then spares all fields. */
 static enum gf_spared fields_spare(const struct gf_worker *worker, struct gf_partition *partition,
-                                   uint64_t before_ms)
+                                   uint64_t feeds_mark)
 {
     enum gf_spared spared = GF_SPARES_NONE;
 
@@ -68,25 +69,22 @@ static enum gf_spared fields_spare(const struct gf_worker *worker, struct gf_par
         if (partition->databases[db]) /* it may have been database 0 before a SWAPDB */
             gf_keyspace_spare_parts(partition->databases[db], spared);
     }
-    if (before_ms != 0 && before_ms <= GF_FEEDS_MARK_MAX) {
-        spared = before_ms == gf_destinations_mark(worker->destinations) ? GF_SPARES_KEPT
-                                                                         : GF_SPARES_ALL;
+    if (feeds_mark != 0) {
+        spared = feeds_mark == gf_destinations_mark(worker->destinations) ? GF_SPARES_KEPT
+                                                                          : GF_SPARES_ALL;
         gf_keyspace_spare_parts(gf_partition_keyspace(partition, 0), spared);
     }
     return spared;
 }
 
 /* A follower leaves expiry to the background, as its leader does. Old entries would outrun that. */
-static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t until_ms,
+                        uint64_t feeds_mark)
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
-    enum gf_spared spared = fields_spare(worker, replay->partitions[partition], log->expired_ms);
+    enum gf_spared spared = fields_spare(worker, replay->partitions[partition], feeds_mark);
 
-    if (until_ms <= GF_FEEDS_MARK_MAX) {
-        log->expired_ms = until_ms;
-        return;
-    }
     gf_clock_watch_logged(&worker->clock_watch, until_ms);
     if (!gf_replay_is_sliced(replay) || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
         worker->stats.expired_at_start += gf_expiry_replay(worker->replay.partitions[partition],
@@ -124,7 +122,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_DRAFT:
         return gf_replay_draft_step(worker, partition, &reader->value);
     case GF_ENTRY_EXPIRED:
-        expired_run(worker, partition, reader->seen.now_ms);
+        expired_run(worker, partition, reader->seen.now_ms, reader->seen.seed);
         return true;
     case GF_ENTRY_JOINT:
         gf_replay_joint_add(replay, partition, &reader->joint);

@@ -183,25 +183,43 @@ static uint64_t keys_in_memory(void)
     return gf_keyspace_count(node.server.partitions[partitions[0]]->databases[0]);
 }
 
-static void read_expired(uint64_t until_ms)
+static void read_expired(uint64_t until_ms, uint64_t feeds_mark)
 {
     struct gf_entry_state state = {0};
     struct gf_buf entry = {0};
 
-    gf_entry_add_expired(&entry, &state, until_ms);
+    gf_entry_add_expired(&entry, &state, until_ms, feeds_mark);
     read_entry(0, &entry);
+}
+
+/* A start, or a follower that lags behind FEED.CREATE: the leader has yet to tell of them. */
+Test(replay, spares_expired_fields_for_feeds_that_it_does_not_know)
+{
+    const struct gf_bytes words[] = {GF_BYTES("HSETEX"), gf_bytes_of(keys[0]), GF_BYTES("PXAT"),
+                                     GF_BYTES("100"),    GF_BYTES("FIELDS"),   GF_BYTES("1"),
+                                     GF_BYTES("f"),      GF_BYTES("v")};
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_entry_add_words(&entry, &state, &(struct gf_entry_seen){.now_ms = 1}, words,
+                       GF_COUNT(words));
+    read_entry(0, &entry);
+    read_expired(200, UINT64_MAX);
+    cr_assert_eq(keys_in_memory(), 1);
+    read_expired(300, 0);
+    cr_assert_eq(keys_in_memory(), 0);
 }
 
 Test(replay, removes_what_has_expired_by_the_clock_of_the_log)
 {
     read_command("SET", keys[0], "a");
-    read_command("PEXPIREAT", keys[0], "100000");
-    read_expired(99999);
+    read_command("PEXPIREAT", keys[0], "100");
+    read_expired(99, 0);
     cr_assert_eq(keys_in_memory(), 1);
-    read_command("PEXPIREAT", keys[0], "200000"); /* saves it, though both times are long past */
-    read_expired(199999);
+    read_command("PEXPIREAT", keys[0], "200"); /* saves it, though both times are long past */
+    read_expired(199, 0);
     cr_assert_eq(keys_in_memory(), 1);
-    read_expired(200000);
+    read_expired(200, 0);
     cr_assert_eq(keys_in_memory(), 0);
 }
 
