@@ -25,6 +25,7 @@ const struct gf_bytes fuzz_seeds[] = {
     SEED("\7\2\14\1\2"),
     SEED("\202\2\30\0\1"),
     SEED("\2\202\1\0\0\0\0\2\3f\1\0\0\1\1v"),
+    SEED("\2\202\1\0\0\0\0"),
     {0},
 };
 
@@ -68,6 +69,15 @@ static void bytes_change(struct gf_buf *bytes, const uint8_t *data, size_t size)
     }
 }
 
+/* A full site takes such a message, so it must leave an empty site without data. */
+static void removal_check(struct site_fixture *empty, struct gf_bytes message)
+{
+    if (!gf_site_only_removes(message))
+        return;
+    (void)gf_site_merge(site_key(empty, KEY), message);
+    GF_ASSERT(site_digest(empty, GF_SITE_DATA) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_buf message = {0}, receipt = {0};
@@ -79,10 +89,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (!sites[i].exec.registry)
             site_fixture_init(&sites[i], i);
         site_fixture_reset(&sites[i], START_MS);
-        history_write(&sites[i], data[i]);
     }
+    history_write(&sites[0], data[0]);
     GF_ASSERT(gf_site_read(site_key(&sites[0], KEY), &message, &receipt));
     bytes_change(data[0] & 0x80 ? &receipt : &message, data, size);
+    removal_check(&sites[1], gf_site_bytes(&message));
+    site_fixture_reset(&sites[1], START_MS);
+    history_write(&sites[1], data[1]);
     runs = sites[1].runs;
     if (gf_site_merge(site_key(&sites[1], KEY), gf_site_bytes(&message)).refusal)
         GF_ASSERT(sites[1].runs == runs);
