@@ -39,11 +39,13 @@ def shut(*sockets):
 
 class Gateway:
     """A balancer in front of a site. `addresses()` gives its nodes. Bytes take `delay_s` in each
-    direction, and wait while `passes` is clear. `change(data)` gives what a caller receives."""
+    direction, and wait while `passes` is clear. `change(data)` gives what a caller receives,
+    and `hear(data)` is told what it sends."""
 
     def __init__(self, addresses, host="127.0.0.1", delay_s=0.0):
         self.addresses, self.delay_s = addresses, delay_s
         self.change = lambda data: data
+        self.hear = lambda data: None
         self.passes = threading.Event()
         self.passes.set()
         self.sockets = set()
@@ -82,6 +84,8 @@ class Gateway:
         sender.start()
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
+                if not is_back:
+                    self.hear(data)
                 line.put((time.monotonic() + self.delay_s, data))
         line.put(None)
         sender.join()

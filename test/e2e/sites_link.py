@@ -123,8 +123,7 @@ class Refusals(SitesCase):
             west.gateway.change = lambda data: answer
             self.refuses(east, link_to(west), "^ERR .")
         rest = [it for it in answers if not it.startswith(b":")]
-        merged = re.compile(rb"\A(\*10\r\n(:\d+\r\n){10})?:1\r\n")   # perhaps behind the answer to a beat
-        west.gateway.change = lambda data: merged.sub(lambda it: (it[1] or b"") + rest.pop(), data) if rest else data
+        west.gateway.change = lambda data: rest.pop() if rest and data == b":1\r\n" else data
         link(east, west)
         east.ask("INCR", "s:n")
         deliver(east)
@@ -323,6 +322,28 @@ class Ends(SitesCase):
     def test_an_old_copy_lacks_what_its_site_has_received(self):
         east, west = self.pair()
         self.check_old_copy(east, west, sender=east)
+
+    def test_no_change_leaves_before_its_beat_is_noted(self):
+        east, west = self.pair()
+        west.gateway.change = lambda data: re.sub(rb"\*10\r\n(:\d+\r\n){10}", b"-TRYAGAIN no beat\r\n", data)
+        east.ask("SET", "s:a", 1)
+        self.assertEqual((east.ask("SITE.WAIT", 1500), west.ask("EXISTS", "s:a")), (0, 0))
+        west.gateway.change = lambda data: data
+        deliver(east)
+        self.assertEqual(west.ask("EXISTS", "s:a"), 1)
+
+    def test_the_receiver_beats_after_it_has_answered_the_merge(self):
+        east, west = self.pair()
+        steps = []
+
+        def note(data):
+            steps.extend(re.findall(rb"MERGE|STEP|\A:1\b", data))
+            return data
+
+        west.gateway.hear = west.gateway.change = note
+        east.ask("SET", "s:a", 1)
+        deliver(east)
+        self.assertEqual(steps[:3], [b"MERGE", b":1", b"STEP"])
 
     def check_old_copy(self, east, west, sender):
         """The copy of west lacks a single change, and only the sender could call the other site."""

@@ -17,7 +17,8 @@
 #define PART_SIZE (64u << 10)       /* of a collection in one message, about */
 #define ROUND_NS (5 * GF_SECOND_NS) /* aimed at on a slow link; well below GF_SITE_TICKET_MS */
 #define RETRY_NS (GF_SECOND_NS / 2)
-#define COPY_CONTACTS 2u /* by then, all nodes make hints for their writes */
+#define ROUND_TRIPS 3u             /* our beat, the messages, their beat */
+#define COPY_DELAY_NS GF_SECOND_NS /* by then, all nodes make hints for their writes */
 
 struct carrier {
     struct gf_courier *courier;
@@ -25,12 +26,12 @@ struct carrier {
     struct gf_pickup pickup;
     struct gf_site_scan copy;
     struct gf_site_facts own;
-    struct gf_bytes link; /* its number, as a word */
-    uint64_t deadline_ms; /* of messages, by the other site's clock; 0: there is no contact */
-    uint64_t size_max;    /* GF_FACT_SIZE_MAX of the other site */
-    uint64_t contact_ns;  /* the last one; or the courier's start */
-    uint64_t contacts_count;
-    uint64_t trip_ns; /* how long the last contact took */
+    struct gf_bytes link;      /* its number, as a word */
+    uint64_t deadline_ms;      /* of messages, by the other site's clock; 0: there is no contact */
+    uint64_t size_max;         /* GF_FACT_SIZE_MAX of the other site */
+    uint64_t contact_ns;       /* the last one; or the courier's start */
+    uint64_t first_contact_ns; /* or 0 */
+    uint64_t trip_ns;          /* how long the last contact took */
 };
 
 static bool is_steward(const struct gf_worker *worker)
@@ -74,25 +75,39 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
     return true;
 }
 
-/* Returns this site's new beat; or 0. */
-static uint64_t beat_raise(struct carrier *c)
+static bool own_beat_run(struct carrier *c, uint64_t seen, bool steps)
 {
     struct gf_bytes replies;
 
-    gf_site_dialog_add_beat(&c->dialog, 0, true);
+    gf_site_dialog_add_beat(&c->dialog, seen, steps);
     replies = gf_courier_run(c->courier);
-    return gf_site_dialog_next_beat(&c->dialog, &replies);
+    return gf_site_dialog_next_beat(&c->dialog, &replies) != 0;
 }
 
-static bool contact_renew(struct carrier *c)
+static bool own_beat_raise(struct carrier *c)
 {
-    const struct gf_worker *worker = c->courier->worker;
-    uint64_t began_ns = worker->core->now_ns;
+    return own_beat_run(c, 0, true);
+}
+
+/* Returns true once this site has noted the other's new beat. */
+static bool other_beat_raise(struct carrier *c)
+{
+    struct gf_bytes replies;
+    uint64_t beat;
+
+    gf_site_dialog_add_beat(&c->dialog, 0, true);
+    replies = gf_site_dialog_run(&c->dialog);
+    beat = gf_site_dialog_next_beat(&c->dialog, &replies);
+    return beat != 0 && own_beat_run(c, beat, false);
+}
+
+/* Returns true once the other site has noted this one's beat. */
+static bool contact_make(struct carrier *c)
+{
+    const struct gf_core *core = c->courier->worker->core;
+    uint64_t began_ns = core->now_ns;
     struct gf_site_facts before, other;
 
-    if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
-        worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
-        return true;
     c->deadline_ms = 0;
     if (!gf_site_dialog_ask_own(&c->dialog, &before) ||
         before.of[GF_FACT_LINK] != c->courier->number ||
@@ -101,11 +116,21 @@ static bool contact_renew(struct carrier *c)
         return false;
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
     c->size_max = other.of[GF_FACT_SIZE_MAX];
-    c->contact_ns = worker->core->now_ns;
+    c->contact_ns = core->now_ns;
+    c->first_contact_ns = c->first_contact_ns ?: c->contact_ns;
     c->trip_ns = c->contact_ns - began_ns;
-    c->contacts_count++;
+    return true;
+}
+
+static bool contact_renew(struct carrier *c)
+{
+    const struct gf_worker *worker = c->courier->worker;
+
+    if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
+        worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
+        return true;
     /* An idle site beats too, or a copy that is started beside it could take its place. */
-    return !is_steward(worker) || beat_raise(c) > 0;
+    return contact_make(c) && (!is_steward(worker) || own_beat_raise(c));
 }
 
 static void contact_miss(struct carrier *c)
@@ -197,11 +222,12 @@ static bool letter_next(struct carrier *c, struct letters *it)
 }
 
 /* Adds further parts of large collections to the round, and returns all its letters. That goes on
- * for a round trip at most, so other keys wait no more than twice as long. */
+ * for no longer than the round's trips take, so other keys wait no more than twice as long. */
 static struct letters sequels_read(struct carrier *c, struct gf_buf *replies)
 {
     const struct gf_core *core = c->courier->worker->core;
-    uint64_t end_ns = core->now_ns + (c->trip_ns < GF_SECOND_NS ? c->trip_ns : GF_SECOND_NS);
+    uint64_t trips_ns = ROUND_TRIPS * c->trip_ns;
+    uint64_t end_ns = core->now_ns + (trips_ns < GF_SECOND_NS ? trips_ns : GF_SECOND_NS);
     struct gf_buf *keys = &c->pickup.keys, more = {0};
     size_t keys_at = 0, replies_at = 0;
 
@@ -226,39 +252,25 @@ static struct letters sequels_read(struct carrier *c, struct gf_buf *replies)
     return (struct letters){.keys = gf_buf_bytes(keys), .replies = gf_buf_bytes(replies)};
 }
 
-static struct gf_bytes messages_send(struct carrier *c, struct letters it, uint64_t beat)
+/* The caller owns the replies. */
+static struct gf_buf messages_send(struct carrier *c, struct letters it, uint64_t deadline_ms)
 {
     char numbers[2][GF_I64_TEXT_MAX];
     struct gf_bytes side = gf_bytes_of_u64(numbers[0], c->dialog.site->side);
-    struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], c->deadline_ms);
+    struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], deadline_ms);
+    struct gf_buf replies;
 
-    gf_site_dialog_add_beat(&c->dialog, beat, false);
     while (letter_next(c, &it))
         gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link,
                                                  side, deadline, it.message));
-    gf_site_dialog_add_beat(&c->dialog, beat, true);
-    return gf_site_dialog_run(&c->dialog);
-}
-
-/* The other site's beat after its merges, which is the last reply; or 0. */
-static uint64_t beat_of(struct carrier *c, struct gf_bytes outcomes)
-{
-    struct gf_bytes last = outcomes;
-
-    for (; outcomes.size > 0; gf_courier_step(c->courier))
-        last = gf_resp_next(&outcomes);
-    return gf_site_dialog_next_beat(&c->dialog, &last);
+    (void)gf_site_dialog_run(&c->dialog); /* the replies must outlast the next run */
+    replies = c->dialog.replies;
+    c->dialog.replies = (struct gf_buf){0};
+    return replies;
 }
 
 static void receipts_settle(struct carrier *c, struct letters it, struct gf_bytes outcomes)
 {
-    uint64_t seen;
-
-    (void)gf_courier_next(c->courier, &outcomes); /* of the first SITE.HELLO */
-    seen = beat_of(c, outcomes);
-    if (seen == 0)
-        return;
-    gf_site_dialog_add_beat(&c->dialog, seen, false);
     while (letter_next(c, &it)) {
         if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
             gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
@@ -269,13 +281,31 @@ static void receipts_settle(struct carrier *c, struct letters it, struct gf_byte
         (void)gf_courier_next(c->courier, &replies); /* it notes an error */
 }
 
+/* Each step waits for the one before it. In one pipeline they would commit in any order, because
+ * the beats and the keys are in different partitions. */
+static void letters_deliver(struct carrier *c, struct letters letters)
+{
+    uint64_t deadline_ms = c->deadline_ms; /* from before they were read */
+    struct gf_buf outcomes;
+
+    GF_ASSERT(deadline_ms != 0);
+    if (!own_beat_raise(c) || !contact_make(c))
+        return;
+    outcomes = messages_send(c, letters, deadline_ms);
+    if (c->dialog.outbound.state != GF_OUTBOUND_OPEN)
+        (void)gf_courier_fail(c->courier, "a connection was closed");
+    else if (other_beat_raise(c))
+        receipts_settle(c, letters, gf_buf_bytes(&outcomes));
+    gf_buf_deinit(&outcomes);
+}
+
 /* A new steward begins anew: a cursor does not outlast a change of the cores. */
 static void copy_advance(struct carrier *c)
 {
     struct gf_bytes replies;
 
     if (!is_steward(c->courier->worker) || c->own.of[GF_FACT_IS_COPIED] ||
-        c->contacts_count < COPY_CONTACTS)
+        c->contact_ns < c->first_contact_ns + COPY_DELAY_NS)
         return;
     for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++)
         continue;
@@ -298,10 +328,9 @@ static void round_run(struct carrier *c)
     struct letters letters = sequels_read(c, &replies);
     bool has_overflowed = !c->courier->client.is_open;
     struct letters first = letters;
-    uint64_t beat = letter_next(c, &first) ? beat_raise(c) : 0;
 
-    if (beat != 0)
-        receipts_settle(c, letters, messages_send(c, letters, beat));
+    if (letter_next(c, &first))
+        letters_deliver(c, letters);
     gf_buf_deinit(&replies);
     if (core->now_ns > began_ns + 2 * ROUND_NS)
         gf_pickup_shrink(&c->pickup, (core->now_ns - began_ns) / ROUND_NS);

@@ -3,9 +3,10 @@
  *
  *     HINTS MESSAGE here  -->  SITE.MERGE there  -->  HINTS SETTLE here
  *
- * Each second it checks who the other site is, and gets its time. That gives the deadline of the
- * messages that are read afterwards. One courier of the whole site is the *steward*: it also
- * beats at each contact, runs the first copy, and gives up after `site-give-up-after`.
+ * In each round, and at least each second, it checks who the other site is, and gets its time. That
+ * gives the deadline of the messages that are read afterwards. One courier of the whole site is the
+ * *steward*: it also beats at each contact, runs the first copy, and gives up after
+ * `site-give-up-after`.
  */
 #pragma once
 
