@@ -103,7 +103,7 @@ static bool store_do(struct gf_exec *x, const struct store *store)
     if (expires)
         gf_exec_event(x, x->db, store->key, GF_EVENT_GENERIC, "expire");
     if (over)
-        gf_exec_event(x, x->db, store->key, GF_EVENT_EXPIRED, "expired");
+        gf_exec_changed(x, x->db, store->key, GF_EVENT_EXPIRED, "expired");
     return true;
 }
 

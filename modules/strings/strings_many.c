@@ -155,7 +155,7 @@ static bool msetex_store(struct gf_exec *x, const struct msetex *m, const struct
         gf_exec_changed(x, x->db, place.key, GF_EVENT_STRING, "set");
     }
     if (over)
-        gf_exec_event(x, x->db, place.key, GF_EVENT_EXPIRED, "expired");
+        gf_exec_changed(x, x->db, place.key, GF_EVENT_EXPIRED, "expired");
     return true;
 }
 

@@ -183,6 +183,15 @@ class Values(Case):
         self.assertEqual([entries[1]["json"], entries[3]["command"], entries[5]["expires"], entries[8]["value"]],
                          ["[1,2]", command("SADD k 3"), str(FAR_MS), ""])
 
+    def test_a_deadline_in_the_past(self):
+        for write in "SET k 2 PXAT 1", "MSETEX 1 k 2 PXAT 1", "GETEX k PXAT 1", "PEXPIREAT k 1":
+            self.send("SET k 1", write)
+        self.check_events({"k": "set set expire expired set expire set expired set del set del"})
+
+    def test_a_rotation_is_told_once(self):
+        self.send("RPUSH k a b", "RPOPLPUSH k k")
+        self.check_details("rpush command", "lpush command", "rpop None")
+
     def test_a_value_that_is_left_out_is_marked(self):
         self.send(["SET", "k", "x" * 65536], "APPEND k x", ["SET", "k", "x" * (1 << 20)],
                   ["RPUSH", "a", os.urandom(70000)], "RENAME a k", "RENAME k a")

@@ -204,7 +204,7 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     enum gf_feed_detail detail;
 
     change->alive_ms = capture->cause.now_ms;
-    change->is_bare |= gf_bytes_is(change->event, "expire") ||
+    change->is_bare |= change->class == GF_EVENT_EXPIRED || gf_bytes_is(change->event, "expire") ||
                        gf_bytes_is(change->event, "persist") ||
                        gf_bytes_is(change->event, "hexpired");
     if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
@@ -219,7 +219,9 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     if (!x->changed && (feeds & GF_ALL_FEEDS) && x->command &&
         gf_bytes_is(change->event, "hexpired"))
         gf_key_edit_log_expiry(edit);
-    return detail == GF_FEED_DUMP || (detail == GF_FEED_COMMAND && is_whole);
+    /* A rotation has two events, and one LMOVE makes both. */
+    return detail == GF_FEED_DUMP ||
+           (detail == GF_FEED_COMMAND && (is_whole || change->class == GF_EVENT_LIST));
 }
 
 void gf_capture_end(struct gf_capture *capture)
