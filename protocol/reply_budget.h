@@ -15,6 +15,7 @@ enum gf_reply_limit {
     GF_BUDGET_CHAIN,      /* the chain is part of a gf_reply_budget, which decides */
     GF_BUDGET_CLIENT,     /* gf_core.may_buffer decides, for a normal client */
     GF_BUDGET_SUBSCRIBER, /* ... for a client with subscriptions */
+    GF_BUDGET_SERVER,     /* ... for the server itself: only memory limits it */
 };
 
 struct gf_reply_budget {

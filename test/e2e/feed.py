@@ -333,6 +333,14 @@ class Hints(Case):
             self.assertEqual(self.send("INFO keyspace").count("keys="), 1)
         self.check_counts(len(changes))
 
+    def test_no_limit_for_clients_holds_them_up(self):
+        self.start()
+        self.block()
+        self.send(["RPUSH", "k", "x" * (2**20 - 40)], *(["SET", f"k{n}", "x" * 20000] for n in range(200)))
+        self.send("CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 1mb",
+                  ["CONFIG", "SET", "client-output-buffer-limit", "normal 256kb 0 0"], "DEL changes")
+        self.wait(lambda: self.send("XLEN changes") == 201)
+
     def test_clients_do_not_see_them(self):
         self.start("--notify-keyspace-events", "KA", "--enable-debug-command", "yes")
         self.block()

@@ -248,6 +248,13 @@ class Settings(SitesCase):
             east.ask("CLIENT", "UNPAUSE")
         self.check_copies(east, west)
 
+    def test_the_senders_limit_for_replies_holds_up_nothing(self):
+        east, west = self.site("--client-output-buffer-limit", "normal 256kb 0 0", layout="spread"), self.site()
+        link(east, west)
+        east.ask_all([("SET", f"s:{i}", bytes(1 << 20)) for i in range(6)])
+        deliver(east)
+        self.assertEqual(west.ask("DBSIZE"), 6)
+
     def test_a_value_that_the_other_site_cannot_take_holds_up_no_other_key(self):
         east, west = self.pair()
         west.ask("CONFIG", "SET", "proto-max-bulk-len", "1mb")

@@ -88,7 +88,7 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
 int gf_conn_reserve_in(struct gf_conn *conn, size_t size)
 {
     if ((conn->in.size + size > conn->worker->settings.client_query_buffer_limit &&
-         !conn->session.is_circuit) ||
+         !conn->session.is_circuit && !conn->session.is_courier) ||
         (conn->in.size > GF_CONN_IN_HIGH &&
          !gf_maxmemory_may_receive(conn->worker, conn->in.size + size))) {
         conn->worker->counters.query_limit_disconnects++;

@@ -55,6 +55,7 @@ struct gf_session {
     bool on_http_port;        /* its driver translates HTTP (http/); it stays on its core */
     bool runs_own_commands;   /* ... and sends fixed ones now, which no renaming affects */
     bool is_internal;         /* the server is its client (outbound/); it stays on its core */
+    bool is_courier;          /* ... and carries hints, which no limit for clients may hold up */
     bool from_peer;           /* another node of the cluster opened it */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (transport/) */
     bool is_stream;           /* ... or as a stream on one (transport/stream.h) */

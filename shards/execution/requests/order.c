@@ -125,7 +125,8 @@ bool gf_waves_keep(struct gf_conn *conn, struct gf_request *request)
         return false;
     gf_request_move_reply(request, &waves->kept);
     if (gf_chain_size(&waves->kept) > GF_CHUNK_SIZE &&
-        !gf_conn_may_buffer(conn->worker->core, GF_BUDGET_CLIENT, gf_chain_size(&waves->kept)))
+        !gf_conn_may_buffer(conn->worker->core, (uint8_t)gf_conn_budget(conn),
+                            gf_chain_size(&waves->kept)))
         gf_chain_cut(&waves->kept);
     if (gf_chain_is_cut(&waves->kept))
         gf_chain_cut(&conn->out);

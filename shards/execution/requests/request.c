@@ -212,13 +212,15 @@ __attribute__((noinline)) void gf_request_limit_burst(struct gf_worker *worker,
 {
     struct gf_burst *burst = &worker->burst;
     uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
+    bool reads_hints = request->command && (request->command->more_flags & GF_EDITS_HINTS);
+    uint8_t budget = reads_hints ? GF_BUDGET_SERVER : GF_BUDGET_CLIENT;
     bool is_first;
 
     if (burst->client != request->client || burst->turn != turn)
         *burst = (struct gf_burst){.client = request->client, .turn = turn};
     is_first = burst->size == 0; /* its own budget has allowed it */
     burst->size += gf_chain_size(&request->reply);
-    if (!is_first && !gf_conn_may_buffer(worker->core, GF_BUDGET_CLIENT, burst->size))
+    if (!is_first && !gf_conn_may_buffer(worker->core, budget, burst->size))
         gf_chain_cut(&request->reply);
 }
 

@@ -32,6 +32,21 @@ static void client_close(struct gf_courier *courier)
         gf_self_client_close(&courier->client);
 }
 
+/* A record is one word, and may be larger than any that a client could send. */
+static void client_open(struct gf_courier *courier)
+{
+    static const struct gf_parser_limits limits = GF_PARSER_LIMITS_DEFAULT;
+    struct gf_conn *conn;
+
+    client_close(courier);
+    gf_self_client_open(&courier->client, routines_of(courier));
+    conn = courier->client.bridge.conn;
+    conn->session.is_courier = conn->session.no_touch = true;
+    conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
+    if (conn->parser.limits->bulk_size_max <= limits.bulk_size_max)
+        conn->parser.limits = &limits;
+}
+
 static void courier_main(struct gf_routine *routine)
 {
     struct gf_courier *courier = gf_container(routine, struct gf_courier, routine);
@@ -86,11 +101,8 @@ struct gf_bytes gf_courier_run(struct gf_courier *courier)
         gf_chain_clear(&courier->commands);
         return GF_BYTES("");
     }
-    if (!client->is_open) {
-        client_close(courier);
-        gf_self_client_open(client, routines_of(courier));
-        client->bridge.conn->session.no_touch = true;
-    }
+    if (!client->is_open)
+        client_open(courier);
     gf_buf_take_chain(&commands, &courier->commands);
     gf_self_client_submit(client, &commands, count);
     while (gf_self_client_is_busy(client) && gf_courier_goes_on(courier))

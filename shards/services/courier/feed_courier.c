@@ -249,6 +249,8 @@ void gf_feed_courier_run(struct gf_courier *courier)
         enum gf_courier_load load = gf_pickup_fill(&carrier.pickup);
 
         receipts_confirm(&carrier, records_deliver(&carrier, hints_read(&carrier)));
+        if (load != GF_COURIER_IDLE && !courier->client.is_open) /* as for lack of memory */
+            gf_pickup_shrink(&carrier.pickup, 4);
         gf_courier_end_round(courier, load);
     }
     gf_pickup_deinit(&carrier.pickup);

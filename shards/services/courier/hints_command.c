@@ -2,6 +2,7 @@
  * disk, and an answer that waits for the commit. Admission keeps clients from HINTS. */
 #include "core/text.h"
 #include "modules/command/command.h"
+#include "protocol/reply_budget.h"
 #include "shards/services/courier/site_steps.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/storage/hints/departure.h"
@@ -15,12 +16,16 @@
 /* Runs the rest of a command, whose arguments are at the word behind its key. */
 static void edit_with(struct gf_exec *x, void (*run)(struct gf_exec *x, struct gf_key_edit *edit))
 {
+    uint8_t budget = x->reply->budgeted;
     struct gf_key_edit edit;
 
+    if (budget == GF_BUDGET_CLIENT && (x->command->flags & GF_ADMIN))
+        x->reply->budgeted = GF_BUDGET_SERVER; /* a request does not know that it is a courier's */
     x->args->index = (uint32_t)x->command->key_first + 1;
     gf_key_edit_init_strict(&edit, x);
     run(x, &edit);
     gf_key_edit_deinit(&edit);
+    x->reply->budgeted = budget;
 }
 
 static uint32_t index_next(struct gf_args *args, uint32_t count)
