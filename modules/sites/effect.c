@@ -280,3 +280,24 @@ enum gf_site_effect gf_site_effect_of(struct gf_site_key *key, const struct gf_s
         verb->list(&listing);
     return listing.verb.effect;
 }
+
+static bool has_option(const struct gf_site_write *write, uint64_t first, const char *option)
+{
+    return first < write->count && gf_site_word_find(write, (uint32_t)first, option) < write->count;
+}
+
+bool gf_site_sets_deadline(const struct gf_site_write *write)
+{
+    if (!write->row || write->effect == GF_SITE_EXPIRES)
+        return true;
+    if (strcmp(write->row->name, "SET") == 0)
+        return !has_option(write, 3, "KEEPTTL");
+    if (strcmp(write->row->name, "MSETEX") == 0)
+        return !has_option(write, 2 + 2 * (uint64_t)gf_site_word_number(write, 1, 0), "KEEPTTL");
+    if (strcmp(write->row->name, "INCREX") == 0)
+        return (has_option(write, 2, "EXAT") || has_option(write, 2, "PXAT")) &&
+               !has_option(write, 2, "ENX");
+    /* RESTORE, RENAME and COPY bring a deadline. A module's command may just keep it. */
+    return write->effect == GF_SITE_REPLACES &&
+           (write->deadline_ms == 0 || gf_site_write_is_in(write, "generic"));
+}

@@ -22,6 +22,10 @@ enum gf_site_effect {
 enum gf_site_effect gf_site_effect_of(struct gf_site_key *key, const struct gf_site_write *write,
                                       struct gf_buf *ids);
 
+/* gf_site_sets_deadline - the command says what the deadline is, or that there is none. The write
+ * has its effect and its deadline_ms. */
+bool gf_site_sets_deadline(const struct gf_site_write *write);
+
 /* gf_site_word - empty beyond the last word. */
 static inline struct gf_bytes gf_site_word(const struct gf_site_write *write, uint64_t index)
 {

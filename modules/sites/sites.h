@@ -37,6 +37,7 @@ struct gf_site_write {
     /* What gf_site_before_write saw: */
     bool is_prepared;
     bool restates;        /* it names only members that are there, so it may change nothing */
+    bool sets_deadline;   /* even if it stays the same */
     uint8_t effect;       /* enum gf_site_effect */
     uint8_t kind;         /* enum gf_site_kind */
     uint64_t deadline_ms; /* 0 = none */

@@ -62,6 +62,7 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     write->cells.size = 0;
     write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
     write->restates = write_restates(key, write);
+    write->sets_deadline = gf_site_sets_deadline(write);
     if (write->effect == GF_SITE_INCREMENTS)
         write->has_number = counter_get(key, counter_id(write), &write->number);
     else if (write->effect == GF_SITE_MAY_WRITE)
@@ -155,9 +156,7 @@ static bool cells_stamp(struct gf_site_hint *hint, const struct gf_site_write *w
 /* A new key writes its deadline even if it has none: the other site may remember an older one. */
 static bool deadline_is_written(const struct gf_site_write *write, uint64_t deadline_ms)
 {
-    return write->kind == GF_SITE_NONE || write->effect == GF_SITE_EXPIRES ||
-           deadline_ms != write->deadline_ms ||
-           (write->effect == GF_SITE_REPLACES && deadline_ms == 0);
+    return write->kind == GF_SITE_NONE || write->sets_deadline || deadline_ms != write->deadline_ms;
 }
 
 void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write)

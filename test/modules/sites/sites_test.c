@@ -165,6 +165,34 @@ Test(sites, each_new_window_counts_both_sites)
     }
 }
 
+/* A fixed deadline, such as the end of the day, must beat the other site's earlier one. */
+Test(sites, a_repeated_deadline_is_a_write)
+{
+    static const char *const lines[] = {"SET k KEEPTTL EXAT 4000000000",
+                                        "MSETEX 1 k 2 EXAT 4000000000", "INCREX k EXAT 4000000000",
+                                        "COPY twin k REPLACE"};
+
+    given("SET twin 1 EXAT 4000000000");
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        given("SET k 1 EXAT 4000000000");
+        run(&b, "EXPIRE k 100");
+        run(&a, lines[i]);
+        both_answer("EXPIRETIME k", ":4000000000\r\n");
+    }
+}
+
+Test(sites, keepttl_keeps_the_deadline_of_the_other_site)
+{
+    static const char *const lines[] = {"SET k 2 KEEPTTL", "MSETEX 1 k 2 KEEPTTL"};
+
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        given("SET k 1");
+        run(&b, "EXPIREAT k 4000000000");
+        run(&a, lines[i]);
+        both_answer("EXPIRETIME k", ":4000000000\r\n");
+    }
+}
+
 Test(sites, nothing_is_read_between_a_deadline_and_its_expiry)
 {
     run(&a, "SET k v PX 10");
