@@ -102,7 +102,7 @@ Test(exec, numbers_tell_their_changes)
 
 Test(exec, a_value_that_is_gone_at_once_is_told_as_set_and_expired)
 {
-    EXPECT_TOLD(CHANGES, {"SET a 1 PXAT 1", "!set:0:a expire:0:a expired:0:a "}, {"EXISTS a", ""});
+    EXPECT_TOLD(CHANGES, {"SET a 1 PXAT 1", "!set:0:a expire:0:a !expired:0:a "}, {"EXISTS a", ""});
 }
 
 Test(exec, keys_tell_their_changes)
