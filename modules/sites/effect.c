@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "core/text.h"
 #include "modules/sets/sets.h"
 #include "modules/zsets/zsets.h"
 
@@ -281,9 +282,16 @@ enum gf_site_effect gf_site_effect_of(struct gf_site_key *key, const struct gf_s
     return listing.verb.effect;
 }
 
+/* IFEQ and its kin have an operand, which may look like an option. */
 static bool has_option(const struct gf_site_write *write, uint64_t first, const char *option)
 {
-    return first < write->count && gf_site_word_find(write, (uint32_t)first, option) < write->count;
+    for (uint64_t i = first; i < write->count; i++) {
+        if (gf_bytes_is(write->words[i], option))
+            return true;
+        if (gf_bytes_is(gf_text_head(write->words[i], 2), "IF"))
+            i++;
+    }
+    return false;
 }
 
 bool gf_site_sets_deadline(const struct gf_site_write *write)

@@ -11,6 +11,7 @@ struct merge {
     struct gf_site_message message;
     /* The whole value is erased, but its DEL is put off: a SET over a SET is one event. */
     bool is_erased;
+    uint64_t last_write; /* the stamp of the latest write that only one site has had */
     struct gf_site_merged result;
 };
 
@@ -182,6 +183,8 @@ static void cell_merge(struct merge *merge, struct gf_site_cell *theirs)
     uint64_t written = gf_site_cell_own(theirs, sender);
     struct gf_site_cell old, cell;
 
+    if (gf_site_cell_is_live(theirs))
+        merge->last_write = gf_stamp_max(merge->last_write, written);
     (void)gf_site_cell_erase(theirs, gf_stamp_max(head->floor, head->erasing));
     gf_site_hint_load(&merge->hint, object, theirs->id, &old);
     if (old_yields(merge, old.stamp, theirs->stamp) && !gf_bytes_equal(old.base, theirs->base))
@@ -238,6 +241,15 @@ static void deadline_apply(struct merge *merge)
     }
 }
 
+/* A site that did not know of the deadline has written the key after it. */
+static bool write_is_too_late(const struct merge *merge)
+{
+    uint64_t deadline_ms = merge->hint.head.deadline_ms;
+
+    return deadline_ms != 0 && deadline_ms <= merge->key->now_ms &&
+           merge->last_write >= gf_stamp_at(deadline_ms + 1);
+}
+
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message)
 {
     struct merge merge = {.key = key};
@@ -248,6 +260,8 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
     if (merge.result.refusal)
         return merge.result;
     gf_site_hint_open(&merge.hint, key);
+    if (head->exists && head->since_ms != 0)
+        merge.last_write = head->top;
     if (merge.message.floor != GF_STAMP_NEVER)
         floor_merge(&merge);
     head->top = gf_stamp_max(head->top, merge.message.top);
@@ -256,6 +270,8 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
         cell_merge(&merge, &cell);
     erased_delete(&merge);
     deadline_apply(&merge);
+    if (merge.result.lost_count == 0 && write_is_too_late(&merge))
+        merge.result.lost_count = 1;
     (void)gf_site_hint_close(&merge.hint);
     return merge.result;
 }

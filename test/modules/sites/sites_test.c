@@ -193,6 +193,40 @@ Test(sites, keepttl_keeps_the_deadline_of_the_other_site)
     }
 }
 
+Test(sites, an_operand_is_no_option)
+{
+    given("SET k KEEPTTL");
+    run(&b, "EXPIRE k 100");
+    run(&a, "SET k 2 IFEQ KEEPTTL");
+    both_answer("TTL k", ":-1\r\n");
+}
+
+/* The losses if b writes before a's deadline, and perhaps after it, without knowing of it. */
+static uint64_t deadline_losses(const char *line, bool is_late, bool writer_sends_first)
+{
+    given(line);
+    a.lost_count = b.lost_count = 0;
+    run(&a, "EXPIRE k 1");
+    run(&b, line);
+    pass(2000);
+    if (is_late)
+        run(&b, line);
+    if (writer_sends_first)
+        site_send(&b, &a);
+    both_answer("EXISTS k", ":0\r\n");
+    return a.lost_count + b.lost_count;
+}
+
+Test(sites, a_write_after_the_other_sites_deadline_is_counted_as_lost)
+{
+    static const char *const lines[] = {"SET k 2 KEEPTTL", "INCR k", "APPEND k 1", "HSET k f 1"};
+
+    for (size_t i = 0; i < 2 * GF_COUNT(lines); i++) {
+        cr_expect_eq(deadline_losses(lines[i / 2], true, i % 2), 1, "%zu", i);
+        cr_expect_eq(deadline_losses(lines[i / 2], false, i % 2), 0, "%zu", i);
+    }
+}
+
 Test(sites, nothing_is_read_between_a_deadline_and_its_expiry)
 {
     run(&a, "SET k v PX 10");
