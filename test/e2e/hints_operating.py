@@ -14,6 +14,7 @@ from cluster_commands import tool as cluster_tool
 from cluster_nodes import Cluster
 from monitoring import get, samples
 from repair import SALVAGE, built, set_aside
+from site_nodes import Site, cut, deliver, link
 from spread_nodes import Spread, info
 from support.fixture import run, shell
 from support.resp import OK, plain
@@ -92,6 +93,21 @@ class Figures(Case):
         self.send(node, "DEL stuck")
         self.wait(lambda: {figures(node)[name] for name in ("keys", "bytes", "lag_ms", "failing")} == {"0"})
         self.assertEqual(int(figures(node)["delivered"]), self.send(node, "XLEN stuck"))
+
+    def test_a_cut_shows_as_lag_and_then_as_a_conflict(self):
+        port = free_port()
+        east, west = self.enterContext(Site("node", "--http-port", port)), self.enterContext(Site("node"))
+        link(east, west)
+        deliver(east, west)
+        with cut(east, west):
+            east.ask("SET", "s:a", "early")
+            self.wait(lambda: int(figures(east.leader(), "site")["lag_ms"]) > 100)
+            self.assertGreater(samples(get(port))["gofish_hints_lag_seconds", 'destination="site"'], 0.1)
+            west.ask("SET", "s:a", "late")
+            east.gateway.passes.set()
+            deliver(west)
+        self.wait(lambda: [figures(east.leader(), "site")[it] for it in ("lag_ms", "conflicts")] == ["0", "1"])
+        self.assertEqual(samples(get(port))["gofish_hints_conflicts_total", 'destination="site"'], 1)
 
     def test_names_are_escaped_and_kept_from_limited_users(self):
         node = self.single()
