@@ -21,7 +21,7 @@ import unittest
 from cluster_nodes import PORTS_PER_NODE, Cluster, Node
 from spread_load import ask
 from spread_nodes import Spread
-from support import resp
+from support import resp, stored
 from support.fixture import eventually
 from support.server import PATIENCE, free_port
 
@@ -158,6 +158,12 @@ class Site:
         for node in self.nodes:
             node.start()
         self.wait_ready()
+
+
+def stored_sites(program=None):
+    """Two nodes that do not run yet. Their ports are fixed, because a stored link has an address."""
+    options = ("--pin-cores", "no", "--partitions", 4, "--durability", "sync", "--durability-segment-size", "256kb")
+    return [Node(stored.SPREAD_PORT + seat * PORTS_PER_NODE, options, 2, program=program) for seat in range(2)]
 
 
 def link_to(site, *options):

@@ -17,6 +17,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import VERSION, Cluster                                 # noqa: E402
+from site_nodes import stored_sites                                        # noqa: E402
 from spread_nodes import Spread                                            # noqa: E402
 from support import resp, stored                                           # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
@@ -207,6 +208,26 @@ class SpreadMembers(unittest.TestCase):
         cluster = self.open("36ed9fff-cache.tar.xz", 1)
         stored.write_newer(cluster[0], 1, trees=False)
         stored.check_shared(cluster[2])
+
+
+class Hints(unittest.TestCase):
+    """Each of two sites took writes while the other was down. A string has the name of a feed's stream."""
+
+    def test_reach_the_other_site_and_the_feed(self):
+        nodes = east, _ = [self.enterContext(it) for it in stored_sites()]
+        unpack_members(nodes, "0.3.0-sites.tar.xz")
+        for node in nodes:
+            node.start()
+            node.wait_ready()
+        self.assertTrue(eventually(lambda: all(it.call("SITE.WAIT", 1000) == resp.number(1) for it in nodes), 60))
+        merged = {"MGET s:n s:gone s:text": [b"1111", None, b"late"], "EXPIRETIME s:text": 4000000000,
+                  "HMGET s:h old east west": [None, b"1", b"1"], "LRANGE s:list 0 -1": [b"a"]}
+        for node in nodes:
+            self.assertEqual({line: resp.plain(node.call(*line.split())) for line in merged}, merged)
+        east.call("DEL", "changes")
+        self.assertTrue(eventually(lambda: east.call("XLEN", "changes") == resp.number(2), 30))
+        entries = resp.plain(east.call("XRANGE", "changes", "-", "+"))
+        self.assertEqual([it[it.index(b"value") + 1] for _, it in entries], [b"1", b"2"])
 
 
 class Backups(unittest.TestCase):

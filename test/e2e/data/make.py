@@ -11,6 +11,7 @@ Each has contents.json, which is what that server answered about every key, and 
     spread    the same of a spread cluster with copies
     cache     the same of a spread cluster without copies, which stores no keys
     backups   the folders `full` and `archive`, which OLD/gofish-backup has taken of a spread cluster
+    sites     the directories 0 and 1 of two linked nodes, with hints for each other and for a feed; no contents
 """
 
 import io
@@ -24,6 +25,7 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from cluster_nodes import Cluster        # noqa: E402
+from site_nodes import stored_sites      # noqa: E402
 from spread_nodes import Spread          # noqa: E402
 from support import resp, stored         # noqa: E402
 from support.fixture import eventually   # noqa: E402
@@ -109,7 +111,33 @@ def backups(binary):
         return files | files_of(folder)
 
 
-KINDS = {kind.__name__: kind for kind in (single, cluster, spread, cache, backups)}
+def sites(binary):
+    def start(node, text):
+        node.start()
+        node.wait_ready()
+        send(node, text)
+
+    def send(node, text):
+        for line in text.split(";"):
+            assert not node.call(*line.split()).is_error(), line
+
+    east, west = stored_sites(binary)
+    start(east, "INCR s:n; HSET s:h old 1; SET s:gone 1")
+    start(west, "PING")
+    send(east, f"SITE.LINK 127.0.0.1 {west.port} PREFIX s:")
+    send(west, f"SITE.LINK 127.0.0.1 {east.port} PREFIX s:; INCRBY s:n 10; SITE.WAIT 0")
+    send(east, "SITE.WAIT 0")
+    west.end()
+    send(east, "SET changes blocked; FEED.CREATE changes PREFIX f: VALUES; SET f:a 1; INCRBY s:n 100; DEL s:gone")
+    stored.rewrite(east)
+    send(east, "SET f:a 2; HSET s:h east 1; SET s:text early")
+    east.end()
+    start(west, "INCRBY s:n 1000; HSET s:h west 1; HDEL s:h old; SET s:text late EXAT 4000000000; RPUSH s:list a")
+    west.end()
+    return {"contents.json": b"{}", **files_of(east.directory, "0/"), **files_of(west.directory, "1/")}
+
+
+KINDS = {kind.__name__: kind for kind in (single, cluster, spread, cache, backups, sites)}
 
 
 def make(binary, kind, archive_path, *options):
