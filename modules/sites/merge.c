@@ -11,7 +11,7 @@ struct merge {
     struct gf_site_message message;
     /* The whole value is erased, but its DEL is put off: a SET over a SET is one event. */
     bool is_erased;
-    uint64_t last_write; /* the stamp of the latest write that only one site has had */
+    uint64_t last_write; /* the latest stamp of what arrives, or is unconfirmed here */
     struct gf_site_merged result;
 };
 
@@ -241,13 +241,15 @@ static void deadline_apply(struct merge *merge)
     }
 }
 
-/* A site that did not know of the deadline has written the key after it. */
+/* A site that did not know of the deadline has written the key after it. If the deadline's own
+ * stamp is after it too, a faster clock has raised the stamps, and they tell nothing. */
 static bool write_is_too_late(const struct merge *merge)
 {
-    uint64_t deadline_ms = merge->hint.head.deadline_ms;
+    const struct gf_site_head *head = &merge->hint.head;
+    uint64_t end = gf_stamp_at(head->deadline_ms + 1);
 
-    return deadline_ms != 0 && deadline_ms <= merge->key->now_ms &&
-           merge->last_write >= gf_stamp_at(deadline_ms + 1);
+    return head->deadline_ms != 0 && head->deadline_ms <= merge->key->now_ms &&
+           head->deadline_stamp < end && merge->last_write >= end;
 }
 
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message)

@@ -227,6 +227,17 @@ Test(sites, a_write_after_the_other_sites_deadline_is_counted_as_lost)
     }
 }
 
+Test(sites, a_faster_clock_makes_no_conflict_of_a_short_deadline)
+{
+    site_advance(&a, 5000);
+    run(&a, "SET k 1");
+    site_settle(&a, &b);
+    run(&b, "SET k 2 PX 1000");
+    run(&b, "INCR k");
+    both_answer("EXISTS k", ":0\r\n");
+    cr_expect_eq(a.lost_count + b.lost_count, 0);
+}
+
 Test(sites, nothing_is_read_between_a_deadline_and_its_expiry)
 {
     run(&a, "SET k v PX 10");
