@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The checks of histories, tokens and sites can say no."""
+"""The checks of histories, tokens and sites can say no, and no clock expires a field in the copy of a feed."""
 
 import pathlib
 import random
@@ -11,6 +11,7 @@ sys.path += [str(TEST), str(TEST / "e2e")]
 
 import tokens                                    # noqa: E402
 from appends import Transaction, check_history   # noqa: E402
+from feeds import POSTPONED_MS, postponed        # noqa: E402
 from links import Increment, check_sites         # noqa: E402
 from plan import Plan                            # noqa: E402
 from run import Run                              # noqa: E402
@@ -44,6 +45,15 @@ class Checks(unittest.TestCase):
         for second, is_wrong in ("5 1 2", False), ("6 2 2", False), ("5 2 2", True), ("4 2 2", True):
             data = {(tokens.FENCE_DATABASE, "guarded"): ["list", -1, ["5 1 1", second]]}
             self.assertEqual(bool(findings(tokens.check_fencing, data)), is_wrong)
+
+    def test_deadlines_of_fields(self):
+        later = POSTPONED_MS + 105
+        for command, expected in (("HPEXPIREAT h 105", f"HPEXPIREAT h {later}"),
+                                  ("HPEXPIRE h 5 NX", f"HPEXPIREAT h {later} NX"),
+                                  ("HSETEX h PXAT 105", f"HSETEX h PXAT {later}"),
+                                  ("HGETEX h PX 5", f"HGETEX h PXAT {later}"),
+                                  ("HSET h PX 5", "HSET h PX 5")):
+            self.assertEqual(" ".join(map(str, postponed(command.split(), 100))), expected)
 
     def test_sites(self):
         def text(value, expiry=-1):

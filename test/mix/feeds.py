@@ -9,6 +9,11 @@ from run import brief
 
 GONE = {"del", "rename_from", "move_from", "expired", "evicted"}
 FIELD_DUMPS = range(22, 26)   # the first byte, for a hash with expiring fields
+POSTPONED_MS = 10 ** 12
+REMOVE_DUE = """for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
+    local deadline = redis.call('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, field)[1]
+    if deadline > 0 and deadline <= tonumber(ARGV[1]) then redis.call('HDEL', KEYS[1], field) end
+end"""
 
 
 def begin(layout):
@@ -34,9 +39,22 @@ def words_of(command):
     return words
 
 
+def postponed(words, time_ms):
+    """The command, with the deadline of its fields so much later that no clock reaches it."""
+    at = 2 if words[0] in ("HSETEX", "HGETEX") else 0
+    if words[at] not in ("HPEXPIRE", "HPEXPIREAT", "PX", "PXAT"):
+        return words
+    words, number = list(words), 3 if at else 2
+    words[number] = int(words[number]) + POSTPONED_MS
+    if not words[at].endswith("AT"):
+        words[at] += "AT"
+        words[number] += time_ms
+    return words
+
+
 class Copy:
-    """`server` holds the values. The copy lags, so only an entry may remove a key: the deadlines are kept
-    here. That does not work for fields, so a hash in which some may expire during the run is not compared."""
+    """`server` holds the values. The copy lags, so only an entry may remove a key or a field: the deadlines
+    of keys are kept here, and those of fields are postponed. A dump hides the latter, so its hash is not compared."""
 
     def __init__(self, run, server, types):
         self.run, self.server, self.prefixes = run, server, tuple(types)
@@ -58,8 +76,6 @@ class Copy:
         return [request for key in list(self.deadlines) if slots_have(slots, key) for request in self._remove(key)]
 
     def _command(self, key, words):
-        if words[0] == "HPEXPIRE" or words[0] in ("HSETEX", "HGETEX") and "PX" in words:
-            self.unsure.add(key)
         return [] if key in self.unsure else [["MULTI"], words, ["PERSIST", key], ["EXEC"]]
 
     def _requests_for(self, entry):
@@ -77,7 +93,9 @@ class Copy:
             if ord(entry["dump"][0]) in FIELD_DUMPS:
                 self.unsure.add(key)
         elif "command" in entry:
-            requests = self._command(key, words_of(entry["command"]))
+            requests = self._command(key, postponed(words_of(entry["command"]), int(entry["time"])))
+        elif entry["event"] == "hexpired":
+            requests = self._command(key, ["EVAL", REMOVE_DUE, 1, key, int(entry["time"]) + POSTPONED_MS])
         elif "large" in entry:
             self.unsure.add(key)
         self.deadlines[key] = int(entry.get("expires", -1))
@@ -123,6 +141,8 @@ class Copy:
         got = self._comparable(contents(run, self.server))
         for (_, key), value in got.items():
             value[1] = self.deadlines.get(key)
+            if value[0] == "hash":
+                value[2] = [(*field, at - POSTPONED_MS if at > 0 else at) for *field, at in value[2]]
         if self._is_whole():
             run.counts["fed keys"] += len(got)
             compare(run, self._comparable(data), got, "in the copy of the feed")
