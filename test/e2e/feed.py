@@ -300,6 +300,20 @@ class Fields(Case):
         self.restart(*self.OPTIONS)
         self.check_events(self.EVENTS)
 
+    def test_a_hash_that_has_ended_is_not_evicted(self):
+        """A replay would not find it for the DEL, and it would end a second time."""
+        self.start(*self.OPTIONS)
+        self.send("FEED.CREATE changes PREFIX k", "DEBUG SET-ACTIVE-EXPIRE 0", "HSET k f 1", "HPEXPIRE k 1 FIELDS 1 f")
+        time.sleep(0.01)
+        self.send(*(f"SET other{n} 1" for n in range(200)))
+        self.check_events({"k": "hset hexpire"})
+        self.send("CONFIG SET hints-max-size 64mb maxmemory-policy allkeys-random maxmemory 1")
+        self.wait(lambda: not self.send("KEYS other*"))
+        self.send("CONFIG SET maxmemory 0")
+        self.server.end()
+        self.restart(*self.OPTIONS)
+        self.check_events({"k": "hset hexpire hexpired del"})
+
     def check_script(self, call, more):
         """They expire after its start, and before it gets their keys."""
         self.start(*self.OPTIONS)
@@ -307,7 +321,9 @@ class Fields(Case):
         script = f"for i = 1, 50000000 do end for _, key in ipairs(ARGV) do assert({call}) end"
         self.send(["EVAL", script, 0, *self.EVENTS])
         self.send("DEBUG SET-ACTIVE-EXPIRE 1")
-        self.check_events({key: events + more for key, events in self.EVENTS.items()})
+        by_key = self.check_events({key: events + more for key, events in self.EVENTS.items()})
+        for _, hexpire, hexpired, *_ in by_key.values():
+            self.assertGreaterEqual(int(hexpired["time"]), int(hexpire["time"]) + 60)
         digest = self.send("DEBUG DIGEST")
         self.server.end()
         self.restart(*self.OPTIONS)

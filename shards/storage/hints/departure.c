@@ -40,6 +40,14 @@ static bool has_expired(const struct gf_object *object, uint64_t now_ms)
     return gf_object_expire_ms(object) != 0 && gf_object_expire_ms(object) <= now_ms;
 }
 
+/* The replay of an eviction would pass over such a key, and it would leave a second time. */
+static bool is_absent(const struct gf_worker *worker, const struct gf_keyspace *keyspace,
+                      struct gf_bytes key)
+{
+    return !gf_keyspace_peek_key(keyspace, gf_keyspace_hash(worker->server->hash_seed, key), key,
+                                 gf_core_now_ms(worker->core));
+}
+
 static bool log_has_room(struct gf_worker *worker)
 {
     return worker->shutdown.since_ms == 0 &&
@@ -79,7 +87,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
         return true;
     if (evicts)
         return (covering & (gf_survey_full(worker) | ~GF_ALL_FEEDS)) ||
-               has_expired(object, gf_core_now_ms(worker->core));
+               is_absent(worker, keyspace, key);
     if (!gf_object_is_stub(object) || !gf_feed_hints_want_values(worker, covering, class))
         return !log_has_room(worker);
     overdue_add(&worker->hints->overdue, key);
