@@ -303,7 +303,8 @@ bool gf_site_sets_deadline(const struct gf_site_write *write)
     if (strcmp(write->row->name, "MSETEX") == 0)
         return !has_option(write, 2 + 2 * (uint64_t)gf_site_word_number(write, 1, 0), "KEEPTTL");
     if (strcmp(write->row->name, "INCREX") == 0)
-        return (has_option(write, 2, "EXAT") || has_option(write, 2, "PXAT")) &&
+        return (has_option(write, 2, "EXAT") || has_option(write, 2, "PXAT") ||
+                has_option(write, 2, "PERSIST")) &&
                !has_option(write, 2, "ENX");
     /* RESTORE, RENAME and COPY bring a deadline. A module's command may just keep it. */
     return write->effect == GF_SITE_REPLACES &&

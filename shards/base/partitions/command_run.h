@@ -37,7 +37,6 @@ struct gf_run {
     struct gf_scan_trip *trip; /* of SCAN over several cores; NULL otherwise               */
     const struct gf_located *located; /* each of its keys (modules/key_batch.h); or NULL */
     struct gf_staged_entry **staged;  /* takes its changes instead of the logs; or NULL */
-    const struct gf_walk_clock *late; /* when its script got each key (late_keys.h); or NULL */
     bool own_log;               /* ... all that is there goes to this core's log in the end   */
     uint64_t position;          /* set: of the log, that its answer waits for; 0 = it waits not */
     struct gf_slice *slice;     /* it runs on a fiber and may pause; or NULL                  */

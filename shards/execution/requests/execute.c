@@ -295,7 +295,6 @@ static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struc
     if (worker->destinations && worker->record.on && !run->own_log)
         gf_epoch_refresh(worker);
     cause.now_ms = x->now_ms;
-    cause.late = run->late;
     gf_capture_init(&capture, &cause, x);
     gf_capture_prepare(&capture);
     run_logged(worker, run, x);

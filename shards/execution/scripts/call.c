@@ -37,7 +37,6 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     struct gf_worker *worker = batch->hold.worker;
     const struct gf_request *request = batch->job->request;
     bool late = gf_late_keys_possible(&batch->hold);
-    const struct gf_late_clock clock = gf_late_clock_of(&batch->hold);
     struct gf_reply reply;
     struct gf_run run = {
         .command = call->command,
@@ -54,7 +53,6 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .imports = request->imports,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
-        .late = late ? &clock.base : NULL,
         .slice = &batch->hold.slice,
         .admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction,
     };

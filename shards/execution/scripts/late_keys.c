@@ -186,17 +186,12 @@ static struct gf_keyspace *view_find(struct gf_space *space, uint32_t db, struct
     return keyspace;
 }
 
-static uint64_t clock_time_of(const struct gf_walk_clock *clock, struct gf_bytes name)
+static uint64_t view_time_of(const struct gf_walk_clock *clock, struct gf_bytes name)
 {
     struct late_key key;
 
-    (void)key_locate(gf_container(clock, struct gf_late_clock, base)->hold, name, &key);
+    (void)key_locate(gf_container(clock, struct gf_late_view, clock)->hold, name, &key);
     return key.since_ms;
-}
-
-struct gf_late_clock gf_late_clock_of(const struct gf_hold *hold)
-{
-    return (struct gf_late_clock){.base.time_of = clock_time_of, .hold = hold};
 }
 
 static void view_set_clock(const struct gf_late_view *view, const struct gf_walk_clock *clock)
@@ -218,11 +213,11 @@ static void view_set_clock(const struct gf_late_view *view, const struct gf_walk
 void gf_late_view_open(struct gf_late_view *view, struct gf_hold *hold, const struct gf_call *call)
 {
     *view = (struct gf_late_view){
-        .space = hold->worker->space, .clock = gf_late_clock_of(hold), .hold = hold, .call = call};
+        .space = hold->worker->space, .clock.time_of = view_time_of, .hold = hold, .call = call};
     if (!gf_late_keys_possible(hold))
         return;
     view->space.space.find = view_find;
-    view_set_clock(view, &view->clock.base);
+    view_set_clock(view, &view->clock);
 }
 
 void gf_late_view_close(struct gf_late_view *view)

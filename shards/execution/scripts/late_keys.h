@@ -31,18 +31,10 @@ static inline bool gf_late_keys_possible(const struct gf_hold *hold)
 void gf_late_keys_before(struct gf_hold *hold, const struct gf_call *call);
 void gf_late_keys_after(struct gf_hold *hold, const struct gf_call *call);
 
-/* Tells when the hold got a key. For a key that is not late, that is the script's time. */
-struct gf_late_clock {
-    struct gf_walk_clock base;
-    const struct gf_hold *hold;
-};
-
-struct gf_late_clock gf_late_clock_of(const struct gf_hold *hold);
-
 /* The view of a command that uses keys without naming them. */
 struct gf_late_view {
     struct gf_partition_space space; /* a key catches up when the command finds it here */
-    struct gf_late_clock clock;
+    struct gf_walk_clock clock;
     struct gf_hold *hold;
     const struct gf_call *call;
 };

@@ -5,7 +5,6 @@
 #include "modules/keyspace/stub.h"
 #include "shards/server.h"
 #include "shards/storage/hints/hints.h"
-#include "modules/keyspace/catch_up.h"
 #include "shards/worker.h"
 
 #define JSON_MEMORY_PER_BYTE 8u /* of its text, at most, in usual documents */
@@ -65,17 +64,13 @@ static void detail_find(struct gf_key_edit *reader, const struct gf_feed_change 
 }
 
 /* The clock of a script stands still, and its relative times count from there. That of a source's
- * writes is far in the past, but they have no relative times. The time of `hexpired` tells
- * which fields have gone: in a script, all that were due when it got the key. */
-static uint64_t change_time_ms(const struct gf_key_edit *edit, struct gf_bytes event)
+ * writes is far in the past, but they have no relative times. */
+static uint64_t change_time_ms(const struct gf_edit_cause *cause)
 {
-    const struct gf_edit_cause *cause = &edit->cause;
+    const struct gf_worker *worker = cause->worker;
 
-    if (gf_source_clock_is_on(&cause->worker->source_clock))
-        return gf_core_now_ms(cause->worker->core);
-    if (cause->late && cause->worker->hints->reaping && gf_bytes_is(event, "hexpired"))
-        return cause->late->time_of(cause->late, edit->key);
-    return cause->now_ms;
+    return gf_source_clock_is_on(&worker->source_clock) ? gf_core_now_ms(worker->core)
+                                                        : cause->now_ms;
 }
 
 static void record_push(struct gf_key_edit *edit, uint32_t index, struct gf_feed_record record)
@@ -85,7 +80,7 @@ static void record_push(struct gf_key_edit *edit, uint32_t index, struct gf_feed
 
     record.number = gf_hints_destination(worker, index)->number;
     record.id = gf_worker_seed(worker);
-    record.time_ms = change_time_ms(edit, record.event);
+    record.time_ms = change_time_ms(&edit->cause);
     gf_feed_record_format(&record, &bytes);
     (void)gf_key_edit_run(edit, gf_hints_db(worker, index),
                           GF_EDIT_WORDS(GF_BYTES("RPUSH"), edit->key, gf_buf_bytes(&bytes)));

@@ -10,14 +10,12 @@
 struct gf_exec;
 struct gf_object;
 struct gf_staged_entry;
-struct gf_walk_clock;
 struct gf_worker;
 
 /* The write that an edit is a part of. */
 struct gf_edit_cause {
     struct gf_worker *worker;
-    struct gf_staged_entry **staged;  /* as gf_run.staged */
-    const struct gf_walk_clock *late; /* as gf_run.late */
+    struct gf_staged_entry **staged; /* as gf_run.staged */
     uint64_t now_ms;
     bool is_background; /* no command runs; the partition is this core's own */
     bool is_merge;      /* its changes of database 0 are news for feeds, but not for the site */

@@ -181,6 +181,14 @@ Test(sites, a_repeated_deadline_is_a_write)
     }
 }
 
+Test(sites, increx_persist_beats_an_earlier_deadline)
+{
+    given("SET k 1");
+    run(&b, "EXPIREAT k 4000000000");
+    run(&a, "INCREX k PERSIST");
+    both_answer("EXPIRETIME k", ":-1\r\n");
+}
+
 Test(sites, keepttl_keeps_the_deadline_of_the_other_site)
 {
     static const char *const lines[] = {"SET k 2 KEEPTTL", "MSETEX 1 k 2 KEEPTTL"};
