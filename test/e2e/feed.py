@@ -269,6 +269,7 @@ class Values(Case):
 class Fields(Case):
     """The search for expired fields stands still, so that something else meets them first."""
     OPTIONS = "--enable-debug-command", "yes", "--partitions", 8
+    LONG = "for i = 1, 50000000 do end "
     EVENTS = {"k{t}some": "hset hexpire hexpired", "k{t}all": "hset hexpire hexpired del",
               "k{t}large": "hset hexpire hexpired"}
 
@@ -318,7 +319,7 @@ class Fields(Case):
         """They expire after its start, and before it gets their keys."""
         self.start(*self.OPTIONS)
         self.expire(60)
-        script = f"for i = 1, 50000000 do end for _, key in ipairs(ARGV) do assert({call}) end"
+        script = f"{self.LONG} for _, key in ipairs(ARGV) do assert({call}) end"
         self.send(["EVAL", script, 0, *self.EVENTS])
         self.send("DEBUG SET-ACTIVE-EXPIRE 1")
         by_key = self.check_events({key: events + more for key, events in self.EVENTS.items()})
@@ -334,6 +335,20 @@ class Fields(Case):
 
     def test_a_script_writes_them_late(self):
         self.check_script("redis.call('HINCRBY', key, 'f', 1) == 1", " hincrby")
+
+    def test_a_script_copies_them_late(self):
+        self.check_script("redis.call('COPY', key, 'twin', 'REPLACE') and redis.call('HSET', key, 'f', 2) == 1", " hset")
+
+    def test_a_script_writes_their_names_in_another_database(self):
+        self.check_script("redis.call('SELECT', 1) and redis.call('SET', key, 1)", "")
+
+    def test_a_start_tells_of_keys_that_a_late_write_has_only_named(self):
+        self.start(*self.OPTIONS)
+        self.send("FEED.CREATE changes PREFIX k", "DEBUG SET-ACTIVE-EXPIRE 0", "SET k1 v PX 60", "SET k2 v PX 60",
+                  ["EVAL", f"{self.LONG} redis.call('COPY', 'k1', 'twin') redis.call('SELECT', 1) redis.call('SET', 'k2', 1)", 0])
+        self.server.end()
+        self.restart(*self.OPTIONS)
+        self.check_events(dict.fromkeys(["k1", "k2"], "set expire expired"))
 
 
 class Hints(Case):

@@ -183,6 +183,21 @@ class Clocks(SitesCase):
         settle(self.east, self.west)
         self.assertEqual(self.west.ask("MGET", "s:n", "s:a"), [b"1", b"second"])
 
+    def test_a_key_that_expires_during_a_script_is_not_renewed_by_a_slower_clock(self):
+        link(self.east, self.west)
+        self.shift(self.east, 8)
+        keys = ["s:{t}written", "s:{t}read and written", "s:{t}read", "s:{t}sorted"]   # the script's lock keeps them
+        deadline_ms = fact(self.east, TIME) + 1000
+        self.east.ask_all([("RPUSH", "list", "sorted"), *(("SET", key, 100, "PXAT", deadline_ms) for key in keys)])
+        deliver(self.east)
+        script = """redis.call('SET', '{t}lock', 1) for i = 1, 50000000 do end
+                    redis.call('MGET', ARGV[2], ARGV[3]) redis.call('SORT_RO', 'list', 'BY', 'nosort', 'GET', 's:{t}*')
+                    redis.call('INCR', ARGV[1]) redis.call('INCR', ARGV[2])"""
+        time.sleep(max(0, deadline_ms - 60 - fact(self.east, TIME)) / 1000)
+        self.east.ask_all([("EVAL", script, 0, *keys), *(("INCR", key) for key in keys[2:])])
+        settle(self.east, self.west)
+        self.both((self.east, self.west), ("MGET", *keys), [b"1"] * 4)
+
 
 class Access(SitesCase):
     def test_passwords_and_rights(self):

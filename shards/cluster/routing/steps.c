@@ -166,6 +166,7 @@ static bool get_step(const struct step *step)
         (void)gf_keyspace_find_key(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
                                    place.key, place.now_ms); /* for eviction, it is in use */
     object = gf_parcel_find(&place);
+    late_key_treat(step, place.key, false, gf_late_keys_after);
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
     if (step->count > 3 && goes_in_pieces(step, &place, object))

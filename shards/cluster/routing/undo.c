@@ -10,6 +10,7 @@
 #include "shards/cluster/routing/where.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/cold_keys.h"
+#include "shards/execution/scripts/late_keys.h"
 #include "shards/server.h"
 #include "shards/storage/cold/page_in.h"
 #include "shards/storage/hints/departure.h"
@@ -169,11 +170,17 @@ static void hints_keep(struct gf_undo *undo, struct gf_bytes key)
     gf_key_edit_deinit(&edit);
 }
 
+/* A write in any database removes what has expired of a late key in database 0, with hints. */
 static void key_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, bool may_lose)
 {
+    const struct gf_hold *hold = &undo->batch->hold;
+
     value_keep(undo, db, key, may_lose);
-    if (db == 0)
-        hints_keep(undo, key);
+    if (db != 0 && !(gf_late_keys_possible(hold) && gf_hints_covering(hold->worker, key) != 0))
+        return;
+    if (db != 0)
+        value_keep(undo, 0, key, may_lose);
+    hints_keep(undo, key);
 }
 
 /* A change without a record may be the first hint of a kept key. */

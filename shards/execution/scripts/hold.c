@@ -155,7 +155,7 @@ void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
 
 void gf_hold_deinit(struct gf_hold *hold)
 {
-    GF_ASSERT(!hold->fiber);
+    GF_ASSERT(!hold->fiber && hold->backdated.size == 0);
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
         gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].hashes);
         gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].key_partitions);

@@ -17,6 +17,7 @@
 
 #include <stdatomic.h>
 
+#include "core/buf.h"
 #include "core/timer.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/scripts/touched.h"
@@ -65,9 +66,10 @@ struct gf_hold {
     /* The keys (hold_keys.c, hold_wait.c). */
     struct gf_partition_use *uses; /* by id; owned */
     struct gf_touched touched;
-    uint64_t last_key_ms;  /* when it last got a key */
-    uint64_t all_since_ms; /* it has all keys of the node; 0: it has not    */
-    uint32_t round_trips;  /* that it has made for more keys                */
+    struct gf_buf backdated; /* keys that are hidden from the running command (late_keys.c) */
+    uint64_t last_key_ms;    /* when it last got a key */
+    uint64_t all_since_ms;   /* it has all keys of the node; 0: it has not    */
+    uint32_t round_trips;    /* that it has made for more keys                */
     bool has_token;
     bool acts_for_token; /* it is a participant of the transaction with a spread cluster's token */
     struct gf_participant *stuck_at;

@@ -2,10 +2,12 @@
 #include "shards/execution/scripts/late_keys.h"
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keyspace/stub.h"
 #include "modules/row.h"
 #include "shards/server.h"
+#include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
@@ -16,6 +18,12 @@ struct late_key {
     uint64_t hash;
     const struct gf_partition *partition;
     uint64_t since_ms; /* when the hold got it; not before the script's time */
+};
+
+/* In gf_hold.backdated, the key's name follows each. */
+struct backdated {
+    uint64_t deadline_ms; /* the real one */
+    size_t name_size;
 };
 
 /* Returns whether the key is late. */
@@ -52,7 +60,7 @@ static bool fields_backdate(const struct gf_hold *hold, const struct late_key *k
 
 /* An expired key that needs a hint cannot be removed by a read. It gets an earlier deadline, which
  * hides it from the script as well. So do fields. Returns whether it is such a key. */
-static bool key_backdate(const struct gf_hold *hold, const struct late_key *key,
+static bool key_backdate(struct gf_hold *hold, const struct late_key *key,
                          struct gf_keyspace *keyspace)
 {
     struct gf_object *object;
@@ -64,13 +72,58 @@ static bool key_backdate(const struct gf_hold *hold, const struct late_key *key,
     deadline_ms = object ? gf_object_expire_ms(object) : 0;
     if (deadline_ms == 0 || deadline_ms > key->since_ms)
         return fields_backdate(hold, key, keyspace, object);
-    if (deadline_ms > hold->slice.now_ms)
+    if (deadline_ms > hold->slice.now_ms) {
+        const struct backdated head = {.deadline_ms = deadline_ms, .name_size = key->name.size};
+
+        gf_buf_add(&hold->backdated, (struct gf_bytes){(const char *)&head, sizeof(head)});
+        gf_buf_add(&hold->backdated, key->name);
         (void)gf_keyspace_set_expire(keyspace, key->hash, object, hold->slice.now_ms);
+    }
     return true;
 }
 
+/* The other site hears the deadline of an expired key. It would take its own, later one for a
+ * renewal. */
+static void deadlines_restore(struct gf_hold *hold)
+{
+    struct gf_bytes rest = gf_buf_bytes(&hold->backdated);
+
+    while (rest.size > 0) {
+        struct gf_keyspace *keyspace;
+        struct gf_object *object;
+        struct backdated head;
+        struct late_key key;
+
+        memcpy(&head, rest.data, sizeof(head));
+        (void)key_locate(hold, (struct gf_bytes){rest.data + sizeof(head), head.name_size}, &key);
+        rest = gf_text_skip(rest, sizeof(head) + head.name_size);
+        keyspace = key.partition->databases[0];
+        object = keyspace ? gf_keyspace_peek_key(keyspace, key.hash, key.name, 0) : NULL;
+        if (object && gf_object_expire_ms(object) == hold->slice.now_ms)
+            (void)gf_keyspace_set_expire(keyspace, key.hash, object, head.deadline_ms);
+    }
+    gf_buf_deinit(&hold->backdated);
+}
+
+/* The log is about to lose what has expired of the key, so its hints must come along. That holds
+ * even if the write only reads the key, or runs in another database. */
+static void key_reap(struct gf_hold *hold, const struct late_key *key)
+{
+    const struct gf_edit_cause cause = {
+        .worker = hold->worker, .staged = &hold->txn.terms.joint.staged, .now_ms = key->since_ms};
+    struct gf_embargo *embargo = &hold->worker->embargo;
+    const void *outer = embargo->cause;
+    struct gf_key_edit edit;
+
+    embargo->cause = cause.staged;
+    gf_key_edit_init(&edit, &cause, key->name);
+    gf_departure_reap(&edit);
+    gf_key_edit_deinit(&edit);
+    embargo->cause = outer;
+}
+
 /* Returns true: a large value needs another call. */
-static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
+static bool key_catch_up(struct gf_hold *hold, const struct late_key *key,
                          struct gf_keyspace *keyspace)
 {
     struct gf_embargo *embargo = &hold->worker->embargo;
@@ -96,6 +149,10 @@ static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
 
 static void key_before(struct gf_hold *hold, const struct gf_call *call, const struct late_key *key)
 {
+    bool writes = call->command->flags & GF_WRITE;
+
+    if (writes && gf_hints_covering(hold->worker, key->name) != 0)
+        key_reap(hold, key);
     for (uint32_t db = 0; db < key->partition->databases_count; db++) {
         if (!key->partition->databases[db] || (db >= hold->worker->settings.databases &&
                                                db != gf_hints_db(hold->worker, GF_HIDDEN_STAMPS)))
@@ -104,7 +161,7 @@ static void key_before(struct gf_hold *hold, const struct gf_call *call, const s
             if (gf_slice_is_over(&hold->slice))
                 hold->slice.yield(&hold->slice, 0);
         }
-        if (hold->worker->record.on && (call->command->flags & GF_WRITE))
+        if (hold->worker->record.on && writes)
             gf_record_caught_up(hold->worker, &hold->txn.terms.joint.staged, db, key->name,
                                 key->since_ms, hold->slice.now_ms);
     }
@@ -168,6 +225,7 @@ void gf_late_keys_before(struct gf_hold *hold, const struct gf_call *call)
 
 void gf_late_keys_after(struct gf_hold *hold, const struct gf_call *call)
 {
+    deadlines_restore(hold);
     if (call->command->flags & GF_WRITE)
         late_keys_visit(hold, call, key_after);
 }
@@ -176,7 +234,7 @@ void gf_late_keys_after(struct gf_hold *hold, const struct gf_call *call)
 
 static struct gf_keyspace *view_find(struct gf_space *space, uint32_t db, struct gf_bytes name)
 {
-    const struct gf_hold *hold = gf_container(space, struct gf_late_view, space.space)->hold;
+    struct gf_hold *hold = gf_container(space, struct gf_late_view, space.space)->hold;
     struct gf_keyspace *keyspace = hold->worker->space.space.find(space, db, name);
     struct late_key key;
     bool more = key_locate(hold, name, &key);
@@ -222,6 +280,8 @@ void gf_late_view_open(struct gf_late_view *view, struct gf_hold *hold, const st
 
 void gf_late_view_close(struct gf_late_view *view)
 {
-    if (view->space.space.find == view_find)
-        view_set_clock(view, NULL);
+    if (view->space.space.find != view_find)
+        return;
+    view_set_clock(view, NULL);
+    deadlines_restore(view->hold);
 }

@@ -12,6 +12,9 @@
  * makes the replay do the same. From then on the key is like a declared one. A key catches up in
  * all databases, because MOVE, COPY and SWAPDB reach into others.
  *
+ * A key that a feed or the other site covers leaves only with its hints, which a read cannot log.
+ * So a read hides what has expired of it, and the first write that names it removes that.
+ *
  * KEYS, SCAN and RANDOMKEY remove nothing. They skip the keys that catching up would remove.
  */
 #pragma once
