@@ -83,7 +83,7 @@ static bool key_backdate(struct gf_hold *hold, const struct late_key *key,
 }
 
 /* The other site hears the deadline of an expired key. It would take its own, later one for a
- * renewal. */
+ * renewal. A reader that shares the key may have made the deadline earlier still. */
 static void deadlines_restore(struct gf_hold *hold)
 {
     struct gf_bytes rest = gf_buf_bytes(&hold->backdated);
@@ -99,7 +99,8 @@ static void deadlines_restore(struct gf_hold *hold)
         rest = gf_text_skip(rest, sizeof(head) + head.name_size);
         keyspace = key.partition->databases[0];
         object = keyspace ? gf_keyspace_peek_key(keyspace, key.hash, key.name, 0) : NULL;
-        if (object && gf_object_expire_ms(object) == hold->slice.now_ms)
+        if (object && gf_object_expire_ms(object) != 0 &&
+            gf_object_expire_ms(object) <= hold->slice.now_ms)
             (void)gf_keyspace_set_expire(keyspace, key.hash, object, head.deadline_ms);
     }
     gf_buf_deinit(&hold->backdated);
