@@ -91,7 +91,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: gofish
-          image: localhost/gofish:0.3.0
+          image: localhost/gofish:0.4.0
           args:
             - --cluster-size=3
             - --peers=gofish-{0..2}.gofish.$(NAMESPACE).svc:6379

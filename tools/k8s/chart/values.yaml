@@ -1,4 +1,4 @@
-image: localhost/gofish:0.3.0
+image: localhost/gofish:0.4.0
 imagePullSecrets: []
 
 # false = a database: each pod has all keys, on its volume.
