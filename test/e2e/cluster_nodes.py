@@ -23,7 +23,7 @@ from support.fixture import binary, eventually                         # noqa: E
 from support.server import PATIENCE, Server, ServerFailed, free_port   # noqa: E402
 
 PORTS_PER_NODE = 5   # its own, and those of up to four cores
-VERSION = 3          # of clusters: the newest that this release speaks (shards/base/partitions/release.c)
+VERSION = 4          # of clusters: the newest that this release speaks (shards/base/partitions/release.c)
 LEADS = "cluster: this node leads, in term"
 
 

@@ -259,7 +259,7 @@ static const struct gf_novelty novelties[] = {
     {0},
 };
 
-static const struct gf_release this_release = {.oldest = 1, .newest = 3, .novelties = novelties};
+static const struct gf_release this_release = {.oldest = 1, .newest = 4, .novelties = novelties};
 
 const struct gf_release *gf_release_of(const struct gf_settings *settings)
 {
