@@ -134,7 +134,7 @@ void gf_election_tick(struct gf_replica *replica)
 void gf_election_claim(struct gf_replica *replica)
 {
     if (replica->wish.heir == 0 && may_stand(replica->set) && !gf_replica_is_mute(replica) &&
-        !gf_consensus_counts_votes(replica))
+        !gf_consensus_counts_votes(replica) && !replica->set->course.is_cut_off)
         campaign(replica);
 }
 
@@ -183,6 +183,8 @@ static bool is_challenged(const struct gf_replica *replica, uint64_t peer,
     bool is_late = message->term <= replica->history.term && replica->wish.leader != 0 &&
                    replica->wish.leader != peer;
 
+    if (replica->set->course.is_cut_off && replica->leader == GF_NO_SEAT && may_stand(replica->set))
+        return false;
     return !is_late && !is_standing(replica) && is_behind(message, &replica->history);
 }
 

@@ -6,6 +6,9 @@
  *
  * A node does not stand by itself while it abstains (gf_course), nor just after it has stood still:
  * the leader may be well, and would lose its office for nothing.
+ *
+ * A node that is cut off never stands at once. Its votes may arrive and its entries not. Then its
+ * log stays the longest, and it would win every election without ever committing.
  */
 #pragma once
 

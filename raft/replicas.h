@@ -37,7 +37,7 @@ struct gf_replicas_options {
     /* This node becomes the only member, and all of its log counts. For a node that grows into a
      * cluster, or that has lost the majority for good. */
     bool alone;
-    bool is_spread; /* spread.h; of gf_course, only tail_size counts then */
+    bool is_spread; /* spread.h; of gf_course, only tail_size and is_cut_off count then */
     /* Without that: one group, whose members and heir come from its wish (gf_group_wish), and whose
      * ids tell no seat. Its messages are those of a cluster with one leader. */
     bool has_wish;
@@ -92,6 +92,7 @@ struct gf_course {
     uint32_t rest_seat;  /* the same for all other groups                 */
     uint32_t rank;       /* nodes stand for election in this order, from 0 */
     bool abstains;       /* ... but this one only against a candidate with a worse log */
+    bool is_cut_off;     /* it stands only when its patience has run out (election.h) */
     /* The id that belongs in each seat. It becomes a voter, in place of any other. 0: no change. */
     uint64_t members[GF_SEATS_MAX];
     uint64_t forgotten; /* an id that is to be no member any more; or 0 */

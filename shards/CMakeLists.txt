@@ -239,6 +239,7 @@ gf_library(shards
   cluster/ownership/pacing.c
   cluster/ownership/parcel.c
   cluster/ownership/preview.c
+  cluster/ownership/probation.c
   cluster/ownership/reach.c
   cluster/ownership/registrar.c
   cluster/ownership/registrar_requests.c
@@ -269,6 +270,7 @@ gf_library(shards
   cluster/one_leader/outlook.c
   cluster/one_leader/pass.c
   cluster/one_leader/place.c
+  cluster/one_leader/blame.c
   cluster/one_leader/policy.c
   cluster/one_leader/rebuild.c
   cluster/one_leader/round.c
@@ -299,6 +301,7 @@ gf_library(shards
   cluster/peers/peer_list.c
   cluster/peers/peers.c
   cluster/peers/proof.c
+  cluster/peers/probe.c
   cluster/peers/recall.c
   cluster/peers/seats.c
   cluster/peers/socket.c
@@ -549,6 +552,7 @@ gf_library(shards
 
   base/placement/cluster_map.c
   base/placement/cuts.c
+  base/placement/flaps.c
   base/placement/directory.c
   base/placement/local_map.c
   base/placement/losses.c

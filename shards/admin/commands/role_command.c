@@ -428,7 +428,7 @@ static const char *why_not_ready(const struct gf_worker *worker)
     if (flags & GF_NODE_OTHER_PASSWORD)
         return "has another password than the other nodes";
     if (is_called_by_nobody(view))
-        return "cannot be called by its peers: check its port, bind and the firewall";
+        return "cannot be called by its peers: check its port, bind, the firewall and the MTU";
     if (follows && (flags & GF_NODE_CANNOT_CALL << view->leader))
         return "cannot call the leader";
     if (member.may_follow && lacks_vote(worker))

@@ -166,8 +166,13 @@ static void tunnels_look(struct gf_gate *gate)
  * first ones must not arrive when the network returns. */
 static void lost_relays_reset(struct gf_worker *worker)
 {
-    for (uint32_t seat = 0; seat < worker->view.seats_count; seat++) {
-        if (!worker->view.seats[seat].connected && seat != worker->view.leader)
+    const struct gf_view *view = &worker->view;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        bool is_cut = view->leader != GF_NO_SEAT &&
+                      (view->seats[view->self].status.flags & GF_NODE_CANNOT_CALL << seat);
+
+        if ((!view->seats[seat].connected || is_cut) && seat != view->leader)
             gf_relays_reset(worker, seat);
     }
 }

@@ -76,6 +76,7 @@ struct gf_office {
     bool was_drained; /* in the round before */
     bool is_poked;    /* during the round */
     struct gf_rebuild rebuild;
+    struct gf_blame blame;
     struct gf_round round;
     struct gf_round_report report;
     struct gf_timer rest; /* idle during a round */
@@ -446,7 +447,7 @@ static void round_start(struct gf_timer *timer)
     struct gf_round *round = &office->round;
 
     round->view.is_to_spread = office->spreads && office->state == LEADING;
-    gf_outlook_renew(office->worker, &round->view, &office->report);
+    gf_outlook_renew(office->worker, &round->view, &office->report, &office->blame);
     round->course = gf_policy_course(&round->view, &office->report.standing, office->heir);
     if (office->forgotten != 0 && round->view.seats[gf_seat_of(office->forgotten)].connected)
         office->forgotten = 0;
@@ -482,7 +483,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     if (office->stopping_ns == 0 && atomic_load(&worker->server->stopping) != 0)
         office->stopping_ns = now_ns(office);
     office->report = gf_round_sum(&office->round);
-    gf_outlook_renew(worker, &office->round.view, &office->report);
+    gf_outlook_renew(worker, &office->round.view, &office->report, &office->blame);
     gf_outlook_set_clock(worker, &office->report, office->state < TAKING);
     gf_supervisor_tell(worker, &office->supervisor);
     gf_rebuild_look(worker, &office->rebuild, &office->report.standing);

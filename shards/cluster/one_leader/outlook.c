@@ -45,8 +45,6 @@ static struct gf_node_status status_of(const struct gf_worker *worker, const str
         status.flags |= GF_NODE_HOLDS_REQUESTS;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
-    if (gf_view_uncalled_by(&worker->view, worker->view.self) != 0)
-        status.flags |= GF_NODE_UNCALLABLE;
     if (standing->is_voter)
         status.flags |= GF_NODE_VOTES;
     if (standing->is_current)
@@ -82,18 +80,6 @@ static void leader_change(struct gf_worker *worker, struct gf_view *view, uint32
         gf_server_say_ready(server);
 }
 
-static void uncallable_say(const struct gf_view *view)
-{
-    const struct gf_seat_view *own = &view->seats[view->self];
-    const struct gf_seat_view *peer =
-        &view->seats[__builtin_ctz(gf_view_uncalled_by(view, view->self))];
-
-    gf_log_line(GF_LOG_WARNING,
-                "cluster: %s:%u cannot call this node at %s:%u, so another node is to lead: check "
-                "port, bind and the firewall",
-                peer->host, peer->port, own->host, own->port);
-}
-
 static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now)
 {
     if ((before ^ now) & GF_NODE_LOADING)
@@ -114,10 +100,6 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
     gf_health_say(before, now);
-    if (~before & now & GF_NODE_UNCALLABLE)
-        uncallable_say(&worker->view);
-    if (before & ~now & GF_NODE_UNCALLABLE)
-        gf_log_line(GF_LOG_NOTICE, "cluster: no connected peer fails to call this node any more");
 }
 
 static void witnesses_say(const struct gf_view *view, uint32_t before)
@@ -167,11 +149,14 @@ static bool logs_scripts(const struct gf_view *view)
 }
 
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
-                      const struct gf_round_report *report)
+                      const struct gf_round_report *report, struct gf_blame *blame)
 {
     struct gf_node_status status = status_of(worker, view, report);
     uint32_t witnesses = gf_view_witnesses(view);
 
+    if (gf_blame_judge(blame, view, worker->core->now_ns,
+                       worker->settings.cluster_election_timeout * 1000000u))
+        status.flags |= GF_NODE_UNCALLABLE;
     flags_change(worker, view->seats[view->self].status.flags, status.flags);
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, view);

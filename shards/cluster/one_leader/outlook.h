@@ -2,11 +2,12 @@
  * status, hears theirs, sets the clock, and logs what has changed. */
 #pragma once
 
+#include "shards/cluster/one_leader/blame.h"
 #include "shards/cluster/one_leader/round.h"
 
 /* gf_outlook_renew - view->role is set. */
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
-                      const struct gf_round_report *report);
+                      const struct gf_round_report *report, struct gf_blame *blame);
 
 /* gf_outlook_set_clock - to the nodes' median, but not before the log's time.
  *

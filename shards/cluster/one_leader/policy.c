@@ -154,6 +154,7 @@ struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_st
         .rest_seat = gatherer_find(view),
         .rank = rank_find(view),
         .abstains = cannot_serve(view, standing) || has_nobody_to_feed(view),
+        .is_cut_off = (view->seats[view->self].status.flags & GF_NODE_UNCALLABLE) != 0,
     };
 
     for (uint32_t i = 0; i < view->seats_count; i++) {

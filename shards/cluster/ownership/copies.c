@@ -255,7 +255,8 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
         return;
     tenure_follow(worker, order->tenure);
     gf_replicas_steer(worker->durable.replicas,
-                      &(struct gf_course){.tail_size = worker->durable.waiting_max});
+                      &(struct gf_course){.is_cut_off = gf_health_is_cut_off(worker),
+                                          .tail_size = worker->durable.waiting_max});
     report->is_ending = gf_serving_look(worker);
     if (order->has_new_map || !had_lanes) {
         gf_carriers_follow_map(worker->peers);

@@ -18,6 +18,7 @@
 #include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
@@ -153,7 +154,8 @@ static void out_take(struct gf_heartbeat *heartbeat)
 {
     heartbeat->unanswered_ticks = 0;
     heartbeat->map_heard_ns = heartbeat->worker->core->now_ns;
-    waiting_say(heartbeat, GF_BYTES("this node and some others cannot call each other"));
+    waiting_say(heartbeat,
+                GF_BYTES("this node and some others cannot call each other, or it flaps"));
 }
 
 static void circuit_replied(void *owner, struct gf_bytes reply)
@@ -471,8 +473,10 @@ static void tick_fired(struct gf_timer *timer)
     gf_peers_raise_version(worker, worker->view.version); /* the disk may have refused it */
     atomic_store(&worker->server->is_needed, is_needed(heartbeat));
     atomic_store(&worker->server->is_needed_by_map, gf_map_group_needs_self(worker));
-    if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)
+    if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT) {
+        gf_recall_soon(worker->peers, heartbeat->seat);
         heartbeat->next_seat = heartbeat->seat + 1;
+    }
     if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))
         heartbeat->next_seat = leader;
     if (heartbeat->next_seat != GF_NO_SEAT)

@@ -138,7 +138,8 @@ void gf_lines_tick(struct gf_worker *worker)
     }
 }
 
-bool gf_lines_are_busy(const struct gf_worker *worker, uint64_t life)
+/* The line to that life of a node stands, and one of its ends is busy. */
+static bool line_is_busy(const struct gf_worker *worker, uint64_t life)
 {
     uint16_t node;
 
@@ -152,8 +153,7 @@ bool gf_lines_are_busy(const struct gf_worker *worker, uint64_t life)
 bool gf_lines_excuse(const struct gf_worker *worker, const struct gf_map_node *node,
                      uint64_t beat_ns)
 {
-    return node->cut_life == 0 && !is_long_ago(worker, beat_ns) &&
-           gf_lines_are_busy(worker, node->life);
+    return node->cut_life == 0 && !is_long_ago(worker, beat_ns) && line_is_busy(worker, node->life);
 }
 
 void gf_lines_start(struct gf_worker *worker)

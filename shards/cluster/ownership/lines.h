@@ -16,9 +16,6 @@ void gf_lines_start(struct gf_worker *worker);
 void gf_lines_tick(struct gf_worker *worker);
 void gf_lines_stop(struct gf_worker *worker);
 
-/* gf_lines_are_busy - the line to that life of a node stands, and one of its ends is busy. */
-bool gf_lines_are_busy(const struct gf_worker *worker, uint64_t life);
-
 /* gf_lines_excuse - that explains why the node has sent no beat since beat_ns. */
 bool gf_lines_excuse(const struct gf_worker *worker, const struct gf_map_node *node,
                      uint64_t beat_ns);

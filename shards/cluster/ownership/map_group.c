@@ -12,6 +12,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/shared.h"
 #include "shards/cluster/tenure/health.h"
+#include "shards/cluster/one_leader/blame.h"
 #include "shards/cluster/one_leader/policy.h"
 #include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/ownership/legacy.h"
@@ -47,6 +48,7 @@ struct gf_map_group {
     struct gf_legacy legacy;
     struct gf_view view; /* without seats while this node has none */
     struct gf_voters voters;
+    struct gf_blame blame;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
     uint32_t yield_seats;  /* to which it hands over ... */
     uint64_t yield_end_ns; /* ... until then */
@@ -178,11 +180,15 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     if ((group->is_open && gf_journal_room(group->journal) != SIZE_MAX) ||
         atomic_load(&worker->server->disk[GF_DISK_FULL]) > 0)
         status.flags |= GF_NODE_BAD_DISK;
+    status.flags |= gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL;
+    if (gf_blame_judge(&group->blame, &group->view, worker->core->now_ns,
+                       worker->peers->election_ns))
+        status.flags |= GF_NODE_UNCALLABLE;
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
-    if ((status.flags & (GF_NODE_STOPPING | GF_NODE_BAD_DISK)) || cannot_found(group) ||
-        !gf_membership_votes(membership))
+    if ((status.flags & (GF_NODE_STOPPING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)) ||
+        cannot_found(group) || !gf_membership_votes(membership))
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
                       ? heir_choose(group, standing->heirs & group->yield_seats & stayers)
@@ -209,6 +215,7 @@ static void steer(struct gf_map_group *group, const struct gf_standing *standing
                                .rest_seat = GF_NO_SEAT,
                                .rank = policy.rank,
                                .abstains = policy.abstains,
+                               .is_cut_off = policy.is_cut_off,
                                .tail_size = TAIL_SIZE};
     struct gf_group_wish wish = {0};
 

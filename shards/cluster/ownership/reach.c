@@ -3,11 +3,12 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
-#include "shards/cluster/ownership/lines.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/call.h"
-#include "shards/cluster/peers/wire.h"
+#include "shards/cluster/peers/probe.h"
+#include "shards/cluster/peers/recall.h"
 #include "shards/worker.h"
+
+#define CONTROLS_COUNT 2u /* other nodes that are probed when one does not answer */
 
 /* Of the last call that has ended. */
 enum result { NONE, ANSWERED, UNANSWERED, REFUSED };
@@ -16,8 +17,9 @@ struct suspect {
     struct gf_link link; /* gf_nodes.suspects */
     struct gf_worker *worker;
     uint64_t life;
+    char name[GF_MAP_NAME_MAX];
     enum result result;
-    struct gf_peer_call *call; /* or NULL */
+    struct gf_probe *probe; /* or NULL */
     uint64_t called_ns;
 };
 
@@ -40,20 +42,40 @@ static struct suspect *suspect_find(const struct gf_worker *worker, uint64_t lif
 
 static void suspect_destroy(struct suspect *suspect)
 {
-    gf_peer_call_cancel(suspect->call);
+    gf_probe_cancel(suspect->probe);
     gf_list_remove(&suspect->link);
     gf_free(GF_MEMORY_OTHER, suspect);
 }
 
-static void call_done(void *owner, const struct gf_peer_call_result *result)
+/* The fault may be this node's. Then it has more cuts than its peer, and is the one to go. If the
+ * peer keeps the map, the voters must find that out among themselves. */
+static void controls_probe(struct gf_worker *worker, uint64_t life)
+{
+    const struct gf_cluster_map *map = &worker->directory->map;
+    uint32_t count = 0;
+
+    for (uint16_t i = 0; i < map->nodes_count && count < CONTROLS_COUNT; i++) {
+        if (i == worker->directory->self || map->nodes[i].life == 0 || map->nodes[i].life == life)
+            continue;
+        gf_reach_suspect(worker, map->nodes[i].life);
+        count++;
+    }
+    for (uint32_t seat = 0; seat < map->voters.count && life == map->leader_life; seat++)
+        gf_recall_soon(worker->peers, seat);
+}
+
+static void probe_done(void *owner, const struct gf_probe_result *result)
 {
     struct suspect *suspect = owner;
+    enum result before = suspect->result;
 
-    suspect->call = NULL;
-    if (!result->wire && !result->is_refused && gf_lines_are_busy(suspect->worker, suspect->life))
-        return; /* the silence says nothing about the network */
-    suspect->result = result->wire ? ANSWERED : result->is_refused ? REFUSED : UNANSWERED;
-    gf_wire_close(result->wire);
+    suspect->probe = NULL;
+    suspect->result = !result->why ? ANSWERED : result->is_refused ? REFUSED : UNANSWERED;
+    if (suspect->result != UNANSWERED || before == UNANSWERED)
+        return;
+    gf_incident_log(suspect->worker, GF_INCIDENT_PEER, "cluster: %s cannot be called: %s",
+                    suspect->name, result->why);
+    controls_probe(suspect->worker, suspect->life);
 }
 
 /* A node is called once in an election timeout at most, however often it is suspected. */
@@ -63,7 +85,7 @@ static void suspect_look(struct gf_worker *worker, struct suspect *suspect)
     uint16_t node = gf_cluster_map_find_any_life(map, suspect->life);
     struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY, .life = suspect->life};
 
-    if (suspect->call ||
+    if (suspect->probe ||
         (suspect->called_ns != 0 &&
          worker->core->now_ns < suspect->called_ns + gf_directory_timeouts_ns(worker, 1)))
         return;
@@ -74,7 +96,10 @@ static void suspect_look(struct gf_worker *worker, struct suspect *suspect)
     callee.ip = map->nodes[node].ip;
     callee.port = map->nodes[node].port;
     suspect->called_ns = worker->core->now_ns;
-    suspect->call = gf_peer_call_start(worker->peers, &callee, call_done, suspect);
+    memcpy(suspect->name, map->nodes[node].name, sizeof(suspect->name));
+    suspect->probe = gf_probe_start(
+        worker->peers,
+        &(struct gf_probe_order){callee, suspect->result == UNANSWERED, probe_done, suspect});
 }
 
 void gf_reach_suspect(struct gf_worker *worker, uint64_t life)

@@ -1,6 +1,6 @@
 /* Finds out whether this node can call another, after a relay or a lane to it has had trouble.
  *
- * It repeats the handshake of a relay until one succeeds, or until the map has forgotten that node.
+ * It repeats a probe (peers/probe.h) until one passes, or until the map has forgotten that node.
  * The beats tell the map's leader of the failures (placement/cuts.h).
  */
 #pragma once

@@ -340,7 +340,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
         if (number != GF_NO_NODE)
             node_remove(registrar, number, "has stopped");
         caller_tell(registrar, caller_find(registrar, conn, &beat));
-    } else if (cuts_take(registrar, &beat)) {
+    } else if (cuts_take(registrar, &beat) || gf_probation_keeps_out(registrar, &beat.node)) {
         struct caller *caller = caller_find(registrar, conn, &beat);
 
         caller->shared_run = beat.shared_version;
@@ -497,8 +497,10 @@ void gf_registrar_tick(struct gf_worker *worker)
             silence_excuse(registrar, number);
         stranger_look(registrar, number);
         if (registrar->next.nodes[number].life != 0 &&
-            is_lost(registrar, number, GF_SILENCE_TIMEOUTS))
+            is_lost(registrar, number, GF_SILENCE_TIMEOUTS)) {
+            gf_probation_begin(registrar, &registrar->next.nodes[number]);
             node_remove(registrar, number, "is lost");
+        }
         absence_look(registrar, number);
         silence_look(registrar, number);
         departure_look(registrar, number);

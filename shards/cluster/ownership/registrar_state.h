@@ -1,9 +1,10 @@
-/* What registrar.c, registrar_requests.c and balancing.c share. */
+/* What registrar.c, registrar_requests.c, probation.c and balancing.c share. */
 #pragma once
 
 #include "core/list.h"
 #include "shards/base/placement/cuts.h"
 #include "shards/cluster/ownership/balancing.h"
+#include "shards/cluster/ownership/probation.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/room.h"
 #include "shards/cluster/ownership/wave.h"
@@ -53,6 +54,7 @@ struct gf_registrar {
     struct gf_rooms rooms;
     struct gf_balancing balancing;
     struct gf_cuts cuts;
+    struct gf_probation probations[GF_PROBATIONS_MAX];
     struct gf_releases releases;
     bool asks_to_stop[GF_NODES_MAX];
     uint64_t asked_ns[GF_NODES_MAX]; /* since when */

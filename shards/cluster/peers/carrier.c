@@ -6,6 +6,7 @@
 #include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/recall.h"
 #include "shards/worker.h"
 
 #define SILENCE_TIMEOUTS 3 /* a lane says something once in every election timeout */
@@ -120,6 +121,10 @@ static void carrier_broken(void *owner, const char *why)
         gf_incident_log(carrier->peers->worker, GF_INCIDENT_CONNECTION,
                         "cluster: the lane to core %u of %s has ended: %s", carrier->to.end.core,
                         gf_peers_name(carrier->peers, carrier->to.seat)->text, why);
+    if (has_seat(carrier))
+        gf_recall_soon(carrier->peers, carrier->to.seat);
+    else
+        gf_directory_suspect(carrier->peers->worker->directory, carrier->to.life);
     carrier_disconnect(carrier);
 }
 

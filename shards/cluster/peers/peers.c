@@ -237,8 +237,11 @@ uint32_t gf_peers_uncalled(const struct gf_worker *worker)
 {
     uint32_t seats = 0;
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
-        seats |= (uint32_t)worker->peers->links->seats[seat].recall.has_failed << seat;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_peer *peer = &worker->peers->links->seats[seat];
+
+        seats |= (uint32_t)(peer->view.connected && peer->recall.has_failed) << seat;
+    }
     return seats;
 }
 

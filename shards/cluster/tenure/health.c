@@ -3,6 +3,7 @@
 
 #include "core/log.h"
 #include "raft/vitals.h"
+#include "shards/base/placement/local_map.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/server.h"
 #include "shards/storage/log/compact_room.h"
@@ -63,6 +64,14 @@ static bool disk_looks_slow(struct gf_worker *worker, struct gf_disk_watch *disk
     return disk->slow.is_slow || (disk->lagged_first && tally.learning_count == 0);
 }
 
+bool gf_health_is_cut_off(const struct gf_worker *worker)
+{
+    uint64_t lease_end_ns = gf_local_lease_end_ns(worker);
+
+    return (worker->view.seats[worker->view.self].status.flags & GF_NODE_UNCALLABLE) ||
+           (lease_end_ns != 0 && lease_end_ns < worker->core->now_ns);
+}
+
 /* The troubles that only a comparison with the peers shows. */
 static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *watch, bool is_hung)
 {
@@ -81,6 +90,8 @@ static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *w
     gf_overflow_describe(worker, &vitals);
     /* The cores share the disk, and one that is being filled does not notice by itself. */
     if (disk->is_slow || (worker->view.seats[worker->view.self].status.flags & GF_NODE_SLOW_DISK))
+        vitals.flags |= GF_VITALS_SIDELINED;
+    if (gf_health_is_cut_off(worker))
         vitals.flags |= GF_VITALS_SIDELINED;
     if (gf_view_has_version(&worker->view, VITALS_VERSION))
         gf_vitals_tell(replicas, &vitals);

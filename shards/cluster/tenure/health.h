@@ -26,5 +26,8 @@ uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
 
 uint32_t gf_health_of_process(const struct gf_worker *worker);
 
+/* gf_health_is_cut_off - the node is uncallable, or has lost its lease. */
+bool gf_health_is_cut_off(const struct gf_worker *worker);
+
 /* gf_health_say - logs that the node stands aside, or no longer does, by its flags. */
 void gf_health_say(uint32_t before, uint32_t now);

@@ -8,6 +8,8 @@
 #include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/probe.h"
+#include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/cluster/transport/state.h"
@@ -17,6 +19,9 @@
  * take its peers for silent. */
 #define PING_TICKS 3u
 #define REST_PART 10u /* of an election timeout, between two calls */
+
+_Static_assert(GF_PROBE_PING == GF_RELAY_PING && GF_PROBE_PING_SIZE == GF_RELAY_HEADER_SIZE,
+               "a probe sends pings");
 
 static struct gf_relay *relay_of(struct gf_link *link)
 {
@@ -368,6 +373,15 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
         gf_relay_destroy(relay_of(gf_list_peek_front(&gone)));
 }
 
+/* A probe will tell whether new connections stall too. */
+static void relay_suspect(const struct gf_relay *relay)
+{
+    if (gf_relay_has_streams(relay))
+        gf_recall_soon(relay->worker->peers, relay->seat);
+    else
+        gf_directory_suspect(relay->worker->directory, relay->life);
+}
+
 static void relay_tick(struct gf_relay *relay)
 {
     if (relay->is_parting &&
@@ -382,8 +396,8 @@ static void relay_tick(struct gf_relay *relay)
     }
     if (relay->silent_ticks >= PING_TICKS && peer_is_busy(relay))
         relay->silent_ticks--; /* this tick does not count */
-    if (relay->silent_ticks >= PING_TICKS && !relay->is_accepted)
-        gf_directory_suspect(relay->worker->directory, relay->life);
+    if (relay->silent_ticks >= PING_TICKS + relay->is_accepted || gf_relay_is_hung(relay))
+        relay_suspect(relay);
     if (++relay->silent_ticks > GF_SILENCE_TIMEOUTS)
         relay_fail(relay, "it is silent");
     else if (!relay->is_accepted && ++relay->ticks % PING_TICKS == 0)
