@@ -23,6 +23,7 @@ import unittest
 from unittest import mock
 
 import full_disk
+import lossy_network
 from cluster_nodes import Cluster
 from node_faults import ask, module
 from spread_nodes import Spread, info
@@ -73,6 +74,7 @@ class Load(threading.Thread):
         super().__init__(daemon=True)
         self.node, self.keys = node, keys
         self.growth = 0
+        self.echo_keys = []   # each round also sends a large value to their owners, which store nothing
         self.good_since = None   # when the rounds began that have all succeeded
         self.good_count = 0
         self.is_over = threading.Event()
@@ -82,9 +84,10 @@ class Load(threading.Thread):
             began = time.monotonic()
             large = [("SET", f"large:{number}:{i}", VALUE) for i in range(min(self.growth, 16))]
             self.growth -= len(large)
+            echoes = [("SET", f"{{{key}}}absent", VALUE, "XX") for key in self.echo_keys]
             replies = []
             with contextlib.suppress(OSError, resp.Closed), self.node.client(5) as client:
-                replies = client.pipeline([*(("SET", key, number) for key in self.keys), *large])
+                replies = client.pipeline([*(("SET", key, number) for key in self.keys), *large, *echoes])
             if replies[:len(self.keys)] == [resp.OK] * len(self.keys):
                 self.good_since, self.good_count = self.good_since or began, self.good_count + 1
             else:
@@ -173,6 +176,26 @@ class Table:
         self.sick.resume()
         self.check_silent()
 
+    @unittest.skipUnless(lossy_network.is_entered(), "there are no network namespaces or no nftables here")
+    def test_large_packets_lost(self):
+        self.start()
+        self.load.echo_keys = KEYS
+        with lossy_network.dropping(f"tcp dport {self.sick.port} {lossy_network.LARGE}"):
+            self.check_named(self.cut_word)
+            self.assertIn("small packets pass, but large ones are lost", self.healthy.log())
+        self.check_silent()
+
+    @unittest.skipUnless(lossy_network.is_entered(), "there are no network namespaces or no nftables here")
+    def test_30_percent_of_packets_lost(self):
+        """The word changes, as the node is `down` at times. Its own answers are a matter of luck."""
+        self.start()
+        self.load.echo_keys = KEYS
+        with lossy_network.dropping(*(f"tcp {end} {self.sick.port} {lossy_network.THIRTY_PERCENT}" for end in ("dport", "sport"))):
+            self.until(lambda: re.fullmatch(rf"{re.escape(self.sick.name)} \S*({self.cut_word}|down)\S*\r\n", self.health()))
+            self.check_writes()
+            self.until(lambda: self.tool()[0] != 0)
+        self.check_silent()
+
     def test_broken(self):
         for node in self.cluster.others(self.sick):
             node.options += module()
@@ -243,6 +266,7 @@ class Table:
 
 
 class OneLeader(Table, unittest.TestCase):
+    cut_word = "uncallable"
     shown = {"down": "(?i:down)", "old-release": "not updated"}
 
     def create(self):
@@ -265,8 +289,9 @@ class OneLeader(Table, unittest.TestCase):
 
 
 class Database(Table, unittest.TestCase):
+    cut_word = "cut-off"
     shown = {"down": "DOWN", "broken": "BROKEN", "slow-disk": "SLOW DISK", "bad-disk": "FULL", "full-memory": "FULL",
-             "old-release": "not updated"}
+             "cut-off": "CUT OFF", "old-release": "not updated"}
 
     def create(self):
         return Spread(*OPTIONS, cores=(1, 1, 2), partitions=8, copies_count=3, start=False)
@@ -277,7 +302,7 @@ class Database(Table, unittest.TestCase):
 
 class Cache(Database):
     has_logs = False
-    shown = {"down": "MISSING", "refuses-writes": "refuses", "old-release": "not updated"}
+    shown = {"down": "MISSING", "refuses-writes": "refuses", "cut-off": "CUT OFF", "old-release": "not updated"}
 
     def create(self):
         return Spread(*OPTIONS, partitions=8, copies_count=1, start=False)
@@ -293,4 +318,5 @@ class Cache(Database):
 
 
 if __name__ == "__main__":
+    lossy_network.enter()
     full_disk.run_with_own_mounts()

@@ -86,7 +86,7 @@ gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
 gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --episode large-entry)
 gf_add_test(sim_cluster_troubles BUILDS debug LIMIT 900 LABELS sim
-            COMMAND sim_cluster --seeds 1..24 --episode troubles)
+            COMMAND sim_cluster --seeds 1..24,1001..1012 --episode troubles)
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 
@@ -153,9 +153,9 @@ gf_add_test(sim_spread_users BUILDS release LIMIT 900 LABELS sim
 gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1,5 --copies --episode users)
 gf_add_test(sim_spread_troubles BUILDS release LIMIT 900 LABELS sim
-            COMMAND sim_spread --seeds 1..24 --episode troubles)
+            COMMAND sim_spread --seeds 1..24,1001..1012 --episode troubles)
 gf_add_test(sim_spread_copies_troubles BUILDS release LIMIT 900 LABELS sim
-            COMMAND sim_spread --seeds 1..25,33 --copies --episode troubles)
+            COMMAND sim_spread --seeds 1..25,33,1001..1012 --copies --episode troubles)
 gf_add_test(sim_spread_census BUILDS full LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers)

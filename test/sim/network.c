@@ -8,6 +8,8 @@
 #include "core/assert.h"
 
 #define CLIENT_PORT_FIRST 1024 /* no two connections of a run have the same */
+#define PACKET_SIZE 1448
+#define RESENDS_MAX 5
 
 enum arrival_kind { ARRIVAL_BYTES, ARRIVAL_END, ARRIVAL_RESET, ARRIVAL_CONNECTED };
 
@@ -53,6 +55,21 @@ static struct sim_route *route_to(const struct sim_socket *to)
 
 static void arrival_fire(struct sim_event *event);
 
+/* The bytes are there when their unluckiest packet is. */
+static uint64_t loss_delay(struct sim_world *world, const struct sim_route *route, size_t size)
+{
+    uint32_t most = 0;
+
+    for (size_t at = 0; at <= size; at += PACKET_SIZE) {
+        uint32_t count = 0;
+
+        while (count < RESENDS_MAX && sim_below(world, 100) < route->loss_percent)
+            count++;
+        most = count > most ? count : most;
+    }
+    return (route->resend_ns << most) - route->resend_ns;
+}
+
 static void arrival_send(struct sim_socket *to, enum arrival_kind kind, size_t size)
 {
     struct sim_world *world = to->world;
@@ -62,6 +79,8 @@ static void arrival_send(struct sim_socket *to, enum arrival_kind kind, size_t s
 
     if (route && route->delay_max_ns > 0)
         at_ns += sim_size(world, route->delay_max_ns);
+    if (route && route->loss_percent > 0)
+        at_ns += loss_delay(world, route, size);
     if (kind == ARRIVAL_END || kind == ARRIVAL_RESET)
         to->connection->broken = true;
     arrival->event.fire = arrival_fire;
@@ -126,7 +145,9 @@ static void arrival_fire(struct sim_event *event)
     size_t size = arrival->size;
     struct sim_route *route = route_to(to);
 
-    if (route && route->is_cut) {
+    to->in.is_stuck =
+        route && route->packet_max > 0 && (to->in.is_stuck || size > route->packet_max);
+    if (route && (route->is_cut || (to->in.is_stuck && kind != ARRIVAL_RESET))) {
         gf_list_push_back(&route->held, &arrival->link);
         return;
     }
@@ -406,6 +427,8 @@ void sim_route_mend(struct sim_route *route)
 
     route->is_cut = false;
     route->delay_max_ns = 0;
+    route->packet_max = 0;
+    route->loss_percent = 0;
     while ((link = gf_list_pop_front(&route->held)))
         arrival_fire(&gf_container(link, struct arrival, link)->event);
 }

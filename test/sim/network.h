@@ -30,7 +30,10 @@ struct sim_socket;
 struct sim_route {
     bool is_cut;
     uint64_t delay_max_ns; /* on top of the climate's */
-    struct gf_list held;   /* what arrives when the cut is mended, in order */
+    size_t packet_max;     /* a larger write stops its stream until the route is mended; 0: any */
+    uint32_t loss_percent; /* of packets; each is sent again after `resend_ns`, then twice that */
+    uint64_t resend_ns;
+    struct gf_list held; /* what arrives when the cut is mended, in order */
 };
 
 struct sim_network {
@@ -66,6 +69,7 @@ struct sim_stream {
     size_t arrived;      /* that can be read now                     */
     size_t window;       /* bytes it holds at most                   */
     uint64_t last_ns;    /* when the last of what is under way comes */
+    bool is_stuck;       /* behind a packet that is too large       */
     bool ended;          /* the end has arrived                      */
     bool broken;         /* a reset has arrived                      */
 };
@@ -106,7 +110,7 @@ uint64_t sim_machine_drifted_ns(const struct sim_machine *machine);
 void sim_network_join(struct sim_network *network, struct sim_machine *machine);
 /* sim_network_reach - the machine with this address; NULL if there is none, or a route is cut. */
 struct sim_machine *sim_network_reach(const struct sim_machine *from, const char *ip);
-/* sim_route_mend - it is neither cut nor slow any more. */
+/* sim_route_mend - it is not cut, slow or lossy any more. */
 void sim_route_mend(struct sim_route *route);
 
 /* sim_silence - what this end sends from now on does not arrive before until_ns. */

@@ -4,6 +4,8 @@
 #include "raft/replicas.h"
 #include "shards/admin/commands/config_log.h"
 #include "shards/cluster/one_leader/office.h"
+#include "shards/cluster/ownership/registrar_state.h"
+#include "shards/cluster/ownership/state.h"
 
 #define LONG_TIMEOUTS 6 /* a fault that ends by itself lasts at most so long */
 #define LASTING_NS (3600 * SIM_S)
@@ -530,11 +532,24 @@ void sim_faults_limit_memory(struct sim_member *victim, uint64_t size)
     memory_limit(victim, size);
 }
 
+/* Episodes follow each other so closely that every node would soon flap. */
+static void flaps_forgive(const struct sim_member *member)
+{
+    const struct gf_server *server = &member->node.server;
+    bool is_up = member->runs && member->node.started == server->cores_count &&
+                 !sim_node_is_stopping(&member->node);
+    const struct gf_nodes *nodes = is_up ? server->workers[0].nodes : NULL;
+
+    if (nodes && nodes->registrar)
+        memset(nodes->registrar->probations, 0, sizeof(nodes->registrar->probations));
+}
+
 void sim_faults_heal_network(struct sim_cluster *cluster)
 {
     sim_cluster_say(cluster, "HEAL the network");
     for (uint32_t from = 0; from < cluster->size; from++) {
         cluster->network.names[from] = cluster->members[from].node.machine.id;
+        flaps_forgive(&cluster->members[from]);
         for (uint32_t to = 0; to < cluster->size; to++) {
             trouble_for(cluster, cluster->network.routes[from][to].delay_max_ns);
             sim_route_mend(&cluster->network.routes[from][to]);

@@ -7,15 +7,20 @@
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/peers/identity.h"
 #include "sim/cluster/faults.h"
+#include "sim/cluster/scenes/stage.h"
 #include "sim/cluster/writers.h"
 
 /* In election timeouts: */
 #define NOTICE_TIMEOUTS 40  /* for a trouble to be noticed, and for a recovery */
 #define RECOVERY_TIMEOUTS 4 /* from then until all writes work */
 #define WATCHED_TIMEOUTS 14 /* for which they must go on working; a slow disk is held for 10 */
+#define UNSEAT_TIMEOUTS 2   /* more for the recovery, if the heartbeats of a sick leader pass */
+#define LONGEST_WAIT_TIMEOUTS 320 /* of a node that flaps */
 
 #define ROOM_SIZE (1u << 20) /* that a small node has left */
 #define FUTURE 200           /* a version that no real release speaks */
+#define NETWORK_SEED 1000    /* every second run of so many seeds has a bad network */
+#define PACKET_MAX 1400
 #define LASTING_NS (3600 * SIM_S)
 #define TROUBLES (GF_NODE_BAD_DISK | GF_NODE_BROKEN | GF_NODE_SLOW_DISK | GF_NODE_FULL_MEMORY)
 
@@ -24,6 +29,7 @@ static struct {
     struct sim_member *sick;
     struct sim_member *healthy;
     struct sim_writers writers;
+    struct sim_writers senders; /* some of them make the sick node send large packets */
     uint64_t limit; /* the sick node's maxmemory, if its data must stay below that; or 0 */
 } ward;
 
@@ -424,13 +430,129 @@ static void recover(const struct row *row)
     (void)sim_writers_ask(ward.healthy, "SELECT 2;FLUSHDB");
 }
 
+/* ---- a bad network --------------------------------------------------------------------------- */
+
+static const struct path {
+    const char *name;
+    size_t in_max, out_max; /* bytes of a packet to and from the sick node; 0: any */
+    uint32_t loss_percent;
+    bool is_slow;
+    uint32_t relapses_count;
+} paths[] = {
+    {"large packets lost on the way in", .in_max = PACKET_MAX},
+    {"large packets lost on the way out", .out_max = PACKET_MAX},
+    {"large packets lost", .in_max = PACKET_MAX, .out_max = PACKET_MAX},
+    {"30 % of packets lost", .loss_percent = 30},
+    {"slow link", .is_slow = true},
+    {"flapping", .in_max = PACKET_MAX, .relapses_count = 3},
+};
+
+/* With the default timeout, a packet is sent again after Linux's 200 ms. */
+static void route_set(struct sim_route *route, const struct path *path, size_t packet_max)
+{
+    sim_route_mend(route);
+    route->packet_max = packet_max;
+    route->loss_percent = path->loss_percent;
+    route->resend_ns = ward.cluster->timeout_ns * 2 / 5;
+    route->delay_max_ns = path->is_slow ? ward.cluster->timeout_ns / 8 : 0;
+}
+
+static void path_set(const struct path *path)
+{
+    struct sim_network *network = &ward.cluster->network;
+
+    sim_cluster_say(ward.cluster, "TROUBLE %s, node %u", path->name, ward.sick->seat);
+    for (uint32_t seat = 0; seat < ward.cluster->size; seat++) {
+        route_set(&network->routes[seat][ward.sick->seat], path, path->in_max);
+        route_set(&network->routes[ward.sick->seat][seat], path, path->out_max);
+    }
+}
+
+static bool is_put_aside(void)
+{
+    return is_missed() || (flags_of(ward.sick) & GF_NODE_UNCALLABLE);
+}
+
+static bool is_taken_back(void)
+{
+    return !is_put_aside();
+}
+
+/* Under random loss the node returns a few times, until its wait outlasts its luck. */
+static void aside_watch(const struct path *path)
+{
+    struct sim_cluster *cluster = ward.cluster;
+    uint64_t struck_ns = cluster->world->now_ns, noticed_ns;
+
+    await(is_put_aside, "a connection without progress is not noticed");
+    sim_cluster_say(cluster, "RESULT %s: noticed after %.1f timeouts", path->name,
+                    (double)(cluster->world->now_ns - struck_ns) / (double)cluster->timeout_ns);
+    if (path->loss_percent > 0)
+        pass(NOTICE_TIMEOUTS * cluster->timeout_ns);
+    noticed_ns = cluster->world->now_ns + UNSEAT_TIMEOUTS * cluster->timeout_ns;
+    pass((RECOVERY_TIMEOUTS + WATCHED_TIMEOUTS) * cluster->timeout_ns);
+    promptness_check(UINT64_MAX, noticed_ns + RECOVERY_TIMEOUTS * cluster->timeout_ns,
+                     "writes should work again, and do not");
+    if (path->loss_percent > 0) {
+        await(is_put_aside, "a lossy node is taken for well");
+        naming_check(" "); /* it is `down` at times */
+    } else {
+        naming_check(cluster->founders > 0 ? "cut-off" : "uncallable");
+    }
+}
+
+static void relapses_watch(const struct path *path)
+{
+    struct sim_cluster *cluster = ward.cluster;
+
+    for (uint32_t count = 0; count <= path->relapses_count; count++) {
+        uint64_t least_ns = count > 0 ? 5 * cluster->timeout_ns << (count - 1) : 0, mended_ns;
+
+        path_set(path);
+        await(is_put_aside, "a connection without progress is not noticed");
+        path_set(&(struct path){.name = "none"});
+        mended_ns = cluster->world->now_ns;
+        await(is_taken_back, "the sick node does not recover");
+        if (cluster->world->now_ns + cluster->timeout_ns < mended_ns + least_ns)
+            sim_cluster_fail(cluster, "a node that flaps returns too soon");
+        pass(WATCHED_TIMEOUTS * cluster->timeout_ns);
+    }
+}
+
+static void path_play(const struct path *path)
+{
+    struct sim_cluster *cluster = ward.cluster;
+
+    sim_cluster_run(cluster, 6 * cluster->timeout_ns);
+    sim_writers_start(&ward.writers, cluster, ward.sick);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    if (path->out_max > path->in_max)
+        sim_writers_start(&ward.senders, cluster,
+                          &cluster->members[(ward.sick->seat + cluster->size - 1) % cluster->size]);
+    path_set(path);
+    if (path->relapses_count > 0)
+        relapses_watch(path);
+    else if (!path->is_slow)
+        aside_watch(path);
+    for (int i = 0; i < NOTICE_TIMEOUTS && path->is_slow; i++) {
+        pass(cluster->timeout_ns);
+        if (is_put_aside())
+            sim_cluster_fail(cluster, "a slow link is taken for a cut");
+    }
+    path_set(&(struct path){.name = "none"});
+    SIM_RUN_UNTIL(cluster, LONGEST_WAIT_TIMEOUTS, is_taken_back());
+    sim_writers_stop(&ward.senders);
+    recover(&(struct row){0});
+}
+
 void sim_troubles_play(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
     struct sim_world *world = cluster->world;
     const struct row *row = &rows[world->seed % GF_COUNT(rows)];
     uint32_t voters = cluster->founders > 0 ? cluster->founders : cluster->size;
-    uint32_t distance = world->seed / GF_COUNT(rows) % 2;
+    bool is_network = world->seed / NETWORK_SEED % 2 == 1;
+    uint32_t distance = world->seed / (is_network ? GF_COUNT(paths) : GF_COUNT(rows)) % 2;
     uint64_t others;
 
     ward.cluster = cluster;
@@ -439,6 +561,10 @@ void sim_troubles_play(struct sim_member *leader)
     GF_ASSERT(world->climate.is_wide);
     cluster->tail_size = 0;
     cluster->may_refuse_writes = true;
+    if (is_network) {
+        path_play(&paths[world->seed % GF_COUNT(paths)]);
+        return;
+    }
     for (uint32_t seat = 0; seat < cluster->size && row->equip; seat++) {
         if (seat != ward.sick->seat)
             row->equip(&cluster->members[seat]);

@@ -6,6 +6,7 @@
  * healthy node must name the sick one alone, and nobody once it has recovered.
  *
  * The seed chooses the row, and whether the sick node is the one that leads: 24 seeds play all.
+ * Seeds 1001 to 1012 play the rows of a bad network.
  */
 #pragma once
 
