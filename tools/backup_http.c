@@ -110,8 +110,10 @@ bool backup_http_has_code(const struct backup_http *http, const char *code)
 
 bool backup_http_is_worth_retry(const struct backup_http *http)
 {
-    static const char *const passing[] = {"RequestTimeout", "OperationAborted", "BadDigest",
-                                          "Throttling", "IDPCommunicationError"};
+    static const char *const passing[] = {
+        "RequestTimeout",       "OperationAborted",    "BadDigest",
+        "Throttling",           "ThrottlingException", "RequestLimitExceeded",
+        "IDPCommunicationError"};
     CURLcode code = http->code;
 
     if (code != CURLE_OK)

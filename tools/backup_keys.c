@@ -2,7 +2,9 @@
 #include "tools/backup_keys.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "core/text.h"
@@ -60,28 +62,35 @@ void backup_keys_deinit(struct backup_keys *keys)
 }
 
 /* The file is read each time, because Kubernetes replaces it. */
-static void token_add(struct gf_buf *form, const char *path)
+static bool token_add(struct backup_keys *keys, struct gf_buf *form)
 {
+    const char *path = keys->token_path;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct gf_buf token = {0};
 
-    if (fd < 0)
-        backup_file_fail("read", path);
+    if (fd < 0) {
+        snprintf(keys->flaw, sizeof(keys->flaw), "cannot read %s: %s", path, strerror(errno));
+        return false;
+    }
     backup_file_read(fd, &token, TOKEN_SIZE_MAX, path);
     close(fd);
     while (token.size > 0 && isspace((uint8_t)token.data[token.size - 1]))
         token.size--;
     backup_http_add_parameter(form, "WebIdentityToken", gf_buf_bytes(&token));
+    if (token.size == 0)
+        snprintf(keys->flaw, sizeof(keys->flaw), "%s has no token", path);
     gf_buf_deinit(&token);
+    return !keys->flaw[0];
 }
 
-static bool sts_ask(const struct backup_keys *keys, struct backup_http *http)
+static bool sts_ask(struct backup_keys *keys, struct backup_http *http)
 {
     const char *name = backup_http_setting(NULL, "AWS_ROLE_SESSION_NAME");
     struct gf_buf form = {0};
     bool is_done;
 
-    token_add(&form, keys->token_path);
+    if (!token_add(keys, &form))
+        return false;
     backup_http_add_parameter(&form, "RoleArn", gf_bytes_of(keys->role));
     backup_http_add_parameter(&form, "RoleSessionName", gf_bytes_of(name ? name : "gofish-backup"));
     gf_buf_add_text(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
@@ -91,16 +100,25 @@ static bool sts_ask(const struct backup_keys *keys, struct backup_http *http)
     return is_done;
 }
 
-static void answer_take(struct backup_keys *keys, const struct backup_http *http)
+/* The old keys stay unless the answer is whole. */
+static bool answer_take(struct backup_keys *keys, const struct backup_http *http)
 {
+    struct gf_bytes id = backup_http_text(http, "AccessKeyId");
+    struct gf_bytes secret = backup_http_text(http, "SecretAccessKey");
     char expiry[CLIENT_QUOTED_MAX + 4];
+    uint64_t expire_ms;
 
-    text_set(&keys->id, backup_http_text(http, "AccessKeyId"));
-    text_set(&keys->secret, backup_http_text(http, "SecretAccessKey"));
-    text_set(&keys->session, backup_http_text(http, "SessionToken"));
     client_quote(backup_http_text(http, "Expiration"), expiry);
-    if (!keys->id.data[0] || !keys->secret.data[0] || !backup_time_parse(expiry, &keys->expire_ms))
-        client_fail(CLIENT_FAILED, "POST %s: the answer has no keys of STS", keys->sts_url);
+    if (id.size == 0 || secret.size == 0 || !backup_time_parse(expiry, &expire_ms)) {
+        snprintf(keys->flaw, sizeof(keys->flaw), "POST %s: the answer has no keys of STS",
+                 keys->sts_url);
+        return false;
+    }
+    text_set(&keys->id, id);
+    text_set(&keys->secret, secret);
+    text_set(&keys->session, backup_http_text(http, "SessionToken"));
+    keys->expire_ms = expire_ms;
+    return true;
 }
 
 /* Each try comes after half of the time that is left, so the old keys outlast an outage of STS. */
@@ -108,10 +126,10 @@ bool backup_keys_renew(struct backup_keys *keys, struct backup_http *http)
 {
     if (!keys->token_path || backup_now_ms() < keys->renew_ms)
         return true;
-    if (sts_ask(keys, http))
-        answer_take(keys, http);
-    else if (backup_now_ms() >= keys->expire_ms)
+    keys->flaw[0] = '\0';
+    if (!(sts_ask(keys, http) && answer_take(keys, http)) && backup_now_ms() >= keys->expire_ms)
         return false;
+    keys->flaw[0] = '\0';
     keys->renew_ms = (backup_now_ms() + keys->expire_ms) / 2;
     return true;
 }

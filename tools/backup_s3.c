@@ -18,6 +18,7 @@
 #define FIRST_PATIENCE_MS 13000u /* an endpoint that has never answered is most likely wrong */
 #define PAUSE_FIRST_MS 100
 #define PAUSE_MAX_MS 3200
+#define DOUBTS_MAX 6u   /* with their pauses, six seconds */
 #define PAGES_MAX 10000 /* of a listing, with 1000 names each */
 #define NAMES_SIZE_MAX (256u << 20)
 
@@ -28,6 +29,8 @@ struct s3 {
     char bucket_url[PATH_MAX];
     char prefix[PATH_MAX]; /* empty, or it ends with a slash */
     bool is_given_up;      /* the clean-up after an outage does not wait again */
+    bool has_succeeded;    /* any request */
+    uint32_t doubts_count; /* refusals of the token or of its keys before that */
 };
 
 static struct s3 *s3_of(struct backup_store *store)
@@ -37,21 +40,44 @@ static struct s3 *s3_of(struct backup_store *store)
 
 /* ---- one request --------------------------------------------------------------------------- */
 
-/* Returns false after a failure that may pass. */
+static _Noreturn void request_fail(const struct s3 *s3)
+{
+    if (s3->keys.flaw[0])
+        client_fail(CLIENT_FAILED, "%s", s3->keys.flaw);
+    backup_http_fail(&s3->http);
+}
+
+static bool are_keys_refused(const struct backup_http *http)
+{
+    return backup_http_has_code(http, "ExpiredToken") ||
+           backup_http_has_code(http, "InvalidToken") ||
+           backup_http_has_code(http, "TokenRefreshRequired") ||
+           backup_http_has_code(http, "InvalidAccessKeyId");
+}
+
+/* Returns false after a failure that may pass.
+ *
+ * No code tells whether a refusal of a web identity lasts: STS may have missed the issuer, a role
+ * may be new, or the token's file is being replaced. So each is tried again. If the identity has
+ * never worked, it is most likely wrong, and gets only a few tries. */
 static bool request_try(struct s3 *s3, const struct backup_http_request *request)
 {
     struct backup_http *http = &s3->http;
+    bool is_doubtful = true;
 
     if (backup_keys_renew(&s3->keys, http)) {
         backup_sign(http, &s3->keys, request);
         if (backup_http_send(http, request) ||
-            (request->body.size == 0 && backup_http_has_code(http, "NoSuchKey")))
+            (request->body.size == 0 && backup_http_has_code(http, "NoSuchKey"))) {
+            s3->has_succeeded = true;
             return true;
-        if (backup_http_has_code(http, "ExpiredToken") && backup_keys_expire(&s3->keys))
-            return false;
+        }
+        is_doubtful = are_keys_refused(http) && backup_keys_expire(&s3->keys);
     }
-    if (!backup_http_is_worth_retry(http))
-        backup_http_fail(http);
+    if (!s3->keys.flaw[0] && backup_http_is_worth_retry(http))
+        return false;
+    if (!is_doubtful || (!s3->has_succeeded && s3->doubts_count++ >= DOUBTS_MAX))
+        request_fail(s3);
     return false;
 }
 
@@ -67,7 +93,7 @@ static bool request(struct s3 *s3, const char *method, const char *url, struct g
         s3->is_given_up |= progress_now_ms() - failed_ms >=
                            (s3->http.was_answered ? PATIENCE_MS : FIRST_PATIENCE_MS);
         if (s3->is_given_up)
-            backup_http_fail(&s3->http);
+            request_fail(s3);
         poll(NULL, 0, pause_ms);
         if (pause_ms < PAUSE_MAX_MS)
             pause_ms *= 2;

@@ -375,6 +375,21 @@ class Mock(AnyStore, Bucket):
         self.stop(archive)
         self.assertEqual((len(self.rows()), self.restored()), (1, b"saved"))
 
+    def test_a_web_identity_outlasts_passing_refusals(self):
+        path = self.folder / "token"
+        path.write_text("private")
+        self.mock.identity = "private"
+        self.environment |= {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_SESSION_TOKEN": "",
+                             "AWS_ROLE_ARN": s3.ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(path),
+                             "AWS_ENDPOINT_URL_STS": self.mock.url}
+        keys = 200, (b"<AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey>"
+                     b"<Expiration>2100-01-01T00:00:00Z</Expiration>")
+        for answers in ([s3.error(400, "InvalidIdentityToken")], [s3.error(400, "ExpiredTokenException")],
+                        [s3.error(403, "AccessDenied")], [(200, b"<html>")], [keys, s3.error(403, "InvalidAccessKeyId")]):
+            self.mock.planned += answers
+            self.tool("list", self.place)
+            self.assertEqual(self.mock.planned, [])
+
     def test_lasting_failures_are_told(self):
         stranger = Certificate()
         self.assertIn("certificate", self.tool("list", self.place, "--s3-cacert", stranger.path, status=1))
