@@ -193,6 +193,10 @@ void gf_acl_save(struct gf_exec *x)
                                gf_error_text(error));
         return;
     }
-    gf_baseline_file_saved(worker);
-    gf_reply_ok(x->reply);
+    error = gf_baseline_file_saved(worker);
+    if (error != GF_OK)
+        gf_reply_error_explain(x->reply, GF_MSG_ACL_NOT_SAVED, "baseline in the data directory",
+                               gf_error_text(error));
+    else
+        gf_reply_ok(x->reply);
 }

@@ -575,7 +575,7 @@ static void config_rewrite(struct gf_exec *x)
         settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);
     if (error == GF_OK)
-        gf_baseline_file_rewritten(worker, &settings);
+        error = gf_baseline_file_rewritten(worker, &settings);
     gf_buf_deinit(&users);
     if (error != GF_OK) {
         gf_log_line(GF_LOG_WARNING, "CONFIG REWRITE: %s: %s", worker->server->config_path,

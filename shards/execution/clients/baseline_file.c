@@ -78,8 +78,8 @@ uint64_t gf_baseline_file_seen(const struct gf_worker *worker)
 }
 
 /* Frees the baseline. While its lines stay the same, so does its count of marks. */
-static void baseline_write(const struct gf_server *server, struct gf_driver *driver,
-                           const struct gf_settings *logged, struct gf_buf *baseline)
+static int baseline_write(const struct gf_server *server, struct gf_driver *driver,
+                          const struct gf_settings *logged, struct gf_buf *baseline)
 {
     char path[GF_DATADIR_PATH_MAX];
     struct gf_buf old = {0}, text = {0};
@@ -97,6 +97,7 @@ static void baseline_write(const struct gf_server *server, struct gf_driver *dri
     gf_buf_deinit(&old);
     gf_buf_deinit(&text);
     gf_buf_deinit(baseline);
+    return error;
 }
 
 void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *driver,
@@ -105,7 +106,7 @@ void gf_baseline_file_renew(const struct gf_server *server, struct gf_driver *dr
     struct gf_buf baseline = {0};
 
     start_add(&baseline, server);
-    baseline_write(server, driver, logged, &baseline);
+    (void)baseline_write(server, driver, logged, &baseline);
 }
 
 /* Only a cluster needs the edits that change nothing, for its history. */
@@ -165,13 +166,13 @@ static void lines_keep(struct gf_buf *baseline, const struct gf_worker *worker, 
     gf_buf_deinit(&old);
 }
 
-static void users_replace(const struct gf_worker *worker, struct gf_bytes entries)
+static int users_replace(const struct gf_worker *worker, struct gf_bytes entries)
 {
     struct gf_buf baseline = {0};
 
     lines_keep(&baseline, worker, true);
     gf_baseline_add_users(&baseline, entries);
-    baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
+    return baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
 }
 
 /* ---- edits that a command has stored --------------------------------------------------------- */
@@ -287,7 +288,7 @@ static void aclfile_follow(struct gf_worker *worker)
 
         gf_baseline_add_users(&texts[LOG], gf_history_skip(worker->settings.user));
         merged = baseline_merge(texts);
-        baseline_write(worker->server, worker->core->driver, &worker->settings, &merged);
+        (void)baseline_write(worker->server, worker->core->driver, &worker->settings, &merged);
     }
     for (enum origin origin = 0; origin < ORIGINS_COUNT; origin++)
         gf_buf_deinit(&texts[origin]);
@@ -300,23 +301,25 @@ void gf_baseline_file_follow(struct gf_worker *worker)
     if (worker->access.stored == 0) {
         struct gf_buf baseline = baseline_read(worker);
 
-        baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
+        (void)baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
     }
 }
 
 /* ---- what the server writes itself ----------------------------------------------------------- */
 
-void gf_baseline_file_saved(const struct gf_worker *worker)
+int gf_baseline_file_saved(const struct gf_worker *worker)
 {
     struct gf_buf entries = {0};
+    int error;
 
     gf_users_format(&worker->users, "", "\t", &entries);
-    users_replace(worker, gf_buf_bytes(&entries));
+    error = users_replace(worker, gf_buf_bytes(&entries));
     gf_buf_deinit(&entries);
+    return error;
 }
 
 /* The lines of the start stay, because flags and included files are not rewritten. */
-void gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_settings *settings)
+int gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_settings *settings)
 {
     const struct gf_settings *start = &worker->server->settings;
     struct gf_buf baseline = {0};
@@ -328,5 +331,5 @@ void gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_
     gf_baseline_add_users(&baseline, gf_bytes_of(settings->user));
     gf_baseline_add_passwords(&baseline, start);
     gf_baseline_add_passwords(&baseline, settings);
-    baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
+    return baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);
 }

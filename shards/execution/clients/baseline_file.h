@@ -27,6 +27,7 @@ uint64_t gf_baseline_file_seen(const struct gf_worker *worker);
 /* gf_baseline_file_follow - logged values have changed, on the core that stores them. */
 void gf_baseline_file_follow(struct gf_worker *worker);
 
-/* What the server writes itself is no edit: ACL SAVE, or CONFIG REWRITE with these settings. */
-void gf_baseline_file_saved(const struct gf_worker *worker);
-void gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_settings *settings);
+/* What the server writes itself is no edit: ACL SAVE, or CONFIG REWRITE with these settings.
+ * After an error, the next start would take it for one, and undo later changes. */
+int gf_baseline_file_saved(const struct gf_worker *worker);
+int gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_settings *settings);
