@@ -226,6 +226,7 @@ gf_library(shards
   cluster/ownership/legacy.c
   cluster/ownership/lines.c
   cluster/ownership/map_group.c
+  cluster/ownership/map_margin.c
   cluster/ownership/map_rebuild.c
   cluster/ownership/map_recovery.c
   cluster/ownership/map_state.c
@@ -463,6 +464,8 @@ gf_library(shards
   storage/log/replay_joint.c
   storage/log/replay_pieces.c
   storage/log/replay_steps.c
+  storage/log/disk_room.c
+  storage/log/partial.c
   storage/log/restored.c
   storage/log/retrieval.c
   storage/log/salvage.c
@@ -564,6 +567,7 @@ gf_library(shards
   base/placement/planner_pins.c
   base/placement/planner_shares.c
   base/placement/planner_traffic.c
+  base/placement/map_drains.c
   base/placement/map_shares.c
   base/placement/waits.c
   base/placement/planner_teams.c

@@ -8,6 +8,7 @@
 #include "shards/base/settings/settings.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/peer_list.h"
+#include "shards/storage/log/partial.h"
 
 #define TRIES_MAX 10u
 
@@ -69,7 +70,8 @@ bool gf_probe_run(enum gf_probe probe, const struct gf_settings *settings, struc
                 gf_settings_main_port(settings), failure);
         return false;
     }
-    if (strcmp(line, "+OK") == 0 || (probe == GF_PROBE_ALIVE && line[0] == '-'))
+    if (strcmp(line, "+OK") == 0 || gf_partial_is_reply(gf_bytes_of(line)) ||
+        (probe == GF_PROBE_ALIVE && line[0] == '-'))
         return true;
     fprintf(stderr, "gofish: %s\n", line + (line[0] == '-'));
     return false;

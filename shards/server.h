@@ -26,6 +26,7 @@
 #include "shards/execution/scripts/scripts.h"
 #include "shards/storage/log/charter.h"
 #include "shards/storage/log/datadir.h"
+#include "shards/storage/log/disk_room.h"
 #include "shards/storage/log/epoch.h"
 #include "shards/storage/log/move.h"
 #include "shards/worker.h"
@@ -112,24 +113,26 @@ struct gf_server {
     _Atomic uint32_t loading;              /* ... or do not serve yet                          */
     _Atomic uint32_t disk[GF_DISK_STATES]; /* cores whose logs say so (durable.h)          */
     _Atomic uint32_t disk_states;          /* the sum of these: one look for a request */
-    _Atomic uint64_t saved_ms;             /* Unix time of the last SAVE or BGSAVE             */
-    _Atomic uint64_t backed_up_ms;         /* ... and of the last backup's cut; 0: not known   */
-    _Atomic uint64_t saves;                /* of both, that have ended                         */
-    _Atomic uint32_t saving;               /* cores that write their logs anew, as asked for   */
-    _Atomic uint64_t saving_ms;            /* Unix time when the first of them began           */
-    _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
-    _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
-    _Atomic bool is_adopting;              /* shared commands run (ownership/adoption.h) */
-    _Atomic uint64_t adopted_version;      /* of the last one that has run */
-    _Atomic bool has_hasty;                /* a client has asked not to wait for the disk      */
-    _Atomic bool is_leaving;               /* after SIGTERM, with sigterm-keeps-majority */
-    _Atomic bool is_needed;                /* for the majority; core 0 writes it */
-    _Atomic bool is_needed_by_map;         /* ... for that of a spread cluster's founders */
-    _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
-    _Atomic bool restarts;                 /* ... and then the server is started again         */
-    _Atomic bool has_left;                 /* ... its cluster, on all cores                    */
-    _Atomic uint32_t quiet_count;          /* cores that have nothing left to do               */
-    _Atomic uint32_t written_count;        /* ... whose logs are on the disk, or cannot be     */
+    struct gf_disk_room disk_room;
+    _Atomic bool is_partial;          /* a restore is unfinished (log/partial.h) */
+    _Atomic uint64_t saved_ms;        /* Unix time of the last SAVE or BGSAVE             */
+    _Atomic uint64_t backed_up_ms;    /* ... and of the last backup's cut; 0: not known   */
+    _Atomic uint64_t saves;           /* of both, that have ended                         */
+    _Atomic uint32_t saving;          /* cores that write their logs anew, as asked for   */
+    _Atomic uint64_t saving_ms;       /* Unix time when the first of them began           */
+    _Atomic int64_t saving_took_s;    /* the last time; -1: there was none                */
+    _Atomic uint64_t disk_delays;     /* how often writes have begun to wait for the disk */
+    _Atomic bool is_adopting;         /* shared commands run (ownership/adoption.h) */
+    _Atomic uint64_t adopted_version; /* of the last one that has run */
+    _Atomic bool has_hasty;           /* a client has asked not to wait for the disk      */
+    _Atomic bool is_leaving;          /* after SIGTERM, with sigterm-keeps-majority */
+    _Atomic bool is_needed;           /* for the majority; core 0 writes it */
+    _Atomic bool is_needed_by_map;    /* ... for that of a spread cluster's founders */
+    _Atomic uint32_t stopping;        /* SHUTDOWN or a signal: 1 = in progress            */
+    _Atomic bool restarts;            /* ... and then the server is started again         */
+    _Atomic bool has_left;            /* ... its cluster, on all cores                    */
+    _Atomic uint32_t quiet_count;     /* cores that have nothing left to do               */
+    _Atomic uint32_t written_count;   /* ... whose logs are on the disk, or cannot be     */
 
     /* Of indexes/backlog.h. The arrays go by the remainder of an index's id. */
     _Atomic uint32_t index_holds_count;                 /* the sum of ... */

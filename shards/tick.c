@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/log.h"
 #include "shards/base/stats/usage.h"
+#include "shards/execution/clients/access.h"
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/pubsub/tracking.h"
@@ -20,6 +21,8 @@
 #include "shards/shutdown.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/hints/survey.h"
+#include "shards/storage/log/disk_room.h"
+#include "shards/storage/log/partial.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/storage/log/scrub.h"
@@ -83,6 +86,9 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_salvage_tick,
     gf_scrub_tick,
     gf_durable_tick,
+    gf_disk_room_tick,
+    gf_partial_tick,
+    gf_access_tick,
     gf_tracking_settle,
     gf_catalog_tick,
     gf_indexes_tick,

@@ -431,6 +431,7 @@ class Clusters(BrowserCase):
         with traffic(other):
             self.sees_row(other, lambda it: it["Latency"].endswith("s") and it["Errors / s"] not in "0–")
             self.sees_row(other, lambda it: it["Backup"] == "2 h" and "iB" in it["Memory"] and "iB" in it["Free disk"])
+            self.sees_row(other, lambda it: "iB" in it["Room"])
             self.sees("#charts", "median", f"most on {other.name}", "Age of the backup 2 h", "least, on")
             self.assertRegex(self.text(".chart .plot"), r"^\S+ \S+ 0( \d\d:\d\d:\d\d){3}$")
             time.sleep(float(os.environ.get("GF_SCREENSHOT_SECONDS", 0)))
@@ -519,7 +520,7 @@ class Clusters(BrowserCase):
             cluster.start()
             cluster.wait_settled()
             self.open(cluster[0].http_port)
-            self.sees("#health", "Healthy", "16 partitions on 3 nodes, with 3 copies each")
+            self.sees("#health", "Healthy", "16 partitions on 3 nodes, with 3 copies each", "3 voters are well, and 1 more may fail")
             self.sees("#nodes", "0 ms")
             self.click("nav", "Command")
             for i in range(6):
@@ -528,7 +529,7 @@ class Clusters(BrowserCase):
             self.sees("#key-list", *(f"key{i} string" for i in range(6)))
             self.click("nav", "Overview")
             cluster[1].kill()
-            self.sees("#health", "Needs attention", f"{cluster[1].name} is down", "short of copies")
+            self.sees("#health", "Needs attention", f"{cluster[1].name} is down", "short of copies", "no more may fail")
             self.sees("#moves", f"Repair: {cluster[1].name} may return")
             self.check_looks("spread")
             cluster[2].kill()

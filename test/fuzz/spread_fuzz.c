@@ -35,6 +35,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", PLAIN) NODE("\6\0", "b", "\0", PLAIN)
              "\4\1\0\1\0\0\1\0\1\0\0\2\0\1\0\0\2\0\1\0\0"
              "\3\0" "\20\1\40\0" "\2\0\1\1\0\3\2\0\1"),
+    /* Of version 4, without nodes or voters: a drain, a cancellation, and a restore. */
+    GF_BYTES("\1\11\5\0\0" "\4" PLAIN PLAIN PLAIN PLAIN "\4\0" "\0\0\0\0\0\0\0" "\0"
+             "\2\5\10\1\6\11\0" "\1"),
     /* With copies: a move, a change, a partition without an owner, and one with a surplus. */
     GF_BYTES("\1\11\5\3\5" NODE("\5\1", "a", "\1x", PLAIN) NODE("\6\2", "b", "\1x", PLAIN)
              NODE("\7\3", "c", "\1y", PLAIN) NODE("\10\4", "d", "\0", PLAIN)

@@ -158,7 +158,7 @@ gf_add_test(sim_spread_copies_troubles BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..25,33,1001..1012 --copies --episode troubles)
 gf_add_test(sim_spread_census BUILDS full LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
-foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers)
+foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers remind)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
               COMMAND sim_spread --seeds 1..4 --copies --episode ${episode})
 endforeach()

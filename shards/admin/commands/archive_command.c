@@ -21,6 +21,7 @@
 #include "shards/storage/log/archive.h"
 #include "shards/storage/log/archive_format.h"
 #include "shards/storage/log/cut.h"
+#include "shards/storage/log/partial.h"
 #include "shards/worker.h"
 
 #define POLL_NS 500000u /* between two rounds of a command that waits for the logs */
@@ -223,12 +224,19 @@ static void prepare_on_core(struct gf_worker *worker, struct gf_fanout_command *
     struct gf_cut *cut = gf_archive_cut_of(worker, archive_of(fanout)->id);
 
     slot_of(fanout, worker->core->id)->waits = cut && !gf_cut_prepare(worker, cut);
+    slot_of(fanout, worker->core->id)->number = gf_partial_is_here(worker);
+}
+
+/* Tools before release 0.4 take any status. */
+static void prepare_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    gf_reply_status(reply, gf_bytes_of(slots_highest(fanout) != 0 ? GF_PARTIAL_CODE : "OK"));
 }
 
 static void archive_prepare(struct gf_exec *x)
 {
-    static const struct gf_fanout_command_kind kind = {ARCHIVE_KIND, .on_core = prepare_on_core,
-                                                       .again = slots_wait};
+    static const struct gf_fanout_command_kind kind = {
+        ARCHIVE_KIND, .on_core = prepare_on_core, .again = slots_wait, .answer = prepare_answer};
 
     archive_start(x, &kind, first_number(x->args, 1), 0);
 }

@@ -45,6 +45,21 @@ static void disk_write(const struct gf_report *report, struct gf_buf *text)
                     report->now_ms > backup_ms ? (report->now_ms - backup_ms) / 1000 : 0);
 }
 
+static void margins_write(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_disk_room *room = &report->worker->server->disk_room;
+
+    if (atomic_load(&room->is_known)) {
+        field_write(text, "disk_room", atomic_load(&room->size));
+        field_write(text, "disk_full_perc", atomic_load(&room->full_percent));
+    }
+    if (report->sum.map_voters > 0) {
+        field_write(text, "map_voters", report->sum.map_voters);
+        field_write(text, "map_voters_well", report->sum.map_voters_well);
+        field_write(text, "map_voters_spare", report->sum.map_voters_spare);
+    }
+}
+
 static void reply_times_write(const uint64_t *counts, struct gf_buf *text)
 {
     const char *separator = "";
@@ -75,6 +90,7 @@ void gf_info_figures(const struct gf_report *report, struct gf_buf *text)
     field_write(text, "used_memory", (uint64_t)gf_report_memory(report).used);
     field_write(text, "maxmemory", report->settings->maxmemory);
     disk_write(report, text);
+    margins_write(report, text);
     reply_times_write(sum->counters.reply_times, text);
     gf_buf_add_text(text, "\r\n");
 }

@@ -212,6 +212,11 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
                  gf_obstacle_name((enum gf_obstacle)report->sum.obstacle));
     if (log)
         info_log(report, text);
+    if (atomic_load(&server->disk_room.is_known)) {
+        gf_info_number(text, "disk_room", atomic_load(&server->disk_room.size));
+        gf_info_number(text, "disk_full_perc", atomic_load(&server->disk_room.full_percent));
+    }
+    gf_info_number(text, "restore_unfinished", atomic_load(&server->is_partial));
     info_backup(report->worker, text);
     /* The server never forks to save. */
     GF_INFO_ZEROS(text, "current_cow_peak", "current_cow_size", "current_cow_size_age",
@@ -280,6 +285,11 @@ void gf_info_map(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "copies_behind", report->sum.copies_behind);
     gf_info_number(text, "copies_lag_ms", report->sum.copies_lag_ms);
     gf_info_number(text, "cluster_map_term", report->sum.map_term);
+    if (report->sum.map_voters == 0)
+        return;
+    gf_info_number(text, "map_voters", report->sum.map_voters);
+    gf_info_number(text, "map_voters_well", report->sum.map_voters_well);
+    gf_info_number(text, "map_voters_spare", report->sum.map_voters_spare);
 }
 
 /* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here

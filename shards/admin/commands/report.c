@@ -13,6 +13,7 @@
 #include "modules/registry.h"
 #include "shards/cluster/ownership/copies.h"
 #include "shards/cluster/ownership/map_group.h"
+#include "shards/cluster/ownership/map_margin.h"
 #include "shards/cluster/ownership/move_out.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/transport/seat_query.h"

@@ -21,6 +21,7 @@
 #include "shards/execution/requests/session.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/roster.h"
+#include "shards/storage/log/partial.h"
 #include "shards/worker.h"
 
 struct master {
@@ -242,6 +243,7 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_CURRENT ? NULL : "stale",
         flags & GF_NODE_LOADING ? "loading" : NULL,
         flags & GF_NODE_INCOMPLETE ? "incomplete" : NULL,
+        flags & GF_NODE_PARTIAL ? "half-restored" : NULL,
         (flags & (GF_NODE_INDEXING | GF_NODE_LOADING)) == GF_NODE_INDEXING ? "indexing" : NULL,
         flags & GF_NODE_LAGGING ? "lagging" : NULL,
         flags & GF_NODE_BAD_DISK ? "bad-disk" : NULL,
@@ -436,6 +438,20 @@ static const char *why_not_ready(const struct gf_worker *worker)
     return follows && !(flags & GF_NODE_CURRENT) ? "is behind the leader" : NULL;
 }
 
+/* The probes take PARTIAL for ready, so any other reason comes first. */
+static void partial_answer(struct gf_reply *reply, const char *why_not)
+{
+    char text[256];
+
+    if (!why_not) {
+        gf_reply_error_text(reply, GF_PARTIAL_CODE
+                            " " GF_PARTIAL_TEXT ", so the data is not whole: " GF_PARTIAL_ADVICE);
+        return;
+    }
+    snprintf(text, sizeof(text), "%s; " GF_PARTIAL_TEXT, why_not);
+    gf_reply_error_explain(reply, GF_MSG_NOT_READY, text, "");
+}
+
 /* It needs no password, so that CONFIG SET requirepass does not fail the probes of all nodes. */
 static void health(struct gf_exec *x)
 {
@@ -449,7 +465,9 @@ static void health(struct gf_exec *x)
                  module);
         why = text;
     }
-    if (why)
+    if (atomic_load(&gf_session_of(x)->worker->server->is_partial))
+        partial_answer(x->reply, why);
+    else if (why)
         gf_reply_error_explain(x->reply, GF_MSG_NOT_READY, why, "");
     else
         gf_reply_ok(x->reply);
@@ -493,7 +511,7 @@ static const struct gf_command commands[] = {
         .flags = GF_HOME | GF_NO_AUTH | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_FAST |
                  GF_ALLOW_BUSY,
         .since = "7.2.0", .group = "server", .complexity = "O(1)",
-        .summary = "OK if this node is ready, or NOTREADY and why. Only go-fish has it.",
+        .summary = "OK, NOTREADY and why, or PARTIAL during a restore. Only go-fish has it.",
     },
 };
 /* clang-format on */

@@ -4,6 +4,7 @@
  * of its maker, the copies, the number of nodes, each node, the number of partitions, each
  * partition, and with copies the version of the last loss. From GF_MAP_VERSIONED on, the cluster's
  * version, modules and voters follow, and map_shares.h. Earlier releases refuse such a map.
+ * From GF_MAP_DRAINS on, map_drains.h and is_partial follow.
  */
 #include "shards/base/placement/cluster_map.h"
 
@@ -11,6 +12,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/map_shares.h"
 #include "shards/base/placement/wire_format.h"
 
@@ -32,6 +34,7 @@ void gf_cluster_map_deinit(struct gf_cluster_map *map)
     gf_free(GF_MEMORY_OTHER, map->nodes);
     gf_free(GF_MEMORY_OTHER, map->partitions);
     gf_buf_deinit(&map->modules);
+    gf_buf_deinit(&map->drains);
     *map = (struct gf_cluster_map){0};
 }
 
@@ -59,6 +62,8 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     to->cluster_version = from->cluster_version;
     to->voters = from->voters;
     gf_buf_add(&to->modules, gf_buf_bytes(&from->modules));
+    gf_buf_add(&to->drains, gf_buf_bytes(&from->drains));
+    to->is_partial = from->is_partial;
     nodes_resize(to, from->nodes_count);
     for (uint32_t i = 0; i < from->nodes_count; i++)
         to->nodes[i] = from->nodes[i];
@@ -226,6 +231,7 @@ bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *no
 {
     uint16_t number = gf_cluster_map_find(map, node->name);
     bool is_drained = number != GF_NO_NODE && map->nodes[number].is_drained;
+    const struct gf_drain_order *order = gf_map_drains_find(map, node);
 
     if (number == GF_NO_NODE && (number = place_make(map)) == GF_NO_NODE)
         return false;
@@ -233,7 +239,7 @@ bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *no
     if (map->nodes[number].id != node->id)
         copies_lose(map, number);
     map->nodes[number] = *node;
-    map->nodes[number].is_drained |= is_drained;
+    map->nodes[number].is_drained = is_drained || (order ? order->is_drained : node->is_drained);
     return true;
 }
 
@@ -431,6 +437,10 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
         gf_map_voters_save(&map->voters, &saver);
         gf_map_shares_save(map, &saver);
     }
+    if (map->cluster_version >= GF_MAP_DRAINS) {
+        gf_map_drains_save(map, &saver);
+        gf_save_u64(&saver, map->is_partial);
+    }
     gf_buf_take_chain(out, &chain);
 }
 
@@ -465,6 +475,10 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
     gf_buf_add(&map->modules, gf_load_bytes(loader));
     gf_map_voters_load(&map->voters, loader);
     gf_map_shares_load(map, loader);
+    if (map->cluster_version >= GF_MAP_DRAINS) {
+        gf_map_drains_load(map, loader);
+        map->is_partial = gf_load_up_to(loader, 1);
+    }
     if (map->cluster_version < GF_MAP_VERSIONED)
         gf_loader_fail(loader);
 }

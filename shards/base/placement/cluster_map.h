@@ -21,6 +21,7 @@ struct gf_saver;
 #define GF_ZONE_MAX 64u
 #define GF_COPIES_MAX 5u
 #define GF_MAP_VERSIONED 3u /* the first version of a cluster whose maps and beats name it */
+#define GF_MAP_DRAINS 4u    /* ... and whose maps have `drains` and `is_partial` */
 
 /* A node's maxmemory, by which it gets its share (planner_shares.h). */
 struct gf_node_limit {
@@ -118,6 +119,8 @@ struct gf_cluster_map {
     uint8_t cluster_version; /* partitions/release.h; 0: below GF_MAP_VERSIONED */
     struct gf_buf modules;   /* with that: those that may be used, as peers/module_list.h; owned */
     struct gf_map_voters voters; /* with that, too; before, only the map's leader has them */
+    struct gf_buf drains;        /* map_drains.h; owned */
+    bool is_partial;             /* a restore is unfinished (log/partial.h) */
     struct gf_map_node *nodes;   /* owned */
     struct gf_map_partition *partitions; /* owned */
 };

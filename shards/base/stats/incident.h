@@ -35,6 +35,7 @@ struct gf_worker;
     X(CONFIG_SET,      NOTICE,  100,   60,      "CONFIG SET")            \
     X(FLUSH,           NOTICE,  20,    60,      "flushes")               \
     X(REWRITE,         NOTICE,  20,    60,      "rewrites")              \
+    X(RESTORE,         NOTICE,  20,    60,      "restores")              \
     X(CONNECTION,      INFO,    1000,  1,       "connections")           \
     X(SCRIPT_WARNING,  WARNING, 1000,  60,      "redis.log")             \
     X(SCRIPT_NOTICE,   NOTICE,  1000,  60,      "redis.log")             \

@@ -11,6 +11,7 @@
 #include "raft/spread.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/shared.h"
+#include "shards/cluster/ownership/map_margin.h"
 #include "shards/cluster/tenure/health.h"
 #include "shards/cluster/one_leader/blame.h"
 #include "shards/cluster/one_leader/policy.h"
@@ -286,6 +287,8 @@ static void tick_fired(struct gf_timer *timer)
 
     gf_timer_start(group->worker->core, timer,
                    gf_directory_timeouts_ns(group->worker, 1) / TICKS_PER_TIMEOUT);
+    if (group->is_open)
+        gf_map_margin_measure_disk(group->worker, group->journal, SEGMENT_SIZE);
     look(group);
 }
 

@@ -10,6 +10,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
+#include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/planner.h"
 #include "shards/base/placement/shared.h"
 #include "shards/base/placement/wire_format.h"
@@ -29,6 +30,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/server.h"
+#include "shards/storage/log/partial.h"
 #include "shards/worker.h"
 
 #define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
@@ -250,6 +252,32 @@ static void agreement_take(struct gf_registrar *registrar, uint16_t number,
         gf_cluster_map_reopen(change(registrar), it->partition, number);
 }
 
+/* A beat tells of the node's file. One from before the order proves nothing: the node may yet act
+ * on an earlier map. */
+static void drain_take(struct gf_registrar *registrar, uint16_t number, const struct gf_beat *beat)
+{
+    const struct gf_map_node *node = &registrar->next.nodes[number];
+    const struct gf_drain_order *order = gf_map_drains_find(&registrar->next, node);
+    bool is_stored = beat->node.is_drained == node->is_drained;
+
+    if (!order && !is_stored)
+        gf_map_drains_add(change(registrar), node);
+    else if (order && is_stored && beat->map_version >= order->since)
+        gf_map_drains_remove(change(registrar), node);
+}
+
+/* Only the owner of a restore's key knows whether it is there. */
+static void partial_take(struct gf_registrar *registrar, uint16_t number,
+                         const struct gf_beat *beat)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    const struct gf_map_partition *it = &map->partitions[gf_partial_partition(registrar->worker)];
+    bool is_partial = beat->flags & GF_NODE_PARTIAL;
+
+    if (it->owner == number && beat->map_version >= it->since && is_partial != map->is_partial)
+        change(registrar)->is_partial = is_partial;
+}
+
 static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf_beat *beat)
 {
     const struct gf_map_partition *handed = &registrar->next.partitions[beat->handed_partition];
@@ -260,6 +288,8 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     gf_rooms_hear(&registrar->rooms, &registrar->next, number, &beat->memory, beat->holdings);
     gf_balancing_hear(registrar, number, beat);
     gf_releases_hear(&registrar->releases, number, beat, registrar->heard_ns[number]);
+    drain_take(registrar, number, beat);
+    partial_take(registrar, number, beat);
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
     beat->node.is_given_up = registrar->next.nodes[number].is_given_up;

@@ -1,4 +1,5 @@
 /* What operators ask of the map's leader. See registrar.h. */
+#include "shards/base/placement/map_drains.h"
 #include "shards/cluster/ownership/registrar.h"
 
 #include "shards/base/placement/directory.h"
@@ -17,6 +18,22 @@
 #define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
+/* A cache knows only the name of a voter that is down. Its drain takes just the vote, because an
+ * order would also drain a new node of that name. */
+static enum gf_wish_result absent_voter_drain(struct gf_cluster_map *map,
+                                              const struct gf_wish *wish)
+{
+    struct gf_map_node node = {.is_drained = wish->kind == GF_WISH_DRAIN};
+
+    if (!gf_voters_drain(map, wish))
+        return GF_WISH_NO_NODE;
+    GF_ASSERT(wish->subject.size < sizeof(node.name));
+    memcpy(node.name, wish->subject.data, wish->subject.size);
+    if (!node.is_drained || gf_map_drains_find(map, &node))
+        gf_map_drains_add(map, &node);
+    return GF_WISH_WAITS;
+}
+
 static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
 {
     const struct gf_cluster_map *map = &registrar->next;
@@ -31,7 +48,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
             takers_count += gf_map_node_takes(&map->nodes[i]);
     }
     if (number == GF_NO_NODE)
-        return gf_voters_drain(change(registrar), wish) ? GF_WISH_WAITS : GF_WISH_NO_NODE;
+        return absent_voter_drain(change(registrar), wish);
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
         enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
 
@@ -45,6 +62,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
                 wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
     change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
+    gf_map_drains_add(change(registrar), &map->nodes[number]);
     return GF_WISH_WAITS;
 }
 

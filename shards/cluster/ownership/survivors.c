@@ -7,6 +7,7 @@
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/storage/log/partial.h"
 #include "shards/worker.h"
 
 #define SURVIVORS_MAX (2 * GF_NODES_MAX) /* the lives of a map, and as many after restarts */
@@ -108,7 +109,7 @@ static void poll_replied(void *owner, struct gf_bytes reply)
     struct survivor *survivor = owner;
 
     GF_ASSERT(survivor->poll);
-    survivor->has_vouched = gf_resp_is(reply, '+');
+    survivor->has_vouched = gf_resp_is(reply, '+') || gf_partial_is_reply(reply);
     gf_circuit_close(survivor->poll);
     survivor->poll = NULL;
 }

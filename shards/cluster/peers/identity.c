@@ -642,6 +642,7 @@ static bool drained_read(const struct gf_server *server, struct gf_driver *drive
     return true;
 }
 
+/* The file is empty, so that a full disk takes it. */
 void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained)
 {
     char path[GF_DATADIR_PATH_MAX];
@@ -649,8 +650,7 @@ void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver
 
     if (server->identity->is_drained == is_drained)
         return;
-    error = is_drained ? driver->ops->file_replace(driver, drained_path(server, path),
-                                                   GF_BYTES("This node takes no partitions.\n"))
+    error = is_drained ? driver->ops->file_replace(driver, drained_path(server, path), GF_BYTES(""))
                        : driver->ops->file_remove(driver, drained_path(server, path));
     if (error == GF_OK || (error == GF_ENOENT && !is_drained))
         server->identity->is_drained = is_drained;

@@ -146,5 +146,7 @@ uint32_t gf_health_of_process(const struct gf_worker *worker)
         flags |= GF_NODE_LEAVING;
     if (atomic_load(&worker->server->indexing_cores) > 0)
         flags |= GF_NODE_INDEXING;
+    if (atomic_load(&worker->server->is_partial))
+        flags |= GF_NODE_PARTIAL;
     return flags;
 }

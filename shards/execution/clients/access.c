@@ -18,6 +18,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define RETRY_NS 2000000000u
+
 static const char *const names[] = {"requirepass", "protected-mode", "second-password", "user"};
 
 static const struct gf_option *row_at(size_t index)
@@ -250,26 +252,46 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
     return false;
 }
 
+static int content_write(struct gf_worker *worker)
+{
+    struct gf_buf content = content_of(worker);
+    int error =
+        gf_access_file_write(&worker->access.file, worker->core->driver, worker->settings.dir,
+                             gf_buf_bytes(&content), gf_view_has_version(&worker->view, 3));
+
+    gf_buf_deinit(&content);
+    worker->access.retry_ns = error == GF_OK ? 0 : worker->core->now_ns + RETRY_NS;
+    return error;
+}
+
 void gf_access_store(struct gf_worker *worker)
 {
-    struct gf_driver *driver = worker->core->driver;
     uint64_t digest = gf_access_digest(worker);
-    struct gf_buf content;
     int error;
 
     if (digest == worker->access.stored)
         return;
     gf_baseline_file_follow(worker);
-    content = content_of(worker);
-    error = gf_access_file_write(&worker->access.file, driver, worker->settings.dir,
-                                 gf_buf_bytes(&content), gf_view_has_version(&worker->view, 3));
-    gf_buf_deinit(&content);
+    error = content_write(worker);
     if (error == GF_OK)
         worker->access.stored = digest;
     else
-        gf_log_line(GF_LOG_WARNING,
-                    "cannot write %s/access: %s; the next start begins with the old passwords",
-                    worker->settings.dir, gf_error_text(error));
+        gf_log_line(
+            GF_LOG_WARNING,
+            "cannot write %s/access: %s; until it can, a start begins with the old passwords",
+            worker->settings.dir, gf_error_text(error));
+}
+
+void gf_access_tick(struct gf_worker *worker)
+{
+    struct gf_access *access = &worker->access;
+
+    if (access->retry_ns == 0 || worker->core->now_ns < access->retry_ns ||
+        content_write(worker) != GF_OK)
+        return;
+    gf_baseline_file_follow(worker);
+    access->stored = gf_access_digest(worker);
+    gf_log_line(GF_LOG_NOTICE, "%s/access is written now", worker->settings.dir);
 }
 
 /* ---- passwords that differ between nodes --------------------------------------------------- */

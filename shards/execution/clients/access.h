@@ -34,6 +34,7 @@ struct gf_access {
     bool is_unconfirmed; /* there is no leader, or it has other values */
     uint64_t digest;     /* of the logged values */
     uint64_t stored;     /* the digest of the file, on the core that writes it */
+    uint64_t retry_ns;   /* ... and when it repeats a write that has failed; or 0 */
     struct gf_access_file file;
     uint64_t aclfile_digest; /* of its text, when that core last read it ... */
     uint64_t aclfile_users;  /* ... and of the users in it */
@@ -67,6 +68,9 @@ void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool 
 
 /* gf_access_store - writes the file if the values have changed, and blocks for that. */
 void gf_access_store(struct gf_worker *worker);
+
+/* gf_access_tick - writes it once the disk takes it again. */
+void gf_access_tick(struct gf_worker *worker);
 
 /* gf_access_digest - of the logged values; 0 if there are none. */
 uint64_t gf_access_digest(const struct gf_worker *worker);

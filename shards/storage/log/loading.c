@@ -19,6 +19,7 @@
 #include "shards/storage/log/loading_fiber.h"
 #include "shards/storage/log/move.h"
 #include "shards/storage/log/move_copy.h"
+#include "shards/storage/log/partial.h"
 #include "shards/storage/log/progress.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/replay.h"
@@ -175,6 +176,7 @@ static void loading_next(struct gf_op *op, int result)
 
 static void serve(struct gf_worker *worker)
 {
+    gf_partial_tick(worker);
     atomic_store(&worker->loading.serves, true);
     if (atomic_fetch_sub(&worker->server->loading, 1) > 1)
         return;

@@ -645,6 +645,7 @@ static const struct episode extras[] = {
     {.name = "strand-heir", .play = strand_heir},
     {.name = "old-seats", .play = sim_trial_old_seats},
     {.name = "rebuild", .play = sim_trial_rebuild},
+    {.name = "remind", .play = sim_trial_remind, .needs_copies = true},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

@@ -103,6 +103,36 @@ void sim_trial_retire(struct sim_cluster *cluster)
     sim_cluster_run(cluster, sim_cluster_span(cluster, 4));
 }
 
+static const char *orders_lack(struct sim_cluster *cluster)
+{
+    if (sim_health_lack(cluster))
+        return sim_health_lack(cluster);
+    return map_of(cluster->members)->drains.size > 0 ? "the map keeps a stored drain" : NULL;
+}
+
+/* A node is drained while it is down, so only the map can remember that. */
+void sim_trial_remind(struct sim_cluster *cluster)
+{
+    struct sim_member *member;
+
+    sim_course_add_spares(cluster, 1);
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_member_enter(&cluster->members[seat], 0)->settings.cluster_replace_after = 0;
+    gf_core_enter(NULL);
+    member = &cluster->members[1 + sim_below(cluster->world, cluster->size - 1)];
+    sim_course_get_busy(cluster);
+    sim_cluster_say(cluster, "FAULT crash, node %u", member->seat);
+    sim_member_crash(member, true, SIM_LASTING_NS);
+    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + SIM_AFTERMATH) * cluster->timeout_ns);
+    leaving = UINT64_C(1) << member->seat;
+    (void)sim_course_try(cluster->members, "CLUSTER DRAIN %s", sim_health_name(member));
+    sim_course_await(cluster, leaving_lack);
+    sim_member_rest(member, sim_cluster_span(cluster, 2));
+    sim_course_await(cluster, orders_lack);
+    if (!map_of(member)->nodes[sim_health_node(map_of(member), member)].is_drained)
+        sim_fail(cluster->world, "a drain is forgotten");
+}
+
 /* A leader follows an old wish until its next map, and takes in a node that the map does not want.
  * A real one does so only in the moment between its election and that map. */
 void sim_trial_relapse(struct sim_cluster *cluster)

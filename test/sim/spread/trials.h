@@ -8,6 +8,7 @@ struct gf_cluster_map;
 /* Of members (trials.c). */
 void sim_trial_regain(struct sim_cluster *cluster);
 void sim_trial_retire(struct sim_cluster *cluster);
+void sim_trial_remind(struct sim_cluster *cluster);
 void sim_trial_relapse(struct sim_cluster *cluster);
 void sim_trial_replace(struct sim_cluster *cluster);
 void sim_trial_lose_majority(struct sim_cluster *cluster);

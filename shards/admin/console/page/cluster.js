@@ -12,6 +12,7 @@ import { sum } from './report.js';
 // The flags of docs/runbook.md that do not read well after "is".
 const TROUBLES = {
   incomplete: 'is still getting the data',
+  'half-restored': 'has only a part of a restore',
   'bad-disk': 'has a disk that is full or hangs',
   'slow-disk': 'has a far slower disk than its peers',
   'full-memory': 'has reached maxmemory, and applies no entries',

@@ -2,6 +2,7 @@
 import { count, percent, plural, seconds, size } from './format.js';
 
 export const NEARLY_FULL = 0.9;
+const DISK_WARNING_PERCENT = 80; // GF_DISK_WARNING_PERCENT
 const CERTIFICATE_WARNING_S = 7 * 86400;
 const BACKUP_WARNING_S = 26 * 3600;
 const COLD_USABLE = 0.8; // GF_COLD_FULL_PERCENT
@@ -75,8 +76,24 @@ export function ownWarnings(info) {
   ].filter(Boolean);
 }
 
+// Each voter counts those that it reaches. The best count is that of the side which keeps the map.
+const bestVoter = nodes => nodes.filter(it => it.map_voters).sort((a, b) => b.map_voters_well - a.map_voters_well)[0];
+
+// These two take the figures of all nodes.
+export function votersNote(nodes) {
+  const it = bestVoter(nodes);
+  return it ? `${it.map_voters_well} of the map's ${it.map_voters} voters are well, and ${it.map_voters_spare || 'no'} more may fail.` : '';
+}
+
+export const marginWarnings = nodes => [
+  ...nodes.filter(it => it.disk_full_perc >= DISK_WARNING_PERCENT).map(it =>
+    `${it.name} is at ${percent(it.disk_full_perc / 100)} of what its disk can hold. ${size(it.disk_room)} are left until writes fail.`),
+  bestVoter(nodes)?.map_voters_well < bestVoter(nodes)?.map_voters && `Only ${votersNote(nodes)}`,
+].filter(Boolean);
+
 export const ownFaults = (info, health) => [
   health.message?.startsWith('NOTREADY') && `${health.message.replace('NOTREADY', 'Not ready:')}.`,
+  info.restore_unfinished && 'A restore is unfinished, so the data is not whole.',
   info.aof_last_write_status === 'err' ? 'The disk is full, so writes fail.' : refusal('This node', info.refuses_writes),
   info.tls_server_cert_expires_in_seconds === 0 && 'The certificate has expired.',
 ].filter(Boolean);

@@ -5,7 +5,7 @@ import { describe, figuresOf, isCluster, isSpread } from './cluster.js';
 import { $, badge, button, code, element, meter, note, replaceTable, table } from './dom.js';
 import { read } from './figures.js';
 import { count, microseconds, percent, perSecond, seconds, size } from './format.js';
-import { coldShare, destinations, lastBackup, NEARLY_FULL, ownFaults, ownWarnings } from './judge.js';
+import { coldShare, destinations, lastBackup, marginWarnings, NEARLY_FULL, ownFaults, ownWarnings, votersNote } from './judge.js';
 import { parse, sum } from './report.js';
 
 const POLL_MS = 2000;
@@ -61,14 +61,14 @@ function memoryOf({ used_memory: used, maxmemory: limit }) {
 // Of a node without figures, a spread cluster may still know the memory.
 function showNodes(cluster, reading, own) {
   const headings = ['Node', 'State', '>Requests / s', '>Runs / s', '>Latency', '>Errors / s', '>Memory', '>Free disk',
-    '>Backup', ...cluster.headings];
+    '>Room', '>Backup', ...cluster.headings];
   const label = name => cluster.nodes.length === 1 ? name
     : button(() => chooseNode(name), name, element('span.note', name === own ? ' · this' : ''));
   replaceTable('nodes', table(headings, cluster.nodes.map(node => {
     const it = reading.nodes.get(node.name) ?? {};
     return [label(node.name), badge(node.state, node.tone), perSecond(it.requests), perSecond(it.commands),
       microseconds(it.p99), perSecond(it.errors), memoryOf({ ...node, ...it }), size(it.free_disk),
-      seconds(it.backup_age_sec), ...node.cells];
+      size(it.disk_room), seconds(it.backup_age_sec), ...node.cells];
   })));
 }
 
@@ -132,13 +132,15 @@ async function refresh() {
   const hasAll = !(figures instanceof Error);
   const reading = read(figuresOf(info, hasAll ? parse(figures) : info));
   const cluster = describe(info, parse(status instanceof Error ? '' : status), name => hasAll && !reading.nodes.has(name));
+  const nodes = [...reading.nodes.values()];
+  const summary = `${cluster.summary} ${votersNote(nodes)}`.trim();
   const faults = [...ownFaults(info, health), ...cluster.faults];
-  const reasons = [...faults, ...cluster.warnings, ...ownWarnings(info)];
+  const reasons = [...faults, ...cluster.warnings, ...marginWarnings(nodes), ...ownWarnings(info)];
   if (status instanceof Error) reasons.push(`The state of the nodes is unknown: ${status.message}`);
   if (!hasAll) reasons.push(`The figures are only this node's: ${figures.message}`);
-  if (faults.length > 0) showHealth('Unhealthy', 'bad', reasons, cluster.summary);
-  else if (reasons.length > 0) showHealth('Needs attention', 'warn', reasons, cluster.summary);
-  else showHealth('Healthy', 'good', [], cluster.summary);
+  if (faults.length > 0) showHealth('Unhealthy', 'bad', reasons, summary);
+  else if (reasons.length > 0) showHealth('Needs attention', 'warn', reasons, summary);
+  else showHealth('Healthy', 'good', [], summary);
   showMoves(cluster.moves);
   showNodes(cluster, reading, figuresOf(info, info)[0]?.name);
   offerNodes(cluster.nodes.map(node => node.name));

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/wire_format.h"
 
 #define PARTITIONS 4
@@ -125,6 +126,31 @@ Test(cluster_map, next_life_keeps_its_partitions_empty_and_stays_drained)
     cr_expect(map.partitions[1].since == 2 && map.partitions[1].move == 0);
     cr_expect(map.partitions[2].since == 8 && map.partitions[2].came_by == 0);
     cr_expect(gf_cluster_map_is_valid(&map));
+}
+
+/* Release 0.3 refuses a map with further bytes. */
+Test(cluster_map, drain_of_a_forgotten_node_is_written_from_version_4)
+{
+    struct gf_map_node node = {.name = "gone:1", .is_drained = true};
+
+    gf_map_drains_add(&map, &node);
+    map.is_partial = true;
+    map.cluster_version = GF_MAP_VERSIONED;
+    cr_assert(is_read_back());
+    cr_expect(!gf_map_drains_find(&parsed, &node) && !parsed.is_partial);
+    map.cluster_version = GF_MAP_DRAINS;
+    cr_assert(is_read_back());
+    gf_cluster_map_copy(&map, &parsed);
+    cr_assert(add("gone:1", 20));
+    cr_expect(map.nodes[1].is_drained && map.is_partial);
+}
+
+Test(cluster_map, oldest_drain_gives_way)
+{
+    for (uint64_t id = 1; id <= GF_DRAIN_ORDERS_MAX + 1; id++)
+        gf_map_drains_add(&map, &(struct gf_map_node){.id = id});
+    cr_expect_null(gf_map_drains_find(&map, &(struct gf_map_node){.id = 1}));
+    cr_expect_not_null(gf_map_drains_find(&map, &(struct gf_map_node){.id = 2}));
 }
 
 Test(cluster_map, hand_over_begins_an_ownership_that_names_its_move)
