@@ -29,6 +29,7 @@ static const char usage[] =
     "  --load-module PATHS  verify, restore without DIR: the server's modules, with spaces\n"
     "  --slice MB         restore without DIR: replay about so much at once (256, or less)\n"
     "  --without-replay   verify only the checksums and the format\n"
+    "  --accept-partial   verify, restore without DIR: allow a backup of an unfinished restore\n"
     "  --keep N           take, archive, prune: keep the newest N backups (all)\n"
     "  --keep-for SPAN    and what is needed to go back so far: 30s, 15m, 12h, 7d\n"
     "  --full-every SPAN  archive: begin a new full backup so often (1d)\n"
@@ -170,6 +171,7 @@ int main(int argc, char **argv)
         {"--load-module", VERIFY | INTO_SERVER, .text = &request.modules},
         {"--slice", INTO_SERVER, .number = &request.slice_size, .parse = count_parse},
         {"--without-replay", VERIFY, .flag = &request.without_replay},
+        {"--accept-partial", VERIFY | INTO_SERVER, .flag = &request.accepts_partial},
         {"--keep", TAKE | ARCHIVE | PRUNE, .number = &request.keep_count, .parse = count_parse,
          .needs_store = true},
         {"--keep-for", TAKE | ARCHIVE | PRUNE, .number = &request.keep_ms,

@@ -20,6 +20,7 @@ struct backup_request {
     uint64_t slice_size; /* MB that a restore replays at once; 0 = by the target */
     const char *modules; /* for the server that the tool starts, or NULL */
     bool names_server;   /* --host or --port is given */
+    bool accepts_partial;
     bool without_replay;
     bool without_settings;
     bool is_quiet;

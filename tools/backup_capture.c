@@ -20,6 +20,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/storage/log/partial.h"
 #include "tools/backup_chunks.h"
 #include "tools/backup_cut.h"
 #include "tools/progress.h"
@@ -38,6 +39,7 @@
 #define CHUNK_SIZE (1u << 20) /* bytes that make a chunk worth passing on */
 
 #define LOG_IS_GONE "its log was rewritten or replaced since the last read"
+#define IS_PARTIAL "its data is not whole, because a restore is unfinished: " GF_PARTIAL_ADVICE
 
 struct capture {
     struct backup_nodes nodes;
@@ -50,6 +52,7 @@ struct capture {
     struct gf_log_place *places; /* by partition: how far it has been read; owned */
     struct backup_cut cut;       /* ... and how far it is to be; its places are owned */
     bool has_cut;                /* that is yet to be read */
+    bool has_mark;
     uint64_t shared_version;
     struct gf_buf chunk;
 };
@@ -353,6 +356,12 @@ static bool cut_read(struct capture *capture)
     return state == GF_TAIL_REACHED;
 }
 
+/* No mark ever has a part of a restore, so whatever a backup offers is whole. */
+static bool may_skip_mark(struct capture *capture)
+{
+    return capture->has_mark && capture->sink->gap && capture->sink->gap(capture->sink);
+}
+
 /* All nodes have answered just before a cut. A silent one would keep the others' writes waiting.
  * A spread cluster's cut stays good when a partition moves on: its terms tell if it was lost. */
 static bool cut_capture(struct capture *capture)
@@ -362,6 +371,8 @@ static bool cut_capture(struct capture *capture)
     if (!capture->has_cut) {
         if (readers_step(capture, false) >= GF_TAIL_BROKEN || !cut_take_with_shared(capture))
             return false;
+        if (capture->cut.is_partial && !may_skip_mark(capture))
+            return backup_node_refuse(&capture->nodes.contact, IS_PARTIAL);
         capture->has_cut = true;
         capture->are_open = !capture->cut.has_moved;
     }
@@ -394,8 +405,9 @@ static bool capture_run(struct capture *capture)
         capture->failing_since_ms = 0;
         capture->renewals_count = 0;
         chunk_end(capture);
-        if (!capture->sink->mark(capture->sink, capture->cut.time_ms))
+        if (!capture->cut.is_partial && !capture->sink->mark(capture->sink, capture->cut.time_ms))
             return true;
+        capture->has_mark = true;
         now_ms = progress_now_ms();
         progress_rest(next_ms > now_ms ? next_ms - now_ms : 0);
     }

@@ -19,6 +19,9 @@ struct backup_sink {
     void (*chunk)(struct backup_sink *sink, struct gf_bytes chunk);
     /* time_ms is Unix time, and rises. Returns whether to go on to another mark, a second later. */
     bool (*mark)(struct backup_sink *sink, uint64_t time_ms);
+    /* In place of a later mark, while a restore is unfinished. Returns whether to wait for its end.
+     * NULL: no. The first mark is never waited for. */
+    bool (*gap)(struct backup_sink *sink);
     uint64_t id;        /* random */
     int refused_status; /* of the program, if a node refuses the user at the start */
 };

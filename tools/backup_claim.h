@@ -10,9 +10,10 @@
  */
 #pragma once
 
+#include "shards/storage/log/partial.h"
 #include "tools/backup_room.h"
 
-#define BACKUP_CLAIM_KEY "gofish-backup:unfinished-restore"
+#define BACKUP_CLAIM_KEY GF_PARTIAL_KEY
 
 struct backup_claim {
     struct backup_link link;

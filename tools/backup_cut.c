@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "shards/base/placement/wire_format.h"
+#include "shards/storage/log/partial.h"
 
 /* A hold lasts for a round trip to the slowest node. Only if that fails just then does it last for
  * this limit, which doubles while it proves too short. */
 #define HOLD_MS_MIN 25u
 
 #define REQUEST_SIZE_MAX 64
+#define QUESTION "PREPARE 2" /* no reader has an even id, so it changes nothing */
 
 static bool all_send(const struct backup_cut *cut, const char *request)
 {
@@ -22,23 +24,23 @@ static bool all_send(const struct backup_cut *cut, const char *request)
     return true;
 }
 
-static bool all_ask(const struct backup_cut *cut, const char *request)
+static bool all_ask(struct backup_cut *cut, const char *request)
 {
     if (!all_send(cut, request))
         return false;
     for (struct backup_node *node = NULL; (node = backup_nodes_next_source(cut->nodes, node));) {
         if (!backup_node_receive(node, '+'))
             return false;
+        cut->is_partial |= gf_bytes_is(node->answer.text, GF_PARTIAL_CODE);
     }
     return true;
 }
 
-/* No reader has an even id, so the question changes nothing. */
 bool backup_cut_learn(struct backup_cut *cut)
 {
     GF_ASSERT(cut->reader % 2 == 1);
     cut->needs_locks = false;
-    if (!all_send(cut, "PREPARE 2"))
+    if (!all_send(cut, QUESTION))
         return false;
     for (struct backup_node *node = NULL; (node = backup_nodes_next_source(cut->nodes, node));) {
         if (!backup_node_receive_if_known(node, &cut->needs_locks))
@@ -128,7 +130,7 @@ static enum backup_cut_result unlocked_take(struct backup_cut *cut)
     else if (result == GF_CUT_LATE)
         cut->hold_ms =
             2 * cut->hold_ms < GF_ARCHIVE_HOLD_MS_MAX ? 2 * cut->hold_ms : GF_ARCHIVE_HOLD_MS_MAX;
-    if (result == GF_CUT_BROKEN)
+    if (result == GF_CUT_BROKEN || (result == GF_CUT_GOOD && !all_ask(cut, QUESTION)))
         return BACKUP_CUT_FAILED;
     return result == GF_CUT_GOOD ? BACKUP_CUT_TAKEN : BACKUP_CUT_AGAIN;
 }
@@ -140,7 +142,7 @@ enum backup_cut_result backup_cut_take(struct backup_cut *cut)
 
     memset(cut->places, 0, count * sizeof(*cut->places));
     cut->time_ms++;
-    cut->has_moved = false;
+    cut->has_moved = cut->is_partial = false;
     result = cut->needs_locks ? locked_take(cut) : unlocked_take(cut);
     for (uint32_t id = 0; id < count && result == BACKUP_CUT_TAKEN; id++) {
         if (cut->places[id].index != 0)

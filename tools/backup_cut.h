@@ -11,6 +11,7 @@ struct backup_cut {
 
     uint64_t time_ms; /* rises, and is later than any write in front of the cut */
     bool has_moved;   /* some partition is no longer served where it is read */
+    bool is_partial;  /* a restore was unfinished just before or after it */
     bool needs_locks; /* some node is of release 0.2 */
     uint32_t hold_ms;
 };

@@ -80,6 +80,8 @@ static void room_step(void *context)
 static void slices_weigh(struct backup_load *load)
 {
     for (struct backup_range range = {0}; slice_next(load, &range);) {
+        if (!backup_scratch_is_whole(&load->scratch))
+            client_stop("nothing was restored");
         load->keys_size += slice_size(&load->source);
         load->keys_count += slice_count(load);
         progress_tell(&load->progress, "measured %" PRIu64 " keys", load->keys_count);

@@ -63,7 +63,7 @@ static _Noreturn void child_run(int fd, const struct backup_request *request, co
     cores_count = records_restore(fd, &target);
     if (cores_count > 0) {
         backup_target_finish(&target);
-        is_good = backup_scratch_start(&scratch, cores_count);
+        is_good = backup_scratch_start(&scratch, cores_count) && backup_scratch_is_whole(&scratch);
     }
     backup_scratch_close(&scratch);
     _exit(is_good ? EXIT_SUCCESS : CLIENT_FAILED);

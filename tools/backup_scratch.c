@@ -9,9 +9,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/driver_ask.h"
 #include "core/log.h"
 #include "core/text.h"
 #include "core/thread.h"
+#include "shards/storage/log/partial.h"
 #include "tools/backup_file.h"
 
 #define READY " ready on port " /* in the server's log */
@@ -167,6 +169,23 @@ bool backup_scratch_start(struct backup_scratch *scratch, uint16_t cores_count)
     }
     gf_buf_deinit(&complaints);
     return scratch->server != 0;
+}
+
+/* HEALTH needs none of the backup's passwords. It may still say that indexes are being built. */
+bool backup_scratch_is_whole(const struct backup_scratch *scratch)
+{
+    char line[GF_ASK_LINE_MAX];
+    const char *failure = gf_driver_ask(scratch->socket, 0, "HEALTH\r\n", line);
+
+    if (failure)
+        client_fail(CLIENT_FAILED, "the tool's own server does not answer: %s", failure);
+    if (scratch->request->accepts_partial || !strstr(line, GF_PARTIAL_TEXT))
+        return true;
+    fprintf(stderr,
+            "%s: the data is not whole: it was taken during an unfinished restore. "
+            "Choose another backup, or give --accept-partial\n",
+            scratch->name);
+    return false;
 }
 
 void backup_scratch_stop(struct backup_scratch *scratch)

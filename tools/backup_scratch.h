@@ -34,3 +34,7 @@ void backup_scratch_close(struct backup_scratch *scratch);
  * printed. backup_scratch_stop - ends it, and removes its data directory. */
 bool backup_scratch_start(struct backup_scratch *scratch, uint16_t cores_count);
 void backup_scratch_stop(struct backup_scratch *scratch);
+
+/* backup_scratch_is_whole - of a server that runs. false: the backup was taken during an unfinished
+ * restore, as releases before 0.4 do, and the user has not accepted that. It has been printed. */
+bool backup_scratch_is_whole(const struct backup_scratch *scratch);

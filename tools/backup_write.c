@@ -36,6 +36,7 @@ struct writer {
     uint64_t stored_ms;                  /* the last mark that is stored, or 0 */
     uint64_t sync_due_ms, report_due_ms; /* by progress_now_ms */
     bool ends_at_mark;
+    bool is_in_gap;
     void (*full_done)(void);
 };
 
@@ -181,6 +182,9 @@ static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
     bool is_first = writer->part.header.last_ms == 0;
 
     writer_add(writer, (struct backup_record){.time_ms = time_ms});
+    if (writer->is_in_gap)
+        fprintf(stderr, "%s: the data is whole again\n", writer->name.text);
+    writer->is_in_gap = false;
     if (writer->ends_at_mark)
         return false;
     /* One more mark follows, because this cut may be older than the signal. */
@@ -198,11 +202,27 @@ static bool sink_mark(struct backup_sink *sink, uint64_t time_ms)
     return true;
 }
 
+static bool sink_gap(struct backup_sink *sink)
+{
+    struct writer *writer = gf_container(sink, struct writer, sink);
+
+    if (!writer->is_in_gap)
+        fprintf(
+            stderr,
+            "%s: warning: a restore is unfinished; no moment is stored until the data is whole\n",
+            writer->name.text);
+    writer->is_in_gap = true;
+    if (writer->stored_ms < writer->part.header.last_ms)
+        writer_sync(writer);
+    return !writer->ends_at_mark && !stop_is_asked();
+}
+
 static void writer_open(struct writer *writer)
 {
     writer->sink =
         (struct backup_sink){.chunk = sink_chunk,
                              .mark = sink_mark,
+                             .gap = sink_gap,
                              .refused_status = writer->full_done ? BACKUP_REFUSED : CLIENT_FAILED};
     writer->store = backup_store_open(&writer->request->location);
     if (getentropy(&writer->part.header.id, sizeof(writer->part.header.id)) != 0)

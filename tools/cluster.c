@@ -483,6 +483,23 @@ static int run_spread(struct client *client, const struct arguments *arguments)
                               : spread_drain(client, &options);
 }
 
+/* Returns whether it has any trouble. */
+static bool single_print(const struct notes *notes)
+{
+    bool has_trouble = notes_print_refusal("This single node", notes->refusal);
+
+    return notes_print_disk("This single node", notes) || has_trouble || notes->is_partial;
+}
+
+/* CLUSTER FIGURES waits a second for a node that hangs. */
+static void disks_print(struct client *client, const struct notes *notes, unsigned timeout_s)
+{
+    fflush(stdout);
+    ask_limit(timeout_s + 2);
+    notes_print_disks(client, notes);
+    ask_limit(0);
+}
+
 /* A node that hangs or is cut off is a common reason to run this program. The limit also covers the
  * name lookup and the connect. */
 int main(int argc, char **argv)
@@ -491,6 +508,7 @@ int main(int argc, char **argv)
     struct client client;
     struct gf_bytes info;
     struct notes notes;
+    bool is_spread, is_single;
     int exit_status;
 
     ask_limit(arguments.timeout_s);
@@ -498,15 +516,21 @@ int main(int argc, char **argv)
     info = ask(&client, (const char *[]){"INFO", "replication", "cluster", "persistence", NULL});
     ask_limit(0);
     notes = notes_parse(info);
-    if (text_after(info, "cluster_map_version:", "\r").size > 0)
+    is_spread = text_after(info, "cluster_map_version:", "\r").size > 0;
+    is_single = !is_spread && text_after(info, "own_node:", "\r").size == 0;
+    if (is_spread)
         exit_status = run_spread(&client, &arguments);
-    else if (is_action(&arguments, "status") && text_after(info, "own_node:", "\r").size == 0 &&
-             notes_print_refusal("This single node", notes.refusal))
+    else if (is_action(&arguments, "status") && is_single && single_print(&notes))
         exit_status = STATUS_DEGRADED;
     else
         exit_status = run_with_leader(&client, &arguments, info);
-    if (is_action(&arguments, "status"))
+    if (is_action(&arguments, "status")) {
+        if (!is_single)
+            disks_print(&client, &notes, arguments.timeout_s);
+        if (notes_print_restore(&notes) && exit_status != STATUS_NO_LEADER)
+            exit_status = STATUS_DEGRADED;
         notes_print_backup(&notes);
+    }
     client_close(&client);
     return exit_status;
 }

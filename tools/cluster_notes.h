@@ -1,4 +1,4 @@
-/* What the action status says below its table: writes that are refused, and the last backup. */
+/* What the action status says below its table: refused writes, disks, restores and backups. */
 #pragma once
 
 #include "tools/cluster_ask.h"
@@ -13,9 +13,18 @@ bool notes_print_refusal(const char *node, const char *refusal);
 /* Of the node that is asked. */
 struct notes {
     const char *refusal;
-    bool has_backups;     /* it has a log, and its release can back that up */
-    int64_t backup_age_s; /* -1: it knows of none */
+    bool is_partial;                 /* a restore is unfinished */
+    int64_t disk_percent, disk_room; /* 0: not known */
+    bool has_backups;                /* it has a log, and its release can back that up */
+    int64_t backup_age_s;            /* -1: it knows of none */
 };
 
 struct notes notes_parse(struct gf_bytes info);
 void notes_print_backup(const struct notes *notes);
+
+/* These return whether they have printed anything. */
+bool notes_print_restore(const struct notes *notes);
+bool notes_print_disk(const char *node, const struct notes *notes);
+
+/* notes_print_disks - of all nodes of a cluster that answer. It is the last use of the client. */
+void notes_print_disks(struct client *client, const struct notes *own);

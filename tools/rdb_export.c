@@ -23,6 +23,7 @@
 #include "protocol/rdb/trie.h"
 #include "protocol/rdb/requests.h"
 #include "protocol/rdb/writer.h"
+#include "shards/storage/log/partial.h"
 #include "tools/about.h"
 #include "tools/client.h"
 #include "tools/old_dump.h"
@@ -49,7 +50,7 @@ static const char usage[] =
     "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, also JSON, Bloom filters, suggestions\n"
     "  --accept LIST      write the file in spite of these, separated by commas: trees,\n"
-    "                     field-expiry, stream-marks, old-streams, moves\n"
+    "                     field-expiry, stream-marks, old-streams, moves, partial\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Each key is as it was at one moment, but not all keys at the same one. What the file\n"
@@ -367,6 +368,15 @@ static void facts_check(struct export *export)
         client_fail(CLIENT_FAILED, "the server's copy of its source is not complete");
 }
 
+/* Before the first key, because the restore may end during the export. */
+static void restore_check(struct export *export)
+{
+    struct client_element type = ask(export, "TYPE", GF_BYTES(GF_PARTIAL_KEY));
+
+    if (type.type == '+' && gf_bytes_is(type.text, "string"))
+        rdb_losses_add(&export->losses, RDB_LOSS_PARTIAL, NULL);
+}
+
 static void content_write(struct export *export)
 {
     int64_t moves = count_ask(export, "MOVES");
@@ -378,6 +388,7 @@ static void content_write(struct export *export)
                     "data that moves during the export would be missed unnoticed: the check needs "
                     "go-fish 0.3.0 and a user with +replconf. Or stop all writes, and give "
                     "--accept moves");
+    restore_check(export);
     libraries_write(export);
     databases_write(export);
     facts_check(export);

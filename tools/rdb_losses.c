@@ -31,6 +31,9 @@ static const struct {
                         .refusal = "RENAME, LMOVE or the like may have moved data past the export; "
                                    "CLIENT PAUSE prevents that",
                         .summary = {"moved data may be missing in", "file"}},
+    [RDB_LOSS_PARTIAL] = {.name = "partial",
+                          .refusal = "the data is not whole; finish the restore that has begun",
+                          .summary = {"the keys of an unfinished restore are missing in", "file"}},
 };
 
 void rdb_losses_accept(struct rdb_losses *losses, const char *list)
@@ -65,7 +68,7 @@ void rdb_losses_add(struct rdb_losses *losses, enum rdb_loss loss, const struct 
 void rdb_losses_show(const struct rdb_losses *losses, bool is_quiet)
 {
     for (size_t i = 0; i < RDB_LOSSES_COUNT; i++) {
-        if (losses->counts[i] > 0 && (!is_quiet || i == RDB_LOSS_TREES))
+        if (losses->counts[i] > 0 && (!is_quiet || i == RDB_LOSS_TREES || i == RDB_LOSS_PARTIAL))
             fprintf(stderr, "%s %" PRIu64 " %s\n", rows[i].summary[0], losses->counts[i],
                     rows[i].summary[1]);
     }

@@ -12,6 +12,7 @@ enum rdb_loss {
     RDB_LOSS_STREAM_MARKS,
     RDB_LOSS_OLD_STREAMS,
     RDB_LOSS_MOVES,
+    RDB_LOSS_PARTIAL,
     RDB_LOSSES_COUNT,
 };
 

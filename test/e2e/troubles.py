@@ -228,7 +228,11 @@ class Table:
         self.load.growth = 200
         if self.has_logs:
             self.check_named("bad-disk", has_reason=isinstance(self.cluster, Spread))
-            junk.unlink()
+        else:   # it votes for the map
+            self.until(lambda: alerts_satisfy(self.cluster, 'ALERTS{alertname="GofishDiskNearlyFull"}'), 1)
+            self.check_writes()
+            self.until(lambda: self.health() == "")
+        junk.unlink()
         self.check_silent()
 
     def test_full_memory(self):

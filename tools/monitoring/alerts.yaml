@@ -65,6 +65,33 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} knows of partitions with too few copies."}
 
+      - alert: GofishVoterMissing
+        expr: gofish_map_voters_well < gofish_map_voters
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A voter of the map is down for {{ $labels.instance }}, has no vote, or has a full disk."}
+
+      - alert: GofishNoSpareVoter
+        expr: gofish_map_voters_spare == 0
+        for: 15m
+        labels: {severity: critical}
+        annotations: {summary: "If one more voter of the map fails for {{ $labels.instance }}, no node serves."}
+
+      - alert: GofishRestoreUnfinished
+        expr: gofish_restore_unfinished == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has only a part of a backup. Finish the restore."}
+
+      # The second line is for a disk that others fill, beside a small log.
+      - alert: GofishDiskNearlyFull
+        expr: >-
+          gofish_disk_full_ratio >= 0.8 or
+          gofish_disk_room_bytes < 0.5 * (gofish_disk_room_bytes offset 1h)
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is running out of room on its disk, where writes fail."}
+
       - alert: GofishDiskFull
         expr: gofish_log_disk_full == 1
         for: 1m

@@ -119,6 +119,56 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'gofish_map_voters{instance="ill"}', values: '5x20'}
+      - {series: 'gofish_map_voters{instance="well"}', values: '3x20'}
+      - {series: 'gofish_map_voters_well{instance="ill"}', values: '4x20'}
+      - {series: 'gofish_map_voters_well{instance="well"}', values: '3x20'}
+    alert_rule_test:
+      - alertname: GofishVoterMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "A voter of the map is down for ill, has no vote, or has a full disk."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_map_voters_spare{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_map_voters_spare{instance="well"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishNoSpareVoter
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "If one more voter of the map fails for ill, no node serves."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_restore_unfinished{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_restore_unfinished{instance="well"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishRestoreUnfinished
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill has only a part of a backup. Finish the restore."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_disk_full_ratio{instance="ill"}', values: '0.8x80'}
+      - {series: 'gofish_disk_full_ratio{instance="well"}', values: '0.79x80'}
+      - {series: 'gofish_disk_room_bytes{instance="ill2"}', values: '1000-10x80'}
+      - {series: 'gofish_disk_room_bytes{instance="well"}', values: '1000-1x80'}
+    alert_rule_test:
+      - alertname: GofishDiskNearlyFull
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill is running out of room on its disk, where writes fail."}
+          - exp_labels: {instance: ill2, severity: warning}
+            exp_annotations: {summary: "ill2 is running out of room on its disk, where writes fail."}
+
+  - interval: 1m
+    input_series:
       - {series: 'gofish_log_disk_full{instance="ill"}', values: '1x20'}
       - {series: 'gofish_log_disk_full{instance="well"}', values: '0x20'}
     alert_rule_test:
