@@ -19,7 +19,8 @@ STREAMS = ("MULTI;SET job# x;INCR jobs;EXEC;PING;INCR jobs;REPLCONF GETACK *",
            "MSET a# 1 b# 2 c# 3;DEL a# b#",
            "RENAME c# d#;LPUSH todo #;RPOPLPUSH todo done",
            "SELECT 1;INCR jobs;MULTI;INCR jobs;SELECT 0;INCR jobs;EXEC",
-           "INCR jobs;PUBLISH news #",
+           "INCR jobs",
+           "SET text #;PUBLISH news #",
            "JSON.SET doc# $ {};JSON.MSET doc# $.a # doc# $.no.parent 1")
 NEW_INCRS = """for i = 1, 100000 do
     local new = redis.call('INFO', 'commandstats'):match('cmdstat_incr:calls=(%d+)') - ARGV[1]
@@ -91,6 +92,20 @@ class Following(Case):
             wait_for(self.talker, state="stopped", error="OOM")
             self.assertEqual(resp.plain(call(self.talker, "LRANGE", key, 0, -1)), [b"1", b"2"], text)
 
+    def check_nothing_runs_behind_an_error(self, *nodes):
+        keys = [f"later{number}" for number in range(12)]   # on all cores and nodes
+        sets, pushes = (";".join(f"{name} {key} x" for key in keys) for name in ("SET", "RPUSH"))
+        for text in (f"INCR text;{sets}", f"INCR text;APPEND text x;{pushes}", f"SET text w NO;{sets}",
+                     f"PEXPIREAT text never;{sets}", f"SELECT 99;{sets}", f"RENAME none other;{pushes}",
+                     f"MULTI;INCR text;APPEND text x;{sets};EXEC", f"MULTI;INCR text;FLUSHALL;{sets};EXEC",
+                     f"MSET a 1 b 1;LSET none 0 x;MSET text w b 2;{pushes}"):
+            self.begin(*nodes)
+            self.send_together(encode(text))
+            wait_for(self.talker, state="stopped", error="has failed here")
+            self.assertNotIn("not run", info(self.talker)["source_error"])
+            self.assertEqual(call(self.talker, "EXISTS", *keys).value, 0, text)
+            self.assertEqual(call(self.talker, "GET", "text").value, b"v", text)
+
 
 class OneNode(Following):
     def setUp(self):
@@ -104,6 +119,9 @@ class OneNode(Following):
 
     def test_nothing_builds_on_a_refused_write(self):
         self.check_nothing_builds_on_a_refused_write(self.server)
+
+    def test_nothing_runs_behind_an_error(self):
+        self.check_nothing_runs_behind_an_error(self.server)
 
     def test_half_a_transaction_neither_runs_nor_holds_up_the_others(self):
         half = encode("MULTI;INCR a")
@@ -146,6 +164,7 @@ class OneNode(Following):
             self.begin(self.server)
             self.send_together(encode(f"MSET a 1 b 1;{text};MSET a 2 b 2"))
             wait_for(self.server, state="stopped", error=why)
+            self.assertNotEqual(call(self.server, "GET", "a").value, b"2", text)
 
 
 class Latency(Following):
@@ -176,18 +195,21 @@ class Clusters(Following):
         with Cluster(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 2)) as cluster:
             cluster.wait_ready()
             self.check_shared_commits(*cluster)
+            self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
 
     def test_spread_with_copies(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster)
+            self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
 
     def test_spread_cache(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster, is_cache=True)
+            self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
 
 

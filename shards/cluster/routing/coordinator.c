@@ -562,6 +562,21 @@ static enum gf_txn_verdict exec_refuse_for_room(struct gf_coordinator *c, struct
     return GF_TXN_GO;
 }
 
+/* The commands behind the error of a halted job may have been sent ahead (calls.c). So all of its
+ * writes are taken back, but its reply stays, to name the error. */
+static enum gf_txn_verdict queue_run(struct gf_coordinator *c, struct gf_job *job)
+{
+    enum gf_txn_verdict verdict = job->run(c->batch, job);
+
+    GF_ASSERT(!c->own);
+    if (job->is_halted && c->has_written && c->failure == GF_TXN_GO) {
+        gf_coordinator_release(c);
+        gf_logged_drop_messages(&c->batch->hold, true);
+        c->has_written = false;
+    }
+    return verdict;
+}
+
 static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job)
 {
     struct gf_reply reply;
@@ -572,7 +587,7 @@ static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job
         return c->failure == GF_TXN_NO_MEMORY ? exec_refuse_for_room(c, &reply) : c->failure;
     c->needs_room = false;
     if (gf_watches_check(c, job->conn))
-        return job->run(c->batch, job);
+        return queue_run(c, job);
     gf_reply_null_array(&reply);
     return c->failure;
 }

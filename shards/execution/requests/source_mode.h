@@ -4,6 +4,8 @@
 
 #include "shards/execution/requests/admission.h"
 
+struct gf_chain;
+
 /* gf_source_mode_user - the user that writes for the source now. In a spread cluster it changes
  * with the map's leader, so that a former one cannot write on. */
 uint64_t gf_source_mode_user(const struct gf_worker *worker);
@@ -19,6 +21,11 @@ void gf_source_mode_note_error(struct gf_worker *worker, const struct gf_command
                                enum gf_message_id error);
 enum gf_message_id gf_source_mode_refusal(const struct gf_worker *worker,
                                           const struct gf_command *command);
+
+/* gf_source_mode_is_failure - this reply is an error that ends the copy. gf_source_mode_has_failed
+ * - the command's reply is one, or has one among its elements. */
+bool gf_source_mode_is_failure(struct gf_bytes reply);
+bool gf_source_mode_has_failed(const struct gf_command *command, struct gf_chain *reply);
 
 /* gf_source_mode_is_stale - that user writes for a source that another node has taken over. A job
  * asks again after it has waited. */

@@ -279,11 +279,10 @@ static bool may_log_draft(const struct gf_worker *worker, const struct gf_queued
 }
 
 /* The source's many commands may have been grouped into it (from_redis/group.h), so it must pause
- * between them too. A group has no command that would need the token. */
-static bool may_be_group(const struct gf_conn *conn)
+ * between them too. And it must end at its first error. */
+static bool is_of_source(const struct gf_conn *conn)
 {
-    return (conn->attention & GF_ATTENTION_SOURCE) &&
-           (conn->transaction->flags & (GF_WRITE | GF_ALL_KEYS | GF_NOSCRIPT)) == GF_WRITE;
+    return (conn->attention & GF_ATTENTION_SOURCE) && (conn->transaction->flags & GF_WRITE);
 }
 
 /* Of libraries, indexes, users or shared settings (scripts/changes.h). */
@@ -373,7 +372,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     while ((link = gf_list_pop_front(&conn->watches)))
         gf_list_push_back(&transaction->watches, link);
-    if (may_be_group(conn) || walks_cold(conn) || goes_as_script(worker, transaction)) {
+    if (is_of_source(conn) || walks_cold(conn) || goes_as_script(worker, transaction)) {
         worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
         return true;
     }

@@ -12,6 +12,7 @@
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/session.h"
+#include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/script_store/caseless.h"
 #include "shards/execution/script_store/catalog.h"
@@ -102,6 +103,23 @@ static bool guard_run(struct gf_batch *batch, struct gf_job *job, const struct g
     return has_passed;
 }
 
+/* The source has had no error, so its later commands build on what this one was to do. */
+static void source_command_run(struct gf_batch *batch, struct gf_job *job,
+                               const struct gf_queued *queued)
+{
+    struct gf_chain reply = {0};
+
+    if (job->is_halted) {
+        gf_chain_append(&job->request->reply,
+                        GF_BYTES("-ERR not run, because of an earlier error\r\n"));
+        return;
+    }
+    command_run(batch, job, queued, &reply);
+    job->is_halted = gf_source_mode_has_failed(queued->command, &reply);
+    gf_chain_splice(&job->request->reply, &reply);
+    gf_chain_clear(&reply);
+}
+
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
  * plain commands need room. Over nodes, the coordinator asks the nodes of the keys. */
 static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction *transaction)
@@ -127,6 +145,7 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
     if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction, job->request))
         return verdict;
     hold->may_restart = false;
+    job->is_halted = false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
 
@@ -139,6 +158,8 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
             script_run(batch, job, queued, admitted);
         else if (queued->command->traits & GF_GUARDS)
             is_fenced = !guard_run(batch, job, queued);
+        else if (GF_USER_IS_SOURCE(job->user))
+            source_command_run(batch, job, queued);
         else
             command_run(batch, job, queued, &job->request->reply);
     }

@@ -44,6 +44,7 @@ struct gf_job {
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;
     bool has_published;
+    bool is_halted;          /* a transaction of REPLICAOF's source has ended at an error */
     struct gf_op delivery;   /* waits until the other nodes have its messages */
     bool is_strict;          /* it has called a strict command (modules/strict.h) on this node */
     uint32_t denials_logged; /* by attempts of its script that began again */

@@ -87,7 +87,6 @@ static void group_begin(struct stream *stream, struct gf_bytes rest)
     struct gf_source_group_limits limits = {
         .parser = &worker->parser_limits,
         .reply_size_max = worker->output_limits[GF_OUTPUT_NORMAL].hard_size,
-        .crosses_nodes = worker->layout.splits_keys,
         .is_cache = worker->layout.splits_keys && !worker->layout.has_copies,
     };
     size_t size = gf_source_group_size(translator_of(stream), &limits, rest);
@@ -108,16 +107,16 @@ static void group_end(struct stream *stream)
     stream->translator.is_in_group = false;
 }
 
-/* A core that has refused a write refuses the later ones (requests/source_mode.h), but the other
- * cores do not know of that. So a write that may need several of them has a batch to itself. */
+/* The commands of a batch run side by side on all cores and nodes. So only those share one that
+ * cannot fail, but for a lack of room (requests/source_mode.h). */
 static void batch_choose(struct stream *stream, uint32_t words_count, struct gf_bytes rest)
 {
     struct gf_source_traits traits =
         gf_source_traits_of(translator_of(stream), stream->words.items, words_count);
 
-    if (stream->is_batch_closed || traits.may_span_slots)
+    if (stream->is_batch_closed || traits.needs_own_batch)
         (void)gf_source_writer_flush(stream->writer); /* after a failure, it drops the rest */
-    stream->is_batch_closed = traits.may_span_slots;
+    stream->is_batch_closed = traits.needs_own_batch;
     if (traits.may_begin_group)
         group_begin(stream, rest);
 }

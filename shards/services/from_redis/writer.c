@@ -36,15 +36,12 @@ static const char *advice_for(const struct gf_worker *worker, struct gf_bytes er
            "replicaof-skip-indexes yes.";
 }
 
-/* Each primary of a cluster passes the same FUNCTION DELETE on. RedisBloom passes on the items
- * that a full filter has refused. */
 static void element_check(struct gf_source_writer *writer, struct gf_bytes label,
                           struct gf_bytes reply)
 {
     struct gf_bytes text;
 
-    if (!gf_resp_is(reply, '-') || gf_text_take(&reply, "-ERR Library not found") ||
-        gf_text_take(&reply, "-ERR non scaling filter is full"))
+    if (!gf_source_mode_is_failure(reply))
         return;
     text = gf_text_skip(gf_text_cut(&reply, '\r'), 1);
     if (writer->refusal && !is_transient(text)) {
