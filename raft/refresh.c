@@ -29,13 +29,12 @@ struct gf_refresh_status gf_refresh_status(const struct gf_replicas *replicas, u
     };
 }
 
-static void rewrite_send(struct gf_replica *replica, uint64_t base_index)
+static void leader_tell(struct gf_replica *replica, enum gf_rpc_type type, uint64_t index)
 {
     if (!replica->leads && replica->leader != GF_NO_SEAT && replica->set->runs)
-        gf_replica_send(replica, replica->leader,
-                        (struct gf_rpc){.type = GF_RPC_REWRITE,
-                                        .term = replica->history.term,
-                                        .index = base_index});
+        gf_replica_send(
+            replica, replica->leader,
+            (struct gf_rpc){.type = type, .term = replica->history.term, .index = index});
 }
 
 void gf_refresh_ask(struct gf_replicas *replicas, uint16_t group, uint64_t index)
@@ -43,7 +42,7 @@ void gf_refresh_ask(struct gf_replicas *replicas, uint16_t group, uint64_t index
     struct gf_replica *replica = gf_replica_find(replicas, group);
 
     gf_replica_want_rewrite(replica, index - 1);
-    rewrite_send(replica, index - 1);
+    leader_tell(replica, GF_RPC_REWRITE, index - 1);
 }
 
 /* An older leader ignores the message, because every base is later than 0. */
@@ -53,7 +52,7 @@ void gf_refresh_set_unsound(struct gf_replicas *replicas, uint16_t group, bool i
 
     replica->is_unsound = is_unsound;
     if (is_unsound)
-        rewrite_send(replica, 0);
+        leader_tell(replica, GF_RPC_REWRITE, 0);
 }
 
 uint32_t gf_refresh_sound_seats(const struct gf_replicas *replicas, uint16_t group)
@@ -65,9 +64,51 @@ uint32_t gf_refresh_sound_seats(const struct gf_replicas *replicas, uint16_t gro
     for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
-        if (follower->lane && follower->unsound_term != replica->history.term &&
+        if (follower->lane && replicas->core->now_ns >= follower->complaint_end_ns &&
             gf_members_votes(&replica->history.members, follower->id))
             seats |= 1u << seat;
     }
     return seats;
+}
+
+void gf_refresh_tell(struct gf_replicas *replicas, uint16_t group, uint64_t opinion)
+{
+    GF_ASSERT(opinion < GF_RPC_OPINION);
+    leader_tell(gf_replica_find(replicas, group), GF_RPC_CONFIRM, GF_RPC_OPINION | opinion);
+}
+
+struct gf_refresh_hearing gf_refresh_hear(const struct gf_replicas *replicas, uint16_t group,
+                                          uint32_t ignored)
+{
+    const struct gf_replica *replica = gf_replica_find(replicas, group);
+    const struct gf_members *members = &replica->history.members;
+    struct gf_refresh_hearing hearing = {.voters_count = members->voters_count};
+
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+        uint32_t votes = gf_members_votes(members, follower->id);
+
+        if ((ignored >> seat & 1) || !gf_members_has(members, follower->id)) {
+            hearing.voters_count -= votes;
+            continue;
+        }
+        hearing.voters |= votes << seat;
+        hearing.connected |= (uint32_t)(follower->lane != NULL) << seat;
+        hearing.complainers |= (uint32_t)(replicas->core->now_ns < follower->complaint_end_ns)
+                               << seat;
+        if (follower->opinion_term == replica->history.term)
+            hearing.opinions[seat] = follower->opinion;
+    }
+    return hearing;
+}
+
+void gf_refresh_forget_opinions(struct gf_replicas *replicas, uint16_t group)
+{
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++)
+        gf_replica_find(replicas, group)->followers[seat].opinion_term = 0;
+}
+
+bool gf_refresh_has_complaints(const struct gf_replicas *replicas)
+{
+    return replicas->core->now_ns < replicas->complaint_end_ns;
 }

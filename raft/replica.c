@@ -15,6 +15,7 @@
 #define TELL_NS 5000000u  /* a commit waits so long for an entry to carry it to the followers */
 #define SPARE_PART 256u   /* of the tail is kept anyway: after a failover, a follower may need it */
 #define BASES_HELD_MAX 2u /* rewrites whose files wait for a slow reader */
+#define COMPLAINT_NS 200000000u /* a complaint lasts this much longer than an election timeout */
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
@@ -205,6 +206,9 @@ static const char *log_receive(struct gf_replica *replica, uint32_t seat, struct
         replica->set->is_stale |= history->last_index >= history->floor;
         return NULL;
     }
+    if (GF_UNLIKELY(replica->is_unsound) && replica->leader != seat) /* before it can rewrite */
+        gf_replica_send(replica, seat,
+                        (struct gf_rpc){.type = GF_RPC_REWRITE, .term = message.term});
     gf_election_set_leader(replica, seat);
     replica->followed = peer;
     replica->leader_commit = message.commit;
@@ -254,6 +258,25 @@ void gf_replica_want_rewrite(struct gf_replica *replica, uint64_t base_index)
     replica->asked_base = replica->history.next_base.index;
 }
 
+static void complaint_receive(struct gf_replica *replica, struct gf_follower *follower)
+{
+    struct gf_replicas *set = replica->set;
+
+    follower->complaint_end_ns = set->complaint_end_ns =
+        set->core->now_ns + COMPLAINT_NS + set->options.election_timeout_ms * UINT64_C(1000000);
+}
+
+static void confirm_receive(struct gf_replica *replica, struct gf_follower *follower,
+                            const struct gf_rpc *message)
+{
+    if (message->index & GF_RPC_OPINION) {
+        follower->opinion = message->index & ~GF_RPC_OPINION;
+        follower->opinion_term = message->term;
+    } else {
+        gf_serve_confirmed(replica, follower->id, message->index);
+    }
+}
+
 static const char *current_receive(struct gf_replica *replica, uint32_t seat,
                                    const struct gf_rpc *message, struct gf_kept *payload)
 {
@@ -278,11 +301,11 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
                                         .index = message->index});
         break;
     case GF_RPC_CONFIRM:
-        gf_serve_confirmed(replica, follower->id, message->index);
+        confirm_receive(replica, follower, message);
         break;
     case GF_RPC_REWRITE:
         if (message->index == 0)
-            follower->unsound_term = message->term;
+            complaint_receive(replica, follower);
         else
             gf_replica_want_rewrite(replica, message->index);
         break;

@@ -7,6 +7,7 @@
 
 #include "core/core.h"
 #include "raft/flow.h"
+#include "raft/follower.h"
 #include "raft/history.h"
 #include "raft/lane.h"
 #include "raft/rpc.h"
@@ -18,20 +19,6 @@ struct gf_journal_options;
 #define GF_ELECTION_TICKS 10u
 #define GF_HEARTBEAT_TICKS 2u
 #define GF_GROUP_SEATS GF_NO_SEAT /* seating.h */
-
-/* What a group knows of the node in one seat. */
-struct gf_follower {
-    struct gf_lane *lane; /* or NULL */
-    uint64_t id;          /* of the node that was connected last */
-    uint64_t heard_tick;  /* of its last message; or 0 */
-    /* While the group leads: */
-    uint64_t next;         /* index to send; 0: the node has yet to say where its log stands */
-    uint64_t match;        /* index that its disk has */
-    uint64_t told;         /* commit index that it was sent */
-    uint64_t ready_tick;   /* of its last READY; or 0 */
-    uint64_t unsound_term; /* in which it has said that its data is wrong; or 0 */
-    struct gf_rpc held;    /* waits until this node's term and vote are durable; or GF_RPC_NONE */
-};
 
 /* One group. */
 struct gf_replica {
@@ -110,6 +97,7 @@ struct gf_replicas {
     bool may_recover; /* recovery.h */
     bool rewrite_asked;
     bool needs_room;
+    uint64_t complaint_end_ns; /* the latest of any follower */
     uint64_t tenure;
     uint64_t tick;
     uint64_t tick_ns;    /* when it was */

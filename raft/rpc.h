@@ -17,6 +17,10 @@
 
 #define GF_RPC_HEADER_MAX 60u
 
+/* In the `index` of a CONFIRM: the lower bits are an opinion (refresh.h). No question has such a
+ * number, so release 0.3.0 ignores the message, and it needs no later version of the cluster. */
+#define GF_RPC_OPINION (UINT64_C(1) << 61)
+
 enum gf_rpc_type {
     GF_RPC_NONE,
     /* From a leader. `index` and `index_term` name the entry that the follower should have. */

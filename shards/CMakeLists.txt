@@ -430,6 +430,7 @@ gf_library(shards
   storage/log/compact_room.c
   storage/log/compress.c
   storage/log/datadir.c
+  storage/log/dispute.c
   storage/log/draft.c
   storage/log/durable.c
   storage/log/effects.c

@@ -22,6 +22,7 @@
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/storage/log/disk_room.h"
+#include "shards/storage/log/dispute.h"
 #include "shards/storage/log/partial.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/salvage.h"
@@ -82,6 +83,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_heat_tick,
     gf_stamps_tick,
     gf_upkeep_tick,
+    gf_disputes_tick,
     gf_repair_tick,
     gf_salvage_tick,
     gf_scrub_tick,

@@ -249,6 +249,8 @@ function(update_from commit build)
   if(commit STREQUAL GF_LAST_RELEASE)
     e2e_test(backup_release backup_release 600 ${build} --old ${folder}/gofish NEEDS backup)
     set_property(TEST backup_release APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
+    e2e_test(repair_mixed repair_mixed 300 ${build} --old ${folder}/gofish NEEDS fault)
+    set_property(TEST repair_mixed APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
   endif()
 endfunction()
 

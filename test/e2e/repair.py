@@ -287,7 +287,12 @@ class OneLeader(Case):
         self.cluster.wait_ready()
 
     def total(self, name):
-        return sum(int(info(node, "stats")[name]) for node in self.cluster)
+        def of(node):   # a node that is deposed closes its clients
+            stats = {}
+            self.until(lambda: stats.update(info(node, "stats")) or name in stats)
+            return int(stats[name])
+
+        return sum(map(of, self.cluster))
 
     def logged(self, text):
         """By how many nodes."""
@@ -298,6 +303,7 @@ class OneLeader(Case):
         done, differences = self.total("copy_comparisons"), self.total("copy_differences")
         self.send(self.cluster[2], "CLUSTER COMPARE")
         self.until(lambda: self.total("copy_comparisons") >= done + 2 * self.partitions())
+        self.until(lambda: self.total("copy_comparisons_pending") == 0)
         return self.total("copy_differences") - differences
 
     def partitions(self):
@@ -334,10 +340,11 @@ class OneLeader(Case):
         self.settle()
         self.until(lambda: self.compare() == 0)
         self.send(self.cluster[0], "SET {b}draft x", "FAULT.RENAME {b}draft {b}quiet")
-        self.until(lambda: self.logged("partition 0 is repaired") == 2)
+        self.until(lambda: self.logged("partition 0 is outvoted") == self.logged("partition 0 is repaired") == 1)
         self.restart()
         self.settle()
-        self.until(lambda: ask(self.cluster[0], "EXISTS", "{a}list", "{b}quiet", *OTHERS) == len(OTHERS) + 2)
+        self.until(lambda: ask(self.cluster[0], "EXISTS", "{a}list", *OTHERS) == len(OTHERS) + 1)
+        self.assertEqual(ask(self.cluster[0], "EXISTS", "{b}quiet"), 0)
 
     def test_one_element_of_any_type_is_found(self):
         self.form("--partitions", 16)
@@ -351,8 +358,13 @@ class OneLeader(Case):
                   ("HPEXPIRE", "fields", 50, "FIELDS", 1000, *range(1000)))
         self.assertEqual(self.compare(), 0)
         self.send(node, *(f"FAULT.RENAME {tag}draft {tag}key" for _, tag in kinds))
-        self.assertEqual(self.compare(), 2 * len(kinds))
-        self.until(lambda: self.total("copy_repairs") == 2 * len(kinds))
+
+        def all_are_repaired():   # a hand-over ends a pass
+            if self.total("copy_comparisons_pending") == 0 and all(map(Node.is_ready, self.cluster)):
+                ask(node, "CLUSTER", "COMPARE")
+            return all(self.logged(f"partition {number} is repaired") == 1 for number in range(len(kinds)))
+
+        self.until(all_are_repaired)
         self.settle()
         self.assertEqual(self.compare(), 0)
 
@@ -398,14 +410,13 @@ class OneLeader(Case):
         self.fill(self.cluster[0])
         lost = self.a_leader()
         rest = self.cluster.others(lost)
-        for _ in range(2):
-            self.until(lambda: self.total("copy_repairs") == self.total("copy_differences"))
-            self.settle()
-            for tag in "abcd":
-                self.send(lost, ("SET", f"{{{tag}}}draft", os.urandom(8)), f"FAULT.RENAME {{{tag}}}draft {{{tag}}}key")
-            self.assertGreater(self.compare(), 0)
+        tag = self.keys_led_by(lost)[0]
+        for node in rest:   # each in its own way, so they are no majority
+            self.send(lost, ("SET", f"{{{tag}}}{node.port}", "v"), ("FAULT.FORGET", f"{{{tag}}}{node.port}", node.process.pid))
+        self.assertEqual(self.compare(), 2)
         lost.kill()
         self.until(lambda: all(map(Node.is_ready, rest)) and ask(rest[0], "EXISTS", *OTHERS) == len(OTHERS))
+        self.until(lambda: ask(rest[0], "EXISTS", *(f"{{{tag}}}{it.port}" for it in rest)) == 2)
         self.until(lambda: all(int(info(it, "stats")["copy_repairs"]) == it.log().count("is repaired") for it in rest))
 
     def test_salvage_after_a_crash_in_freeing(self):
@@ -452,12 +463,100 @@ class SpreadCopies(OneLeader):
 
     def test_a_node_is_not_ready_while_it_awaits_a_copy(self):
         def is_noticed():   # each repair of the same partition begins later
-            ask(self.cluster[0], "SET", "{a}draft", os.urandom(8))
-            ask(self.cluster[0], "FAULT.RENAME", "{a}draft", "{a}key")
+            ask(self.cluster[0], "SET", key, "v")
+            ask(self.cluster[0], "FAULT.LOSE", key, self.cluster[1].process.pid)
             return not all(map(Node.is_ready, self.cluster))
 
         self.form("--cluster-compare-interval", 1)
+        key = self.cluster.key_on(self.cluster[0])
         self.until(is_noticed)
+
+
+class Vote(Case):
+    """Some nodes lose a key from memory. In the end, each node and each log must have it."""
+
+    def form(self, cluster):
+        self.cluster = self.enterContext(cluster)
+        cluster.start()
+        cluster.wait_ready()
+        if isinstance(cluster, Spread):
+            cluster.wait_settled()
+            self.leader, self.key = cluster[0], cluster.key_on(cluster[0], "good")
+        else:
+            self.leader, self.key = cluster.wait_leader(), "good"
+        self.followers = cluster.others(self.leader)
+        self.send(self.leader, ("SET", self.key, "v"))
+
+    def one_leader(self, **more):
+        return Cluster(*options(), start=False, **more)
+
+    def spread(self, size=3):
+        return Spread(*options(), "--partitions", 8, start=False, size=size, partitions=8, copies_count=size)
+
+    def damage(self, *nodes):
+        self.send(self.leader, *(("FAULT.FORGET", self.key, it.process.pid) for it in nodes))
+        self.until(lambda: ask(self.leader, "CLUSTER", "COMPARE") is not None)
+
+    def check_repaired(self, *damaged):
+        running = [it for it in self.cluster if it.runs()]
+        self.until(lambda: all("is repaired" in it.log() for it in damaged) and all(map(Node.is_ready, running)))
+        self.until(lambda: ask(self.leader, "GET", self.key) == b"v")
+        for node in running:
+            node.kill()
+        for node in running:
+            node.start()
+        self.until(lambda: ask(self.leader, "GET", self.key) == b"v")
+
+
+class Majority(Vote):
+    def check_outvoted(self, cluster, accomplices=0):
+        self.form(cluster)
+        damaged = self.leader, *self.followers[:accomplices]
+        self.damage(*damaged)
+        self.leader.wait_log("is outvoted")
+        self.check_repaired(*damaged)
+
+    def check_tie(self):
+        self.damage(self.leader)
+        self.leader.wait_log("no majority")
+        ask(self.leader, "BGREWRITEAOF")
+        self.check_repaired(self.leader)
+
+    def with_witness(self):
+        cluster = self.one_leader()
+        cluster[2].options += ["--cluster-witness", "yes"]
+        return cluster
+
+    def test_an_outvoted_leader_hands_over(self):
+        self.form(self.one_leader(cores=2))
+        self.damage(self.leader)
+        self.cluster.wait_leader(other_than=self.leader)
+        self.check_repaired(self.leader)
+
+    def test_three_outvote_two(self):
+        self.check_outvoted(self.one_leader(size=5), 1)
+
+    def test_an_owner_is_outvoted(self):
+        self.check_outvoted(self.spread())
+
+    def test_three_outvote_an_owner_and_a_follower(self):
+        self.check_outvoted(self.spread(5), 1)
+
+    def test_beside_a_witness_the_logs_decide_against_the_leader(self):
+        self.form(self.with_witness())
+        self.check_tie()
+
+    def test_beside_a_witness_a_follower_mends_itself(self):
+        self.form(self.with_witness())
+        self.damage(self.followers[0])
+        self.followers[0].wait_log("is repaired")
+        self.assertNotIn("fresh copy", self.followers[0].log())
+        self.check_repaired()
+
+    def test_with_a_node_down_the_logs_decide(self):
+        self.form(self.spread())
+        self.followers[1].end()
+        self.check_tie()
 
 
 if __name__ == "__main__":

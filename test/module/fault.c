@@ -1,4 +1,5 @@
 /* Commands that do something else when the log is replayed, as one with a bug would. */
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -59,6 +60,21 @@ static void key_lose(struct gf_exec *x)
 
     if (object && is_replay(x) && gf_bytes_parse_u64(x->args->words[2], &pid) &&
         (pid == (uint64_t)getpid() || (former && gf_bytes_is(x->args->words[2], former))))
+        gf_keyspace_remove(place.keyspace, place.hash, object);
+    gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "fault");
+    gf_reply_ok(x->reply);
+}
+
+/* FAULT.FORGET key pid: that process deletes the key, as bad memory would: only the first time. */
+static void key_forget(struct gf_exec *x)
+{
+    static atomic_flag has_forgotten = ATOMIC_FLAG_INIT;
+    struct gf_place place = gf_place_next(x);
+    struct gf_object *object = gf_place_peek(x, &place);
+    uint64_t pid;
+
+    if (object && gf_bytes_parse_u64(x->args->words[2], &pid) && pid == (uint64_t)getpid() &&
+        !atomic_flag_test_and_set(&has_forgotten))
         gf_keyspace_remove(place.keyspace, place.hash, object);
     gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "fault");
     gf_reply_ok(x->reply);
@@ -196,6 +212,7 @@ static const struct gf_command commands[] = {
     {.name = "FAULT.REPLAY", .run = replay_fail, .summary = "Fails in a replay.", ROW},
     {.name = "FAULT.RENAME", .run = rename_unlogged, .summary = "Makes copies differ.", ROW},
     {.name = "FAULT.LOSE", .run = key_lose, .summary = "Makes one copy differ.", ROW},
+    {.name = "FAULT.FORGET", .run = key_forget, .summary = "Damages one memory.", ROW},
     {.name = "FAULT.VALUE", .run = value_put, .summary = "Stores a faulty value.", ROW},
 };
 /* clang-format on */

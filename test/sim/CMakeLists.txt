@@ -81,6 +81,10 @@ gf_add_test(sim_cluster_compare BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..12 --compare)
 gf_add_test(sim_cluster_compare_repairs BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..3 --compare --episode diverge)
+gf_add_test(sim_cluster_outvote BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..8 --episode outvote)
+gf_add_test(sim_cluster_outvote_witness BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..3 --witness --episode outvote)
 gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
 gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
@@ -158,7 +162,7 @@ gf_add_test(sim_spread_copies_troubles BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..25,33,1001..1012 --copies --episode troubles)
 gf_add_test(sim_spread_census BUILDS full LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
-foreach(episode newcomer skew pin fill lag wait convert deadlines update turns reads stragglers remind)
+foreach(episode newcomer skew outvote pin fill lag wait convert deadlines update turns reads stragglers remind)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
               COMMAND sim_spread --seeds 1..4 --copies --episode ${episode})
 endforeach()

@@ -406,8 +406,10 @@ static enum gf_order decide(struct gf_office *office)
 {
     bool is_in_office = office->state >= TAKING && office->round.tenure == GF_TENURE_STEADY;
 
-    if (is_in_office && (!office->report.is_steady || office->report.tenure.loss))
+    if (is_in_office && !office->report.is_steady)
         return depose(office, "it has lost its majority");
+    if (is_in_office && office->report.tenure.loss)
+        return depose(office, office->report.tenure.loss);
     if (is_in_office && office->round.view.yields_to_rival)
         return depose(office, "a second database may take writes");
     if (is_in_office && office->report.tenure.is_stuck && office->round.view.lacks_disks)

@@ -63,6 +63,8 @@ uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
         seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
     if (gf_view_is_witness(view, view->self) && writers != 0)
         candidates &= writers;
+    if (own & GF_NODE_LEADS) /* it is outvoted, and a loading node may still need its verdict */
+        own &= ~(uint32_t)GF_NODE_BROKEN;
     if (seats == 0 && ((own & NO_HEIR) || is_halted))
         seats = candidates & others_find(view, GF_NODE_VOTES, NO_HEIR | GF_NODE_FULL_MEMORY);
     return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);

@@ -57,6 +57,7 @@ void gf_tenure_follow(struct gf_worker *worker, enum gf_tenure tenure, const str
         break;
     case GF_TENURE_RESIGNING:
         gf_serving_resign(worker);
+        worker->apply.must_resign = false;
         break;
     }
 }
@@ -86,6 +87,8 @@ struct gf_tenure_report gf_tenure_report(struct gf_worker *worker, struct gf_ten
         return report;
     if (mode != GF_SERVING_FOLLOWING && !gf_groups_are_steady(durable->replicas))
         report.loss = "another node leads one of its partitions";
+    else if (worker->apply.must_resign && report.serves)
+        report.loss = "the data of one of its partitions is in doubt";
     report.flags = gf_health_of_core(worker, &watch->disk);
     report.is_settled = durable->settled == gf_durable_written(worker);
     report.is_stuck = is_stuck(worker, watch, report.is_settled);

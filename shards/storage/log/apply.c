@@ -27,6 +27,7 @@
 #include "core/log.h"
 #include "raft/replicas.h"
 #include "shards/server.h"
+#include "shards/storage/log/dispute.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_cold.h"
@@ -487,6 +488,7 @@ void gf_apply_start(struct gf_worker *worker)
     worker->replay.compares = !worker->settings.cluster_witness;
     gf_salvage_start(worker);
     gf_repair_start(worker);
+    gf_disputes_start(worker);
     gf_scrub_start(worker);
 }
 
@@ -526,6 +528,7 @@ void gf_apply_stop(struct gf_worker *worker)
     gf_core_defer_cancel(worker->core, &worker->apply.playable);
     gf_fibers_deinit(&applier->fibers);
     gf_scrub_stop(worker);
+    gf_disputes_stop(worker);
     gf_repair_stop(worker);
     gf_replay_deinit(&worker->replay);
     gf_free(GF_MEMORY_OTHER, applier);

@@ -12,12 +12,14 @@ struct gf_worker;
 
 /* Of one core. */
 struct gf_apply {
-    struct gf_op playable;      /* gf_replicas_options.playable */
-    bool is_broken;             /* an entry has failed, and no good copy is in sight */
-    uint32_t hidden_count;      /* cores that rebuild: GF_ATTENTION_REBUILD */
-    struct gf_applier *applier; /* owned */
-    struct gf_repair *repairs;  /* by partition; owned */
-    struct gf_scrub *scrub;     /* owned */
+    struct gf_op playable;        /* gf_replicas_options.playable */
+    bool is_broken;               /* the node is to hand over what it leads (repair.h) */
+    bool must_resign;             /* it still serves a partition that it has to rebuild */
+    uint32_t hidden_count;        /* cores that rebuild: GF_ATTENTION_REBUILD */
+    struct gf_applier *applier;   /* owned */
+    struct gf_repair *repairs;    /* by partition; owned */
+    struct gf_scrub *scrub;       /* owned */
+    struct gf_disputes *disputes; /* owned */
 };
 
 /* gf_apply_start - before the log is opened. gf_apply_leave - the server stops: no further entry

@@ -13,6 +13,7 @@
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/compact_reserve.h"
 #include "shards/storage/log/compact_resume.h"
+#include "shards/storage/log/dispute.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/worker.h"
 
@@ -527,6 +528,14 @@ static bool is_due(const struct gf_worker *worker)
            is_called_for(worker);
 }
 
+/* A round cannot leave a partition out. */
+static bool is_disputed(const struct gf_worker *worker)
+{
+    if (worker->compact.active)
+        return gf_dispute_is_open(worker, worker->compact.partition);
+    return !worker->layout.mixes_leaders && gf_disputes_any_open(worker);
+}
+
 /* At the start it fits, or the process ends. */
 bool gf_compact_may_write(const struct gf_worker *worker)
 {
@@ -536,6 +545,8 @@ bool gf_compact_may_write(const struct gf_worker *worker)
     if (worker->loading.moves)
         return worker->compact.active || worker->compact.wanted > 0;
     if (gf_journal_is_blocked(worker->durable.journal))
+        return false;
+    if (is_disputed(worker))
         return false;
     /* The followers' last room is for commands that delete, and for a rewrite of what is left. */
     if (worker->view.lacks_disks &&
@@ -695,7 +706,8 @@ uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
         uint16_t id = worker->owned[i];
 
         if (gf_serving_has(worker->durable.serving, id) &&
-            gf_group_is_asked(worker->durable.replicas, id, is_urgent) && !has_old_lock(worker, id))
+            gf_group_is_asked(worker->durable.replicas, id, is_urgent) &&
+            !has_old_lock(worker, id) && !gf_dispute_is_open(worker, id))
             return id;
     }
     return GF_NO_PARTITION;

@@ -1,6 +1,7 @@
 /* The states of a partition that needs a fresh copy. See repair.h. */
 #include "shards/storage/log/repair.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "core/alloc.h"
@@ -9,6 +10,7 @@
 #include "raft/refresh.h"
 #include "raft/replicas.h"
 #include "shards/server.h"
+#include "shards/storage/log/dispute.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/storage/log/salvage.h"
 #include "shards/worker.h"
@@ -16,17 +18,25 @@
 /* In election timeouts: */
 #define PATIENCE_TIMEOUTS 10u /* for the leader to begin a copy */
 #define HEARING_TIMEOUTS 2u   /* for the other copies to tell a suspect leader how they are */
+#define VERDICT_TIMEOUTS 4u   /* for a verdict, before a dissenter asks its own log */
+#define HEIR_TIMEOUTS 4u      /* for an outvoted leader to hand over */
 #define DELAY_TIMEOUTS 4u     /* before the second request; four times as many before each next */
 #define DELAY_TIMEOUTS_MAX 1024u
 
 enum state {
     SOUND,
-    SUSPECT, /* it asks for a copy, and applies its entries meanwhile */
-    KEPT,    /* it leads, and no copy is better: it is served, and rewritten for the others */
-    FAILED,  /* it asks for a copy, and discards its entries */
-    REWOUND, /* the copy is in the log, and is about to be played */
-    LOADING, /* the copy is being played */
+    DISSENTING, /* it differs from its leader, and waits to hear which of them is right */
+    DOUBTED,    /* it is still served, and is to be rebuilt */
+    REPLAYING,  /* it is being rebuilt from its own log, and compared with the digests there */
+    SUSPECT,    /* it asks for a copy, and applies its entries meanwhile */
+    KEPT,       /* it leads, and no copy is better: it is served, and rewritten for the others */
+    FAILED,     /* it asks for a copy, and discards its entries */
+    REWOUND,    /* the copy is in the log, and is about to be played */
+    LOADING,    /* the copy is being played */
 };
+
+/* Why a partition is rebuilt from its own log. */
+enum cause { CAUSE_DISSENT, CAUSE_TIE, CAUSE_OUTVOTED };
 
 /* Of one partition. */
 struct gf_repair {
@@ -39,6 +49,13 @@ struct gf_repair {
     uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
     bool has_better;         /* it leads, and another copy may be good */
     uint64_t steady_ns;      /* since when it leads, and that has not changed */
+
+    struct gf_opinion opinion;
+    enum cause cause;
+    bool differs;        /* by the digests and verdicts since it was last empty */
+    bool has_voted;      /* DISSENTING: a pass has ended since */
+    bool is_rebuilt;     /* DISSENTING: its log gives it this data */
+    uint64_t rebuild_ns; /* DISSENTING, DOUBTED: when it waits no longer */
 };
 
 static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
@@ -46,15 +63,36 @@ static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
     return count * worker->settings.cluster_election_timeout * 1000000u;
 }
 
+static enum gf_stance stance_of(const struct gf_repair *it)
+{
+    if (it->state == SOUND || it->state == KEPT)
+        return GF_STANCE_CONTENT;
+    if (it->state == DISSENTING)
+        return it->is_rebuilt ? GF_STANCE_INSISTS : GF_STANCE_DISSENTS;
+    return it->state == REPLAYING && it->cause == CAUSE_DISSENT ? GF_STANCE_DISSENTS
+                                                                : GF_STANCE_ABSTAINS;
+}
+
+/* The opinion goes first: a complaint without one is that of an older release. */
+static void leader_tell(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    it->opinion.stance = stance_of(it);
+    gf_refresh_tell(worker->durable.replicas, partition, gf_opinion_pack(it->opinion));
+    gf_refresh_set_unsound(worker->durable.replicas, partition,
+                           it->opinion.stance != GF_STANCE_CONTENT);
+}
+
 static void state_set(struct gf_worker *worker, uint16_t partition, enum state state)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
-    bool is_usable = state == SOUND || state == KEPT;
 
     it->state = state;
-    it->is_broken &= !is_usable;
+    it->is_broken &= state != SOUND && state != KEPT && state != REPLAYING;
+    it->differs &= state != SOUND;
     if (worker->durable.replicas)
-        gf_refresh_set_unsound(worker->durable.replicas, partition, !is_usable);
+        leader_tell(worker, partition);
 }
 
 static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t index)
@@ -67,7 +105,7 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
         return;
     }
     GF_ASSERT(it->state != FAILED);
-    if (it->state == SOUND && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
+    if (it->state != LOADING && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
         it->delay_timeouts = 0;
     it->index = index;
     it->steady_ns = now_ns;
@@ -106,17 +144,41 @@ void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index
         (it->state == LOADING && worker->replay.logs[partition].state != GF_REPLAY_WHOLE))
         broken_set(worker, partition);
     copy_want(worker, partition, index);
+    it->opinion = (struct gf_opinion){0};
     state_set(worker, partition, FAILED);
     it->hope_ns = worker->core->now_ns;
     gf_replay_forget(worker, partition, true);
+}
+
+void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvoted)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    worker->counters.copy_differences += is_outvoted;
+    it->cause = is_outvoted ? CAUSE_OUTVOTED : CAUSE_TIE;
+    it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, is_outvoted ? HEIR_TIMEOUTS : 0);
+    state_set(worker, partition, DOUBTED);
+}
+
+/* It is emptied, for whatever reason, and its log is played again. */
+static void replay_begin(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    it->opinion = (struct gf_opinion){0};
+    it->differs = false;
+    if (it->state == REWOUND)
+        it->state = LOADING;
+    else if (it->state == DISSENTING || it->state == DOUBTED)
+        state_set(worker, partition, REPLAYING);
 }
 
 bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play)
 {
     struct gf_repair *it = &worker->apply.repairs[play->group];
 
-    if (GF_UNLIKELY(it->state == REWOUND) && play->kind != GF_PLAY_ENTRY)
-        it->state = LOADING;
+    if (GF_UNLIKELY(play->kind != GF_PLAY_ENTRY))
+        replay_begin(worker, play->group);
     return it->state != FAILED && it->state != REWOUND;
 }
 
@@ -127,7 +189,9 @@ bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
 
 bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition)
 {
-    return worker->apply.repairs[partition].state == SUSPECT;
+    enum state state = worker->apply.repairs[partition].state;
+
+    return state == DISSENTING || state == DOUBTED || state == REPLAYING || state == SUSPECT;
 }
 
 bool gf_repair_bars_any(const struct gf_worker *worker)
@@ -162,7 +226,7 @@ static const char *mark_path(const struct gf_worker *worker, uint16_t partition,
     return path;
 }
 
-void gf_repair_mark(struct gf_worker *worker, uint16_t partition)
+static void mark_write(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_driver *driver = worker->core->driver;
     char path[GF_DATADIR_PATH_MAX];
@@ -172,11 +236,6 @@ void gf_repair_mark(struct gf_worker *worker, uint16_t partition)
     if (error != GF_OK)
         gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; run CLUSTER COMPARE after the next start",
                     path, gf_error_text(error));
-}
-
-bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition)
-{
-    return worker->apply.repairs[partition].is_marked;
 }
 
 static void mark_read(struct gf_worker *worker, uint16_t partition)
@@ -203,6 +262,94 @@ static void mark_look(struct gf_worker *worker, uint16_t partition)
         return;
     worker->apply.repairs[partition].is_marked = false;
     (void)driver->ops->file_remove(driver, mark_path(worker, partition, path)); /* it is harmless */
+}
+
+/* ---- digests and verdicts -------------------------------------------------------------------- */
+
+/* A node that loads has seen these steps before, or has no time for them, unless one differed. */
+bool gf_repair_may_compare(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (worker->replay.logs[partition].state != GF_REPLAY_WHOLE)
+        return false;
+    if (it->state != SOUND)
+        return it->state == DISSENTING || it->state == REPLAYING;
+    return it->is_marked || !gf_refresh_status(worker->durable.replicas, partition).is_loading;
+}
+
+struct gf_opinion *gf_repair_opinion(struct gf_worker *worker, uint16_t partition)
+{
+    return &worker->apply.repairs[partition].opinion;
+}
+
+static void dissent_begin(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    GF_ASSERT(it->state == SOUND || it->state == REPLAYING);
+    mark_write(worker, partition);
+    worker->counters.copy_differences += it->state == SOUND;
+    it->index = worker->replay.logs[partition].index;
+    it->cause = CAUSE_DISSENT;
+    it->has_voted = false;
+    it->is_rebuilt =
+        it->state == REPLAYING || gf_refresh_status(worker->durable.replicas, partition).is_loading;
+    it->steady_ns = worker->core->now_ns;
+    state_set(worker, partition, DISSENTING);
+}
+
+static void dissent_end(struct gf_worker *worker, uint16_t partition)
+{
+    GF_ASSERT(worker->apply.repairs[partition].state == DISSENTING);
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is good on this node", partition);
+    state_set(worker, partition, SOUND);
+}
+
+void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t db, bool differs)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool agrees = gf_opinion_covers(it->opinion, it->opinion.pass) && it->opinion.deviation == 0;
+
+    it->differs = differs || (it->differs && !agrees);
+    if (it->state == SOUND && differs) {
+        dissent_begin(worker, partition);
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u differs from its leader's at entry %" PRIu64
+                    ", in database %u; the majority of the copies decides",
+                    partition, it->index, db);
+    } else if (it->state == DISSENTING && agrees) {
+        dissent_end(worker, partition);
+    }
+    if (!it->has_voted)
+        it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, VERDICT_TIMEOUTS);
+    if (!it->opinion.is_complete || it->state == REPLAYING)
+        return;
+    it->has_voted = true;
+    worker->counters.copy_comparisons++;
+    leader_tell(worker, partition);
+}
+
+/* A copy that has agreed with an outvoted leader is wrong too. */
+void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
+                            uint32_t deviation)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (gf_opinion_covers(it->opinion, pass))
+        it->differs = it->opinion.deviation != deviation;
+    if (it->state == SOUND && it->differs)
+        dissent_begin(worker, partition);
+    if (it->state != DISSENTING)
+        return;
+    if (!it->differs) {
+        dissent_end(worker, partition);
+        return;
+    }
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: partition %u is wrong on this node, which asks for a fresh copy",
+                partition);
+    gf_repair_suspect(worker, partition, worker->replay.logs[partition].index);
 }
 
 /* ---- each tick ------------------------------------------------------------------------------- */
@@ -263,7 +410,7 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    gf_refresh_set_unsound(worker->durable.replicas, partition, it->state != KEPT);
+    leader_tell(worker, partition);
     if (it->state == SUSPECT)
         suspect_look(worker, partition, status->leads);
     if (now_ns >= it->ask_ns) {
@@ -277,16 +424,74 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
         broken_set(worker, partition);
 }
 
+/* It asks for no copy, because a leader of release 0.3.0 would send one without a vote. */
+static void dissent_look(struct gf_worker *worker, uint16_t partition,
+                         const struct gf_refresh_status *status)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    leader_tell(worker, partition);
+    if (status->leads && gf_dispute_is_won(worker, partition, it->opinion))
+        dissent_end(worker, partition);
+    else if (status->follows && !it->is_rebuilt && worker->core->now_ns >= it->rebuild_ns)
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+    else
+        suspect_look(worker, partition, status->leads);
+}
+
+static void doubt_look(struct gf_worker *worker, uint16_t partition, bool serves)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool is_due = worker->core->now_ns >= it->rebuild_ns;
+
+    it->is_broken = serves && !is_due;
+    worker->apply.must_resign |= serves && is_due;
+    if (!serves)
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+}
+
+/* After a tie, a leader's log has no verdict, and the digests there are of its former data. */
+static void replay_look(struct gf_worker *worker, uint16_t partition, bool is_loaded)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (!is_loaded || gf_apply_is_at(worker, partition)) {
+        leader_tell(worker, partition);
+    } else if (it->cause == CAUSE_TIE) {
+        gf_dispute_note_rebuild(worker, partition);
+        worker->counters.copy_differences += it->differs;
+        if (it->differs)
+            repair_end(worker, partition);
+        else
+            state_set(worker, partition, SOUND);
+    } else if (it->differs) {
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u still differs after a rebuild from this node's log, "
+                    "and awaits a verdict. If its leader runs 0.3.0, update that node next",
+                    partition);
+        dissent_begin(worker, partition);
+    } else {
+        repair_end(worker, partition);
+    }
+}
+
 static void repair_look(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
     struct gf_repair *it = &worker->apply.repairs[partition];
     bool is_dropped = !status.serves && status.last_index < it->index;
+    bool is_loaded = !status.is_loading && worker->replay.logs[partition].state == GF_REPLAY_WHOLE;
 
     if (it->state == KEPT && !status.leads && !status.serves)
         state_set(worker, partition, SUSPECT);
-    if (it->state == LOADING) {
-        if (!status.is_loading && worker->replay.logs[partition].state == GF_REPLAY_WHOLE)
+    if (it->state == DISSENTING) {
+        dissent_look(worker, partition, &status);
+    } else if (it->state == DOUBTED) {
+        doubt_look(worker, partition, status.serves);
+    } else if (it->state == REPLAYING) {
+        replay_look(worker, partition, is_loaded);
+    } else if (it->state == LOADING) {
+        if (is_loaded)
             repair_end(worker, partition);
     } else if (status.copy_index < it->index && !is_dropped) {
         copy_await(worker, partition, &status);
@@ -305,6 +510,7 @@ void gf_repair_tick(struct gf_worker *worker)
 
     if (!worker->durable.replicas || !worker->apply.repairs || worker->shutdown.since_ms != 0)
         return;
+    worker->apply.must_resign = false;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_repair *it = &worker->apply.repairs[worker->owned[i]];
 

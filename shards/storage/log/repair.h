@@ -1,11 +1,18 @@
-/* Replaces a partition whose data is wrong on this node by a fresh copy from its leader.
+/* Replaces a partition whose data is wrong on this node: from its log, or by a copy from its
+ * leader.
  *
- *     SOUND --> SUSPECT --+--> REWOUND --> LOADING --> SOUND
+ *     SOUND --> DOUBTED -----> REPLAYING --> SOUND     a leader has not won a dispute (dispute.h)
+ *       |                      ^  |
+ *       +-----> DISSENTING ----'<-'                    a digest differs, and no verdict comes
+ *       |         |    '-------------------> SOUND     it wins, or a later pass agrees
+ *       |         v
+ *       +-----> SUSPECT --+--> REWOUND --> LOADING --> SOUND
  *       '-----> FAILED ---'
  *                  the leader has rewritten the partition behind the bad entry (raft/refresh.h)
  *
- * A SUSPECT partition can be elected, because its log may be the longest. But it is not served. If
- * all connected copies are wrong too, it becomes KEPT, and SOUND once it has rewritten itself.
+ * A DISSENTING or SUSPECT partition can be elected, because its log may be the longest. But it is
+ * not served. If all connected copies are wrong too, it becomes KEPT, and SOUND once it has
+ * rewritten itself.
  *
  * The node counts as broken (gf_apply.is_broken) only when no copy is in sight, the copy fails
  * too, or it has to hand over to a better copy. A broken node loses its partitions, and it may
@@ -18,6 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_opinion;
 struct gf_play;
 struct gf_worker;
 
@@ -29,11 +37,19 @@ void gf_repair_tick(struct gf_worker *worker);
  * this node serves it, it makes the copy itself. */
 void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
-/* gf_repair_mark - a digest has differed. The file `differs-N` says so until the repair is over. A
- * start checks the digests in the log of such a partition, and so finds whether it still
- * differs. */
-void gf_repair_mark(struct gf_worker *worker, uint16_t partition);
-bool gf_repair_is_marked(const struct gf_worker *worker, uint16_t partition);
+/* gf_repair_doubt - this node serves the partition, and is to rebuild it. If it is outvoted, it
+ * first tries to hand over. Otherwise it is deposed (gf_apply.must_resign). */
+void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvoted);
+
+/* For the replay of a DIGEST (scrub.h), which keeps the opinion, apart from its stance.
+ *
+ * Once a digest has differed, the file `differs-N` says so until the repair is over. A start checks
+ * the digests in the log of such a partition, and so finds whether it still differs. */
+bool gf_repair_may_compare(const struct gf_worker *worker, uint16_t partition);
+struct gf_opinion *gf_repair_opinion(struct gf_worker *worker, uint16_t partition);
+void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t db, bool differs);
+void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
+                            uint32_t deviation);
 
 /* gf_repair_fail - that entry cannot be applied. Empties the partition, which nobody reads. */
 void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index);

@@ -2,16 +2,15 @@
 #include "shards/storage/log/scrub.h"
 
 #include <endian.h>
-#include <inttypes.h>
 #include <string.h>
 
 #include "core/alloc.h"
-#include "core/log.h"
+#include "core/hash.h"
 #include "modules/keys/digest.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/stub.h"
-#include "raft/refresh.h"
 #include "shards/base/placement/directory.h"
+#include "shards/storage/log/dispute.h"
 #include "shards/storage/log/record_page.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_cold.h"
@@ -33,6 +32,11 @@ union step {
         uint64_t to;   /* ... and behind the last */
         struct gf_digest_part part;
     };
+    struct {
+        uint64_t zeros[4]; /* to release 0.3.0, this is the right digest of no keys */
+        uint64_t pass;
+        uint64_t deviation;
+    } verdict;
     uint64_t numbers[9];
 };
 
@@ -49,7 +53,8 @@ struct gf_scrub {
     bool is_asked;
     bool has_read;        /* in this tick */
     uint32_t slices_left; /* until the next tick, unless it is asked */
-    uint32_t left;        /* partitions; it is at owned[left - 1] */
+    uint32_t left;        /* partitions; it is at owned[left - 1] ... */
+    uint32_t disputed;    /* ... unless it is at this one; or GF_NO_PARTITION */
     uint32_t waits;
     uint32_t arrival_waits; /* of the whole pass */
     struct gf_entry_walk walk;
@@ -104,51 +109,59 @@ static struct sum sum_of(struct gf_keyspace *keyspace, const union step *step, u
     return sum;
 }
 
+/* Of the pass over a partition. */
+static bool is_first(const union step *step, uint32_t db)
+{
+    return step->from == 0 && db == 0;
+}
+
+static bool is_last(const struct gf_worker *worker, const union step *step, uint32_t db)
+{
+    return step->to == END_CURSOR && db + 1 == worker->settings.databases;
+}
+
 /* ---- on a follower --------------------------------------------------------------------------- */
 
-/* A node that loads has seen these steps before, or has no time for them, unless one differed. */
-static bool may_compare(const struct gf_worker *worker, uint16_t partition)
+static void step_compare(struct gf_worker *worker, uint16_t partition, const union step *step,
+                         const struct gf_entry_seen *seen)
 {
-    return worker->replay.compares && worker->durable.replicas &&
-           worker->replay.logs[partition].state == GF_REPLAY_WHOLE &&
-           gf_repair_is_sound(worker, partition) &&
-           (gf_repair_is_marked(worker, partition) ||
-            !gf_refresh_status(worker->durable.replicas, partition).is_loading);
+    struct gf_keyspace *keyspace = worker->replay.partitions[partition]->databases[seen->db];
+    struct gf_opinion *opinion = gf_repair_opinion(worker, partition);
+    uint64_t found[2] = {htole64(step->from)};
+
+    if (worker->cold && keyspace)
+        gf_replay_await_range(worker, keyspace, step->from, step->to, seen->now_ms + MARGIN_MS);
+    found[1] = htole64(sum_of(keyspace, step, seen->now_ms, worker->replay.pace).total);
+    if (is_first(step, seen->db))
+        *opinion = (struct gf_opinion){.pass = gf_opinion_pass_of(seen->now_ms)};
+    if (found[1] != htole64(step->digest))
+        opinion->deviation =
+            (uint32_t)gf_hash64(found, sizeof(found), opinion->deviation + seen->db) | 1;
+    opinion->is_complete = is_last(worker, step, seen->db);
+    gf_repair_note_step(worker, partition, seen->db, found[1] != htole64(step->digest));
 }
 
 bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
                      const struct gf_entry_reader *reader)
 {
     const struct gf_partition *data = worker->replay.partitions[partition];
-    uint64_t index = worker->replay.logs[partition].index;
     struct gf_bytes bytes = reader->value.bytes;
-    uint32_t db = reader->seen.db;
     union step step = {0};
 
     if (bytes.size != WHOLE_SIZE && bytes.size != sizeof(step))
         return false;
-    if (!may_compare(worker, partition) || db >= data->databases_count)
-        return true;
     memcpy(step.numbers, bytes.data, bytes.size);
     for (size_t i = 0; i < GF_COUNT(step.numbers); i++)
         step.numbers[i] = le64toh(step.numbers[i]);
-    if (worker->cold && data->databases[db])
-        gf_replay_await_range(worker, data->databases[db], step.from, step.to,
-                              reader->seen.now_ms + MARGIN_MS);
-    if (sum_of(data->databases[db], &step, reader->seen.now_ms, worker->replay.pace).total ==
-        step.digest) {
-        worker->counters.copy_comparisons +=
-            step.to == END_CURSOR && db + 1 == worker->settings.databases;
+    if (!worker->replay.compares || !worker->durable.replicas)
         return true;
-    }
-    gf_repair_mark(worker, partition);
-    worker->counters.copy_comparisons++;
-    worker->counters.copy_differences++;
-    gf_log_line(GF_LOG_WARNING,
-                "cluster: partition %u differs from its leader's at entry %" PRIu64
-                ", in database %u; this node asks for a fresh copy",
-                partition, index, db);
-    gf_repair_suspect(worker, partition, index);
+    if (!gf_repair_may_compare(worker, partition) || reader->seen.db >= data->databases_count)
+        gf_repair_opinion(worker, partition)->pass = 0;
+    else if (step.to == 0)
+        gf_repair_note_verdict(worker, partition, (uint32_t)step.verdict.pass,
+                               (uint32_t)step.verdict.deviation);
+    else
+        step_compare(worker, partition, &step, &reader->seen);
     return true;
 }
 
@@ -208,6 +221,18 @@ static struct plan plan_make(const struct gf_scrub *scrub, const struct gf_parti
     return plan;
 }
 
+static void step_append(struct gf_worker *worker, uint16_t partition,
+                        const struct gf_entry_seen *seen, union step step)
+{
+    struct gf_page page = gf_page_bare(worker, partition);
+    size_t size = step.to == 0 || step.part.form != 0 ? sizeof(step) : WHOLE_SIZE;
+
+    for (size_t i = 0; i < GF_COUNT(step.numbers); i++)
+        step.numbers[i] = htole64(step.numbers[i]);
+    gf_entry_add_digest(page.entry, page.state, seen,
+                        (struct gf_bytes){(const char *)step.numbers, size});
+}
+
 /* Returns the part behind the step's. */
 static struct gf_digest_part step_log(const struct gf_scrub *scrub,
                                       const struct gf_partition *partition, union step step)
@@ -215,25 +240,52 @@ static struct gf_digest_part step_log(const struct gf_scrub *scrub,
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(scrub->worker->core),
                                        .db = scrub->walk.db};
     struct sum sum = sum_of(partition->databases[seen.db], &step, seen.now_ms, NULL);
-    struct gf_page page = gf_page_bare(scrub->worker, partition->id);
-    size_t size = step.part.form != 0 ? sizeof(step) : WHOLE_SIZE;
 
     step.digest = sum.total;
-    for (size_t i = 0; i < GF_COUNT(step.numbers); i++)
-        step.numbers[i] = htole64(step.numbers[i]);
-    gf_entry_add_digest(page.entry, page.state, &seen,
-                        (struct gf_bytes){(const char *)step.numbers, size});
+    step_append(scrub->worker, partition->id, &seen, step);
+    gf_dispute_note_step(scrub->worker, partition->id, seen.now_ms, is_first(&step, seen.db),
+                         is_last(scrub->worker, &step, seen.db));
     return sum.next;
+}
+
+static bool has_work(const struct gf_scrub *scrub)
+{
+    return scrub->left > 0 || scrub->disputed != GF_NO_PARTITION;
+}
+
+static bool is_urgent(const struct gf_scrub *scrub)
+{
+    return scrub->is_asked || scrub->disputed != GF_NO_PARTITION;
+}
+
+static uint16_t partition_of(const struct gf_scrub *scrub)
+{
+    return scrub->disputed != GF_NO_PARTITION ? (uint16_t)scrub->disputed
+                                              : scrub->worker->owned[scrub->left - 1];
+}
+
+static void walk_begin(struct gf_scrub *scrub)
+{
+    gf_fetch_end(&scrub->fetch);
+    scrub->walk = (struct gf_entry_walk){0};
+    scrub->parts_left = 0;
+    scrub->disputed = gf_disputes_next_pass(scrub->worker);
 }
 
 static void partitions_leave(struct gf_scrub *scrub, uint32_t left)
 {
-    gf_fetch_end(&scrub->fetch);
+    walk_begin(scrub);
     scrub->left = left;
-    scrub->walk = (struct gf_entry_walk){0};
-    scrub->parts_left = 0;
     scrub->is_asked &= left > 0;
     scrub->ended_ns = scrub->worker->core->now_ns;
+}
+
+static void partition_end(struct gf_scrub *scrub)
+{
+    if (scrub->left > 0 && partition_of(scrub) == scrub->worker->owned[scrub->left - 1])
+        partitions_leave(scrub, scrub->left - 1);
+    else
+        walk_begin(scrub);
 }
 
 static void walk_move(struct gf_scrub *scrub, uint64_t cursor)
@@ -242,7 +294,7 @@ static void walk_move(struct gf_scrub *scrub, uint64_t cursor)
     scrub->parts_left = 0;
     scrub->walk.cursor = cursor % END_CURSOR;
     if (cursor == END_CURSOR && ++scrub->walk.db == scrub->worker->settings.databases)
-        partitions_leave(scrub, scrub->left - 1);
+        partition_end(scrub);
 }
 
 /* Returns whether the value has more parts. */
@@ -275,7 +327,7 @@ static bool is_coming(const struct gf_worker *worker, uint16_t id)
 /* In the background, a tick reads once: each follower has to read the same values. */
 static void values_fetch(struct gf_scrub *scrub, struct gf_keyspace *keyspace)
 {
-    if (scrub->has_read && !scrub->is_asked) {
+    if (scrub->has_read && !is_urgent(scrub)) {
         scrub->slices_left = 0;
         return;
     }
@@ -289,7 +341,7 @@ static void values_fetch(struct gf_scrub *scrub, struct gf_keyspace *keyspace)
 static uint64_t scrub_step(struct gf_scrub *scrub)
 {
     struct gf_worker *worker = scrub->worker;
-    uint16_t id = worker->owned[scrub->left - 1];
+    uint16_t id = partition_of(scrub);
     const struct gf_partition *partition = worker->partitions[id];
     uint64_t from = scrub->walk.cursor;
     struct plan plan;
@@ -297,7 +349,12 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
     if (!gf_serving_has(worker->durable.serving, id)) {
         if (scrub->is_asked && is_coming(worker, id) && ++scrub->arrival_waits <= WAITS_MAX)
             return GF_DIGEST_COST_MAX;
-        partitions_leave(scrub, scrub->left - 1);
+        partition_end(scrub);
+        return 1;
+    }
+    if (id != scrub->disputed && from == 0 && scrub->walk.db == 0 &&
+        gf_dispute_is_open(worker, id)) {
+        partition_end(scrub); /* a new pass would void the opinions on the last one */
         return 1;
     }
     if (gf_locks_is_away(&worker->locks, id))
@@ -323,9 +380,24 @@ static bool may_log(const struct gf_worker *worker)
            !gf_journal_outruns_follower(worker->durable.journal);
 }
 
+bool gf_scrub_log_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
+                          uint32_t deviation)
+{
+    union step step = {.numbers = {0}};
+
+    if (!may_log(worker) || gf_locks_is_away(&worker->locks, partition))
+        return false;
+    step.verdict.pass = pass;
+    step.verdict.deviation = deviation;
+    gf_core_advance(worker->core);
+    step_append(worker, partition, &(struct gf_entry_seen){.now_ms = gf_core_now_ms(worker->core)},
+                step);
+    return true;
+}
+
 static void slice_schedule(struct gf_scrub *scrub)
 {
-    if (scrub->left > 0 && (scrub->is_asked || scrub->slices_left > 0) &&
+    if (has_work(scrub) && (is_urgent(scrub) || scrub->slices_left > 0) &&
         scrub->fetch.missing_count == 0 && gf_timer_is_idle(&scrub->rest))
         gf_timer_start(scrub->worker->core, &scrub->rest, REST_NS);
 }
@@ -342,7 +414,7 @@ static void slice_run(struct gf_timer *timer)
     gf_core_advance(scrub->worker->core); /* a borrower may have seen a later time */
     if (!may_log(scrub->worker))
         return;
-    for (uint64_t cost = 0; cost < GF_DIGEST_COST_MAX && scrub->left > 0;)
+    for (uint64_t cost = 0; cost < GF_DIGEST_COST_MAX && has_work(scrub);)
         cost += scrub_step(scrub);
     scrub->slices_left -= scrub->slices_left > 0;
     slice_schedule(scrub);
@@ -355,9 +427,11 @@ void gf_scrub_tick(struct gf_worker *worker)
 
     if (!scrub)
         return;
-    if (scrub->left > 0 && !worker->record.on)
+    if (has_work(scrub) && !worker->record.on)
         partitions_leave(scrub, 0);
-    if (scrub->left == 0 && interval_ns > 0 &&
+    if (scrub->disputed == GF_NO_PARTITION && gf_disputes_next_pass(worker) != GF_NO_PARTITION)
+        walk_begin(scrub);
+    if (!has_work(scrub) && interval_ns > 0 &&
         worker->core->now_ns >= scrub->ended_ns + interval_ns && may_log(worker))
         partitions_leave(scrub, worker->owned_count);
     scrub->slices_left = TICK_SLICES;
@@ -386,6 +460,7 @@ void gf_scrub_start(struct gf_worker *worker)
     *worker->apply.scrub =
         (struct gf_scrub){.worker = worker,
                           .rest.fired = slice_run,
+                          .disputed = GF_NO_PARTITION,
                           .fetch = {.done = values_fetched, .is_background = true},
                           .ended_ns = worker->core->now_ns};
 }

@@ -3,7 +3,8 @@
  * In a pass, a core goes over the partitions that it serves, in the order of the keys' hashes. It
  * logs a DIGEST step for each short range of keys, and for each part of a large value. A follower
  * computes the same digest when it applies the step. So both look at the same entry, and no key is
- * locked or copied. A follower that gets another digest has the partition repaired (repair.h).
+ * locked or copied. A follower that gets another digest complains (repair.h), and the majority of
+ * the copies decides (dispute.h). The pass over a disputed partition goes first, at full pace.
  *
  * A locked key may have changes that are not in the log yet, so the pass waits in front of it.
  */
@@ -26,6 +27,11 @@ void gf_scrub_now(struct gf_worker *worker);
 
 /* gf_scrub_left - partitions that this core's pass has yet to finish. */
 uint32_t gf_scrub_left(const struct gf_worker *worker);
+
+/* gf_scrub_log_verdict - the copies with this deviation in that pass are the good ones (opinion.h).
+ * false: the served partition takes no step now. */
+bool gf_scrub_log_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
+                          uint32_t deviation);
 
 /* gf_scrub_replay - the DIGEST that `reader` has just read. false: the step is damaged. */
 bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,

@@ -322,13 +322,16 @@ static const struct episode {
     {.name = "password", .scene = sim_scene_password, .one_in = 30},
 };
 
-/* Only --episode plays it. */
+/* Only --episode plays these. */
+static const struct episode outvote = {.name = "outvote", .scene = sim_scene_outvote};
 static const struct episode troubles = {.name = "troubles", .scene = sim_troubles_play};
 
 static const struct episode *episode_find(const char *name)
 {
     if (strcmp(troubles.name, name) == 0)
         return &troubles;
+    if (strcmp(outvote.name, name) == 0)
+        return &outvote;
     for (size_t i = 0; i < GF_COUNT(episodes); i++) {
         if (strcmp(episodes[i].name, name) == 0)
             return &episodes[i];

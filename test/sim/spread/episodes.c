@@ -648,6 +648,7 @@ static const struct episode extras[] = {
     {.name = "remind", .play = sim_trial_remind, .needs_copies = true},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
+    {.name = "outvote", .play = sim_trial_outvote, .needs_copies = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "troubles", .play = sim_trial_troubles, .shape = sim_trial_shape_ward},

@@ -25,6 +25,9 @@ void sim_trial_maroon(struct sim_cluster *cluster);
 void sim_trial_suspend(struct sim_cluster *cluster);
 void sim_trial_overtake(struct sim_cluster *cluster);
 
+/* Of damaged memory (damage.c). */
+void sim_trial_outvote(struct sim_cluster *cluster);
+
 /* Of times to live (deadlines.c). It also suits a cache. */
 void sim_trial_deadlines(struct sim_cluster *cluster);
 

@@ -1,5 +1,7 @@
 /* Scenes with followers that differ from their leader, or have missed something. */
 #include "shards/base/partitions/partition.h"
+#include "shards/storage/log/dispute.h"
+#include "shards/storage/log/scrub.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"
@@ -7,7 +9,7 @@
 #include "sim/cluster/scenes/stage.h"
 
 /* All followers lose a key from memory, so that a command fails on them. They must rebuild. If
- * copies are compared, no command has to show it. */
+ * copies are compared, no command has to show it; then it is one follower, or they would win. */
 void sim_scene_diverge(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
@@ -15,7 +17,7 @@ void sim_scene_diverge(struct sim_member *leader)
 
     sim_ask(cluster, "RPUSH %s 1", key.name);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_data(cluster));
-    for (uint32_t i = 1; i < cluster->size; i++) {
+    for (uint32_t i = 1; i < (cluster->compares ? 2 : cluster->size); i++) {
         struct gf_worker *worker = sim_stage_enter(sim_stage_follower(leader, i), key.partition);
 
         gf_partition_clear(worker->partitions[key.partition], 0);
@@ -33,6 +35,54 @@ void sim_scene_diverge(struct sim_member *leader)
     }
     cluster->may_fail_entries = false;
     sim_stage_restart_followers(leader); /* that ends their probation */
+}
+
+static void memory_damage(struct sim_member *member, uint16_t partition)
+{
+    sim_cluster_say(member->cluster, "FAULT damage, node %u", member->seat);
+    gf_partition_clear(sim_stage_enter(member, partition)->partitions[partition], 0);
+    gf_core_enter(NULL);
+}
+
+/* The leader loses a partition's keys from memory, and is asked for a rewrite while the copies
+ * vote. A follower may be damaged alike, or be down. The leader may crash, or have rewritten its
+ * loss into all logs. */
+void sim_scene_outvote(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *other = sim_stage_follower(leader, 1);
+    struct sim_key key = sim_stage_key(leader);
+    uint64_t twist = sim_stage_has_heir(leader, 2) ? sim_below(cluster->world, 5) : 0;
+
+    sim_ask(cluster, "SET %s 1", key.name);
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_data(cluster));
+    sim_stage_rewrite(leader, key.partition); /* so that none falls due by chance */
+    sim_cluster_run(cluster, 4 * cluster->timeout_ns);
+    cluster->may_fail_entries = true;
+    if (twist == 1)
+        sim_stage_kill(other);
+    if (twist == 2 && cluster->size == 5 && cluster->witnesses == 0)
+        memory_damage(other, key.partition);
+    memory_damage(leader, key.partition);
+    if (twist == 4 && cluster->witnesses == 0) {
+        sim_stage_rewrite(leader, key.partition);
+        sim_cluster_run(cluster, 4 * cluster->timeout_ns);
+    }
+    gf_scrub_now(sim_stage_enter(leader, key.partition));
+    gf_core_enter(NULL);
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE,
+                  gf_dispute_is_open(sim_stage_owner(leader, key.partition), key.partition));
+    sim_stage_rewrite(leader, key.partition);
+    sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
+    if (twist == 3)
+        sim_member_crash(leader, false, sim_cluster_span(cluster, 8));
+    sim_cluster_run(cluster, SIM_STAGE_PATIENCE * cluster->timeout_ns);
+    if (sim_ask(cluster, "EXISTS %s", key.name) != 1)
+        sim_cluster_fail(cluster, "damage has spread");
+    sim_member_crash(sim_stage_await_leader(cluster, NULL), false, 0);
+    sim_stage_restart_followers(leader);
+    if (sim_ask(cluster, "EXISTS %s", key.name) != 1)
+        sim_cluster_fail(cluster, "damage has spread to the logs");
 }
 
 /* A follower hears of a PERSIST only after the key would have expired. */

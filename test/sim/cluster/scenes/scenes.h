@@ -39,6 +39,7 @@ void sim_scene_lose_link(struct sim_member *leader);
 
 /* followers.c */
 void sim_scene_diverge(struct sim_member *leader);
+void sim_scene_outvote(struct sim_member *leader);
 void sim_scene_late_entry(struct sim_member *leader);
 void sim_scene_full_follower(struct sim_member *leader);
 void sim_scene_resend(struct sim_member *leader);
