@@ -251,7 +251,6 @@ gf_library(modules
   streams/streams_pending.c
   streams/streams_range.c
   streams/streams_read.c
-  streams/streams_version.c
   streams/streams_write.c
 
   zsets/order.c

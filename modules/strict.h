@@ -36,7 +36,6 @@ struct gf_strict {
     uint64_t highest;     /* revision that this process has seen there: new trees start above it */
     uint64_t highest_far; /* the same, with the trees that are near the end of all numbers */
     bool is_full;         /* as this run begins, a command with GF_GROWS would be refused */
-    bool has_version_3;   /* ... and all nodes can apply what that version of a cluster has added */
 };
 
 /* The flag comes first because the hot path has `flags` at hand, and `traits` is far from it. */

@@ -260,7 +260,6 @@ gf_library(shards
   cluster/transport/seat_query.c
   cluster/transport/served.c
   cluster/transport/stream.c
-  cluster/transport/stream_v2.c
 
   cluster/one_leader/admit.c
   cluster/one_leader/conversion.c

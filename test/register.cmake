@@ -1,6 +1,6 @@
 # How a test is registered with ctest. tools/test reads the properties that are set here.
 set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules that the tests need
-set(GF_LAST_RELEASE 36ed9fff)
+set(GF_LAST_RELEASE aec233b9)
 set(GF_LAST_LINTED 50a1007b) # any commit that has passed the linters; a later one saves CI time
 find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
 find_library(CRITERION_LIBRARY criterion REQUIRED)

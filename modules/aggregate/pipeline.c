@@ -187,7 +187,7 @@ static void row_send(struct pipeline *line, struct gf_datum *row)
     const struct gf_aggregate_plan *plan = line->plan;
 
     if (line->sent_count >= KEYED_COUNT_MIN && goes_by_key(line) && !is_incomplete(plan, row) &&
-        (plan->base.request.has_old_parts || plan->output != &plan->documents))
+        plan->output != &plan->documents)
         row[GF_KEY_PROPERTY] = (struct gf_datum){.kind = GF_DATUM_MISSING};
     gf_datums_put(line->wire, row, line->plan->documents.width);
     line->sent_count++;

@@ -75,7 +75,7 @@ enum gf_scroll_use gf_scroll_use_of(const struct gf_search_plan *base)
 {
     const struct gf_aggregate_plan *plan = (const struct gf_aggregate_plan *)base;
 
-    if (base->request.has_old_parts || !gf_scroll_suits(base))
+    if (!gf_scroll_suits(base))
         return GF_SCROLL_NEVER;
     if (gf_passes_needed(plan))
         return plan->cursor.is_wanted ? GF_SCROLL_IF_LARGE : GF_SCROLL_NEVER;

@@ -221,7 +221,7 @@ static bool has_lost_order(const struct part *part)
 {
     const struct gf_query_tree *tree = &part->plan->selection->tree;
     struct gf_loader loader = gf_search_loader(part->statistics);
-    int64_t count = tree->unsent_count;
+    int64_t count = 0;
 
     if (part->statistics.size == 0 ||
         (sort_keys_count(part->plan) == 0 && !gf_passes_needed(part->plan)))

@@ -51,15 +51,8 @@ struct gf_stop_words *gf_stop_words_create(const struct gf_bytes *words, uint32_
 {
     struct gf_bytes views[GF_COUNT(usual)];
 
-    if (words) {
-        struct gf_stop_words *list = list_create(words, count);
-
-        if (list) {
-            list->given = words;
-            list->given_count = count;
-        }
-        return list;
-    }
+    if (words)
+        return list_create(words, count);
     for (size_t i = 0; i < GF_COUNT(usual); i++)
         views[i] = gf_bytes_of(usual[i]);
     return list_create(views, GF_COUNT(usual));
@@ -69,22 +62,4 @@ bool gf_stop_words_has(const struct gf_stop_words *list, struct gf_bytes word)
 {
     return word.size > 0 && (list->sizes[(uint8_t)word.data[0]] & size_bit(word)) != 0 &&
            bsearch(&word, list->words, list->count, sizeof(word), word_compare) != NULL;
-}
-
-bool gf_stop_words_had(const struct gf_stop_words *list, struct gf_bytes word,
-                       struct gf_budget *budget)
-{
-    char room[GF_TERM_SIZE_MAX];
-
-    if (!list->given)
-        return gf_stop_words_has(list, word);
-    if (!gf_stop_words_has(list, gf_term_fold(word, room)))
-        return false;
-    for (uint32_t i = 0; i < list->given_count && gf_budget_step(budget, 1); i++) {
-        struct gf_bytes given = list->given[i];
-
-        if (gf_bytes_equal(gf_fold_some(&given, room), word))
-            return true;
-    }
-    return false;
 }

@@ -8,15 +8,10 @@
 
 struct gf_stop_words {
     uint16_t sizes[256]; /* by first byte, a bit for each size modulo 16: most words fail here */
-    uint32_t count, given_count;
-    const struct gf_bytes *given; /* borrowed; NULL for the usual ones */
-    struct gf_bytes words[];      /* folded and ascending; their bytes follow */
+    uint32_t count;
+    struct gf_bytes words[]; /* folded and ascending; their bytes follow */
 };
 
 /* gf_stop_words_create - one block of GF_MEMORY_OTHER; or NULL. `words` NULL: the usual ones. */
 struct gf_stop_words *gf_stop_words_create(const struct gf_bytes *words, uint32_t count);
 bool gf_stop_words_has(const struct gf_stop_words *list, struct gf_bytes word);
-
-/* gf_stop_words_had - the same in cluster version 2, which only put words in lower case. */
-bool gf_stop_words_had(const struct gf_stop_words *list, struct gf_bytes word,
-                       struct gf_budget *budget);

@@ -112,15 +112,14 @@ static inline enum gf_character_kind kind_take(const struct gf_word_reader *read
     }
     kind = gf_character_kind(gf_next_character(rest));
     gf_budget_step(reader->budget, 1);
-    return reader->keeps_unicode ? GF_CHARACTER_LETTER : kind;
+    return kind;
 }
 
 /* Moves a character and its marks to the term, or drops them if that is full. */
 static void cluster_move(struct gf_word_reader *reader, char *room)
 {
     char cluster[GF_CLUSTER_SIZE_MAX];
-    size_t size = reader->keeps_unicode ? gf_character_lower(&reader->rest, cluster)
-                                        : gf_cluster_fold(&reader->rest, GF_FOLD_WORD, cluster);
+    size_t size = gf_cluster_fold(&reader->rest, GF_FOLD_WORD, cluster);
 
     gf_budget_step(reader->budget, 1);
     if (reader->term.size + size > GF_TERM_SIZE_MAX)

@@ -22,8 +22,7 @@ struct gf_bytes gf_term_fold(struct gf_bytes text, char room[GF_TERM_SIZE_MAX]);
 struct gf_word_reader {
     struct gf_bytes rest;
     struct gf_budget *budget;
-    bool keeps_ascii;   /* all of ASCII is letters: the text has lost its backslashes already */
-    bool keeps_unicode; /* all else is letters, as in cluster version 2 */
+    bool keeps_ascii; /* all of ASCII is letters: the text has lost its backslashes already */
 
     /* Of the last word: */
     bool is_in_run;

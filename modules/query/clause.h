@@ -97,7 +97,6 @@ struct gf_query_options {
     uint8_t language;
     bool is_verbatim;
     bool keeps_stop_words;
-    bool keeps_unicode; /* see gf_word_reader */
 };
 
 /* Zeroed but for `work` and `options`: ready for gf_query_parse. */
@@ -109,7 +108,6 @@ struct gf_query_tree {
     struct gf_clause *distances[GF_QUERY_DISTANCES_MAX]; /* with a name; `nearest` is the first */
     uint32_t distances_count;
     uint32_t clauses_count;
-    int32_t unsent_count; /* the statistics between parts have so many clauses fewer */
     bool is_ranked; /* matches differ in score: by words, weights, optional clauses or options */
 };
 

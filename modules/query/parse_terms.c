@@ -74,7 +74,7 @@ static struct gf_clause *wildcard_create(struct gf_syntax *s, struct gf_bytes pa
 
     stars.star_after = text.size > 0 && text.data[text.size - 1] == '*';
     text.size -= stars.star_after;
-    if ((stars.star_before || stars.star_after) && gf_syntax_has_unicode(s, text) &&
+    if ((stars.star_before || stars.star_after) && gf_syntax_has_unicode(text) &&
         !gf_text_has_any(text, GF_BYTES("*?\\")))
         return gf_syntax_words(s, text, stars);
     return as_wildcard(gf_syntax_term(s, pattern));
@@ -197,7 +197,7 @@ static struct gf_clause *tag_parse(struct gf_syntax *s, const struct gf_field *f
     tag = tag_take(s);
     stars.star_after = gf_syntax_take(s, "*");
     if (field && field->separator && !stars.star_before && !stars.star_after &&
-        gf_syntax_has_unicode(s, tag)) {
+        gf_syntax_has_unicode(tag)) {
         struct gf_bytes trimmed = gf_tag_trim(tag, &s->work->budget); /* as in a document */
 
         tag = trimmed.size > 0 ? trimmed : tag;

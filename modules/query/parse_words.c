@@ -9,20 +9,19 @@
 #define FOLDED_PER_STEP 4u
 #define BUCKETS 128u
 
-bool gf_syntax_has_unicode(const struct gf_syntax *s, struct gf_bytes text)
+bool gf_syntax_has_unicode(struct gf_bytes text)
 {
     uint8_t bits = 0;
 
     for (size_t i = 0; i < text.size && i < GF_TERM_SIZE_MAX; i++)
         bits |= (uint8_t)text.data[i];
-    return bits >= 0x80 && !s->tree->options.keeps_unicode;
+    return bits >= 0x80;
 }
 
 static struct gf_bytes folded(struct gf_syntax *s, struct gf_bytes text)
 {
     gf_work_step(s->work, text.size / FOLDED_PER_STEP);
-    return gf_work_copy(s->work, s->tree->options.keeps_unicode ? gf_fold_some(&text, s->room)
-                                                                : gf_term_fold(text, s->room));
+    return gf_work_copy(s->work, gf_term_fold(text, s->room));
 }
 
 static bool is_stop_word(const struct gf_syntax *s, struct gf_bytes word)
@@ -31,9 +30,7 @@ static bool is_stop_word(const struct gf_syntax *s, struct gf_bytes word)
 
     if (options->keeps_stop_words)
         return false;
-    return options->keeps_unicode
-               ? gf_stop_words_had(options->schema->stop_words, word, &s->work->budget)
-               : gf_schema_is_stop_word(options->schema, word);
+    return gf_schema_is_stop_word(options->schema, word);
 }
 
 static bool is_pattern(struct gf_syntax_affixes affixes)
@@ -61,7 +58,7 @@ static struct gf_bytes blurred(struct gf_syntax *s, struct gf_bytes term)
 {
     char *room;
 
-    if (!gf_syntax_has_unicode(s, term) || term.data[0] == GF_STEM_MARK)
+    if (!gf_syntax_has_unicode(term) || term.data[0] == GF_STEM_MARK)
         return term;
     gf_work_step(s->work, term.size / FOLDED_PER_STEP);
     room = gf_work_alloc(s->work, term.size, 1);
@@ -179,8 +176,7 @@ static struct gf_clause *phrase_close(struct gf_clause *phrase)
 
 struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text)
 {
-    struct gf_word_reader reader = {
-        .rest = text, .budget = &s->work->budget, .keeps_unicode = s->tree->options.keeps_unicode};
+    struct gf_word_reader reader = {.rest = text, .budget = &s->work->budget};
     struct gf_clause *phrase = ignored_create(s);
 
     while (gf_next_word(&reader, s->room)) {
@@ -316,7 +312,7 @@ struct gf_clause *gf_syntax_words(struct gf_syntax *s, struct gf_bytes text,
     struct gf_clause *all = NULL;
     uint32_t count = 0;
 
-    if (!gf_syntax_has_unicode(s, text))
+    if (!gf_syntax_has_unicode(text))
         return word_create(s, folded(s, text), text, affixes);
     for (; gf_next_word(&reader, s->room); count++) {
         struct gf_syntax_affixes own = {.star_before = affixes.star_before && count == 0,

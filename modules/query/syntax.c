@@ -15,13 +15,13 @@ static char byte_at(const struct gf_syntax *s, const char *at)
     return (char)(at < s->end ? *at : 0);
 }
 
-static bool is_escape(const struct gf_syntax *s, const char *at, const char *end)
+static bool is_escape(const char *at, const char *end)
 {
     struct gf_bytes rest;
 
     if (end - at < 2 || at[0] != '\\')
         return false;
-    if ((uint8_t)at[1] < 0x80 || s->tree->options.keeps_unicode)
+    if ((uint8_t)at[1] < 0x80)
         return ispunct((uint8_t)at[1]) || isspace((uint8_t)at[1]);
     rest = (struct gf_bytes){at + 1, (size_t)(end - at - 1)};
     return gf_character_kind(gf_next_character(&rest)) == GF_CHARACTER_PUNCTUATION;
@@ -32,7 +32,7 @@ static size_t wide_blank_size(const struct gf_syntax *s, const char *at)
 {
     struct gf_bytes rest = {at, (size_t)(s->end - at)};
 
-    if ((uint8_t)byte_at(s, at) < 0xc0 || s->tree->options.keeps_unicode)
+    if ((uint8_t)byte_at(s, at) < 0xc0)
         return 0;
     gf_work_step(s->work, 1);
     return gf_character_kind(gf_next_character(&rest)) == GF_CHARACTER_BLANK
@@ -69,7 +69,7 @@ static const char *number_end(const struct gf_syntax *s)
 static const char *stop_find(const struct gf_syntax *s, const char *at, const char *stops)
 {
     for (size_t count = 1; at < s->end && !is_among(*at, stops); count++) {
-        at += is_escape(s, at, s->end) ? 2 : 1;
+        at += is_escape(at, s->end) ? 2 : 1;
         if (count % BYTES_PER_STEP == 0)
             gf_work_step(s->work, 1);
     }
@@ -89,14 +89,14 @@ static struct gf_bytes take_up_to(struct gf_syntax *s, const char *end)
 
 bool gf_syntax_sees_word(const struct gf_syntax *s)
 {
-    return is_letter(s, s->at) || is_escape(s, s->at, s->end) || number_end(s) > s->at;
+    return is_letter(s, s->at) || is_escape(s->at, s->end) || number_end(s) > s->at;
 }
 
 struct gf_bytes gf_syntax_word(struct gf_syntax *s)
 {
     const char *number = number_end(s), *at = s->at;
 
-    while (is_letter(s, at) || is_escape(s, at, s->end))
+    while (is_letter(s, at) || is_escape(at, s->end))
         at += *at == '\\' ? 2 : 1;
     return take_up_to(s, at > number ? at : number);
 }
@@ -205,7 +205,7 @@ struct gf_bytes gf_syntax_unescape(struct gf_syntax *s, struct gf_bytes text)
     if (!plain)
         return text;
     for (const char *at = text.data; at < end; at++) {
-        at += is_escape(s, at, end);
+        at += is_escape(at, end);
         plain[size++] = *at;
     }
     return (struct gf_bytes){plain, size};

@@ -87,8 +87,8 @@ struct gf_clause *gf_syntax_words(struct gf_syntax *s, struct gf_bytes text,
 /* gf_syntax_phrase - the words that a document with this text would have, in a row. */
 struct gf_clause *gf_syntax_phrase(struct gf_syntax *s, struct gf_bytes text);
 
-/* gf_syntax_has_unicode - whether the rules for characters beyond ASCII apply to the text. */
-bool gf_syntax_has_unicode(const struct gf_syntax *s, struct gf_bytes text);
+/* gf_syntax_has_unicode - whether the text has characters beyond ASCII. */
+bool gf_syntax_has_unicode(struct gf_bytes text);
 
 /* ---- words and tags (parse_terms.c) -------------------------------------------------------- */
 

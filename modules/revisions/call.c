@@ -187,7 +187,7 @@ static void rewind_mend(struct gf_rev_call *call)
                                      {text, gf_u64_format(text, revision)}};
 
     gf_rev_skip(call, revision);
-    call->is_new = !call->x->strict->has_version_3;
+    call->is_new = false;
     gf_rev_changed_as(call, "rev.bump", words, GF_COUNT(words));
 }
 

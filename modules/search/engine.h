@@ -35,7 +35,6 @@ struct gf_search_request {
     const struct gf_schema *schema;
     /* Or NULL. Only `parse` may read them. During FT.SYNUPDATE, they differ between parts. */
     const struct gf_synonyms *synonyms;
-    bool has_old_parts; /* some may run a release of cluster version 2 */
     uint32_t parts_count;
     uint8_t dialect; /* of a query without DIALECT; 0 means 1 */
 };

@@ -189,26 +189,9 @@ bool gf_selection_option(struct gf_selection *selection, struct gf_args *args)
     return true;
 }
 
-/* A node of cluster version 2 splits words only at ASCII, so its tree may differ. It expects the
- * rounds and the number of statistics of that tree. */
-static bool tree_parse(struct gf_query_tree *tree, struct gf_bytes query,
-                       const struct gf_search_request *request)
-{
-    struct gf_query_tree old = *tree;
-
-    if (gf_query_parse(tree, query) && request->has_old_parts) {
-        old.options.keeps_unicode = true;
-        old.options.synonyms = NULL;
-        (void)gf_query_parse(&old, query); /* the work tells */
-        tree->unsent_count = (int32_t)tree->clauses_count - (int32_t)old.clauses_count;
-        tree->is_ranked = old.is_ranked;
-    }
-    return gf_work_ok(tree->work);
-}
-
 bool gf_selection_compile(struct gf_selection *selection, bool scored)
 {
-    if (!tree_parse(&selection->tree, selection->query, &selection->plan->request))
+    if (!gf_query_parse(&selection->tree, selection->query))
         return false;
     selection->is_scored = scored;
     selection->tree.is_ranked |= scored && gf_scorer_is_standard(selection->scorer) &&

@@ -64,8 +64,8 @@ static bool statistics_put(const struct gf_query_tree *tree, const uint64_t *cou
     uint32_t own_count = gf_score_statistics_count(tree);
     struct gf_search_wire wire = {tree->work, buf};
 
-    for (int64_t i = 0; i + tree->unsent_count < own_count && gf_work_step(tree->work, 1); i++)
-        gf_search_put_u64(&wire, i < own_count ? counts[i] : 0);
+    for (uint32_t i = 0; i < own_count && gf_work_step(tree->work, 1); i++)
+        gf_search_put_u64(&wire, counts[i]);
     return gf_work_ok(tree->work);
 }
 

@@ -256,7 +256,6 @@ endfunction()
 
 if(NOT GF_VERIFY)
   update_from(${GF_LAST_RELEASE} release)
-  update_from(c7430c1 full OneLeader)
 endif()
 
 add_executable(metrics_of metrics_of.c)

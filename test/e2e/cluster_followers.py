@@ -2,10 +2,9 @@
 """What followers hold: data, expiry, eviction, programs, settings, and SCAN's cursors."""
 
 import hashlib
-import pathlib
 import unittest
 
-from cluster_nodes import VERSION, Cluster
+from cluster_nodes import Cluster
 from support import resp
 from support.fixture import eventually, run
 
@@ -204,39 +203,6 @@ class Followers(unittest.TestCase):
             replies = client.pipeline([("MULTI",), ("DECR", "count"), ("EVALSHA", "0" * 40, 0),
                                        ("EXEC",)])
         self.assertRegex(str(resp.plain(replies[-1])), r"^\[4, .*NOSCRIPT")
-
-    def test_scripts_from_version_1_are_logged_later_or_abort_their_transactions(self):
-        def transaction(*calls):
-            return [("MULTI",), ("DECRBY", "count", 5), *calls, ("EXEC",)]
-
-        self.start()
-        self.cluster.wait_ready()
-        for node in self.cluster:
-            node.kill()
-            file = pathlib.Path(node.directory, "cluster")
-            file.write_text("gofish-cluster 1\n" + file.read_text().split("\n", 1)[1])
-        *running, late = self.cluster   # the version stays while a node is down
-        for node in running:
-            node.start()
-        self.find_leader()
-        lost = ask(self.leader, "SCRIPT", "LOAD", "return 1")
-        clients = [self.enterContext(node.client(60)) for node in running]
-        self.until(lambda: ask(self.leader, "FAILOVER") == b"OK" or not self.leader.leads())
-        self.cluster.wait_leader(other_than=self.leader)
-        self.find_leader()
-        for client in clients:
-            replies = client.pipeline(transaction(("EVAL", "return 2", 0), ("EVALSHA", lost, 0)))
-            self.assertRegex(str(resp.plain(replies[-1])), "^b.EXECABORT.*NOSCRIPT")
-            self.assertRaises((OSError, resp.Closed), client.call, "GET", "count")
-        self.assertIsNone(resp.plain(self.leader.call("GET", "count")))
-
-        kept = [hashlib.sha1(b"return %d" % number).hexdigest() for number in (3, 4)]
-        self.write(*transaction(("EVAL", "return 3", 0), ("EVALSHA", kept[0].upper(), 0),
-                                ("SCRIPT", "LOAD", "return 4"), ("EVALSHA", kept[1], 0)))
-        late.start()
-        self.until(lambda: all(f"version is now {VERSION}" in node.log() for node in self.cluster))
-        self.hand_over()
-        self.assertEqual(ask(self.leader, "SCRIPT", "EXISTS", *kept), [1, 1])
 
     def test_shared_settings_reach_all_nodes_and_outlive_rewrites_and_restarts(self):
         def values(name):

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-from cluster_nodes import VERSION, Cluster, Node
+from cluster_nodes import OLDEST, VERSION, Cluster, Node
 from support import resp
 from support.fixture import eventually, run, shell
 from support.server import PATIENCE, free_port
@@ -293,7 +293,7 @@ class Members(Case):
         text = path.read_text() + "news 1\n"
         path.write_text(text.replace(f"gofish-cluster {VERSION}", f"gofish-cluster {VERSION + 1}"))
         self.check_refused(node, f"a cluster of version {VERSION + 1}, "
-                                 f"and this release of gofish speaks 1 to {VERSION}")
+                                 f"and this release of gofish speaks {OLDEST} to {VERSION}")
         self.assertEqual(stored(node)["gofish-cluster"], str(VERSION + 1))
         path.write_text(text)
         node.start()

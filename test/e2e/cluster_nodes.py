@@ -24,6 +24,7 @@ from support.server import PATIENCE, Server, ServerFailed, free_port   # noqa: E
 
 PORTS_PER_NODE = 5   # its own, and those of up to four cores
 VERSION = 4          # of clusters: the newest that this release speaks (shards/base/partitions/release.c)
+OLDEST = 3           # ... and the oldest, which is the newest of the last release
 LEADS = "cluster: this node leads, in term"
 
 

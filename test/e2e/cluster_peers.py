@@ -9,13 +9,13 @@ import tempfile
 import unittest
 
 from cluster_commands import tool
-from cluster_nodes import VERSION, Cluster
+from cluster_nodes import OLDEST, VERSION, Cluster
 from support import resp
 from support.fixture import eventually, run
 from support.server import PATIENCE
 
 CHALLENGE, CALL, ANSWER, DENIED, PULSE = range(1, 6)
-LINK, LANE, CLIENT = range(3)
+LINK, LANE, RETIRED = range(3)
 WELCOME, NOT_NOW, CONNECTED, NAME_IN_USE, OTHER_SEAT, _, _, _, OTHER_VERSION = range(9)
 HELLO = b"*3\r\n$4\r\nPEER\r\n$1\r\n1\r\n$16\r\n"
 LATER = VERSION + 1
@@ -55,7 +55,7 @@ class Peer:
     def signed(self, kind, card, secret=SECRET):
         return hmac.digest(secret, bytes([kind]) + self.nonces + card, "sha256") + card
 
-    def card(self, purpose=LINK, seat=1, speaks=(1, 1), cluster=0, version=1, cores=1, more=""):
+    def card(self, purpose=LINK, seat=1, speaks=(1, OLDEST), cluster=0, version=1, cores=1, more=""):
         founders = [self.id if cluster and place == self.id & 7 else 0 for place in range(5)]
         text = (f"gofish-cluster {version}\nid {self.id}\ncluster {cluster}\n" +
                 "".join(f"founder {founder}\n" for founder in founders) +
@@ -91,7 +91,8 @@ class Protocol(unittest.TestCase):
     def start(self, *options, election_ms=5000):
         secret = self.enterContext(tempfile.NamedTemporaryFile(buffering=0))
         secret.write(SECRET + b"\n")
-        self.cluster = self.enterContext(Cluster("--cluster-secret-file", secret.name, *options,
+        self.cluster = self.enterContext(Cluster("--cluster-secret-file", secret.name,
+                                                 "--cluster-encryption", "optional", *options,
                                                  cores=2, election_ms=election_ms, start=False))
         self.node = self.cluster[1]
         self.node.start()
@@ -116,10 +117,6 @@ class Protocol(unittest.TestCase):
         self.assertIn(b"max number of clients", self.node.call("PING").value)
         self.assertRegex(tool(self.node, "--password", "other")[1], "NO LEADER")
         self.assertEqual(self.peer().call(), WELCOME)
-        forwarder = self.peer()
-        self.assertEqual(forwarder.call(purpose=CLIENT), WELCOME)
-        forwarder.socket.sendall(b"SELECT 1\r\n")
-        self.assertEqual(forwarder.input.readline(), b"+OK\r\n")
 
     def test_a_request_that_begins_like_a_hello_is_a_request(self):
         self.start()
@@ -136,7 +133,7 @@ class Protocol(unittest.TestCase):
         for wrong in (lambda peer: peer.signed(CALL, peer.card(), b"another secret"),
                       lambda peer: other.signed(CALL, peer.card()),
                       lambda peer: peer.signed(ANSWER, peer.card()),
-                      lambda peer: peer.signed(CALL, peer.card())[:32] + peer.card(CLIENT),
+                      lambda peer: peer.signed(CALL, peer.card())[:32] + peer.card(LANE),
                       lambda peer: peer.signed(CALL, peer.card(cores=0)),
                       lambda peer: b""):
             peer = self.peer()
@@ -167,6 +164,15 @@ class Protocol(unittest.TestCase):
         self.node.wait_log(f"does not speak the cluster's version; it has version {LATER}")
         self.assertEqual(self.peer().call(purpose=LANE), NOT_NOW)
 
+    def test_an_older_peer_is_told_the_release_to_go_through(self):
+        self.start()
+        self.assertEqual(self.peer().call(speaks=(1, 2)), OTHER_VERSION)
+        self.node.wait_log("speaks 1 to 2; update all nodes to go-fish 0.3.0 first")
+        for newest in 2, 3:
+            self.assertEqual(self.peer().call(speaks=(1, newest), version=2, cluster=7), OTHER_VERSION)
+        self.assertEqual(self.peer().call(purpose=RETIRED), OTHER_VERSION)
+        self.assertEqual(self.peer().call(speaks=(1, 3), version=1), WELCOME)   # a blank node of 0.3.0
+
     def test_a_later_release_may_add_to_cards_and_pulses(self):
         self.start()
         peer = self.peer()
@@ -178,7 +184,7 @@ class Protocol(unittest.TestCase):
 
     def test_a_later_release_is_a_peer_until_its_version_rises(self):
         self.start()
-        card = {"speaks": (1, LATER), "cluster": 7}
+        card = {"speaks": (1, LATER), "cluster": 7, "version": OLDEST}
         founder = self.peer()
         founder.greet()
         founder.send(CALL, founder.signed(CALL, founder.card(**card)))   # the node joins at once
@@ -186,13 +192,13 @@ class Protocol(unittest.TestCase):
         self.assertTrue(eventually(self.connect_client, 30))
         peer = self.peer()
         self.assertEqual(peer.call(**card), WELCOME)
-        peer.pulse(version=1)
+        peer.pulse(version=OLDEST)
         self.assertTrue(eventually(
-            lambda: f"has version 1. It rises to {LATER}" in tool(self.node)[1], 30))
+            lambda: f"has version {OLDEST}. It rises to {LATER}" in tool(self.node)[1], 30))
         self.assertIn(f"{self.node.name} is not updated", tool(self.node)[1])
         peer.pulse(version=LATER)
         self.node.wait_log("is gone: the cluster's version has risen")
-        self.assertEqual(self.peer().call(version=LATER, **card), OTHER_VERSION)
+        self.assertEqual(self.peer().call(**card | {"version": LATER}), OTHER_VERSION)
 
     def test_a_seat_has_one_node_until_that_lies(self):
         self.start()

@@ -2,6 +2,7 @@
 """Deleting ends MISCONF, however much room the deletions take in the log. Each disk is a tmpfs."""
 
 import contextlib
+import hashlib
 import os
 import pathlib
 import shutil
@@ -142,6 +143,58 @@ class FullDisk(unittest.TestCase):
         keys = self.fill(leader, 1)
         self.delete(leader, keys[:len(keys) // 4 * 3], 50, "DEL")
         self.check_writes_go_on(leader)
+
+    def load_script_without_room(self):
+        """Returns the cluster, its leader, which alone has the script, its digest, and the files that take the room."""
+        cluster = Cluster(*OPTIONS, start=False)
+        for node in cluster:
+            node.options += ["--dir", self.disk(node, 16)]
+        self.enterContext(cluster).start()
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        junks = [take_room(node.options[-1]) for node in cluster]
+
+        def are_full():   # keys would be refused while the logs still have room
+            leader.call("SCRIPT", "LOAD", f"return '{os.urandom(4000).hex()}'")
+            return all(node.call("INFO", "replication").value.count(b"bad-disk") == 3 for node in cluster)
+
+        self.assertTrue(eventually(are_full, 60))
+        leader = cluster.wait_leader()
+        return cluster, leader, leader.call("SCRIPT", "LOAD", "return 1").value, junks
+
+    def test_a_script_is_logged_when_there_is_room_again(self):
+        cluster, leader, digest, junks = self.load_script_without_room()
+        junks.pop(cluster.nodes.index(leader)).unlink()   # first, so that it goes on leading
+        self.assertTrue(eventually(lambda: leader.call("INFO", "replication").value.count(b"bad-disk") == 2, 60))
+        for junk in junks:
+            junk.unlink()
+        self.check_writes_go_on(leader)
+        cluster.wait_ready()
+        self.assertTrue(eventually(lambda: leader.call("FAILOVER") == resp.OK or not leader.leads(), 60))
+        self.assertEqual(resp.plain(cluster.wait_leader(leader).call("SCRIPT", "EXISTS", digest)), [1])
+
+    def test_a_script_that_is_lost_with_its_leader_aborts_transactions(self):
+        def execute(client, *calls):
+            return resp.plain(client.pipeline([("MULTI",), ("DECRBY", "count", 5), *calls, ("EXEC",)])[-1])
+
+        cluster, former, lost, junks = self.load_script_without_room()
+        clients = [self.enterContext(node.client(60)) for node in cluster.others(former)]
+        for client in clients:
+            client.call("PING")
+        former.kill()
+        for junk in junks:
+            junk.unlink()
+        self.assertTrue(eventually(lambda: all(node.is_ready() for node in cluster.others(former)), 60))
+        leader = cluster.wait_leader()
+        self.check_writes_go_on(leader)
+        for client in clients:
+            reply = execute(client, ("EVAL", "return 2", 0), ("EVALSHA", lost, 0))
+            self.assertRegex(str(reply), "^b.EXECABORT.*NOSCRIPT")
+            self.assertRaises((OSError, resp.Closed), client.call, "GET", "count")
+        three, four = (hashlib.sha1(b"return %d" % number).hexdigest().encode() for number in (3, 4))
+        with leader.client(60) as client:
+            self.assertEqual(execute(client, ("EVAL", "return 3", 0), ("EVALSHA", three.upper(), 0),
+                                     ("SCRIPT", "LOAD", "return 4"), ("EVALSHA", four, 0)), [-5, 3, 3, four, 4])
 
     def spread(self, size, megabytes):
         cluster = Spread(*OPTIONS, "--cluster-copies", 3, size=size, partitions=32, start=False)

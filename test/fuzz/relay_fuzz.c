@@ -4,7 +4,7 @@
  * The input is lines. If it begins with "=", the server leads the map. Otherwise it has joined.
  * After "==" the cluster has copies, and the server owns all partitions, as their only voter.
  * After "===" another node is there first, and owns them.
- * After "+" it has joined a cluster of version 3.
+ * After "+" its map names a version, and it logs in pieces.
  *
  *   0 .. 7 words      a request on that circuit; 4 to 7 go to core 1
  *   t n version db flags    terms for circuit n; the version is added to the map's
@@ -650,7 +650,7 @@ static void server_start(void)
 
     file_write("/secret", "known to the simulated nodes");
     snprintf(text, sizeof(text),
-             "gofish-cluster 1\nid %d\ncluster 7\nfounder 16\nfounder %d\nfounder %d\nfounder 0\n"
+             "gofish-cluster 3\nid %d\ncluster 7\nfounder 16\nfounder %d\nfounder %d\nfounder 0\n"
              "founder 0\nhash-seed 9\npartitions %d\ndatabases 3\nalone %d\nstale 0\n"
              "peers %s,10.0.0.3:1,10.0.0.4:1\nspread 1\n%s",
              run.leads ? 16 : 15, run.has_copies ? 9 : 0, run.has_copies ? 10 : 0, PARTITIONS,

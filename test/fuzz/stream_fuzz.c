@@ -94,7 +94,7 @@ static void assert_open(void *owner)
 {
     struct gf_stream **stream = (struct gf_stream **)owner;
 
-    GF_ASSERT(*stream && (*stream)->is_open);
+    GF_ASSERT(*stream && gf_stream_is_open(*stream));
 }
 
 static void stream_received(void *owner, struct gf_bytes bytes)
@@ -117,7 +117,7 @@ static void stream_use(struct gf_stream **stream, uint8_t detail)
 
     if (!*stream) {
         *stream = gf_stream_open(run.worker, SEAT, &hooks, (void *)stream);
-    } else if ((*stream)->is_open) {
+    } else if (gf_stream_is_open(*stream)) {
         gf_chain_append(gf_stream_out(*stream), bodies[detail % GF_COUNT(bodies)]);
         gf_stream_hold(*stream, detail % 2);
     }
@@ -213,7 +213,6 @@ static void relay_start(bool serves)
                                   .identity = &run.identity,
                                   .patience_ns = 1000000000};
     run.worker->peers = &run.peers;
-    run.worker->view.seats[SEAT].speaks = 3;
     gf_relays_start_seats(run.worker);
     wire = gf_wire_open(&run.peers, (struct gf_socket){.handle = fds[0]});
     if (serves)

@@ -241,7 +241,6 @@ const char *query_run(struct query_fixture *fixture, const struct gf_search_engi
                                                          .words_count = line.count,
                                                          .schema = fixture->schema,
                                                          .synonyms = fixture->synonyms,
-                                                         .has_old_parts = fixture->has_old_parts,
                                                          .parts_count = fixture->parts_count});
     if (run.plan)
         rounds_run(&run);

@@ -12,9 +12,8 @@ struct query_fixture {
     struct gf_budget budget;  /* of the origin, and of each part in each round */
     const char *hidden;       /* the user may not read keys that begin like this; or NULL */
     const struct gf_synonyms *synonyms; /* or NULL */
-    bool has_old_parts;
-    bool is_stale;  /* every value may be newer than the index */
-    char separator; /* of the words of a query; 0: see below */
+    bool is_stale;                      /* every value may be newer than the index */
+    char separator;                     /* of the words of a query; 0: see below */
     void (*damage)(struct query_fixture *fixture, struct gf_buf *bytes); /* questions and answers */
     void (*ask)(void *context, struct gf_search_plan *plan, struct gf_buf *first_question);
     void *context;

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "shards/base/partitions/release.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/peers/welcome.h"
 #include "shards/cluster/peers/wire.h"
@@ -46,7 +47,7 @@ void relay_start(void)
                                .databases = 16,
                                .is_spread = true};
     cr_assert_null(gf_peer_list_parse(&membership->list, GF_BYTES("a,b,c"), 1));
-    relays.identity.version = 1;
+    relays.identity.version = GF_RELEASE_OLDEST;
     relays.identity.life = RELAY_LIFE;
     gf_proof_key_init(&relays.identity.key, GF_BYTES("the secret"));
     relays.peers = (struct gf_peers){.worker = relays.worker,

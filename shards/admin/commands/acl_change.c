@@ -48,8 +48,7 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     edit->registry = keeper->plugins->registry;
     edit->meets_other_options = gf_shared_edits_meet_other_options(keeper);
     edit->is_own = it->is_own;
-    edit->has_history =
-        keeper->layout.has_peers && gf_view_has_version(&keeper->view, GF_HISTORY_VERSION);
+    edit->has_history = keeper->layout.has_peers;
     if (!it->is_own)
         driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
     if (gf_worker_follows(keeper))

@@ -123,7 +123,7 @@ static const struct gf_fanout_command_kind logged_pause_kind = {
 static struct pause_fanout *pause_create(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
-    bool is_shared = gf_pause_is_shared(worker);
+    bool is_shared = worker->layout.has_peers;
     struct gf_fanout_command *fanout = gf_fanout_command_create(
         x, is_shared && gf_shared_awaits_log(worker) ? &logged_pause_kind : &pause_kind);
     struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);

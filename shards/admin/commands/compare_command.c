@@ -27,8 +27,6 @@ void gf_cluster_compare_run(struct gf_exec *x)
 
     if (!worker->apply.scrub)
         gf_reply_error_text(x->reply, "ERR this server keeps no copies to compare");
-    else if (!gf_view_has_version(&worker->view, GF_SCRUB_VERSION))
-        gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
     else
         gf_fanout_command_start(gf_fanout_command_create(x, &compare_kind));
 }

@@ -415,11 +415,11 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
     return (struct gf_bytes){.data = copy, .size = bytes.size};
 }
 
-/* A cluster logs its passwords, so it keeps only their hashes. Version 1 cannot read those. */
+/* A cluster logs its passwords, so it keeps only their hashes. */
 static struct config_pair pair_make(const struct gf_worker *worker, const struct gf_bytes *words)
 {
     const struct gf_option *row = option_of(words[0]);
-    bool hides = worker->layout.has_peers && gf_view_has_version(&worker->view, 2);
+    bool hides = worker->layout.has_peers;
     char hidden[GF_PASSWORD_HIDDEN_SIZE];
 
     return (struct config_pair){

@@ -84,8 +84,7 @@ static void change_write(struct gf_worker *keeper, const struct gf_option *row)
     struct gf_buf splice = {0};
 
     if (!logged || !is_list(row) || value.size < GF_SPLICE_TEXT_MIN ||
-        gf_settings_value(logged, row, number).size == 0 ||
-        !gf_view_has_version(&keeper->view, 3)) {
+        gf_settings_value(logged, row, number).size == 0) {
         record_write(keeper, row, value, false);
         return;
     }

@@ -13,11 +13,10 @@
 static const struct search_option {
     const char *name;
     const char *setting; /* NULL: it is always "fail" */
-    uint8_t version;     /* of a cluster that can change it */
 } options[] = {
     {.name = "TIMEOUT", .setting = "search-timeout"},
     {.name = "ON_TIMEOUT"},
-    {.name = "DEFAULT_DIALECT", .setting = "search-default-dialect", .version = 3},
+    {.name = "DEFAULT_DIALECT", .setting = "search-default-dialect"},
 };
 
 static struct gf_bytes value_of(struct gf_exec *x, const struct search_option *option,
@@ -77,14 +76,12 @@ static void option_set(struct gf_exec *x, const struct search_option *option)
         option->setting ? why_forbidden(x) : "ERR a query that times out always fails";
     char text[GF_SETTINGS_VALUE_SIZE];
 
-    if (!error && gf_view_has_version(&gf_session_of(x)->worker->view, option->version))
+    if (!error)
         gf_config_set_one(x, option->setting, x->args->words[3]);
     else if (gf_caseless_equal(x->args->words[3], value_of(x, option, text)))
         gf_reply_ok(x->reply);
-    else if (error)
-        gf_reply_error_text(x->reply, error);
     else
-        gf_reply_error(x->reply, GF_MSG_CLUSTER_VERSION);
+        gf_reply_error_text(x->reply, error);
 }
 
 static void config_set(struct gf_exec *x)

@@ -22,6 +22,10 @@ struct gf_command;
 struct gf_settings;
 struct gf_worker;
 
+/* The oldest version on the wire, and what a peer below it is told. */
+#define GF_RELEASE_OLDEST 3
+#define GF_RELEASE_ADVICE "update all nodes to go-fish 0.3.0 first"
+
 struct gf_novelty {
     /* As in COMMAND LIST: "set", "config|set". With a final dot: all writes that begin so. */
     const char *name;
@@ -45,8 +49,8 @@ static inline bool gf_release_speaks(const struct gf_release *release, uint8_t v
 }
 
 /* gf_release_set_limits - those of worker->limits that an older release does not know: the
- * settings, or 0 while it must be able to apply the log. Returns whether that has switched. */
-bool gf_release_set_limits(struct gf_worker *worker);
+ * settings, or 0 while a single node's options keep its log in an old format. */
+void gf_release_set_limits(struct gf_worker *worker);
 
 /* gf_release_follow_view - after a change of worker->view: sets GF_ATTENTION_VERSION. */
 void gf_release_follow_view(struct gf_worker *worker);

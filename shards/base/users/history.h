@@ -14,7 +14,6 @@
 
 struct gf_settings;
 
-#define GF_HISTORY_VERSION 3       /* of a cluster whose nodes can all read it */
 #define GF_HISTORY_MARK_SIZE 32u   /* hexadecimal digests of a name and of its rules */
 #define GF_HISTORY_SEEN "\n seen " /* in a baseline: the count of marks when that last changed */
 

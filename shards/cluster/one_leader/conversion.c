@@ -15,8 +15,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define FIRST_VERSION 2 /* of a cluster whose nodes read the record */
-#define HEAD_WORDS 3u   /* CLUSTER SPREAD cluster */
+#define HEAD_WORDS 3u                                        /* CLUSTER SPREAD cluster */
 #define LIBRARIES_SIZE_MAX (GF_SHARED_SIZE_MAX - (1u << 20)) /* the rest is for settings */
 #define ANSWER_PART 5u   /* of an election timeout: for the answer to reach the operator */
 #define LATE_TIMEOUTS 4u /* for all nodes to be prepared */
@@ -48,8 +47,6 @@ static const char *seat_objection(const struct gf_view *view, uint32_t seat)
 
     if (!node->connected)
         return "is away; all nodes must be up";
-    if (node->speaks < FIRST_VERSION)
-        return "runs an older release; update it first";
     if (node->status.flags & GF_NODE_WITNESS)
         return "is a witness, and a spread cluster has none; restart it with --cluster-witness no";
     if (node->status.flags & GF_NODE_UNCALLABLE)
@@ -74,9 +71,7 @@ bool gf_conversion_is_possible(const struct gf_worker *worker, const struct gf_v
                  view->seats[seat].port, objection);
         return false;
     }
-    if (!gf_view_has_version(view, FIRST_VERSION))
-        why = "the cluster's version has not risen yet; try again";
-    else if (worker->catalog->libraries.shared_size > LIBRARIES_SIZE_MAX)
+    if (worker->catalog->libraries.shared_size > LIBRARIES_SIZE_MAX)
         why = "the function libraries exceed the 15 MB that a spread cluster can take over";
     snprintf(ret_why, GF_CONVERSION_WHY_MAX, "%s", why ? why : "");
     return !why;

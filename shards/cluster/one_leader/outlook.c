@@ -145,7 +145,7 @@ static bool logs_scripts(const struct gf_view *view)
         if (view->seats[i].status.flags & (GF_NODE_BAD_DISK | GF_NODE_TIGHT_DISK))
             return false;
     }
-    return gf_view_has_version(view, 2);
+    return true;
 }
 
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,

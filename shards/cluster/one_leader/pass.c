@@ -36,10 +36,6 @@ static void send_session(struct gf_conn *conn)
     session.tunnel.via = self;
     session.tunnel.hops++;
     session.tunnel.is_local = gf_auth_is_local(conn);
-    session.on_balancer_port &= conn->worker->view.seats[conn->upstream->seat].speaks >= 2;
-    if (session.user == GF_USER_UNCHECKED &&
-        conn->worker->view.seats[conn->upstream->seat].speaks < 2)
-        session.user = GF_USER_DEFAULT; /* who may do everything there */
     gf_session_record_write(&session, &record);
     send_pair(conn, "@session", (struct gf_bytes){.data = record.data, .size = record.size});
     gf_buf_deinit(&record);

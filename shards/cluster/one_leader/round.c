@@ -98,8 +98,6 @@ static void report_log(struct gf_worker *worker, struct gf_round_core *core)
 static void view_take(struct gf_worker *worker, const struct gf_view *view)
 {
     worker->view = *view;
-    if (gf_release_set_limits(worker))
-        worker->record.limits++; /* the logs have to say so */
     gf_release_follow_view(worker);
 }
 

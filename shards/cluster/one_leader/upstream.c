@@ -57,12 +57,6 @@ static void stall_end(struct gf_upstream *upstream)
     gf_stream_hold(upstream->stream, false);
 }
 
-/* The client's output is discarded, or the leader has closed: at its output limit, say. */
-static bool stall_is_pointless(const struct gf_upstream *upstream)
-{
-    return upstream->conn->broken || gf_stream_has_hung_up(upstream->stream);
-}
-
 /* Completes the client's sends while its upstream is stalled. */
 static void client_sent(struct gf_op *op, int result)
 {
@@ -150,15 +144,14 @@ static bool is_alive(const struct gf_upstream *upstream)
 
     if (upstream->has_connected)
         return leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled;
-    return (upstream->stream && gf_stream_is_moving_up(upstream->stream)) ||
-           gf_peers_is_busy(worker, upstream->seat) || gf_peers_is_busy(worker, worker->view.self);
+    return gf_peers_is_busy(worker, upstream->seat) || gf_peers_is_busy(worker, worker->view.self);
 }
 
 void gf_upstream_look(struct gf_upstream *upstream)
 {
     if (is_alive(upstream))
         upstream->alive_ns = upstream->worker->core->now_ns;
-    if (upstream->stalled && stall_is_pointless(upstream))
+    if (upstream->stalled && upstream->conn->broken) /* its output is discarded */
         stall_end(upstream);
     if (is_deserted(upstream->conn) || is_outdated(upstream))
         gf_upstream_end(upstream);

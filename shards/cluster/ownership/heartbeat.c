@@ -470,7 +470,8 @@ static void tick_fired(struct gf_timer *timer)
     lease_say(heartbeat);
     gf_reach_tick(worker);
     gf_lines_tick(worker);
-    gf_peers_raise_version(worker, worker->view.version); /* the disk may have refused it */
+    /* The disk may have refused it. */
+    gf_peers_raise_version(worker, worker->directory->map.cluster_version);
     atomic_store(&worker->server->is_needed, is_needed(heartbeat));
     atomic_store(&worker->server->is_needed_by_map, gf_map_group_needs_self(worker));
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT) {

@@ -13,7 +13,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define FIRST_VERSION 3u
 #define REST_TICKS 3u       /* between two calls */
 #define EXCUSE_TIMEOUTS 30u /* more than the longest turn that the beacon calls busy */
 
@@ -127,7 +126,7 @@ void gf_lines_tick(struct gf_worker *worker)
     bool is_out = directory->self == GF_NO_NODE ||
                   (directory->lease_end_ns != 0 && is_long_ago(worker, directory->lease_end_ns));
 
-    if (!worker->nodes->lines || !gf_view_has_version(&worker->view, FIRST_VERSION))
+    if (!worker->nodes->lines)
         return;
     for (uint16_t i = 0; i < directory->map.nodes_count; i++) {
         const struct gf_map_node *node = &directory->map.nodes[i];

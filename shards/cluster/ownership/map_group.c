@@ -114,8 +114,7 @@ uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, stru
 {
     struct gf_map_group *group = worker->nodes->group;
     struct gf_buf entry = {0};
-    bool is_whole = gf_map_state_advance(&group->state, map, shared,
-                                         gf_view_has_version(&worker->view, 3), &entry);
+    bool is_whole = gf_map_state_advance(&group->state, map, shared, &entry);
 
     if (is_whole)
         (void)gf_journal_begin_anew(group->journal, groups[0]);

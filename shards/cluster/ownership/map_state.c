@@ -135,13 +135,13 @@ static bool wants_whole(const struct gf_map_state *state)
 /* A change does not always give the next state: one of its commands may replace the command against
  * which a later one is spliced. */
 bool gf_map_state_advance(struct gf_map_state *state, struct gf_bytes map, struct gf_bytes shared,
-                          bool may_splice, struct gf_buf *ret_entry)
+                          struct gf_buf *ret_entry)
 {
     struct gf_chain chain = {0};
     struct gf_saver saver = {.chain = &chain};
 
     GF_ASSERT(map.size > 0 && ret_entry->size == 0 && !state->is_damaged);
-    if (may_splice && !wants_whole(state)) {
+    if (!wants_whole(state)) {
         change_save(&saver, state, map, shared);
         gf_buf_take_chain(ret_entry, &chain);
         gf_map_state_play(state, gf_buf_bytes(ret_entry));

@@ -31,4 +31,4 @@ void gf_map_state_play(struct gf_map_state *state, struct gf_bytes entry);
 /* gf_map_state_advance - makes the entry for the next state, and plays it. Returns whether that
  * entry is whole. */
 bool gf_map_state_advance(struct gf_map_state *state, struct gf_bytes map, struct gf_bytes shared,
-                          bool may_splice, struct gf_buf *ret_entry);
+                          struct gf_buf *ret_entry);

@@ -8,7 +8,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define PACING_VERSION 3u
 #define PATIENCE_TIMEOUTS 16u   /* fewer than a node that stops waits for a move */
 #define SUSPENDED_TIMEOUTS 128u /* without pacing, after a wait in vain */
 #define REST_PART 2u            /* of an election timeout: the longest rest for queries */
@@ -89,8 +88,8 @@ static bool is_needed(const struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
 
-    return worker->settings.search_indexes[0] && gf_view_has_version(view, PACING_VERSION) &&
-           worker->directory->is_settled && !(view->seats[view->self].status.flags & SICK);
+    return worker->settings.search_indexes[0] && worker->directory->is_settled &&
+           !(view->seats[view->self].status.flags & SICK);
 }
 
 bool gf_pacing_allows(struct gf_pacing *pacing, struct gf_worker *worker, uint16_t partition)

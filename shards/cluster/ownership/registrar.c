@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "shards/base/partitions/release.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/map_drains.h"
@@ -363,7 +364,9 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
         gf_strays_note(worker, beat.node.life);
         refuse(conn, gf_map_group_leader(worker), gf_map_recovery_hear(worker, &beat));
     } else if (beat.speaks < registrar->next.cluster_version) {
-        refuse(conn, gf_map_group_leader(worker), "its release is too old for the cluster");
+        refuse(conn, gf_map_group_leader(worker),
+               beat.speaks < GF_RELEASE_OLDEST ? "its release is too old; " GF_RELEASE_ADVICE
+                                               : "its release is too old for the cluster");
     } else if (beat.is_gone) {
         uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);
 

@@ -187,7 +187,7 @@ void gf_releases_follow(struct gf_worker *worker)
     uint8_t stored = atomic_load(&identity->version);
 
     GF_ASSERT(!gf_view_is_cluster(view));
-    view->version = map->cluster_version != 0 ? map->cluster_version : GF_MAP_VERSIONED - 1;
+    view->version = map->cluster_version != 0 ? map->cluster_version : GF_RELEASE_OLDEST;
     if (stored > view->version)
         view->version = stored;
     own->connected = true;

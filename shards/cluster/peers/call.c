@@ -4,18 +4,19 @@
  *     await connect();                               // CONNECTING
  *     await the opening;                             // OPENING
  *     send(card or greeting);  await the answer;     // PROVING
- *     if (client) await release of the socket;
  *
  * One timer limits all of it. A call that ends while it connects is freed when the connect is over.
  */
 #include "shards/cluster/peers/call.h"
 
+#include "shards/base/partitions/release.h"
 #include "shards/cluster/peers/card.h"
 #include "shards/cluster/peers/greeting.h"
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/opening.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/recall.h"
+#include "shards/cluster/peers/version.h"
 
 #define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
 
@@ -81,12 +82,6 @@ static const char *obstacle_find(const struct gf_peers *peers, const char *ip)
     return NULL;
 }
 
-bool gf_peer_call_is_moving_up(const struct gf_peer_call *call)
-{
-    return call->state == CALL_QUEUED && call->queue &&
-           call->peers->core->now_ns < call->queue->moves_until_ns;
-}
-
 static void call_connect(struct gf_peer_call *call, const char *ip, uint16_t port)
 {
     struct gf_core *core = call->peers->core;
@@ -96,8 +91,6 @@ static void call_connect(struct gf_peer_call *call, const char *ip, uint16_t por
         call_fail_soon(call, why);
         return;
     }
-    if (gf_peer_call_is_moving_up(call))
-        gf_timer_start(core, &call->timer, call->peers->patience_ns);
     call_move(call, CALL_QUEUED, CALL_CONNECTING);
     if (call->queue) {
         gf_list_push_back(&call->queue->active, &call->link);
@@ -119,10 +112,7 @@ static void queue_enter(struct gf_peer_call *call)
 {
     GF_ASSERT(call->callee.seat < call->peers->charter->seats_count);
     call->queue = &call->peers->calls[call->callee.seat];
-    if (call->callee.purpose == GF_PURPOSE_CLIENT)
-        gf_list_push_back(&call->queue->queued, &call->link);
-    else
-        gf_list_push_front(&call->queue->queued, &call->link);
+    gf_list_push_front(&call->queue->queued, &call->link);
     queue_advance(call->peers, call->callee.seat);
 }
 
@@ -161,8 +151,7 @@ static void call_end(struct gf_peer_call *call, struct gf_peer_call_result resul
 {
     void (*done)(void *owner, const struct gf_peer_call_result *result) = call->done;
     void *owner = call->owner;
-    bool is_for_clients =
-        call->callee.purpose == GF_PURPOSE_CLIENT || call->callee.purpose == GF_PURPOSE_RELAY;
+    bool is_for_clients = call->callee.purpose == GF_PURPOSE_RELAY;
 
     if (!result.why)
         call->wire = NULL;
@@ -177,22 +166,12 @@ static void call_broken(void *owner, const char *why)
     call_end(owner, (struct gf_peer_call_result){.why = why});
 }
 
-static void call_released(void *owner, struct gf_socket socket)
-{
-    struct gf_peer_call *call = owner;
-    struct gf_peers *peers = call->peers;
-
-    call->queue->moves_until_ns = peers->core->now_ns + peers->patience_ns;
-    call_end(call, (struct gf_peer_call_result){.socket = socket});
-}
-
 static bool call_is_excused(const struct gf_peer_call *call)
 {
     const struct gf_peers *peers = call->peers;
 
-    return call->queue &&
-           (gf_peer_call_is_moving_up(call) || gf_peers_is_busy(peers->worker, call->callee.seat) ||
-            gf_peers_is_busy(peers->worker, peers->charter->seat));
+    return call->queue && (gf_peers_is_busy(peers->worker, call->callee.seat) ||
+                           gf_peers_is_busy(peers->worker, peers->charter->seat));
 }
 
 static void call_expired(struct gf_timer *timer)
@@ -239,8 +218,6 @@ static const char *card_take_answer(struct gf_peer_call *call, const struct gf_f
         call_end(call, (struct gf_peer_call_result){.why = gf_card_explain(&card, refusal, text),
                                                     .lasts = gf_refusal_lasts(refusal),
                                                     .card = &card});
-    else if (call->callee.purpose == GF_PURPOSE_CLIENT)
-        gf_wire_release(call->wire);
     else
         call_end(call, (struct gf_peer_call_result){.card = &card, .wire = call->wire});
     return NULL;
@@ -271,6 +248,8 @@ static const char *greeting_take_answer(struct gf_peer_call *call, const struct 
     if (body.size == 0 ||
         !gf_membership_parse(&other, (struct gf_bytes){body.data + 1, body.size - 1}))
         return "it belongs to no cluster yet";
+    if (other.charter.cluster != 0 && gf_version_is_outdated(call->peers, other.version))
+        return "its cluster's version is too old; if that lasts, " GF_RELEASE_ADVICE;
     if (body.data[0])
         call_end(call, (struct gf_peer_call_result){.membership = &other, .wire = call->wire});
     else
@@ -327,7 +306,6 @@ static const char *call_take_frame(void *owner, const struct gf_frame *frame)
 static const struct gf_wire_hooks call_hooks = {
     .frame = call_take_frame,
     .broken = call_broken,
-    .released = call_released,
 };
 
 static void call_connect_done(struct gf_op *op, int result)

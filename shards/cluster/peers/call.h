@@ -25,13 +25,12 @@ struct gf_callee {
     bool is_invitation; /* see seats.h; it is never accepted */
 };
 
-/* All of it is borrowed for the callback, except that the owner takes the wire or the socket. */
+/* All of it is borrowed for the callback, except that the owner takes the wire. */
 struct gf_peer_call_result {
-    const char *why;         /* it has failed; or NULL */
-    bool lasts;              /* ... and will fail again until an operator acts */
-    bool is_refused;         /* ... as nobody listens there, or the greeting was turned down */
-    struct gf_wire *wire;    /* NULL after a failure */
-    struct gf_socket socket; /* in place of the wire, for GF_PURPOSE_CLIENT */
+    const char *why;      /* it has failed; or NULL */
+    bool lasts;           /* ... and will fail again until an operator acts */
+    bool is_refused;      /* ... as nobody listens there, or the greeting was turned down */
+    struct gf_wire *wire; /* NULL after a failure */
 
     /* What the answerer has said with its proof, also in a refusal; or NULL. */
     const struct gf_card *card;             /* by seat */
@@ -49,10 +48,6 @@ void gf_peer_call_cancel(struct gf_peer_call *call);
 
 /* gf_peer_call_awaits_answer - the peer may have accepted it already. */
 bool gf_peer_call_awaits_answer(const struct gf_peer_call *call);
-
-/* gf_peer_call_is_moving_up - it waits behind other calls to its seat, and those get through. No
- * timeout should run out then: after a failover, thousands of calls take seconds. */
-bool gf_peer_call_is_moving_up(const struct gf_peer_call *call);
 
 /* gf_peer_calls_leave - all calls to seats fail in the next turn. The owners cancel the others. */
 void gf_peer_calls_leave(struct gf_peers *peers);

@@ -36,18 +36,21 @@ static bool is_same_cluster(const struct gf_membership *own, const struct gf_mem
            own->partitions == other->partitions && own->databases == other->databases;
 }
 
-/* A blank node takes a member's version. Otherwise the higher one wins. */
+/* A blank node takes a member's version. Otherwise the higher one wins. One that is too old for both
+ * releases is about to rise (version.h). */
 static bool has_common_version(const struct gf_card *card, const struct gf_peers *peers)
 {
     const struct gf_release other = {.oldest = card->oldest, .newest = card->newest};
+    const struct gf_release *own = gf_release_of(&peers->worker->settings);
     bool is_member = peers->charter->cluster != 0;
     uint8_t version = atomic_load(&peers->identity->version);
 
     if (is_member == (card->membership.charter.cluster != 0) ? card->membership.version > version
                                                              : !is_member)
         version = card->membership.version;
-    return gf_release_speaks(&other, version) &&
-           gf_release_speaks(gf_release_of(&peers->worker->settings), version);
+    if (version < own->oldest && version < other.oldest)
+        version = own->oldest;
+    return gf_release_speaks(&other, version) && gf_release_speaks(own, version);
 }
 
 static bool is_left_behind(const struct gf_membership *node, const struct gf_membership *converted)
@@ -127,6 +130,13 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
         "only one of the two has --cluster-leaders spread, or their cluster-copies differ",
 };
 
+static bool is_outdated(const struct gf_card *card)
+{
+    bool is_member = card->membership.charter.cluster != 0;
+
+    return (is_member ? card->membership.version : card->newest) < GF_RELEASE_OLDEST;
+}
+
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
                             char text[GF_PEER_WHY_MAX])
 {
@@ -138,8 +148,8 @@ const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
     else if (refusal == GF_REFUSAL_OTHER_SEAT)
         snprintf(detail, sizeof(detail), "%s", other->list.seats[other->charter.seat].text);
     else if (refusal == GF_REFUSAL_OTHER_VERSION)
-        snprintf(detail, sizeof(detail), "it has version %u, and speaks %u to %u", other->version,
-                 card->oldest, card->newest);
+        snprintf(detail, sizeof(detail), "it has version %u, and speaks %u to %u%s", other->version,
+                 card->oldest, card->newest, is_outdated(card) ? "; " GF_RELEASE_ADVICE : "");
     snprintf(text, GF_PEER_WHY_MAX, "%s%.400s", reasons[refusal], detail);
     return text;
 }

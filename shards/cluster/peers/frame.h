@@ -5,7 +5,7 @@
  *                                     <----    CHALLENGE  nonce
  *     CALL  proof, card               ---->
  *                                     <----    ANSWER  proof, card      or DENIED
- *     then PULSEs, the bytes of a lane or a line, or a client's requests
+ *     then PULSEs, or the bytes of a lane, a line or a relay
  *
  * Nodes that encrypt begin TLS before the CALL (opening.h).
  *
@@ -56,9 +56,9 @@ struct gf_nonces {
 enum gf_purpose {
     GF_PURPOSE_LINK,
     GF_PURPOSE_LANE,
-    GF_PURPOSE_CLIENT, /* one stream, with a node of version 2 or below (transport/stream.h) */
+    GF_PURPOSE_RETIRED, /* versions 1 and 2 had a socket for each client */
     GF_PURPOSE_LINE,
-    GF_PURPOSE_RELAY, /* for all streams of a core; since version 3 */
+    GF_PURPOSE_RELAY, /* for all streams of a core */
 };
 
 /* What a caller wants. */

@@ -8,6 +8,7 @@
 #include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
+#include "shards/cluster/peers/version.h"
 #include "shards/cluster/peers/welcome.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/server.h"
@@ -25,7 +26,7 @@ void gf_greeting_put(struct gf_wire *wire, const struct gf_callee *callee,
     struct gf_saver saver = {.chain = &chain};
     struct gf_buf body = {0};
 
-    GF_ASSERT(callee->purpose != GF_PURPOSE_LINK && callee->purpose != GF_PURPOSE_CLIENT);
+    GF_ASSERT(callee->purpose != GF_PURPOSE_LINK);
     gf_save_u64(&saver, RELAY_VERSION);
     gf_save_u64(&saver, peers->charter->cluster);
     gf_save_u64(&saver, peers->identity->life);
@@ -119,7 +120,8 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     void (*take)(struct gf_worker *, struct gf_wire *, uint64_t) =
         greeting->is_line ? peers->accept_line : peers->accept_relay;
     bool accepts = (is_lane ? gf_carriers_have_map(peers) : take != NULL) && greeting->port == 0 &&
-                   greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
+                   !gf_version_is_outdated(peers, membership.version) && greeting->cluster != 0 &&
+                   greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
     size_t size =

@@ -387,15 +387,12 @@ static int check_version(const struct choice *choice)
     const struct gf_release *release = gf_release_of(choice->settings);
     uint8_t version = choice->identity->membership.version;
 
-    if (gf_release_speaks(release, version))
+    if (version <= release->newest) /* one below the oldest rises (version.h) */
         return GF_OK;
     return refuse(choice->why,
                   "dir: %s belongs to a cluster of version %u, and this release of gofish speaks "
-                  "%u to %u; %s",
-                  choice->settings->dir, version, release->oldest, release->newest,
-                  version > release->newest
-                      ? "the version of a cluster never falls, so start a newer release"
-                      : "first update all nodes to a release in between");
+                  "%u to %u; the version of a cluster never falls, so start a newer release",
+                  choice->settings->dir, version, release->oldest, release->newest);
 }
 
 /* The process is short of something, or may not read: that says nothing about the file. */

@@ -551,6 +551,7 @@ void gf_links_tick(struct gf_links *links)
     links->untold_ns += links->peers->tick_ns;
     if (gf_peers_is_busy(links->peers->worker, links->peers->charter->seat))
         links->untold_ns = 0;
+    gf_version_consider(links);
     gf_links_pulse(links);
     report_missing(links);
 }

@@ -61,7 +61,6 @@ struct gf_peers {
         struct gf_list queued;
         struct gf_list active;
         uint32_t active_count;
-        uint64_t moves_until_ns; /* see gf_peer_call_is_moving_up */
     } calls[GF_SEATS_MAX];
     struct gf_list guests; /* of door.c, oldest first */
     uint32_t guests_count;

@@ -25,6 +25,25 @@ static uint8_t version_of_all(const struct gf_links *links)
     return version;
 }
 
+/* After a recovery, or with forgotten nodes, the majority is not that of the seats. */
+static bool has_majority(const struct gf_links *links)
+{
+    const struct gf_peers *peers = links->peers;
+    uint32_t seats_count = peers->charter->seats_count, count = 0;
+
+    if (peers->charter->alone ||
+        (peers->seat_rules->cover_all_nodes && peers->worker->view.leader != GF_NO_SEAT))
+        return true;
+    for (uint32_t seat = 0; seat < seats_count; seat++)
+        count += links->seats[seat].view.connected || links->seats[seat].wire;
+    return count > seats_count / 2;
+}
+
+bool gf_version_is_outdated(const struct gf_peers *peers, uint8_t version)
+{
+    return version < gf_release_of(&peers->worker->settings)->oldest;
+}
+
 bool gf_version_fits(const struct gf_peer *peer, uint8_t version)
 {
     const struct gf_seat_view *own = &peer->links->seats[peer->links->peers->charter->seat].view;
@@ -60,5 +79,7 @@ void gf_version_consider(struct gf_links *links)
         if (links->seats[seat].view.version > version)
             version = links->seats[seat].view.version;
     }
+    if (gf_version_is_outdated(peers, version) && has_majority(links))
+        version = gf_release_of(&peers->worker->settings)->oldest;
     gf_version_raise(peers, version);
 }

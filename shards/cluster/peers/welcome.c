@@ -43,19 +43,6 @@ static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf
     gf_wire_finish(wire);
 }
 
-static void welcome_client(struct gf_peers *peers, const struct gf_visit *visit)
-{
-    struct gf_conn *conn =
-        gf_listener_admit_peer(peers->worker, visit->socket.handle, visit->socket.tls);
-
-    if (!conn) {
-        refuse(peers, visit, GF_REFUSAL_NOT_NOW);
-        return;
-    }
-    put_answer(peers, visit, GF_REFUSAL_NONE, &conn->out);
-    gf_conn_flush_later(conn);
-}
-
 static enum gf_refusal purpose_judge(const struct gf_peers *peers, const struct gf_card *card)
 {
     if (card->intent.purpose == GF_PURPOSE_LINK)
@@ -141,8 +128,8 @@ static void welcome_card(struct gf_peers *peers, const struct gf_visit *visit)
         refuse(peers, visit, refusal);
     else if (intent->seat != peers->charter->seat)
         refuse(peers, visit, GF_REFUSAL_OTHER_SEAT);
-    else if (intent->purpose == GF_PURPOSE_CLIENT)
-        welcome_client(peers, visit);
+    else if (intent->purpose == GF_PURPOSE_RETIRED)
+        refuse(peers, visit, GF_REFUSAL_OTHER_VERSION);
     else if (core == peers->core->id)
         welcome_here(peers, visit);
     else

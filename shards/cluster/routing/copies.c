@@ -18,9 +18,8 @@
 #include "shards/worker.h"
 
 #define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1))
-#define PIECES_VERSION 3 /* of a cluster whose nodes all know @piece */
-#define PURGE_PART 64    /* of maxmemory: larger copies go back to the system at once */
-#define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
+#define PURGE_PART 64   /* of maxmemory: larger copies go back to the system at once */
+#define FETCHES_MAX 16u /* in one round trip; their bytes are in memory beside the copies */
 #define PIECES_SIZE_MAX (4 * (size_t)GF_COPY_SIZE_MAX) /* bytes; no honest node sends as many */
 #define COLD_LIMITS 2u   /* times gf_page_in_limit: a copy has no record beside it */
 #define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
@@ -108,8 +107,7 @@ static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key, bo
     struct gf_coordinator *c = copies->c;
     struct gf_party *party = gf_coordinator_party(c, key);
     struct gf_chain *out = gf_party_request(party);
-    bool only_small = !is_piece && party != c->own &&
-                      gf_view_has_version(&c->batch->hold.worker->view, PIECES_VERSION);
+    bool only_small = !is_piece && party != c->own;
 
     gf_resp_put_header(out, '*', 3 + only_small);
     gf_resp_put_word(out, is_piece ? GF_BYTES("@piece") : GF_BYTES("@get"));

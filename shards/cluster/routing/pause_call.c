@@ -86,7 +86,7 @@ static bool is_followed_by_write(const struct gf_job *job)
 static enum gf_message_id writes_await(struct gf_batch *batch)
 {
     struct gf_worker *worker = batch->hold.worker;
-    bool asks_nodes = worker->layout.splits_keys && gf_pause_is_shared(worker);
+    bool asks_nodes = worker->layout.splits_keys;
     int64_t last = GF_QUIESCENCE_BUSY;
 
     while (worker->pause.until_ms != 0 && batch->job->conn->state <= GF_CONN_DRAINING &&

@@ -11,7 +11,6 @@
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
-#define READS_VERSION 3 /* of a cluster whose nodes all know @read */
 #define ATTEMPTS_MAX 8u
 #define LOCK_TRIPS 2u /* read locks last for so many times the last attempt */
 #define LOCK_US_MAX 1000000u
@@ -235,8 +234,8 @@ bool gf_reads_take(const struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count)
 {
     return gf_read_batch_takes(command) && !conn->session.is_circuit && !conn->tracking &&
-           !conn->session.imports && gf_view_has_version(&conn->worker->view, READS_VERSION) &&
-           count <= GF_READ_WORDS_MAX && gf_words_size(words, count) <= WORDS_SIZE_MAX;
+           !conn->session.imports && count <= GF_READ_WORDS_MAX &&
+           gf_words_size(words, count) <= WORDS_SIZE_MAX;
 }
 
 static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)

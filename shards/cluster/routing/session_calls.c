@@ -307,10 +307,7 @@ static void need_all(struct span *span)
 
 static void pause_all(struct span *span)
 {
-    if (gf_pause_is_shared(span->batch->hold.worker))
-        gf_pause_call_share(span->batch, span->call, &span->proposal);
-    else
-        need_all(span);
+    gf_pause_call_share(span->batch, span->call, &span->proposal);
 }
 
 static void ask_leader(struct span *span)

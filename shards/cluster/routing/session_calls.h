@@ -2,7 +2,6 @@
  * reply decides what the others are told:
  *
  *   CLIENT UNBLOCK, CLIENT KILL ID, PUBSUB           all nodes; the counts are added up
- *   CLIENT PAUSE, UNPAUSE, before version 3          all nodes
  *   SAVE, BGSAVE, BGREWRITEAOF                       all nodes; SAVE needs all their answers
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
  *   CLUSTER DRAIN, MOVE, RECOVER                     the map's leader

@@ -5,7 +5,6 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/worker.h"
 
-#define TIME_VERSION 3   /* of a cluster whose nodes all know the step */
 #define SKEW_MS_MAX 100u /* far more than NTP leaves */
 
 static void time_send(struct gf_party *party, const struct gf_hold *hold)
@@ -28,8 +27,7 @@ static bool has_own_clock(const struct gf_worker *worker)
 void gf_txn_time_share(struct gf_coordinator *c)
 {
     struct gf_hold *hold = &c->batch->hold;
-    bool may_send =
-        gf_view_has_version(&hold->worker->view, TIME_VERSION) && !has_own_clock(hold->worker);
+    bool may_send = !has_own_clock(hold->worker);
 
     if (!c->has_time) {
         c->has_time = true;

@@ -8,7 +8,7 @@
  *   the clocks differ by more than 0.1 s   it keeps the time of its own first lock
  *
  * By the last rule, one wrong clock ends no keys of other nodes. A participant that is not told
- * does the same. That is so below version 3, and for a read that is sent along with its locks.
+ * does the same. That is so for a read that is sent along with its locks.
  */
 #pragma once
 

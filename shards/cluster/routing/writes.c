@@ -12,7 +12,6 @@
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
-#define WRITES_VERSION 3            /* of a cluster whose nodes all know GF_LOCK_EACH */
 #define GROUP_KEYS_MAX 256u         /* then it is full; larger groups meet in too many keys */
 #define GROUP_SIZE_MAX (128u << 10) /* the same, in bytes of words */
 #define LOGGED_KEYS_MAX 96u /* with copies, where the entry of each partition names all others */
@@ -311,7 +310,6 @@ bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command
     const struct gf_worker *worker = conn->worker;
 
     return is_split_write(command) && has_plain_terms(conn) &&
-           gf_view_has_version(&worker->view, WRITES_VERSION) &&
            worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
            count / (uint32_t)command->key_step < GROUP_KEYS_MAX &&
            gf_words_size(words, count) < GROUP_SIZE_MAX;

@@ -11,7 +11,6 @@
 #include "shards/worker.h"
 
 #define HUNG_TIMEOUTS 4u /* election timeouts without a write: the disk counts as bad */
-#define VITALS_VERSION 3u
 
 static bool disk_is_hung(const struct gf_worker *worker, struct gf_disk_watch *disk)
 {
@@ -93,8 +92,7 @@ static uint32_t vitals_compare(struct gf_worker *worker, struct gf_disk_watch *w
         vitals.flags |= GF_VITALS_SIDELINED;
     if (gf_health_is_cut_off(worker))
         vitals.flags |= GF_VITALS_SIDELINED;
-    if (gf_view_has_version(&worker->view, VITALS_VERSION))
-        gf_vitals_tell(replicas, &vitals);
+    gf_vitals_tell(replicas, &vitals);
     return (disk->is_slow ? GF_NODE_SLOW_DISK : 0) |
            (worker->maxmemory.overflow.state != GF_OVERFLOW_NONE ? GF_NODE_FULL_MEMORY : 0);
 }
@@ -125,7 +123,7 @@ uint32_t gf_health_of_core(struct gf_worker *worker, struct gf_disk_watch *disk)
     flags |= vitals_compare(worker, disk, is_hung);
     if (is_hung || disk_is_full(worker))
         flags |= GF_NODE_BAD_DISK;
-    if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))
+    if (gf_compact_is_tight(worker))
         flags |= GF_NODE_TIGHT_DISK;
     if (worker->apply.is_broken)
         flags |= GF_NODE_BROKEN;

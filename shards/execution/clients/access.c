@@ -255,9 +255,8 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
 static int content_write(struct gf_worker *worker)
 {
     struct gf_buf content = content_of(worker);
-    int error =
-        gf_access_file_write(&worker->access.file, worker->core->driver, worker->settings.dir,
-                             gf_buf_bytes(&content), gf_view_has_version(&worker->view, 3));
+    int error = gf_access_file_write(&worker->access.file, worker->core->driver,
+                                     worker->settings.dir, gf_buf_bytes(&content), true);
 
     gf_buf_deinit(&content);
     worker->access.retry_ns = error == GF_OK ? 0 : worker->core->now_ns + RETRY_NS;

@@ -83,19 +83,6 @@ struct gf_session gf_session_begin(struct gf_worker *worker)
     };
 }
 
-struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle, struct gf_driver *tls)
-{
-    struct gf_session session = gf_session_begin(worker);
-    uint64_t files = worker->server->files.connections_max;
-
-    if (worker->listeners.stopping || (files != 0 && clients_of_node(worker->server) >= files))
-        return NULL;
-    session.authenticated = true;
-    session.from_peer = true;
-    session.tls = tls;
-    return gf_conn_open(worker, handle, &session);
-}
-
 static void listener_accept_done(struct gf_op *op, int result)
 {
     struct gf_accept_op *accept = gf_container(op, struct gf_accept_op, op);

@@ -50,10 +50,6 @@ uint64_t gf_listener_clients_max(const struct gf_worker *worker);
 /* gf_listener_clients_count - the connections of this core that count toward that. On any core. */
 uint32_t gf_listener_clients_count(const struct gf_worker *worker);
 
-/* gf_listener_admit_peer - a client connection that a peer has opened. Takes the handle, unless it
- * returns NULL: the core is stopping, or the process is short of files. */
-struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle, struct gf_driver *tls);
-
 /* gf_listeners_accept - clients may come in; fine to say again. */
 void gf_listeners_accept(struct gf_worker *worker);
 

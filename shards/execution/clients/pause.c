@@ -82,11 +82,6 @@ bool gf_pause_spares(const struct gf_conn *conn, const struct gf_command *comman
     return (command->flags & GF_NO_AUTH) && conn->worker->settings.client_pause_status[0];
 }
 
-bool gf_pause_is_shared(const struct gf_worker *worker)
-{
-    return worker->layout.has_peers && gf_view_has_version(&worker->view, 3);
-}
-
 void gf_pause_format(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX])
 {
     const struct gf_pause *pause = &worker->pause;

@@ -49,9 +49,6 @@ void gf_pause_hold(struct gf_conn *conn);
 /* gf_pause_spares - no pause holds this request, because UNPAUSE may depend on it. */
 bool gf_pause_spares(const struct gf_conn *conn, const struct gf_command *command);
 
-/* gf_pause_is_shared - this is a cluster, and all its nodes know the setting. */
-bool gf_pause_is_shared(const struct gf_worker *worker);
-
 /* The values of the setting that give all nodes this core's pause, and that end it. */
 void gf_pause_format(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX]);
 void gf_pause_format_end(const struct gf_worker *worker, char ret_status[GF_PAUSE_STATUS_MAX]);

@@ -226,7 +226,6 @@ static __attribute__((noinline)) void run_strict(struct gf_worker *worker, struc
 
     x->strict = &worker->partitions[run->partition]->strict;
     x->strict->is_full = !was_admitted && !gf_worker_has_room(worker, 0);
-    x->strict->has_version_3 = gf_view_has_version(&worker->view, 3);
     gf_record_begin(worker, run, x, &notes);
     run_touching(worker, run, x);
     gf_record_end(worker, run, x, &notes);

@@ -5,15 +5,13 @@
 #include "shards/execution/script_store/script_change.h"
 #include "shards/worker.h"
 
-#define FIRST_VERSION 2 /* of a cluster whose nodes read these records */
-#define EVAL_WORDS 3u   /* without a SHA */
+#define EVAL_WORDS 3u /* without a SHA */
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
 static bool is_replicated(const struct gf_worker *keeper)
 {
-    return keeper->record.on && keeper->layout.replicates_settings &&
-           gf_view_has_version(&keeper->view, FIRST_VERSION);
+    return keeper->record.on && keeper->layout.replicates_settings;
 }
 
 bool gf_script_record_is_on(const struct gf_worker *keeper)

@@ -241,8 +241,7 @@ static struct gf_change_scope *scope_of(struct gf_batch *batch)
     if (!worker->record.on || !worker->layout.logs_shared_state)
         return NULL;
     if (!batch->changes.scope.has_libraries)
-        batch->changes.scope.staged =
-            gf_view_has_version(&worker->view, 3) ? &batch->hold.txn.terms.joint.staged : NULL;
+        batch->changes.scope.staged = &batch->hold.txn.terms.joint.staged;
     return &batch->changes.scope;
 }
 

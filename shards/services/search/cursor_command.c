@@ -95,8 +95,6 @@ static void reply_take(struct request *request, struct gf_bytes reply)
         gf_reply_raw(&request->origin->reply, reply, 1);
     else if (!gf_resp_is(reply, '-'))
         gf_runner_fail(runner, LOST);
-    else if (gf_text_take(&line, "ERR unknown command")) /* release 0.2 has made no such id */
-        gf_runner_fail(runner, gf_cursor_unknown_text(request->call.verb));
     else
         gf_work_fail(&runner->work, "%.*s", (int)line.size, line.data);
     request->origin->is_complete = true;

@@ -216,11 +216,6 @@ static void log_await(struct gf_runner *runner)
 
 /* ---- the answer ------------------------------------------------------------------------------ */
 
-bool gf_host_has_old_parts(const struct gf_worker *worker)
-{
-    return worker->layout.splits_keys && !gf_view_has_version(&worker->view, 3);
-}
-
 struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_search_order *order,
                                      const struct gf_schema *schema)
 {
@@ -231,7 +226,6 @@ struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_s
                                         .words_count = order->words_count,
                                         .schema = schema,
                                         .synonyms = synonyms,
-                                        .has_old_parts = gf_host_has_old_parts(worker),
                                         .dialect = order->dialect,
                                         .parts_count = order->parts_count};
     struct gf_search_plan *plan;

@@ -37,9 +37,6 @@ struct gf_host {
     bool takes_starved;      /* for gf_instance_enter; an engine may set it */
 };
 
-/* gf_host_has_old_parts - a query may reach nodes that run a release of cluster version 2. */
-bool gf_host_has_old_parts(const struct gf_worker *worker);
-
 /* gf_host_parse - the order's plan, in the runner's work; or NULL. */
 struct gf_search_plan *gf_host_parse(struct gf_runner *runner, const struct gf_search_order *order,
                                      const struct gf_schema *schema);

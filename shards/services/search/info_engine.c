@@ -14,8 +14,7 @@
 
 #define BUILD_PATIENCE_NS 500000000u
 #define PATIENCE_NS 2000000000u
-#define OLD_FIGURES GF_INDEX_PENDING /* the others follow the texts, since ... */
-#define BACKLOG_VERSION 3u
+#define OLD_FIGURES GF_INDEX_PENDING /* the others follow the texts */
 #define PROGRESS_MIN 0.001
 
 struct info {
@@ -87,12 +86,6 @@ static void figures_count(struct gf_host *host, struct gf_index_statistics *own)
         own->figures[GF_INDEX_PENDING] = gf_backlog_pending_count(&host->instance->backlog);
 }
 
-/* An origin of release 0.2 refuses a longer answer. */
-static bool may_tell_backlog(const struct gf_worker *worker)
-{
-    return gf_view_has_version(&worker->view, BACKLOG_VERSION);
-}
-
 static void text_put(struct gf_search_wire *wire, const char *text, size_t size_max)
 {
     gf_search_put_bytes(wire, (struct gf_bytes){text, strnlen(text, size_max)});
@@ -122,8 +115,7 @@ static bool info_answer(struct gf_search_plan *plan, struct gf_search_host *call
         gf_search_put_u64(&wire, own.figures[i]);
     text_put(&wire, own.failure, sizeof(own.failure));
     text_put(&wire, own.failed_key, sizeof(own.failed_key));
-    for (uint32_t i = OLD_FIGURES; i < GF_INDEX_FIGURES && may_tell_backlog(host->instance->worker);
-         i++)
+    for (uint32_t i = OLD_FIGURES; i < GF_INDEX_FIGURES; i++)
         gf_search_put_u64(&wire, own.figures[i]);
     return gf_work_ok(plan->work);
 }

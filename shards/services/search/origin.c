@@ -148,12 +148,6 @@ static void origin_done(struct gf_task *task)
     gf_free(GF_MEMORY_BUFFERS, origin);
 }
 
-/* An old node cannot be told another default than its own. */
-static uint8_t dialect_of(const struct gf_worker *worker)
-{
-    return gf_host_has_old_parts(worker) ? 1 : (uint8_t)worker->settings.search_default_dialect;
-}
-
 /* Admission has set memory aside for a copy of large words. */
 static struct gf_origin *origin_create(struct gf_conn *conn, const struct gf_bytes *words,
                                        uint32_t count, void (*main)(struct gf_origin *origin))
@@ -167,7 +161,7 @@ static struct gf_origin *origin_create(struct gf_conn *conn, const struct gf_byt
                   .words_count = count,
                   .user = conn->session.user,
                   .no_touch = conn->session.no_touch,
-                  .dialect = dialect_of(conn->worker),
+                  .dialect = (uint8_t)conn->worker->settings.search_default_dialect,
                   .skips_log = conn->session.hasty},
         .cores = {.caller = &origin->runner, .run = order_answer},
         .main = main,

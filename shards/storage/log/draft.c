@@ -14,7 +14,6 @@
 #define ELEMENT_SIZE 256u /* bytes reckoned for each element, in case the samples mislead */
 #define SPARED_PART 16u   /* of the process's memory, for what used_memory does not count */
 #define WHOLE_COPIES 3u   /* of a value without a draft: as saved, in an entry, in a batch */
-#define PIECES_VERSION 2u /* of a cluster */
 #define WAITING_SIZE_MAX (2u << 20) /* bytes for the disk: a `sync` write waits behind them */
 
 static const struct gf_type *type_of(const struct gf_worker *worker, const struct gf_value *value)
@@ -40,7 +39,6 @@ static size_t memory_estimate(const struct gf_worker *worker, const struct gf_va
 static bool all_read_pieces(const struct gf_worker *worker, uint8_t type_id)
 {
     return gf_registry_pieces(worker->plugins->registry, type_id) &&
-           gf_view_has_version(&worker->view, PIECES_VERSION) &&
            (!gf_type_is_plugin(type_id) || !gf_view_other_module(&worker->view));
 }
 

@@ -15,7 +15,6 @@
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
-#define FIRST_VERSION 2 /* of a cluster whose nodes read USED */
 #define PERIOD_MS 30000u
 #define KEYS_PER_CHANGE 8u /* a period ends after one change for so many keys ... */
 #define KEYS_PER_NOTE 4u   /* ... or one note */
@@ -29,7 +28,6 @@ static bool is_wanted(const struct gf_worker *worker)
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
     return gf_record_is_replicated(&worker->record) &&
-           gf_view_has_version(&worker->view, FIRST_VERSION) &&
            (gf_eviction_is_by_use(policy) || worker->cold);
 }
 

@@ -374,8 +374,7 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
 
 static bool may_log(const struct gf_worker *worker)
 {
-    return worker->record.on && worker->view.role == GF_ROLE_LEADER &&
-           gf_view_has_version(&worker->view, GF_SCRUB_VERSION) && !worker->view.lacks_disks &&
+    return worker->record.on && worker->view.role == GF_ROLE_LEADER && !worker->view.lacks_disks &&
            worker->shutdown.since_ms == 0 && gf_journal_room(worker->durable.journal) == SIZE_MAX &&
            !gf_journal_outruns_follower(worker->durable.journal);
 }

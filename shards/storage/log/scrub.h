@@ -16,8 +16,6 @@
 struct gf_entry_reader;
 struct gf_worker;
 
-#define GF_SCRUB_VERSION 3 /* of a cluster whose nodes read DIGEST */
-
 void gf_scrub_start(struct gf_worker *worker);
 void gf_scrub_stop(struct gf_worker *worker);
 void gf_scrub_tick(struct gf_worker *worker);

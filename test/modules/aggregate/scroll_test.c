@@ -273,13 +273,6 @@ Test(scroll, where_there_is_none_late_rows_go_without_keys)
         aggregate_run(&fixture, GF_BYTES("* LIMIT 0 2400 GROUPBY 0 REDUCE SUM 1 @n AS x")),
         "[1 [x 2878800]]");
     cr_expect_lt(answer_size, keyed_size);
-
-    fixture.has_old_parts = true;
-    whole_run("* LOAD 1 n");
-    cr_expect_lt(answer_size, keyed_size);
-    rows_add(&rows, aggregate_run(&fixture, GF_BYTES("* LOAD 1 n LIMIT 0 2200")));
-    rows_add(&rows, aggregate_run(&fixture, GF_BYTES("* LOAD 1 n LIMIT 2200 200")));
-    expect_same_rows("*");
 }
 
 Test(scroll, a_filter_that_few_pass_does_not_sort_all_matches)

@@ -246,29 +246,6 @@ Test(query_words, characters_that_vanish_still_cost_steps)
     cr_expect(words.end == GF_BUDGET_NO_STEPS && tags.end == GF_BUDGET_NO_STEPS);
 }
 
-static size_t statistics_size;
-
-static void first_size_note(struct query_fixture *unused, struct gf_buf *bytes)
-{
-    (void)unused;
-    statistics_size = statistics_size ? statistics_size : bytes->size;
-}
-
-/* To release 0.2.0, each of these is one word, apart from stop words as they were listed. */
-Test(query_words, old_parts_get_the_statistics_that_they_expect)
-{
-    static const char *const queries[] = {"x", "東京都庁", "—", "x\u00a0z", "für", "x FU\u0308R"};
-
-    fixture.has_old_parts = true;
-    fixture.damage = first_size_note;
-    for (size_t i = 0; i < GF_COUNT(queries); i++) {
-        statistics_size = 0;
-        cr_expect_eq(search("x y 東京都庁", queries[i], "NOCONTENT")[0], '*');
-        cr_expect_eq(statistics_size, strchr(queries[i], ' ') ? 6 : 5, "%s: %zu", queries[i],
-                     statistics_size);
-    }
-}
-
 static const char *update(const char *text)
 {
     struct gf_bytes words[8], rest = gf_bytes_of(text);

@@ -5,7 +5,6 @@
 
 #include "core/alloc.h"
 #include "modules/place.h"
-#include "modules/streams/streams_version.h"
 #include "support/exec_steps.h"
 
 #define BAD_ID "-ERR Invalid stream ID specified as stream command argument"
@@ -395,29 +394,6 @@ Test(streams, a_message_is_added_once_while_it_is_remembered)
                               "pids-tracked\r\n:1\r\n$12\r\niids-tracked\r\n:1\r\n"));
     EXEC_STEPS_IN(&fixture, {"XADD x IDMP q i * a 1", ADDED("1000-0")}, {"XLEN x", ":6"});
     exec_fixture_deinit(&fixture);
-}
-
-static bool is_new(bool (*applies)(const struct gf_bytes *, uint32_t), const char *line)
-{
-    struct gf_bytes words[16];
-    uint32_t count = 0;
-
-    for (; *line; line += strspn(line, " ")) {
-        words[count] = (struct gf_bytes){.data = line, .size = strcspn(line, " ")};
-        line += words[count++].size;
-    }
-    return applies(words, count);
-}
-
-Test(streams, only_new_options_wait_for_the_version_of_the_cluster)
-{
-    cr_assert(is_new(gf_streams_write_is_new, "XTRIM x MAXLEN ~ 1 KEEPREF"));
-    cr_assert(is_new(gf_streams_write_is_new, "XADD x NOMKSTREAM MINID 1 IDMP p i * a 1"));
-    cr_assert_not(is_new(gf_streams_write_is_new, "XADD acked MAXLEN 1 * idmp acked"));
-    cr_assert(is_new(gf_streams_read_is_new, "XREADGROUP GROUP streams c CLAIM 1 STREAMS x >"));
-    cr_assert_not(is_new(gf_streams_read_is_new, "XREADGROUP GROUP claim claim STREAMS claim >"));
-    cr_assert(is_new(gf_streams_restore_is_new, "RESTORE x 0 \x13...gofish:2VVCHECKSUM"));
-    cr_assert_not(is_new(gf_streams_restore_is_new, "RESTORE x 0 \x13...........VVCHECKSUM"));
 }
 
 static uint32_t pauses_count;

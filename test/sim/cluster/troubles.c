@@ -232,7 +232,8 @@ static void data_delete(void)
 extern const struct gf_module gf_module; /* module/tally.c */
 
 static const struct gf_novelty novelties[] = {{0}};
-static const struct gf_release future = {.oldest = 1, .newest = FUTURE, .novelties = novelties};
+static const struct gf_release future = {
+    .oldest = GF_RELEASE_OLDEST, .newest = FUTURE, .novelties = novelties};
 
 static void module_give(struct sim_member *member)
 {

@@ -8,7 +8,8 @@
 #define NOVEL "ZREMRANGEBYLEX missing - +"
 
 static const struct gf_novelty novelties[] = {{.name = "zremrangebylex", .version = FUTURE}, {0}};
-static const struct gf_release future = {.oldest = 1, .newest = FUTURE, .novelties = novelties};
+static const struct gf_release future = {
+    .oldest = GF_RELEASE_OLDEST, .newest = FUTURE, .novelties = novelties};
 
 static const char *restart_lack(struct sim_cluster *cluster)
 {

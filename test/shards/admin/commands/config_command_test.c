@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "modules/registry.h"
-#include "shards/base/partitions/release.h"
 #include "shards/execution/clients/conn.h"
 #include "support/node_fixture.h"
 
@@ -235,38 +234,4 @@ Test(config_command, words_beyond_4_gb_are_refused_whatever_the_limit)
     ask(&first, "*2\r\n$3\r\nGET\r\n$4294967296\r\n",
         "-ERR Protocol error: invalid bulk length\r\n");
     node_client_expect_end(&first);
-}
-
-static bool is_held_back(uint8_t version, const char *name, const char *value)
-{
-    struct gf_worker *worker = node_worker(&node, 0);
-    struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(name),
-                               gf_bytes_of(value)};
-    const struct gf_command *container;
-    const struct gf_command *set =
-        gf_registry_find_words(worker->plugins->registry, words, 4, &container);
-
-    worker->view.version = version;
-    return gf_release_holds_back(worker, set, words, 4) == GF_MSG_CLUSTER_VERSION;
-}
-
-/* A node of version 1 could not apply them. */
-Test(config_command, lrm_and_commandlog_wait_for_version_2)
-{
-    for (uint8_t version = 1; version <= 2; version++) {
-        cr_expect_eq(is_held_back(version, "maxmemory-policy", "ALLKEYS-LRM"), version == 1);
-        cr_expect_eq(is_held_back(version, "maxmemory-policy", "volatile-lrm"), version == 1);
-        cr_expect_eq(is_held_back(version, "commandlog-reply-larger-than", "1"), version == 1);
-        cr_expect_not(is_held_back(version, "maxmemory-policy", "allkeys-lru"));
-        cr_expect_not(is_held_back(version, "commandlog-execution-slower-than", "1"));
-    }
-}
-
-Test(config_command, hits_and_spared_databases_wait_for_version_3)
-{
-    for (uint8_t version = 2; version <= 3; version++) {
-        cr_expect_eq(is_held_back(version, "maxmemory-policy", "ALLKEYS-HITS"), version == 2);
-        cr_expect_eq(is_held_back(version, "maxmemory_policy", "volatile-hits"), version == 2);
-        cr_expect_eq(is_held_back(version, "maxmemory-spared-databases", "1"), version == 2);
-    }
 }

@@ -327,7 +327,7 @@ struct user {
 
 static void user_writable(void *owner)
 {
-    cr_assert(((struct user *)owner)->stream->is_open);
+    cr_assert(gf_stream_is_open(((struct user *)owner)->stream));
 }
 
 static void user_received(void *owner, struct gf_bytes bytes)
@@ -352,7 +352,6 @@ static struct gf_relay *seat_call(void)
 {
     struct gf_relay *relay = gf_relay_to_seat(relays.worker, SEAT);
 
-    relays.worker->view.seats[SEAT].speaks = 3;
     relay->wire = wire_open();
     return relay;
 }
@@ -374,7 +373,7 @@ Test(seat_stream, held_one_gives_no_credit)
     user_open(&user);
     while (frame_take() != GF_RELAY_CREATE)
         continue;
-    cr_assert_not(user.stream->is_open);
+    cr_assert_not(gf_stream_is_open(user.stream));
     cr_assert_null(frame_give(relay, GF_RELAY_MORE_REQUESTS, 0, GF_BYTES("")));
     gf_stream_hold(user.stream, true);
     while (user.size < GRANT)
@@ -481,7 +480,7 @@ Test(seat_stream, random_frames_leave_no_stream_without_its_end)
 
             if (!user->stream)
                 user_open(user);
-            if (user->stream->is_open) {
+            if (gf_stream_is_open(user->stream)) {
                 gf_chain_append(gf_stream_out(user->stream), (struct gf_bytes){zeros, 60000});
                 gf_stream_hold(user->stream, gf_random_next(&seed) % 2);
             }

@@ -39,7 +39,8 @@ static const struct gf_novelty novelties[] = {
     {0},
 };
 
-static const struct gf_release future = {.oldest = 1, .newest = FUTURE, .novelties = novelties};
+static const struct gf_release future = {
+    .oldest = GF_RELEASE_OLDEST, .newest = FUTURE, .novelties = novelties};
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
