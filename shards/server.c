@@ -13,6 +13,7 @@
 #include "core/thread.h"
 #include "core/tls.h"
 #include "shards/admin/commands/renaming.h"
+#include "shards/base/partitions/release.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/word_list.h"
@@ -161,6 +162,8 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
     uint16_t cores = server->cores_count;
     int error;
 
+    if (gf_release_check_hold(&server->settings, ret_why, why_size) != GF_OK)
+        return GF_EINVAL;
     if (settings->partitions < cores) {
         snprintf(ret_why, why_size, "partitions: %u cores need at least as many partitions", cores);
         return GF_EINVAL;

@@ -78,6 +78,7 @@ struct node {
     int64_t lag_ms;
     int64_t since_s;
     int64_t speaks; /* the newest version of a cluster that its release has */
+    bool holds_version;
 };
 
 struct cluster {
@@ -104,6 +105,7 @@ static struct node node_parse(struct gf_bytes line)
         .lag_ms = number_after(line, "lag_ms="),
         .since_s = number_after(line, "since_seconds="),
         .speaks = number_after(line, "speaks="),
+        .holds_version = text_after(line, "holds_version=", ",\r").size > 0,
     };
 
     snprintf(node.name, TEXT_MAX, "%.*s:%" PRId64, (int)host.size, host.data,
@@ -191,6 +193,9 @@ static void version_print(const struct cluster *cluster)
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
         if (node->is_connected && node->speaks < newest)
             printf("%s is not updated.\n", node->name);
+        if (node->holds_version)
+            printf("The version is held by %s, until it starts without cluster-hold-version.\n",
+                   node->name);
     }
 }
 

@@ -60,6 +60,7 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->has_full_memory =
         memmem(flags.data, flags.size, "full-memory", strlen("full-memory")) != NULL;
     node->speaks = version_after(line, ",speaks=");
+    node->holds_version = text_after(line, ",holds_version=", ",\r").size > 0;
     node->refusal = notes_refusal(text_after(line, ",refuses_writes=", ",\r"));
     node->keys = number_after(line, ",keys=");
     node->used_memory = number_after(line, ",used_memory=");

@@ -37,7 +37,8 @@ struct node {
     bool is_broken;
     bool has_slow_disk;
     bool has_full_memory;
-    int64_t speaks;      /* the newest version of a cluster that its release has */
+    int64_t speaks; /* the newest version of a cluster that its release has */
+    bool holds_version;
     const char *refusal; /* of notes_refusal */
     int64_t keys;
     int64_t used_memory;

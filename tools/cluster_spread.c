@@ -195,6 +195,9 @@ static void version_print(const struct cluster *cluster)
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
         if (node->has_answered && node->speaks < newest)
             printf("%s is not updated.\n", node->name);
+        if (node->holds_version)
+            printf("The version is held by %s, until it starts without cluster-hold-version.\n",
+                   node->name);
     }
 }
 

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Each kind of cluster of a released version is updated node by node under load. A single node goes back to it.
+"""Each layout goes from the last release to this one with its version held, back, and on for good, under load.
 
     test/e2e/rolling_update.py --server build/release/gofish --old OLD/gofish
 
-`tools/test update_from` builds the released servers from the git history, and runs this with them.
+`tools/test update_from` builds the released server from the git history, and runs this with it.
 """
 
 import collections
@@ -13,11 +13,10 @@ import os
 import sys
 import threading
 import time
-import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import PORTS_PER_NODE, VERSION, Node     # noqa: E402
+from cluster_nodes import OLDEST, PORTS_PER_NODE, VERSION, Node   # noqa: E402
 from spread_nodes import Convertible, Spread, info, share   # noqa: E402
 from spread_operating import Case                           # noqa: E402
 from support import resp, stored                            # noqa: E402
@@ -25,6 +24,8 @@ from support.fixture import binary, eventually, run         # noqa: E402
 from support.server import free_port                        # noqa: E402
 
 OPTIONS = ("--durability-segment-size", "1mb", "--enable-debug-command", "yes")
+HOLD = ("--cluster-hold-version", OLDEST)
+WITNESS = ("--cluster-witness", "yes")
 ELEMENT_SIZE = 1000
 FIRST_STEPS = 1200      # before the update, so that each collection is logged in pieces
 STEPS_MAX = 30000       # of a writer
@@ -66,7 +67,7 @@ class Writer(threading.Thread):
 
     def __init__(self, cluster, name):
         super().__init__(name=name, daemon=True)
-        self.nodes = itertools.cycle(cluster.nodes)
+        self.nodes = itertools.cycle(cluster)
         self.acknowledged = 0
         self.goal = FIRST_STEPS
         self.rest_s = 0
@@ -158,6 +159,7 @@ class Splits(Writer):
 
 class Update(Case):
     has_log = True
+    shared = None
 
     def until(self, condition):
         self.assertTrue(eventually(condition, PATIENCE_S))
@@ -166,11 +168,9 @@ class Update(Case):
         """The node through which the test reads and writes."""
         return self.cluster[0]
 
-    def start_load(self, old_version):
-        self.old_version = old_version
+    def start_load(self):
         leader = self.leader()
-        if old_version >= 2:
-            stored.share(leader)
+        stored.share(leader)
         self.assertEqual(leader.call("FUNCTION", "LOAD", LIBRARY), resp.bulk("steps"))
         self.turns = itertools.count(1)
         self.write_all_types()
@@ -187,10 +187,23 @@ class Update(Case):
     def write_all_types(self):
         leader, turn = self.leader(), next(self.turns)
         stored.write(leader, turn)
-        if self.old_version >= 2 and turn <= 3:   # each turn adds megabytes
+        if turn <= 3:   # each turn adds megabytes
             stored.write_newer(leader, turn, trees=self.has_log)
         self.assertFalse(leader.call("SCRIPT", "LOAD", f"return {time.time()}").is_error())
         self.others = self.other_keys(leader)
+
+    def change_shared(self, leader):
+        """The users and indexes of the last call are there, and get more."""
+        def shared():
+            return sorted(answer(leader, "ACL", "USERS")), sorted(answer(leader, "FT._LIST"))
+
+        if self.shared:
+            self.assertEqual(shared(), self.shared)
+        name = f"at{time.time_ns()}"
+        for line in (*(f"ACL SETUSER {name}-{number} on >secret" for number in range(15)),
+                     f"ACL DELUSER {name}-0", f"FT.CREATE {name} PREFIX 1 {name} SCHEMA n NUMERIC"):
+            self.assertIsNotNone(answer(leader, *line.split()), line)
+        self.shared = shared()
 
     def other_keys(self, leader):
         return stored.contents(leader, without=("multi:", "script:", "{tagged}:", "split:"))
@@ -222,18 +235,34 @@ class Update(Case):
             leader = self.leader()
             self.check_data(stage, leader)
             self.write_all_types()
+            self.change_shared(leader)
             self.until(lambda: self.nodes_agree(version))
-            if self.old_version >= 2:
-                stored.check_shared(leader)
+            stored.check_shared(leader)
         print(f"{stage}: steps {[writer.acknowledged for writer in self.writers]}", file=sys.stderr)
 
-    def restart(self, node, program, wipe=False):
+    def restart(self, node, program, *options, wipe=False):
         node.end()
         if wipe:
             node.wipe()
         node.binary = program
-        node.start()
+        node.start(*options)
         self.until(self.is_well)
+
+    def go_back_and_on(self):
+        """All nodes are new, and hold the version."""
+        self.check("all hold the version", OLDEST)
+        first, *others = self.cluster
+        self.wait_status(0, f"version is held by {others[-1].name}", first)
+        self.assertEqual(info(first, "replication")["cluster_version_held"], "1")
+        for node in self.cluster:
+            self.restart(node, OLD)
+        self.check("all are rolled back", OLDEST)
+        self.restart(first, binary(), *HOLD)
+        for node in others:
+            self.restart(node, binary())
+        self.check("one node holds the version", OLDEST)
+        self.restart(first, binary())
+        self.check("the hold is released", VERSION)
 
     def crash_all(self):
         self.work()
@@ -255,7 +284,7 @@ class OneLeader(Update):
             *OPTIONS, "--durability", "sync", "--partitions", 8, cores=(2, 1, 2), program=OLD,
             secret=True))
         self.cluster.wait_ready()
-        self.start_load(int(info(self.leader(), "replication")["cluster_version"]))
+        self.start_load()
 
     def leader(self):
         return self.cluster.wait_leader()
@@ -265,7 +294,8 @@ class OneLeader(Update):
 
     def nodes_agree(self, version):
         digest = answer(self.leader(), "DEBUG", "DIGEST")
-        return digest and all(answer(node, "DEBUG", "DIGEST") == digest and has_version(node, version)
+        return digest and all((WITNESS[0] in node.options or answer(node, "DEBUG", "DIGEST") == digest)
+                              and has_version(node, version)
                               for node in self.cluster)
 
     def let_lead(self, node):
@@ -281,35 +311,36 @@ class OneLeader(Update):
         first, second, third = self.cluster
         self.let_lead(third)
         self.restart(first, binary())
-        self.check("a new follower", self.old_version)
+        self.check("a new follower", OLDEST)
         self.restart(first, binary(), wipe=True)
         self.let_lead(first)
-        self.check("a new leader that an old one has refilled", self.old_version)
+        self.check("a new leader that an old one has refilled", OLDEST)
         self.restart(second, OLD, wipe=True)
         self.let_lead(second)
-        self.check("an old leader that a new one has refilled", self.old_version)
+        self.check("an old leader that a new one has refilled", OLDEST)
         self.restart(first, OLD)
         self.let_lead(first)
-        self.check("a leader that was rolled back", self.old_version)
-        self.restart(first, binary())
-        self.restart(second, binary())
+        self.check("a leader that was rolled back", OLDEST)
+        self.restart(first, binary(), *HOLD)
+        self.restart(second, binary(), *HOLD)
         self.let_lead(second)
-        self.check("one old follower", self.old_version)
-        self.restart(third, binary())
-        self.check("all are new", VERSION)
+        self.check("one old follower", OLDEST)
+        self.restart(third, binary(), *HOLD)
+        self.go_back_and_on()
         self.crash_all()
         print("errors:", sum((writer.errors for writer in self.writers), collections.Counter()),
               file=sys.stderr)
+
+    def test_a_witness_goes_back_too(self):
+        self.cluster[2].options += WITNESS
+        for node in self.cluster:
+            self.restart(node, binary(), *HOLD)
+        self.go_back_and_on()
 
     def test_it_spreads_afterwards(self):
         first, second, third = self.cluster
         self.restart(first, binary())
         self.restart(second, binary())
-        if self.old_version < 2:
-            self.let_lead(third)
-            self.check_tool(1, f"{third.name} runs an older release", first, "spread", "--yes")
-            self.let_lead(first)
-            self.check_error(second.call("CLUSTER", "SPREAD"), f"{third.name} runs an older release")
         self.restart(third, binary())
         self.check_tool(0, "It is decided", third, "spread", "--yes")
         first.kill()
@@ -333,28 +364,27 @@ class SpreadOut(Update):
         return self.cluster.is_settled()
 
     def nodes_agree(self, version):
-        return all(has_version(node, version) for node in self.cluster if node.binary != OLD)
+        return all(has_version(node, version) for node in self.cluster)
 
     def update(self, copies_count):
         self.has_log = copies_count > 1
         self.cluster = self.enterContext(Spread(*OPTIONS, size=4, cores=(2, 1, 2, 1), partitions=8,
                                                 copies_count=copies_count, program=OLD, secret=True))
         self.cluster.wait_settled()
-        self.start_load(2)
+        self.start_load()
         *founders, last = self.cluster
-        self.restart(founders[0], binary())
-        self.restart(last, binary())
-        self.check("two new nodes", self.old_version)
-        self.check_error(last.call(*"FT.HYBRID numbers SEARCH * VSIM @v v".split()), "version is too low")
+        self.restart(founders[0], binary(), *HOLD)
+        self.restart(last, binary(), *HOLD)
+        self.check("two new nodes", OLDEST)
         self.restart(last, OLD)
         for node in founders[1:]:
-            self.restart(node, binary())
-        self.check("new founders, and a node that was rolled back", self.old_version)
+            self.restart(node, binary(), *HOLD)
+        self.check("new founders, and a node that was rolled back", OLDEST)
         self.restart(founders[1], OLD)
-        self.restart(last, binary())
-        self.check("a founder that was rolled back", self.old_version)
-        self.restart(founders[1], binary())
-        self.check("all are new", VERSION)
+        self.restart(last, binary(), *HOLD)
+        self.check("a founder that was rolled back", OLDEST)
+        self.restart(founders[1], binary(), *HOLD)
+        self.go_back_and_on()
         if self.has_log:
             self.crash_all()
         founders[2].end()
@@ -367,42 +397,45 @@ class SpreadOut(Update):
         self.update(1)
 
 
-class OneNode(unittest.TestCase):
-    def start(self, program):
-        self.node.binary = program
-        self.node.start()
-        self.node.wait_ready()
+class OneNode(Update):
+    def is_well(self):
+        return self.leader().is_ready()
 
-    def state(self):
-        return stored.contents(self.node), answer(self.node, "ACL", "LIST")
+    def nodes_agree(self, version):
+        return True
 
-    def switch_to(self, program):
-        before = self.state()
-        self.node.end()
-        self.assertNotIn("access-changes", os.listdir(self.node.directory))
-        self.start(program)
-        self.assertTrue(self.state() == before)
-        stored.check_shared(self.node)
-
-    def test_it_goes_back_as_the_manual_says(self):
-        node = self.node = Node(free_port(PORTS_PER_NODE), stored.OPTIONS, cores=2)
+    def test_it_goes_back_while_the_version_is_held(self):
+        node = Node(free_port(PORTS_PER_NODE), (*OPTIONS, "--durability", "sync"), cores=2, program=OLD)
         self.addCleanup(node.discard)
-        self.start(binary())
-        stored.share(node)
-        stored.write(node, 1)
-        stored.write_newer(node, 1)
-        for line in ("COPY tree rewound", f"REV.BUMP tree TO {time.time_ns() // 1000 - 10 ** 6}", 'JSON.SET empty $ {"a":1}',
-                     "JSON.DEL empty $.a KEEPEMPTY", "RPUSH ids " + "0123456789abcdef" * 2,
-                     "ACL SETUSER denied +@all -pfselftest -ts.add -bgsave -cluster|compare",
-                     *(f"ACL SETUSER user{number} on >secret" for number in range(60)), "ACL DELUSER user0"):
+        self.cluster = [node]
+        node.start()
+        self.until(self.is_well)
+        self.start_load()
+        self.restart(node, binary(), *HOLD)
+        self.check("it holds the version", OLDEST)
+        for line in ("COPY tree rewound", f"REV.BUMP tree TO {time.time_ns() // 1000 - 10 ** 6}",
+                     *(f"ACL SETUSER user{number} on >secret" for number in range(60))):
             self.assertIsNotNone(answer(node, *line.split()), line)
-        stored.rewrite(node)
-        stored.rewrite(node)
-        self.switch_to(OLD)
-        stored.write(node, 2)
-        self.assertEqual(answer(node, "ACL", "DELUSER", "user1"), 1)
-        self.switch_to(binary())
+        self.others, self.shared, users = self.other_keys(node), None, answer(node, "ACL", "LIST")
+        node.kill()
+        node.binary = OLD
+        node.start()
+        self.until(self.is_well)
+        self.assertEqual(answer(node, "ACL", "LIST"), users)
+        self.check("it is rolled back", OLDEST)
+        self.restart(node, binary())
+        self.check("the hold is released", VERSION)
         node.end()
+
+
+class Founding(Case):
+    def test_blank_nodes_of_both_releases_form_a_cluster(self):
+        for kind, programs in itertools.product((Convertible, Spread), ((OLD, binary()), (binary(), OLD))):
+            with kind("--partitions", 8, secret=True, start=False, program=programs[1]) as cluster:
+                cluster[0].binary = programs[0]
+                cluster.start()
+                cluster.wait_ready()
+                self.assertTrue(all(has_version(node, OLDEST) for node in cluster))
 
 
 def old_from(argv):

@@ -63,6 +63,8 @@ static void try_pulse(struct gf_bytes input, struct gf_buf *flat)
     gf_pulse_put(&out, &pulse);
     known = frame_of(&out, flat).body; /* without the fields of later releases */
     if (known.size > input.size)
+        known.size -= sizeof(pulse.holds_version);
+    if (known.size > input.size)
         known.size--; /* the later flags */
     if (known.size > input.size)
         known.size -= sizeof(pulse.status.data_size);

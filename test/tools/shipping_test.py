@@ -9,7 +9,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = "tools/k8s/chart"
-RELEASES = ("c7430c1", "36ed9fff")
+RELEASES = ("c7430c1", "36ed9fff", "aec233b9")
 
 
 def output(*words):
@@ -66,6 +66,11 @@ class Chart(Case):
         with self.assertRaises(subprocess.CalledProcessError) as failure:
             self.render(CHART, "image=gofish:0.1.0,tls.secretName=tls")
         self.assertIn("set a newer image", failure.exception.stderr)
+
+    def test_a_held_version_is_a_variable_and_no_flag(self):
+        for values in "spread=false", "spread=true", "spread=true,copies=3":
+            added = set(self.needs(CHART, values + ",holdVersion=3")) - set(self.needs(CHART, values))
+            self.assertEqual(added, {"GOFISH_CLUSTER_HOLD_VERSION"})
 
     def test_a_cache_evicts_by_hits_if_its_image_can_and_no_policy_is_given(self):
         for values, policies in (("", ["allkeys-hits"]), (",copies=3", []), (",image=gofish:0.2.0", []),

@@ -53,6 +53,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has an older release than others of its job."}
 
+      - alert: GofishVersionHeld
+        expr: gofish_cluster_version_held > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations: {summary: "The old version is held by {{ $labels.instance }}. Remove cluster-hold-version once the release is to stay."}
+
       - alert: GofishPartitionsWithoutMajority
         expr: gofish_partitions_without_majority > 0
         for: 1m

@@ -95,6 +95,17 @@ tests:
           - exp_labels: {instance: ill, job: a, severity: warning}
             exp_annotations: {summary: "ill has an older release than others of its job."}
 
+  - interval: 5m
+    input_series:
+      - {series: 'gofish_cluster_version_held{instance="ill"}', values: '1x300'}
+      - {series: 'gofish_cluster_version_held{instance="well"}', values: '0x300'}
+    alert_rule_test:
+      - alertname: GofishVersionHeld
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "The old version is held by ill. Remove cluster-hold-version once the release is to stay."}
+
   - interval: 1m
     input_series:
       - {series: 'gofish_partitions_without_majority{instance="ill"}', values: '2x20'}

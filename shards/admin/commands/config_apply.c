@@ -81,6 +81,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         .stream_node_max_bytes = settings->stream_node_max_bytes,
         .stream_node_max_entries = settings->stream_node_max_entries,
     };
+    gf_release_init_view(worker);
     gf_release_set_limits(worker);
     worker->space.space.value_mib_max = gf_maxmemory_value_mib_max(worker);
     worker->at_once = settings->command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;

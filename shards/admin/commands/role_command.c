@@ -296,13 +296,14 @@ void gf_info_seats(const struct gf_report *report, struct gf_buf *text)
         const struct gf_seat_view *node = &view->seats[seat];
         struct gf_buf troubles = gf_role_troubles_of(node);
 
-        gf_info_line(
-            text,
-            "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
-            ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64 ",speaks=%u,witness=%d",
-            seat, node->host, node->port, node->connected, view->voters >> seat & 1, troubles.data,
-            node->status.offset, front - node->status.offset, node->status.lag_ms,
-            seconds_since(report, node->since_ms), node->speaks, gf_view_is_witness(view, seat));
+        gf_info_line(text,
+                     "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
+                     ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64
+                     ",speaks=%u,witness=%d%s",
+                     seat, node->host, node->port, node->connected, view->voters >> seat & 1,
+                     troubles.data, node->status.offset, front - node->status.offset,
+                     node->status.lag_ms, seconds_since(report, node->since_ms), node->speaks,
+                     gf_view_is_witness(view, seat), node->holds_version ? ",holds_version=1" : "");
         gf_buf_deinit(&troubles);
     }
 }
@@ -334,6 +335,9 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
     if (kind->info_replication)
         kind->info_replication(report, text);
     gf_info_number(text, "cluster_speaks", gf_release_of(report->settings)->newest);
+    gf_info_number(text, "cluster_version_held",
+                   gf_release_is_held(report->settings) &&
+                       !gf_view_has_version(view, gf_release_of(report->settings)->newest));
 }
 
 /* ---- HEALTH, REPLICAOF --------------------------------------------------------------------- */

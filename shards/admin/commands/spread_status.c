@@ -105,14 +105,15 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
         "report:name=%s,leased=%d,votes=%d,keys=%" PRIu64 ",used_memory=%" PRId64
         ",maxmemory=%" PRIu64 ",free_memory=%" PRIu64 ",evicts=%d,evicted_keys=%" PRIu64
         ",move_keys_sent=%" PRIu64 ",move_keys=%" PRIu64 ",copies=%" PRIu64 ",copy_entries=%" PRIu64
-        ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64 ",refuses_writes=%s,speaks=%u,flags=%s",
+        ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64 ",refuses_writes=%s,speaks=%u%s,flags=%s",
         identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
         gf_report_keys(report, &report->sum), gf_report_memory(report).used,
         report->settings->maxmemory, gf_report_free_memory(report),
         report->settings->maxmemory_policy != GF_NOEVICTION, report->sum.counters.keys_evicted,
         report->sum.move_keys_sent, report->sum.move_keys, report->sum.copies_held,
         report->sum.copy_entries, report->sum.copy_entries_goal, report->sum.copies_lag_ms,
-        gf_obstacle_name((enum gf_obstacle)report->sum.obstacle), own->speaks, troubles.data);
+        gf_obstacle_name((enum gf_obstacle)report->sum.obstacle), own->speaks,
+        own->holds_version ? ",holds_version=1" : "", troubles.data);
     gf_buf_deinit(&troubles);
     gf_buf_add(&text, report->note);
     gf_reply_bulk(reply, gf_buf_bytes(&text));

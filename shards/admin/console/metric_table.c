@@ -239,6 +239,8 @@ const struct gf_metric gf_metric_table[] = {
 
     {GAUGE("gofish_cluster_speaks"), .line = "cluster_speaks",
      .help = "The newest version of a cluster that this node's release speaks."},
+    {GAUGE("gofish_cluster_version_held"), .line = "cluster_version_held",
+     .help = "1 if cluster-hold-version on this node keeps the version from rising."},
 
     /* A cluster with one leader. */
     {GAUGE("gofish_raft_term"), .line = "term", .help = "The term of partition 0."},

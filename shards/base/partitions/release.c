@@ -1,6 +1,8 @@
 /* What each version of a cluster has added. See release.h. */
 #include "shards/base/partitions/release.h"
 
+#include <stdio.h>
+
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
@@ -19,6 +21,38 @@ const struct gf_release *gf_release_of(const struct gf_settings *settings)
     return settings->release ? settings->release : &this_release;
 }
 
+int gf_release_check_hold(const struct gf_settings *settings, char *ret_why, size_t why_size)
+{
+    const struct gf_release *release = gf_release_of(settings);
+
+    if (settings->cluster_hold_version == 0 || settings->cluster_hold_version >= release->oldest)
+        return GF_OK;
+    snprintf(ret_why, why_size, "cluster-hold-version: this release of gofish speaks %u to %u",
+             release->oldest, release->newest);
+    return GF_EINVAL;
+}
+
+bool gf_release_is_held(const struct gf_settings *settings)
+{
+    return settings->cluster_hold_version != 0 &&
+           settings->cluster_hold_version < gf_release_of(settings)->newest;
+}
+
+uint8_t gf_release_version_alone(const struct gf_settings *settings)
+{
+    const struct gf_release *release = gf_release_of(settings);
+
+    return gf_release_is_held(settings) ? release->oldest : release->newest;
+}
+
+void gf_release_init_view(struct gf_worker *worker)
+{
+    if (worker->view.version != 0 || !gf_release_is_held(&worker->settings))
+        return;
+    worker->view.version = gf_release_version_alone(&worker->settings);
+    gf_release_follow_view(worker);
+}
+
 void gf_release_set_limits(struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
@@ -30,13 +64,21 @@ void gf_release_set_limits(struct gf_worker *worker)
     worker->limits.stream_counts_trimmed = is_new;
 }
 
+static bool has_all_novelties(const struct gf_worker *worker)
+{
+    const struct gf_novelty *row = gf_release_of(&worker->settings)->novelties;
+
+    while (row->name && gf_view_has_version(&worker->view, row->version))
+        row++;
+    return !row->name;
+}
+
 void gf_release_follow_view(struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
 
     worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
-    if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0 ||
-        view->held_writes != 0)
+    if (!has_all_novelties(worker) || view->held_modules != 0 || view->held_writes != 0)
         worker->attention |= GF_ATTENTION_VERSION;
 }
 

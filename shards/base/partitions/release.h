@@ -7,6 +7,10 @@
  *   a command or an option   gets a row in release.c. Clients get an error until it may run.
  *   anything else            is written only if gf_view_has_version says so.
  *
+ * With `cluster-hold-version`, a node *holds* the version: no cluster with it rises, a new one
+ * begins at the oldest version, and a single node keeps to that too. It still follows a cluster
+ * that has risen.
+ *
  * peers/version.h tells how a cluster's version rises, and ownership/releases.h how a spread one's
  * does.
  */
@@ -47,6 +51,16 @@ static inline bool gf_release_speaks(const struct gf_release *release, uint8_t v
 {
     return release->oldest <= version && version <= release->newest;
 }
+
+/* gf_release_check_hold - GF_EINVAL: this release cannot keep to the version of that option. */
+int gf_release_check_hold(const struct gf_settings *settings, char *ret_why, size_t why_size);
+bool gf_release_is_held(const struct gf_settings *settings);
+
+/* gf_release_version_alone - the version that a single node's data may need. */
+uint8_t gf_release_version_alone(const struct gf_settings *settings);
+
+/* gf_release_init_view - the version of a core that no cluster has told one. */
+void gf_release_init_view(struct gf_worker *worker);
 
 /* gf_release_set_limits - those of worker->limits that an older release does not know: the
  * settings, or 0 while a single node's options keep its log in an old format. */

@@ -81,6 +81,7 @@ struct gf_seat_view {
     uint8_t version;           /* of the cluster, as its disk has it; 0: never seen, or blank */
     uint8_t speaks;            /* the newest version of its release; 0: never seen */
     uint8_t links;             /* a bit for each other seat that it is connected to */
+    bool holds_version;        /* it lets the version rise no further (release.h) */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
     bool is_rival;             /* it was last heard in another cluster with this one's data */

@@ -122,6 +122,12 @@ static const struct gf_option *line_option(struct gf_bytes line, bool has_users)
     return !row || gf_bytes_is(line, "save") || gf_word_list_item_words(row) > 0 ? NULL : row;
 }
 
+/* The release to which a hold keeps the way open may refuse a file with that line. */
+static bool is_hold(const struct gf_option *row)
+{
+    return row->offset == offsetof(struct gf_settings, cluster_hold_version);
+}
+
 /* What the file does not say, or takes back further down or in a file that it includes. */
 static void append_missing(struct gf_buf *buf, const struct gf_settings *settings,
                            struct gf_driver *driver)
@@ -139,7 +145,7 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
             append_items(buf, settings, &said, &rows[i]);
         else if (gf_settings_differ(settings, &said, &rows[i]) &&
                  !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]) &&
-                 !gf_settings_is_destinations(&rows[i]))
+                 !gf_settings_is_destinations(&rows[i]) && !is_hold(&rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);

@@ -88,7 +88,7 @@ void gf_node_retire(struct gf_worker *worker)
     gf_peers_stop(worker);
     if (worker->office)
         gf_office_stop(worker);
-    worker->view = (struct gf_view){0};
+    worker->view = (struct gf_view){.version = worker->view.version};
     worker->core->follow_ns = 0;
     worker->access.is_unconfirmed = false;
 }

@@ -144,8 +144,11 @@ static void libraries_rebuild(struct gf_adoption *adoption)
 static bool waits_for_map(struct gf_adoption *adoption)
 {
     struct gf_worker *worker = adoption->worker;
+    const struct gf_view *view = &worker->view;
+    bool allows_all = gf_view_has_version(view, view->seats[view->self].speaks) &&
+                      !(worker->attention & GF_ATTENTION_VERSION);
 
-    if (!(worker->attention & GF_ATTENTION_VERSION) || is_stopping(worker) ||
+    if (allows_all || is_stopping(worker) ||
         worker->directory->map.version >= gf_shared_version(gf_buf_bytes(&adoption->list)))
         return false;
     atomic_store(&worker->server->is_adopting, true);

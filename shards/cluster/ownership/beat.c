@@ -52,6 +52,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->memory.cold_limit);
     gf_save_u64(&saver, beat->memory.weighed_size);
     gf_save_u64(&saver, beat->memory.resident_size);
+    gf_save_u64(&saver, beat->holds_version);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -126,6 +127,7 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->memory.unweighed_size = gf_load_u64(&loader);
     beat->memory.measured_ns = beat->asked_ns;
     health_load(beat, &loader);
+    beat->holds_version = gf_loader_left(&loader) > 0 && gf_load_u64(&loader) != 0;
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cut_life == 0 &&
            beat->node.cores <= partitions_count;
 }

@@ -36,6 +36,7 @@ struct gf_beat {
     uint8_t speaks;        /* the newest version of its release */
     uint32_t flags;        /* tenure/health.h */
     struct gf_module_list modules;
+    bool holds_version; /* release 0.3 does not send it */
     /* With copies: */
     bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */
     uint64_t deposed_version; /* of its map when it was last deposed; or 0 */

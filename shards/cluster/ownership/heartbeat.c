@@ -252,6 +252,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .missed = gf_reach_missed(worker),
         .has_strays = gf_strays_are_several(worker),
         .speaks = gf_release_of(settings)->newest,
+        .holds_version = gf_release_is_held(settings),
         .flags = gf_ownership_report(worker)->flags,
         .modules = gf_module_list_of(worker->plugins),
     };

@@ -15,6 +15,7 @@ struct gf_node_release {
     uint64_t id;
     uint64_t heard_ns;
     uint8_t speaks;
+    bool holds_version;
     struct gf_module_list modules;
 };
 
@@ -34,6 +35,7 @@ void gf_releases_hear(struct gf_releases *releases, uint16_t node, const struct 
                                                       .id = beat->node.id,
                                                       .heard_ns = now_ns,
                                                       .speaks = beat->speaks,
+                                                      .holds_version = beat->holds_version,
                                                       .modules = beat->modules};
 }
 
@@ -51,8 +53,8 @@ static const struct gf_node_release *release_of(const struct gf_releases *releas
 
 /* ---- the version ----------------------------------------------------------------------------- */
 
-/* The highest that all nodes speak; 0 unless all are there and well. The map of a cache forgets a
- * voter that is down. */
+/* The highest that all nodes speak; 0 unless all are there and well, and none holds it. The map of
+ * a cache forgets a voter that is down. */
 static uint8_t version_of_all(const struct gf_releases *releases, const struct gf_cluster_map *map,
                               const struct gf_worker *worker)
 {
@@ -71,7 +73,8 @@ static uint8_t version_of_all(const struct gf_releases *releases, const struct g
 
         if (!gf_map_node_exists(&map->nodes[i]))
             continue;
-        if (!it || !gf_map_node_stays(&map->nodes[i]) || map->nodes[i].is_loading ||
+        if (!it || it->holds_version || !gf_map_node_stays(&map->nodes[i]) ||
+            map->nodes[i].is_loading ||
             worker->core->now_ns > it->heard_ns + gf_directory_timeouts_ns(worker, 1))
             return 0;
         version = it->speaks < version ? it->speaks : version;
@@ -193,6 +196,7 @@ void gf_releases_follow(struct gf_worker *worker)
     own->connected = true;
     own->version = identity->membership.charter.cluster != 0 ? view->version : 0;
     own->speaks = gf_release_of(&worker->settings)->newest;
+    own->holds_version = gf_release_is_held(&worker->settings);
     if (usable.is_known)
         modules_hold(view, &loaded, &usable);
     gf_release_follow_view(worker);

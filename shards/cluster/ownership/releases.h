@@ -4,8 +4,8 @@
  * so it is committed before any node acts on it.
  *
  * The version rises when all founders and all other nodes of the map are up and well at one time,
- * and speak it. From then on a node that does not speak it gets no map and no lease. Each node also
- * stores it in its file `cluster`, on which an older release does not start.
+ * and speak it, unless one holds it. From then on a node that does not speak it gets no map and no
+ * lease. Each node also stores it in its file `cluster`, on which an older release does not start.
  *
  * A module may be used while the nodes that lack it are too few to be the majority of a partition.
  * So in a cache all nodes need it. Where nodes that this leader has not heard could decide that,

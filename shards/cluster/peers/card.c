@@ -36,8 +36,8 @@ static bool is_same_cluster(const struct gf_membership *own, const struct gf_mem
            own->partitions == other->partitions && own->databases == other->databases;
 }
 
-/* A blank node takes a member's version. Otherwise the higher one wins. One that is too old for both
- * releases is about to rise (version.h). */
+/* A blank node takes a member's version. Otherwise the higher one wins. One that is too old for
+ * both releases is about to rise (version.h). */
 static bool has_common_version(const struct gf_card *card, const struct gf_peers *peers)
 {
     const struct gf_release other = {.oldest = card->oldest, .newest = card->newest};

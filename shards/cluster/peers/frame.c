@@ -255,6 +255,7 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     status->data_size = take_number(&reader, 8, UINT64_MAX);
     if (reader.rest.size > 0)
         status->flags |= (uint32_t)take_number(&reader, 1, UINT8_MAX) << 24;
+    pulse->holds_version = reader.rest.size > 0 && take_number(&reader, 1, 1);
     return !reader.failed &&
            ((status->first_leader < seats_count && status->first_leader < GF_SEATS_MAX) ||
             status->first_leader == GF_NO_SEAT);
@@ -282,5 +283,6 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 8, pulse->status.passwords[1]);
     put_number(&writer, 8, pulse->status.data_size);
     put_number(&writer, 1, pulse->status.flags >> 24);
+    put_number(&writer, 1, pulse->holds_version);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

@@ -110,6 +110,7 @@ struct gf_pulse {
     uint16_t announced_port;
     char announced[GF_NODE_NAME_MAX];
     uint8_t version; /* of the cluster, as its disk has it; 0: it is blank */
+    bool holds_version;
 };
 
 /* gf_hello_continues - `bytes` can be the part of a hello that begins at `offset`. */

@@ -387,6 +387,11 @@ static int check_version(const struct choice *choice)
     const struct gf_release *release = gf_release_of(choice->settings);
     uint8_t version = choice->identity->membership.version;
 
+    if (gf_release_is_held(choice->settings) && version == release->newest)
+        gf_log_line(
+            GF_LOG_WARNING,
+            "cluster-hold-version comes too late: the cluster has version %u, which never falls",
+            version);
     if (version <= release->newest) /* one below the oldest rises (version.h) */
         return GF_OK;
     return refuse(choice->why,
@@ -498,7 +503,7 @@ static void propose_terms(const struct gf_server *server, struct gf_membership *
     membership->charter.alone = gf_identity_must_grow(server);
     if (!membership->charter.alone)
         return;
-    membership->version = gf_release_of(&server->settings)->newest; /* as its data may need */
+    membership->version = gf_release_version_alone(&server->settings);
     gf_log_line(GF_LOG_NOTICE,
                 "cluster: the data in %s becomes the cluster's, once all other nodes are up with "
                 "empty directories",

@@ -148,7 +148,6 @@ static void consider_forming(struct gf_links *links)
 {
     const struct gf_charter *charter = links->peers->charter;
     uint64_t founders[GF_SEATS_MAX] = {0};
-    uint8_t version = UINT8_MAX;
 
     if (charter->cluster != 0 || (charter->seat != 0 && !charter->alone) ||
         may_have_members(links->peers))
@@ -157,10 +156,8 @@ static void consider_forming(struct gf_links *links)
         if (!links->seats[seat].view.connected || links->seats[seat].has_data)
             return;
         founders[seat] = links->seats[seat].view.id;
-        if (links->seats[seat].view.speaks < version)
-            version = links->seats[seat].view.speaks;
     }
-    if (gf_forming_found(links->peers, founders, version))
+    if (gf_forming_found(links->peers, founders, gf_version_to_found(links)))
         gf_links_close(links);
 }
 
@@ -189,6 +186,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     peer->pulse_ns = links->peers->core->now_ns;
     peer->view.status = pulse.status;
     peer->view.version = pulse.version;
+    peer->view.holds_version = pulse.holds_version;
     peer->view.links = 0;
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         peer->view.links |= (uint8_t)((pulse.ids[seat] != 0 && seat != peer->seat) << seat);
@@ -521,6 +519,7 @@ void gf_links_pulse(struct gf_links *links)
         .system_us = driver->ops->wall_us(driver),
         .takes_lanes = links->takes_lanes,
         .version = own->version,
+        .holds_version = own->holds_version,
     };
 
     /* A status needs all cores, so one of them hangs. The others would keep their groups, and no
@@ -579,6 +578,7 @@ static void peer_init(struct gf_links *links, uint32_t seat)
     view->id = peers->charter->id;
     view->version = peers->charter->cluster != 0 ? atomic_load(&peers->identity->version) : 0;
     view->speaks = gf_release_of(&peers->worker->settings)->newest;
+    view->holds_version = gf_release_is_held(&peers->worker->settings);
     view->cores = peers->core->count;
     view->core_ports_first = peers->worker->server->core_ports_first;
     view->status.flags = GF_NODE_LOADING;

@@ -10,7 +10,7 @@
 #define UNWELL (GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_STOPPING)
 #define RETRY_REST_NS 1000000000u /* after the disk has refused it */
 
-/* The highest version that all seats speak; 0 unless all are there and well. */
+/* The highest version that all seats speak; 0 unless all are there and well, and none holds it. */
 static uint8_t version_of_all(const struct gf_links *links)
 {
     uint8_t version = UINT8_MAX;
@@ -18,7 +18,8 @@ static uint8_t version_of_all(const struct gf_links *links)
     for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++) {
         const struct gf_seat_view *view = &links->seats[seat].view;
 
-        if (!view->connected || (view->status.flags & (WELL | UNWELL)) != WELL)
+        if (!view->connected || (view->status.flags & (WELL | UNWELL)) != WELL ||
+            view->holds_version)
             return 0;
         version = view->speaks < version ? view->speaks : version;
     }
@@ -42,6 +43,20 @@ static bool has_majority(const struct gf_links *links)
 bool gf_version_is_outdated(const struct gf_peers *peers, uint8_t version)
 {
     return version < gf_release_of(&peers->worker->settings)->oldest;
+}
+
+uint8_t gf_version_to_found(const struct gf_links *links)
+{
+    uint8_t version = UINT8_MAX;
+
+    for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++) {
+        const struct gf_seat_view *view = &links->seats[seat].view;
+
+        if (view->holds_version) /* the oldest, unless this node's data needs more */
+            return atomic_load(&links->peers->identity->version);
+        version = view->speaks < version ? view->speaks : version;
+    }
+    return version;
 }
 
 bool gf_version_fits(const struct gf_peer *peer, uint8_t version)

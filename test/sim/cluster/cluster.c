@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "shards/base/partitions/release.h"
 #include "sim/driver_sim.h"
 #include "sim/stubs.h"
 
@@ -151,6 +152,7 @@ static void member_start(struct sim_event *event)
     machine->disk.size_max = UINT64_MAX; /* the small files of a new directory always fit */
     settings.script_trust_tags = member->cluster->trusts_scripts;
     settings.release = member->release;
+    settings.cluster_hold_version = member->holds_version ? GF_RELEASE_OLDEST : 0;
     settings.cluster_witness = member->is_witness;
     member->runs = sim_node_start(&member->node, &settings);
     if (member->runs && member->module)

@@ -24,6 +24,7 @@ struct sim_member {
     uint64_t rest_ns; /* between the end of this process and the start of the next */
     struct sim_event start;
     const struct gf_release *release; /* at its next start; NULL: today's */
+    bool holds_version;               /* at its next start */
     const struct gf_module *module;   /* the commands that this adds; or NULL */
     /* While it is slow (sim_stage_slow_down): */
     uint64_t work_ns;

@@ -251,23 +251,31 @@ static void convert_calmly(struct sim_cluster *cluster)
     sim_course_rest(cluster);
 }
 
-/* One node runs a release that cannot spread, and is updated. A fault may hit the conversion. */
+static void version_expect_held(struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        const struct sim_member *member = &cluster->members[seat];
+
+        if (member->runs && atomic_load(&member->node.server.identity->version) > GF_RELEASE_OLDEST)
+            sim_fail(cluster->world, "the version rises while it is held");
+    }
+}
+
+/* One node runs the last release, and is updated with a hold. A fault may hit the conversion. */
 static void convert_after_update(struct sim_cluster *cluster)
 {
     static const struct gf_novelty none[] = {{0}};
-    static const struct gf_release first = {.oldest = 1, .newest = 1, .novelties = none};
+    static const struct gf_release last = {
+        .oldest = GF_RELEASE_OLDEST, .newest = GF_RELEASE_OLDEST, .novelties = none};
     struct sim_member *old = sim_course_draw(cluster);
     uint32_t founders = cluster->founders;
 
     cluster->founders = 0;
-    old->release = &first;
+    old->release = &last;
     sim_course_await(cluster, leader_lack);
     sim_course.users.are_paused = false;
     sim_cluster_run(cluster, SIM_AFTERMATH * cluster->timeout_ns);
-    (void)spreading_lack(cluster);
-    sim_cluster_run(cluster, SIM_AFTERMATH * cluster->timeout_ns);
-    if (is_spreading(cluster))
-        sim_fail(cluster->world, "the cluster spreads while a node has an old release");
+    old->holds_version = true;
     old->release = NULL;
     sim_member_stop(old, 1);
     RUN_UNTIL(cluster, SIM_PATIENCE, old->rest_ns == 0);
@@ -282,6 +290,7 @@ static void convert_after_update(struct sim_cluster *cluster)
     sim_course_await(cluster, spread_lack);
     cluster->founders = founders;
     sim_course_rest(cluster);
+    version_expect_held(cluster);
 }
 
 void sim_trial_convert(struct sim_cluster *cluster)

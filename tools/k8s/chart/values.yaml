@@ -1,6 +1,10 @@
 image: localhost/gofish:0.4.0
 imagePullSecrets: []
 
+# 3 = the cluster keeps the version of release 0.3, so `helm rollback` works after an update from it.
+# Set it along with the new image. 0 = the version rises with the last pod, for good.
+holdVersion: 0
+
 # false = a database: each pod has all keys, on its volume.
 # true = each pod has a share of the keys, and there may be any number of pods.
 # It cannot change after the installation.

@@ -7,7 +7,8 @@
 #include "shards/cluster/transport/resp.h"
 
 #define PARTITIONS 64
-#define HEALTH_SIZE 12 /* the last fields, which release 0.2 does not send */
+#define HEALTH_SIZE 13 /* the last fields, which release 0.2 does not send */
+#define HOLD_SIZE 1    /* ... and the one of them that 0.3 does not */
 
 static struct gf_buf request;
 static struct gf_beat parsed;
@@ -58,7 +59,7 @@ Test(beat, may_be_longer_but_not_shorter)
 
     for (size_t size = 0; size <= bytes.size + strlen("\r\n"); size++)
         cr_expect_eq(gf_beat_parse(&parsed, (struct gf_bytes){bytes.data, size}, PARTITIONS),
-                     size >= bytes.size || size == bytes.size - HEALTH_SIZE);
+                     size >= bytes.size - HOLD_SIZE || size == bytes.size - HEALTH_SIZE);
 }
 
 Test(beat, without_its_last_fields_is_of_version_2)

@@ -233,6 +233,10 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             {{- end }}
+            {{- with .Values.holdVersion }}
+            - name: GOFISH_CLUSTER_HOLD_VERSION # release 0.3 ignores it, but would refuse the flag
+              value: {{ quote . }}
+            {{- end }}
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: password}

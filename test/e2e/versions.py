@@ -1,0 +1,65 @@
+#!/usr/bin/python3
+"""cluster-hold-version, and what a later release has stored. rolling_update.py has the way back."""
+
+import os
+import pathlib
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from cluster_nodes import OLDEST, VERSION, Cluster                         # noqa: E402
+from spread_nodes import Spread, info                                      # noqa: E402
+from spread_operating import Case                                          # noqa: E402
+from support import resp                                                   # noqa: E402
+from support.fixture import eventually, run, start_server                  # noqa: E402
+
+HOLD = ("--cluster-hold-version", OLDEST)
+
+
+def versions(cluster):
+    return {info(node, "default").get("cluster_version") for node in cluster}
+
+
+class Hold(Case):
+    def check(self, cluster):
+        holder = cluster[2]
+        holder.start(*HOLD)
+        cluster.start()
+        cluster.wait_ready()
+        self.wait_status(0, f"version is held by {holder.name}", cluster[0])
+        self.assertEqual(versions(cluster), {str(OLDEST)})
+        self.assertEqual([info(node, "replication")["cluster_version_held"] for node in cluster], ["0", "0", "1"])
+        holder.end()
+        holder.start()
+        self.assertTrue(eventually(lambda: versions(cluster) == {str(VERSION)}, 60))
+        holder.end()
+        holder.wipe()
+        holder.start(*HOLD)
+        holder.wait_log("cluster-hold-version comes too late")
+        cluster.wait_ready()
+        self.assertEqual(info(holder, "replication")["cluster_version_held"], "0")
+
+    def test_with_one_leader(self):
+        self.check(self.enterContext(Cluster("--partitions", 4, start=False)))
+
+    def test_in_a_spread_cluster(self):
+        self.check(self.enterContext(Spread(partitions=4, start=False)))
+
+    def test_a_version_that_it_cannot_keep_to_is_refused(self):
+        node = self.enterContext(Cluster(start=False))[0]
+        node.start("--cluster-hold-version", OLDEST - 1)
+        self.assertEqual(node.wait_exit(30), 1)
+        self.assertIn(f"speaks {OLDEST} to {VERSION}", node.log())
+
+    def test_config_rewrite_leaves_a_file_that_the_last_release_reads(self):
+        with tempfile.TemporaryDirectory() as folder:
+            path = pathlib.Path(folder, "gofish.conf")
+            path.write_text("timeout 9\n")
+            with start_server("--config", path, *HOLD) as server, server.client() as client:
+                self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
+            self.assertNotIn("hold-version", path.read_text())
+
+
+if __name__ == "__main__":
+    run()
