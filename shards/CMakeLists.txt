@@ -472,6 +472,7 @@ gf_library(shards
   storage/log/salvage_folder.c
   storage/log/scrub.c
   storage/log/serving.c
+  storage/log/small_files.c
   storage/log/upkeep.c
   storage/log/verdicts.c
 

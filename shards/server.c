@@ -30,6 +30,7 @@
 #include "shards/shutdown.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/salvage_folder.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/footprint.h"
 
@@ -197,6 +198,14 @@ static bool is_blank(const struct gf_server *server)
     return server->charter.seats_count > 0 && server->charter.cluster == 0;
 }
 
+static int server_read_small_files(struct gf_server *server, struct gf_driver *driver,
+                                   char *ret_why, size_t why_size)
+{
+    int error = gf_small_files_check(driver, server->settings.dir, ret_why, why_size);
+
+    return error == GF_OK ? gf_access_read(server, driver, ret_why, why_size) : error;
+}
+
 static int witness_refuse(const char *reason, char *ret_why, size_t why_size)
 {
     snprintf(ret_why, why_size, "cluster-witness: %s", reason);
@@ -256,7 +265,7 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     else if (error == GF_OK)
         gf_move_plan(server, GF_MOVE_SINGLE);
     if (error == GF_OK && !server->layout.has_peers)
-        error = gf_access_read(server, driver, ret_why, why_size);
+        error = server_read_small_files(server, driver, ret_why, why_size);
     if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE && !is_blank(server)) {
         datadir->is_flat = false; /* this run appends to the logs */
         error = gf_datadir_change(&server->settings, datadir, driver, ret_why, why_size);
@@ -304,7 +313,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     error = gf_identity_choose(server, driver, ret_why, why_size);
     server->layout = gf_engine_layout(server);
     if (error == GF_OK && server->layout.has_peers)
-        error = gf_access_read(server, driver, ret_why, why_size);
+        error = server_read_small_files(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
     gf_datadir_choose_partitions(&server->settings, cores, driver);

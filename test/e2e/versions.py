@@ -8,11 +8,12 @@ import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import OLDEST, VERSION, Cluster                         # noqa: E402
+from cluster_nodes import OLDEST, PORTS_PER_NODE, VERSION, Cluster, Node   # noqa: E402
 from spread_nodes import Spread, info                                      # noqa: E402
 from spread_operating import Case                                          # noqa: E402
 from support import resp                                                   # noqa: E402
 from support.fixture import eventually, run, start_server                  # noqa: E402
+from support.server import free_port                                       # noqa: E402
 
 HOLD = ("--cluster-hold-version", OLDEST)
 
@@ -59,6 +60,28 @@ class Hold(Case):
             with start_server("--config", path, *HOLD) as server, server.client() as client:
                 self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
             self.assertNotIn("hold-version", path.read_text())
+
+
+class LaterFormats(Case):
+    def test_a_small_file_stops_the_start_and_stays(self):
+        alone = Node(free_port(PORTS_PER_NODE), ("--durability", "sync", "--durability-segment-size", "256kb"))
+        self.addCleanup(alone.discard)
+        for node in alone, self.enterContext(Spread(start=False))[0]:
+            for name in "access", "access-changes", "access-baseline", "shared", "scripts":
+                path = pathlib.Path(node.directory, name)
+                path.write_text("gofish-format 9\nnews")
+                node.start()
+                self.assertEqual(node.wait_exit(30), 1)
+                self.assertIn(f"/{name} was written by a newer gofish, in format 9", node.log())
+                self.assertEqual(path.read_text(), "gofish-format 9\nnews")
+                path.unlink()
+
+    def test_a_hint_gets_no_receipt(self):
+        """acl-rescue lets the test speak as the courier does."""
+        with start_server("--acl-rescue", "yes") as server, server.client() as client:
+            client.call("FEED.CREATE", "changes")
+            reply = client.call("HINTS", "DELIVER", "changes", 1, 0, bytes(8), bytes(8), "key", bytes(32) + b"\x10")
+            self.check_error(reply, "written by a newer gofish")
 
 
 if __name__ == "__main__":

@@ -232,6 +232,7 @@ static void assert_record_rewritten(struct gf_bytes input)
     struct gf_feed_record record;
     struct gf_buf bytes = {0};
 
+    GF_ASSERT(!gf_feed_record_is_later(input) || !gf_feed_record_parse(input, &record));
     if (!gf_feed_record_parse(input, &record))
         return;
     gf_feed_record_format(&record, &bytes);

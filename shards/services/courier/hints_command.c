@@ -86,6 +86,16 @@ static bool entries_add(struct gf_exec *x, struct gf_key_edit *stream,
     return true;
 }
 
+static bool has_later_record(struct gf_args pairs)
+{
+    while (gf_args_left(&pairs) >= 2) {
+        (void)gf_args_next(&pairs); /* the key */
+        if (gf_feed_record_is_later(gf_args_next(&pairs)))
+            return true;
+    }
+    return false;
+}
+
 static void records_deliver(struct gf_exec *x, struct gf_key_edit *stream)
 {
     const struct gf_destinations *destinations = stream->cause.worker->destinations;
@@ -97,6 +107,10 @@ static void records_deliver(struct gf_exec *x, struct gf_key_edit *stream)
     struct gf_bytes receipt = gf_args_next(x->args);
     struct gf_bytes current;
 
+    if (has_later_record(*x->args)) { /* without a receipt, the hints stay */
+        gf_reply_error_text(x->reply, "ERR a hint was written by a newer gofish");
+        return;
+    }
     if (!feed || feed->number != number) {
         gf_reply_error_text(x->reply, "TRYAGAIN the stream's node does not know this feed");
         return;

@@ -6,6 +6,9 @@
 #include "core/text.h"
 
 enum { NUMBERS_COUNT = 4, KIND_OFFSET = 32, EVENT_SIZE_OFFSET, HEAD_SIZE };
+enum { KIND_BITS = 4 };
+
+_Static_assert(GF_FEED_DETAILS_COUNT <= 1 << KIND_BITS, "the format has the other bits");
 
 void gf_feed_record_format(const struct gf_feed_record *record, struct gf_buf *out)
 {
@@ -22,6 +25,11 @@ void gf_feed_record_format(const struct gf_feed_record *record, struct gf_buf *o
     gf_buf_add(out, event);
     if (record->kind != GF_FEED_NO_DETAIL)
         gf_buf_add(out, record->detail);
+}
+
+bool gf_feed_record_is_later(struct gf_bytes bytes)
+{
+    return bytes.size > KIND_OFFSET && (uint8_t)bytes.data[KIND_OFFSET] >> KIND_BITS != 0;
 }
 
 bool gf_feed_record_parse(struct gf_bytes bytes, struct gf_feed_record *ret_record)

@@ -5,7 +5,7 @@
  *   8       8     a random id
  *   16      8     Unix time in milliseconds
  *   24      8     the key's deadline; 0: none, or the feed has no values
- *   32      1     enum gf_feed_detail
+ *   32      1     low 4 bits: enum gf_feed_detail; high 4 bits: the format less 1
  *   33      1     the size of the event's name
  *   34            that name, and then the detail
  */
@@ -37,6 +37,9 @@ struct gf_feed_record {
 };
 
 void gf_feed_record_format(const struct gf_feed_record *record, struct gf_buf *out);
+
+/* gf_feed_record_is_later - it has the format of a later release. */
+bool gf_feed_record_is_later(struct gf_bytes bytes);
 
 /* gf_feed_record_parse - false: these bytes are none. */
 bool gf_feed_record_parse(struct gf_bytes bytes, struct gf_feed_record *ret_record);

@@ -49,6 +49,7 @@ void gf_replay_blame(struct gf_worker *worker)
     struct gf_replay *replay = &worker->replay;
     const struct gf_entry_reader *reader = replay->step->reader;
     uint64_t index = replay->logs[replay->partition].index;
+    struct gf_bytes entry = replay->step->entry;
     struct gf_bytes name = GF_BYTES("the value of");
     struct gf_bytes key = reader->value.key;
     char quoted[GF_QUOTED_SIZE(KEY_SIZE_MAX)];
@@ -57,6 +58,9 @@ void gf_replay_blame(struct gf_worker *worker)
         return;
     if (gf_replay_lacks_memory(worker))
         snprintf(replay->refused, sizeof(replay->refused), "%s", gf_message_text(GF_MSG_OOM));
+    else if (entry.size > 0 && (uint8_t)entry.data[0] > GF_ENTRY_VERSION)
+        snprintf(replay->refused, sizeof(replay->refused),
+                 "an entry was written by a newer gofish, in format %u", (uint8_t)entry.data[0]);
     if (replay->step->what == GF_ENTRY_RAN) {
         name = gf_text_head(reader->words[0], NAME_SIZE_MAX);
         key = reader->words_count > 1 ? reader->words[1] : GF_BYTES("");

@@ -336,3 +336,12 @@ Test(replay, keeps_apart_the_pieces_of_partitions_that_become_one)
     node_client_send(&client, "MGET {a}1 {a}2\r\n");
     node_client_expect(&client, "*2\r\n$2\r\nab\r\n$2\r\nxy\r\n");
 }
+
+Test(replay, names_an_entry_of_a_later_format)
+{
+    const char entry[] = {GF_ENTRY_VERSION + 1, 0};
+    struct gf_worker *worker = node_enter(&node, 0);
+
+    cr_assert_not(gf_replay_entry(worker, partitions[0], (struct gf_bytes){entry, sizeof(entry)}));
+    cr_expect(strstr(worker->replay.refused, "written by a newer gofish"));
+}
