@@ -166,6 +166,11 @@ def stored_sites(program=None):
     return [Node(stored.SPREAD_PORT + seat * PORTS_PER_NODE, options, 2, program=program) for seat in range(2)]
 
 
+def stored_partner(program=None):
+    """The other site of a stored node or cluster. It does not run yet."""
+    return Node(stored.SPREAD_PORT + 3 * PORTS_PER_NODE, ("--partitions", 4, *stored.OPTIONS), program=program)
+
+
 def link_to(site, *options):
     return ("SITE.LINK", *site.gateway.address, "PREFIX", PREFIX, *options)
 

@@ -16,13 +16,45 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import VERSION, Cluster                                 # noqa: E402
-from site_nodes import stored_sites                                        # noqa: E402
+from cluster_nodes import OLDEST, VERSION, Cluster                         # noqa: E402
+from site_nodes import stored_partner, stored_sites                        # noqa: E402
 from spread_nodes import Spread                                            # noqa: E402
 from support import resp, stored                                           # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
 
 DATA = pathlib.Path(__file__).resolve().parent / "data"
+
+
+def unpack_file(directory, name, data):
+    path = pathlib.Path(directory, name)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(data)
+
+
+def files_in(archive_name, of_partner=False):
+    with tarfile.open(DATA / archive_name) as archive:
+        return {member.name.removeprefix("partner/"): archive.extractfile(member).read()
+                for member in archive if member.name.startswith("partner/") == of_partner}
+
+
+def check_feeds(case, server):
+    """Each change of make.py arrives once, and so does a new one."""
+    with server.client() as client:
+        client.pipeline([("DEL", "changes"), ("SET", "f:a", 3)])
+        case.assertTrue(eventually(
+            lambda: all(client.call("XLEN", name) == resp.number(3) for name in ("changes", "delivered")), 60))
+        entries = resp.plain(client.call("XRANGE", "changes", "-", "+"))
+    case.assertEqual([it[it.index(b"value") + 1] for _, it in entries], [b"1", b"2", b"3"])
+
+
+def check_hints(case, server, archive_name):
+    check_feeds(case, server)
+    with stored_partner() as partner:
+        for name, data in files_in(archive_name, of_partner=True).items():
+            unpack_file(partner.directory, name, data)
+        partner.start()
+        partner.wait_ready()
+        case.assertTrue(eventually(lambda: resp.plain(partner.call("MGET", "s:n", "s:gone")) == [b"111", None], 60))
 
 
 class Released:
@@ -35,8 +67,7 @@ class Released:
     def setUp(self):
         self.server = start_server(*stored.OPTIONS, cores=2)
         self.addCleanup(self.server.discard)
-        with tarfile.open(DATA / self.archive) as archive:
-            self.files = {member.name: archive.extractfile(member).read() for member in archive}
+        self.files = files_in(self.archive)
         self.contents = json.loads(self.files.pop("contents.json"))
         self.dumps = json.loads(self.files.pop("dumps.json"))
 
@@ -47,9 +78,7 @@ class Released:
         self.server.end()
         shutil.rmtree(os.path.join(self.server.directory, "logs-1"))
         for name, data in self.files.items():
-            path = pathlib.Path(self.server.directory, name)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(data)
+            unpack_file(self.server.directory, name, data)
         self.assertEqual(stored.versions(self.server), {self.version})
 
     def check(self):
@@ -126,10 +155,18 @@ class ThirdRelease(Released, unittest.TestCase):
         stored.check_shared(self.server)
 
 
+class FourthRelease(ThirdRelease):
+    archive = "aec233b9-log-4.tar.xz"
+
+    def test_its_hints_are_delivered(self):
+        self.unpack()
+        self.start()
+        check_hints(self, self.server, self.archive)
+
+
 def unpack_members(cluster, archive_name="c7430c1-cluster.tar.xz"):
     """The members get the ports of this run. Returns the contents."""
-    with tarfile.open(DATA / archive_name) as archive:
-        files = {member.name: archive.extractfile(member).read() for member in archive}
+    files = files_in(archive_name)
     contents = json.loads(files.pop("contents.json"))
     for name, data in files.items():
         path = pathlib.Path(cluster[int(name[0])].directory, name[2:])
@@ -163,7 +200,21 @@ class Members(unittest.TestCase):
     def test_of_version_2(self):
         self.open_write_and_rewrite("36ed9fff-cluster.tar.xz", has_users=True)
 
-    def open_write_and_rewrite(self, archive_name, has_users=False):
+    def test_of_version_3(self):
+        self.open_write_and_rewrite("aec233b9-cluster.tar.xz", has_users=True, has_hints=True)
+
+    def test_a_minority_keeps_its_version_for_the_release_in_between(self):
+        with Cluster(*stored.OPTIONS, "--durability", "sync", start=False, secret=True) as cluster:
+            unpack_members(cluster, "36ed9fff-cluster.tar.xz")
+            file = pathlib.Path(cluster[0].directory, "cluster")
+            cluster[0].start()
+            cluster[0].wait_log(cluster[1].name + " ")
+            self.assertRegex(file.read_text(), "^gofish-cluster 2\n")
+            cluster[1].start()
+            cluster.wait_leader()
+            self.assertRegex(file.read_text(), f"^gofish-cluster {OLDEST}\n")
+
+    def open_write_and_rewrite(self, archive_name, has_users=False, has_hints=False):
         with Cluster(*stored.OPTIONS, "--durability", "sync", "--enable-debug-command", "yes",
                      cores=(1, 2, 2), start=False, secret=has_users) as cluster:
             leader = self.check(cluster, unpack_members(cluster, archive_name))
@@ -175,6 +226,8 @@ class Members(unittest.TestCase):
             leader = self.check(cluster, contents)
             if has_users:
                 stored.check_shared(leader)
+            if has_hints:
+                check_hints(self, leader, archive_name)
 
 
 class SpreadMembers(unittest.TestCase):
@@ -193,8 +246,15 @@ class SpreadMembers(unittest.TestCase):
         self.check(cluster, unpack_members(cluster, archive_name))
         return cluster
 
-    def test_with_copies(self):
-        cluster = self.open("36ed9fff-spread.tar.xz", 3)
+    def test_with_copies_of_version_2(self):
+        self.open_write_and_rewrite("36ed9fff-spread.tar.xz")
+
+    def test_with_copies_of_version_3(self):
+        name = "aec233b9-spread.tar.xz"
+        check_hints(self, self.open_write_and_rewrite(name)[1], name)
+
+    def open_write_and_rewrite(self, archive_name):
+        cluster = self.open(archive_name, 3)
         stored.write(cluster[0], 3)
         stored.write_newer(cluster[0], 3)
         stored.rewrite(cluster[0])
@@ -203,9 +263,16 @@ class SpreadMembers(unittest.TestCase):
             node.kill()
         self.check(cluster, contents)
         stored.check_shared(cluster[2])
+        return cluster
 
-    def test_a_cache_keeps_what_its_nodes_share(self):
-        cluster = self.open("36ed9fff-cache.tar.xz", 1)
+    def test_a_cache_of_version_2(self):
+        self.check_cache_keeps_what_is_shared("36ed9fff-cache.tar.xz")
+
+    def test_a_cache_of_version_3(self):
+        self.check_cache_keeps_what_is_shared("aec233b9-cache.tar.xz")
+
+    def check_cache_keeps_what_is_shared(self, archive_name):
+        cluster = self.open(archive_name, 1)
         stored.write_newer(cluster[0], 1, trees=False)
         stored.check_shared(cluster[2])
 
@@ -231,9 +298,15 @@ class Hints(unittest.TestCase):
 
 
 class Backups(unittest.TestCase):
-    def test_are_verified_and_restored(self):
+    def test_of_release_2(self):
+        self.verify_and_restore("36ed9fff-backups.tar.xz")
+
+    def test_of_release_3(self):
+        self.verify_and_restore("aec233b9-backups.tar.xz", has_feeds=True)
+
+    def verify_and_restore(self, archive_name, has_feeds=False):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(DATA / "36ed9fff-backups.tar.xz") as archive:
+        with tarfile.open(DATA / archive_name) as archive:
             archive.extractall(folder)
         contents = json.loads((folder / "contents.json").read_text())
         for place in folder / "full", folder / "archive":
@@ -243,6 +316,8 @@ class Backups(unittest.TestCase):
             with start_server("--dir", f"{place}-restored", cores=2) as server:
                 self.assertTrue(stored.contents(server) == contents)
                 stored.check_shared(server)
+                if has_feeds:
+                    check_feeds(self, server)
 
 
 class InterruptedRewrite(unittest.TestCase):

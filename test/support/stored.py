@@ -151,6 +151,8 @@ def _value(client, key, kind):
                 _call(client, "HPEXPIRETIME", key, "FIELDS", len(fields), *fields)]
     if kind == "MBbloom--":
         return [_call(client, "BF.CARD", key), _call(client, "BF.MEXISTS", key, *range(1000))]
+    if kind == "trietype0":
+        return _call(client, "FT.SUGGET", key, "f", "WITHSCORES")
     if kind == "revtree":   # without its revision, which a restore raises
         return _call(client, "REV.GET", key, "", "PREFIX")[1]
     return _call(client, *{"string": ("GET", key), "list": ("LRANGE", key, 0, -1),

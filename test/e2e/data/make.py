@@ -12,6 +12,9 @@ Each has contents.json, which is what that server answered about every key, and 
     cache     the same of a spread cluster without copies, which stores no keys
     backups   the folders `full` and `archive`, which OLD/gofish-backup has taken of a spread cluster
     sites     the directories 0 and 1 of two linked nodes, with hints for each other and for a feed; no contents
+
+All but `cache` and `sites` have a feed that has delivered, one whose hints wait, and hints for a site that is down.
+The folder `partner` is that site's directory.
 """
 
 import io
@@ -25,7 +28,7 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from cluster_nodes import Cluster        # noqa: E402
-from site_nodes import stored_sites      # noqa: E402
+from site_nodes import stored_partner, stored_sites   # noqa: E402
 from spread_nodes import Spread          # noqa: E402
 from support import resp, stored         # noqa: E402
 from support.fixture import eventually   # noqa: E402
@@ -38,21 +41,46 @@ def files_of(directory, prefix=""):
             if path.is_file() and path.name != "stderr" and not path.name.startswith("reserve")}
 
 
+def send(node, text):
+    with node.client() as client:
+        for line in text.split(";"):
+            reply = client.call(*line.split())
+            assert not reply.is_error(), (line, reply)
+    return resp.plain(reply)
+
+
+def leave_hints(server):
+    """stored_data.check_hints expects these."""
+    partner = stored_partner(server.binary)
+    partner.start()
+    partner.wait_ready()
+    send(server, f"INCR s:n; SET s:gone 1; SITE.LINK 127.0.0.1 {partner.port} PREFIX s:")
+    send(partner, f"SITE.LINK 127.0.0.1 {server.port} PREFIX s:; INCRBY s:n 10; SITE.WAIT 0")
+    send(server, "SITE.WAIT 0")
+    partner.end()
+    send(server, "SET changes blocked; FEED.CREATE changes PREFIX f: VALUES; FEED.CREATE delivered PREFIX f:;"
+                 "SET f:a 1; INCRBY s:n 100")
+    return files_of(partner.directory, "partner/")
+
+
 def write(server, turn):
-    if turn == 1:
-        stored.share(server)
     stored.write(server, turn)
     stored.write_newer(server, turn)
+    if turn == 1:
+        stored.share(server)
+        return leave_hints(server)
+    send(server, "SET f:a 2; DEL s:gone; FT.SUGADD words fish 1; FT.SYNUPDATE numbers group one two")
+    assert eventually(lambda: send(server, "XLEN delivered") == 2, 60)
     return {"contents.json": json.dumps(stored.contents(server)).encode()}
 
 
 def single(binary, *options):
-    server = Server(binary, *stored.OPTIONS, *options, cores=2)
-    write(server, 1)
+    server = Server(binary, *stored.OPTIONS, *options, cores=2, port=stored.SPREAD_PORT)
+    files = write(server, 1)
     stored.rewrite(server)
     server.end()
     server.restart(*stored.OPTIONS, *options)
-    files = {**write(server, 2), "dumps.json": json.dumps(stored.dumps(server)).encode()}
+    files |= {**write(server, 2), "dumps.json": json.dumps(stored.dumps(server)).encode()}
     server.end()
     return files | files_of(server.directory)
 
@@ -66,14 +94,14 @@ def killed(nodes):
 
 
 def members(nodes, writer):
-    write(writer, 1)
+    files = write(writer, 1)
     stored.rewrite(writer)
-    return write(writer, 2) | killed(nodes)
+    return files | write(writer, 2) | killed(nodes)
 
 
 def cluster(binary):
     nodes = Cluster(*stored.OPTIONS, "--durability", "sync", "--partitions", 8, cores=(1, 2, 2),
-                    program=binary, secret=True)
+                    program=binary, secret=True, first_port=stored.SPREAD_PORT)
     nodes.wait_ready()
     return members(nodes, nodes.wait_leader())
 
@@ -116,10 +144,6 @@ def sites(binary):
         node.start()
         node.wait_ready()
         send(node, text)
-
-    def send(node, text):
-        for line in text.split(";"):
-            assert not node.call(*line.split()).is_error(), line
 
     east, west = stored_sites(binary)
     start(east, "INCR s:n; HSET s:h old 1; SET s:gone 1")
