@@ -91,6 +91,8 @@ gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --episode large-entry)
 gf_add_test(sim_cluster_troubles BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..24,1001..1012 --episode troubles)
+gf_add_test(sim_cluster_witness_troubles BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1001..1012 --witness --episode troubles)
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 

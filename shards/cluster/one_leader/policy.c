@@ -191,9 +191,9 @@ bool gf_policy_others_can_elect(const struct gf_view *view)
 
 bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
 {
-    uint32_t running =
-        others_find(view, GF_NODE_VOTES,
-                    GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_WITNESS | ASIDE);
+    uint32_t running = others_find(view, GF_NODE_VOTES,
+                                   GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK |
+                                       GF_NODE_WITNESS | GF_NODE_UNCALLABLE | ASIDE);
 
     /* One whose log is far behind applies the little that it gets in time, but cannot take over. */
     if (running & heirs)
