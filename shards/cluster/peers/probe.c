@@ -12,7 +12,7 @@
 #define STRICT_ROUNDS 4u
 #define SLOW_TIMEOUTS 4u /* an echo that still moves after so long has passed */
 
-/* It has a call or a wire. */
+/* It has a call or a wire; or neither until the next tick, if a busy node excuses a failed call. */
 struct gf_probe {
     struct gf_peers *peers;
     struct gf_probe_order order;
@@ -112,9 +112,7 @@ static void call_done(void *owner, const struct gf_peer_call_result *result)
     probe->id = other ? other->charter.id : 0;
     if (result->wire)
         burst_send(probe, result->wire);
-    else if (!other && !result->is_refused && is_busy(probe))
-        round_start(probe);
-    else
+    else if (other || result->is_refused || !is_busy(probe))
         probe_end(probe, (struct gf_probe_result){result->why, probe->id, result->is_refused});
 }
 
@@ -131,6 +129,8 @@ static void tick_fired(struct gf_timer *timer)
     gf_timer_start(probe->peers->core, timer, probe->peers->tick_ns);
     if (probe->wire)
         gf_wire_tick(probe->wire, probe->peers->patience_ns, is_busy(probe));
+    else if (!probe->call)
+        round_start(probe);
 }
 
 struct gf_probe *gf_probe_start(struct gf_peers *peers, const struct gf_probe_order *order)
