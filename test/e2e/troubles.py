@@ -35,6 +35,8 @@ RULES = pathlib.Path(__file__).resolve().parents[2] / "tools/monitoring/alerts.y
 KEYS = [f"key:{number}" for number in range(32)]
 OPTIONS = ("--partitions", 8, "--durability-segment-size", "1mb")
 LIMIT_MB = 24   # of a small node
+LOSSY_TIMEOUT_MS = 500   # the default
+FLAP_TIMEOUTS_MAX = 320   # for which a node that flaps may wait
 VALUE = os.urandom(20000)
 
 
@@ -187,13 +189,18 @@ class Table:
 
     @unittest.skipUnless(lossy_network.is_entered(), "there are no network namespaces or no nftables here")
     def test_30_percent_of_packets_lost(self):
-        """The word changes, as the node is `down` at times. Its own answers are a matter of luck."""
+        """The word changes, as the node is `down` at times. Its own answers are a matter of luck.
+
+        TCP resends at its own pace, and would seldom stall for two longer timeouts. So GF_PATIENCE must not stretch them."""
+        for node in self.cluster:
+            node.options += ["--cluster-election-timeout", LOSSY_TIMEOUT_MS]
         self.start()
         self.load.echo_keys = KEYS
         with lossy_network.dropping(*(f"tcp {end} {self.sick.port} {lossy_network.THIRTY_PERCENT}" for end in ("dport", "sport"))):
             self.until(lambda: re.fullmatch(rf"{re.escape(self.sick.name)} \S*({self.cut_word}|down)\S*\r\n", self.health()))
             self.check_writes()
             self.until(lambda: self.tool()[0] != 0)
+        eventually(lambda: self.health() == "", FLAP_TIMEOUTS_MAX * LOSSY_TIMEOUT_MS / 1000, 0.1)
         self.check_silent()
 
     def test_broken(self):

@@ -520,6 +520,21 @@ static void relapses_watch(const struct path *path)
     }
 }
 
+/* After one more relapse the node would wait for 40 timeouts, but then another one dies. */
+static void need_watch(const struct path *path)
+{
+    struct sim_cluster *cluster = ward.cluster;
+
+    path_set(path);
+    await(is_put_aside, "a connection without progress is not noticed");
+    path_set(&(struct path){.name = "none"});
+    sim_member_crash(&cluster->members[(ward.healthy->seat + 1) % cluster->founders], true,
+                     LASTING_NS);
+    SIM_RUN_UNTIL(cluster, NOTICE_TIMEOUTS / 2, is_taken_back());
+    if (is_put_aside())
+        sim_cluster_fail(cluster, "a node that flaps waits, though it is needed");
+}
+
 static void path_play(const struct path *path)
 {
     struct sim_cluster *cluster = ward.cluster;
@@ -535,6 +550,8 @@ static void path_play(const struct path *path)
         relapses_watch(path);
     else if (!path->is_slow)
         aside_watch(path);
+    if (path->relapses_count > 0 && cluster->has_copies)
+        need_watch(path);
     for (int i = 0; i < NOTICE_TIMEOUTS && path->is_slow; i++) {
         pass(cluster->timeout_ns);
         if (is_put_aside())
@@ -542,6 +559,7 @@ static void path_play(const struct path *path)
     }
     path_set(&(struct path){.name = "none"});
     SIM_RUN_UNTIL(cluster, LONGEST_WAIT_TIMEOUTS, is_taken_back());
+    await(is_taken_back, "the sick node does not recover"); /* before the healing forgives it */
     sim_writers_stop(&ward.senders);
     recover(&(struct row){0});
 }
