@@ -24,11 +24,11 @@ def block(node, name):
 
 
 class Drain(Case):
-    def start(self, copies_count):
-        self.cluster = self.enterContext(Spread(size=4, partitions=8, copies_count=copies_count))
+    def start(self, copies_count, size=4, **settings):
+        self.cluster = self.enterContext(Spread(size=size, partitions=8, copies_count=copies_count, **settings))
         self.cluster.wait_settled()
         self.wait(lambda: info(self.cluster[0], "all").get("cluster_version") == str(VERSION))
-        return self.cluster[3]
+        return self.cluster[-1]
 
     def line_of(self, node):
         return "".join(re.findall(rf"node:name={node.name},.*", self.cluster[0].call("CLUSTER", "STATUS").value.decode()))
@@ -67,12 +67,9 @@ class Drain(Case):
         node.end()
         self.check_return(node, False)
 
-    def test_it_is_cancelled_while_the_node_is_down(self):
+    def check_cancelled_while_down(self, node):
         """Without a successor, a drained voter keeps its seat, and so its name."""
-        self.cluster = self.enterContext(Spread(partitions=8, copies_count=1))
-        node = self.cluster[2]
         mark = pathlib.Path(node.directory, "drained")
-        self.cluster.wait_settled()
         self.drain(node)
         self.wait(lambda: mark.exists() and share(node) == 0)
         node.end()
@@ -81,13 +78,21 @@ class Drain(Case):
         self.check_return(node, False)
         self.wait(lambda: not mark.exists())
 
+    def test_a_cache_cancels_it_while_a_voter_is_down(self):
+        self.check_cancelled_while_down(self.start(1, size=3))
+
+    def test_a_database_cancels_it_while_a_voter_is_down(self):
+        self.check_cancelled_while_down(self.start(3, size=5, founders_count=5))
+
 
 class Users(Case):
     def setUp(self):
         self.node = self.enterContext(Node(free_port(PORTS_PER_NODE), ["--durability", "sync"]))
         aclfile = pathlib.Path(self.node.directory, "users.acl")
+        config = pathlib.Path(self.node.directory, "gofish.conf")
         aclfile.touch()
-        self.node.start("--aclfile", aclfile)
+        config.touch()
+        self.node.start("--config", config, "--aclfile", aclfile)
         self.wait(self.node.is_ready)
 
     def test_access_is_written_when_the_disk_takes_it_again(self):
@@ -103,6 +108,14 @@ class Users(Case):
         self.check_error(self.node.call("ACL", "SAVE"), "baseline")
         folder.rmdir()
         self.assertEqual(self.node.call("ACL", "SAVE"), OK)
+
+    def test_config_rewrite_fails_without_its_baseline(self):
+        with self.node.client() as client:
+            self.assertEqual(client.call("CONFIG", "SET", "requirepass", "secret"), OK)
+            folder = block(self.node, "access-baseline")
+            self.check_error(client.call("CONFIG", "REWRITE"), "Rewriting config file")
+            folder.rmdir()
+            self.assertEqual(client.call("CONFIG", "REWRITE"), OK)
 
 
 if __name__ == "__main__":

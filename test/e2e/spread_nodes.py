@@ -54,14 +54,14 @@ class Spread(Cluster):
     """`cores` is a number, or one for each node. The other arguments are those of Cluster."""
 
     def __init__(self, *options, size=FOUNDERS, cores=1, partitions=64, start=True,
-                 copies_count=COPIES_COUNT, **settings):
+                 copies_count=COPIES_COUNT, founders_count=FOUNDERS, **settings):
         counts = [cores] * size if isinstance(cores, int) else cores
         self.partitions = partitions
         if copies_count > 1:
             options = ("--cluster-copies", copies_count, "--durability", "sync", *options)
-        super().__init__(*OPTIONS, "--partitions", partitions, *options, size=FOUNDERS,
-                         cores=counts[:FOUNDERS], start=False, **settings)
-        for count in counts[FOUNDERS:]:
+        super().__init__(*OPTIONS, "--partitions", partitions, *options, size=founders_count,
+                         cores=counts[:founders_count], start=False, **settings)
+        for count in counts[founders_count:]:
             self.add(cores=count, start=False)
         if start:
             self.start()

@@ -1,9 +1,9 @@
 /* What operators ask of the map's leader. See registrar.h. */
-#include "shards/base/placement/map_drains.h"
 #include "shards/cluster/ownership/registrar.h"
 
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
+#include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/planner_pins.h"
 #include "shards/base/placement/shared.h"
 #include "shards/base/placement/waits.h"
@@ -18,6 +18,17 @@
 #define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
+/* As its beats name it; 0 in a cache, and while the seat has its predecessor's. */
+static uint64_t voter_id(const struct gf_cluster_map *map, const char *name)
+{
+    uint32_t seat = gf_map_voters_find(&map->voters, name);
+    uint64_t id;
+
+    GF_ASSERT(seat != GF_NO_SEAT);
+    id = map->voters.seats[seat].id;
+    return map->copies_count > 0 && id != map->voters.leaver.id ? id : 0;
+}
+
 /* A cache knows only the name of a voter that is down. Its drain takes just the vote, because an
  * order would also drain a new node of that name. */
 static enum gf_wish_result absent_voter_drain(struct gf_cluster_map *map,
@@ -29,7 +40,8 @@ static enum gf_wish_result absent_voter_drain(struct gf_cluster_map *map,
         return GF_WISH_NO_NODE;
     GF_ASSERT(wish->subject.size < sizeof(node.name));
     memcpy(node.name, wish->subject.data, wish->subject.size);
-    if (!node.is_drained || gf_map_drains_find(map, &node))
+    node.id = voter_id(map, node.name);
+    if (node.id != 0 || !node.is_drained || gf_map_drains_find(map, &node))
         gf_map_drains_add(map, &node);
     return GF_WISH_WAITS;
 }
