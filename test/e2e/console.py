@@ -530,6 +530,7 @@ class Clusters(BrowserCase):
             self.click("nav", "Overview")
             cluster[1].kill()
             self.sees("#health", "Needs attention", f"{cluster[1].name} is down", "short of copies", "no more may fail")
+            self.assertLessEqual(self.text("#health").count("voters are well"), 1)
             self.sees("#moves", f"Repair: {cluster[1].name} may return")
             self.check_looks("spread")
             cluster[2].kill()

@@ -79,16 +79,19 @@ export function ownWarnings(info) {
 // Each voter counts those that it reaches. The best count is that of the side which keeps the map.
 const bestVoter = nodes => nodes.filter(it => it.map_voters).sort((a, b) => b.map_voters_well - a.map_voters_well)[0];
 
-// These two take the figures of all nodes.
+const votersText = it =>
+  `${it.map_voters_well} of the map's ${it.map_voters} voters are well, and ${it.map_voters_spare || 'no'} more may fail.`;
+
+// These two take the figures of all nodes. The voters get either the note or a warning.
 export function votersNote(nodes) {
   const it = bestVoter(nodes);
-  return it ? `${it.map_voters_well} of the map's ${it.map_voters} voters are well, and ${it.map_voters_spare || 'no'} more may fail.` : '';
+  return it && it.map_voters_well === it.map_voters ? votersText(it) : '';
 }
 
 export const marginWarnings = nodes => [
   ...nodes.filter(it => it.disk_full_perc >= DISK_WARNING_PERCENT).map(it =>
     `${it.name} is at ${percent(it.disk_full_perc / 100)} of what its disk can hold. ${size(it.disk_room)} are left until writes fail.`),
-  bestVoter(nodes)?.map_voters_well < bestVoter(nodes)?.map_voters && `Only ${votersNote(nodes)}`,
+  bestVoter(nodes)?.map_voters_well < bestVoter(nodes)?.map_voters && `Only ${votersText(bestVoter(nodes))}`,
 ].filter(Boolean);
 
 export const ownFaults = (info, health) => [
