@@ -19,34 +19,39 @@
 #define INPUT_MAX 1500
 #define PARTITIONS 4
 /* flags: leaving, drained, loading, full, given up. */
-#define NODE(life_and_id, name, zone, flags)                                                       \
-    life_and_id "\3" name ":1" zone "\3::1\0\1\2\1\1\1" flags
+#define NODE(life, id, name, zone, flags) life "\0" id "\3" name ":1" zone "\3::1\0\1\2\1\1\1" flags
 #define PLAIN "\0\0\0\0\0"
-#define NO_NODE "\0\0"
+#define NO_NODE "\0\0\0"
+#define NO_VOTERS "\0\0\0\0\0\0\0"
+#define MAP_SEEDS_COUNT 5 /* they come first, and a beat follows */
 
 /* clang-format off */
 const struct gf_bytes fuzz_seeds[] = {
-    GF_BYTES("\1\11\5\0\3" NODE("\5\0", "a", "\0", PLAIN) NO_NODE NODE("\6\0", "b", "\0", PLAIN)
+    GF_BYTES("\1\11\5\0\3" NODE("\5", "\0", "a", "\0", PLAIN) NO_NODE
+             NODE("\6", "\0", "b", "\0", PLAIN)
              "\4\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
-    GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", "\1\0\0\0\0")
-             NODE("\6\0", "b", "\0", "\0\1\0\0\0")
+    GF_BYTES("\1\11\5\0\2" NODE("\5", "\0", "a", "\0", "\1\0\0\0\0")
+             NODE("\6", "\0", "b", "\0", "\0\1\0\0\0")
              "\4\1\2\1\0\10\2\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
     /* Of version 3: two limits, a pin of an operator, and one for load. */
-    GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", PLAIN) NODE("\6\0", "b", "\0", PLAIN)
+    GF_BYTES("\1\11\5\0\2" NODE("\5", "\0", "a", "\0", PLAIN)
+             NODE("\6", "\0", "b", "\0", PLAIN)
              "\4\1\0\1\0\0\1\0\1\0\0\2\0\1\0\0\2\0\1\0\0"
-             "\3\0" "\20\1\40\0" "\2\0\1\1\0\3\2\0\1"),
+             "\3\0" NO_VOTERS "\20\1\40\0" "\2\0\1\1\0\3\2\0\1"),
     /* Of version 4, without nodes or voters: a drain, a cancellation, and a restore. */
-    GF_BYTES("\1\11\5\0\0" "\4" PLAIN PLAIN PLAIN PLAIN "\4\0" "\0\0\0\0\0\0\0" "\0"
+    GF_BYTES("\1\11\5\0\0" "\4" PLAIN PLAIN PLAIN PLAIN "\4\0" NO_VOTERS "\0"
              "\2\5\10\1\6\11\0" "\1"),
     /* With copies: a move, a change, a partition without an owner, and one with a surplus. */
-    GF_BYTES("\1\11\5\3\5" NODE("\5\1", "a", "\1x", PLAIN) NODE("\6\2", "b", "\1x", PLAIN)
-             NODE("\7\3", "c", "\1y", PLAIN) NODE("\10\4", "d", "\0", PLAIN)
-             NODE("\0\5", "e", "\1y", "\0\0\0\0\1") "\4"
+    GF_BYTES("\1\11\5\3\5" NODE("\5", "\1", "a", "\1x", PLAIN)
+             NODE("\6", "\2", "b", "\1x", PLAIN)
+             NODE("\7", "\3", "c", "\1y", PLAIN) NODE("\10", "\4", "d", "\0", PLAIN)
+             NODE("\0", "\5", "e", "\1y", "\0\0\0\0\1") "\4"
              "\1\2\1\0\10" "\3\0\1\2\0\0\0\7\1\0"
              "\1\0\2\1\0" "\3\0\1\3\4\3\10\0\0\1"
              "\0\0\0\0\0" "\3\0\1\4\0\0\0\0\0\0"
              "\1\0\1\0\0" "\4\0\1\2\3\0\0\0\0\0\0" "\2"),
-    GF_BYTES(NODE("\5\0", "a", "\0", PLAIN) "\xff\x7f\11\2\10\3\0\1\2\1"),
+    GF_BYTES(NODE("\5", "\0", "a", "\0", PLAIN) "\xff\x7f\11\2\10\3\0\1\2\1"
+             "\7\0\1\6\0\0\1\1\0" "\1\2\10\7\1" "\0\0" "\3\1\0\4\20\1\1\0\0\0\1\1"),
     /* clang-format on */
     GF_BYTES("\2\2cx\6PING\r\n\3\1f\0"),
     GF_BYTES("\1\7\5\6\1"),
@@ -177,12 +182,29 @@ static void try_replies(struct gf_bytes input)
     }
 }
 
+/* A seed that its format has left behind reaches little of the parser. */
+static void seeds_check(void)
+{
+    static bool is_done;
+    struct gf_cluster_map map = {0};
+    struct gf_beat beat;
+
+    if (is_done)
+        return;
+    for (size_t i = 0; i < MAP_SEEDS_COUNT; i++)
+        GF_ASSERT(gf_cluster_map_parse(&map, fuzz_seeds[i], PARTITIONS));
+    GF_ASSERT(gf_beat_parse(&beat, fuzz_seeds[MAP_SEEDS_COUNT], PARTITIONS));
+    gf_cluster_map_deinit(&map);
+    is_done = true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_bytes input = {.data = (const char *)data, .size = size};
 
     if (size > INPUT_MAX)
         return 0;
+    seeds_check();
     try_map(input);
     try_beat(input);
     try_shared(input);
