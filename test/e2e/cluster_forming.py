@@ -144,7 +144,7 @@ class Blank(Case):
         pathlib.Path(third.directory, "secret").write_text("sesame")
         first.start()
         second.start("--peers", other_list)
-        third.start("--cluster-secret-file", "secret")
+        third.start("--cluster-secret-file", "secret", "--cluster-encryption", "optional")
         first.wait_log(f"the lists of peers differ; it has {other_list}")
         third.wait_log(f"{first.name} refuses this node: the secrets differ")
         self.assertEqual({stored(node)["cluster"] for node in cluster}, {"0"})
