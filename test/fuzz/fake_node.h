@@ -20,8 +20,9 @@
 /* The words of a beat, as relay_fuzz.c writes them. `node` is its life, cut life, id and name.
  * `flags` are leaving, drained and loading. `rest` begins with the time. */
 #define FAKE_BEAT(node, flags, rest)                                                               \
-    "@beat #" node ",," FAKE_IP ",,7000,1,50,7000,0," flags ",0,0," rest
-#define FAKE_BEAT_END ",0,0,0,0,0,0,0,0,0,0,0,0,0,0" /* all that follows `is_gone` */
+    "@beat #" node ",," FAKE_IP ",,7000,1,50,7000,0," flags ",0,0," rest FAKE_HEALTH
+#define FAKE_HEALTH ",3,0,0,0,0,0,0,0,0,0,0,0"       /* it speaks version 3 */
+#define FAKE_BEAT_END ",0,0,0,0,0,0,0,0,0,0,0,0,0,0" /* from `is_gone` up to those */
 #define FAKE_PLAIN "1,0,0,0,0,0" FAKE_BEAT_END
 
 struct fake_circuit {

@@ -110,7 +110,8 @@ const struct gf_bytes fuzz_seeds[] = {
              BEAT("0", "3,0,0,n:3", "1,0,0", "1,0,0,0,0,1" FAKE_BEAT_END)
              BEAT("4", "4,0,0,n:2", "0,0,0", FAKE_PLAIN) "c CLUSTER NODES\n"),
     GF_BYTES("==\n" BEAT("0", "3,0,10,10.0.0.4:1", "0,0,0", FAKE_PLAIN) "w 2\n"
-             BEAT("1", "4,0,11,n:4", "0,0,0", "1,$v,0,0,0,0,9,9,1,9,1,1,2,1,$v,5,$v,1,1,0,$v,3,2") "w 2\n"
+             BEAT("1", "4,0,11,n:4", "0,0,0", "1,$v,0,0,0,0,9,9,1,9,1,1,2,1,$v,5,$v,1,1,0,$v,3,2,0,0")
+             "w 2\n"
              BEAT("0", "3,0,10,10.0.0.4:1", "1,0,0", "1,0,0,0,0,1" FAKE_BEAT_END) "c CLUSTER NODES\n"),
     /* clang-format on */
     GF_BYTES("=\n0 @wish 0 cx *3~$6~CONFIG~$3~GET~$1~x~ 0 0 0\n4 @wish 1 n:2 # 0 0 0\n"
