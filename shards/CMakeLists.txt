@@ -229,6 +229,7 @@ gf_library(shards
   cluster/ownership/map_margin.c
   cluster/ownership/map_rebuild.c
   cluster/ownership/map_recovery.c
+  cluster/ownership/map_relocation.c
   cluster/ownership/map_state.c
   cluster/ownership/move_in.c
   cluster/ownership/move_keys.c
@@ -288,6 +289,7 @@ gf_library(shards
   cluster/peers/card.c
   cluster/peers/carrier.c
   cluster/peers/door.c
+  cluster/peers/duplicate.c
   cluster/peers/forming.c
   cluster/peers/frame.c
   cluster/peers/greeting.c
@@ -295,6 +297,7 @@ gf_library(shards
   cluster/peers/identity.c
   cluster/peers/line.c
   cluster/peers/links.c
+  cluster/peers/location.c
   cluster/peers/membership.c
   cluster/peers/module_list.c
   cluster/peers/opening.c
@@ -303,6 +306,7 @@ gf_library(shards
   cluster/peers/proof.c
   cluster/peers/probe.c
   cluster/peers/recall.c
+  cluster/peers/relocation.c
   cluster/peers/seats.c
   cluster/peers/socket.c
   cluster/peers/version.c

@@ -2,6 +2,7 @@
  * Whatever is accepted must be written and read back unchanged. */
 #include "fuzz/fuzz.h"
 #include "shards/cluster/peers/frame.h"
+#include "shards/cluster/peers/location.h"
 
 #define SEED(literal)                                                                              \
     {                                                                                              \
@@ -11,10 +12,11 @@
 
 const struct gf_bytes fuzz_seeds[] = {
     SEED("g-{00..02}.g:6379,[::1]:7000, 10.0.0.1"),
+    SEED("cluster 7\nname d:1\nnamespace n\npeers a:1,b:1,c:1\njoin \nsearch n.svc.local\n"),
     SEED("\1\2\0\0token..."
          "\0\1\1\2\0\1\0\0\0\3::1gofish-cluster 1\nid 25\ncluster 7\nfounder 24\nfounder 25\n"
          "founder 0\nfounder 0\nfounder 0\nhash-seed 9\npartitions 64\ndatabases 16\nalone 0\n"
-         "stale 0\npeers a:1,b:2,[::1]:3\n"),
+         "stale 0\npeers a:1,b:2,[::1]:3\ncopy-of 5\n"),
     SEED("\3\0\0\1\7" ZERO ZERO ZERO ZERO ZERO "\30\0\0\0\0\0\0\0" ZERO ZERO ZERO ZERO
          "\1\0\0\4host"),
     SEED("\1\20\0" ZERO ZERO "\4\0\0"),
@@ -102,6 +104,16 @@ static void try_card(struct gf_bytes input, struct gf_buf *flat)
     GF_ASSERT(gf_card_parse(&again, &frame, &key, &nonces) == GF_EACCES);
 }
 
+static void try_location(struct gf_bytes input)
+{
+    struct gf_location location;
+
+    if (gf_location_parse(&location, input))
+        GF_ASSERT(!strchr(location.peers, '\n'));
+    gf_location_parse_namespace(input, location.namespace_name);
+    GF_ASSERT(!strpbrk(location.namespace_name, ".\n"));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_bytes input = {.data = (const char *)data, .size = size};
@@ -110,6 +122,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     GF_ASSERT(gf_frame_parse(input, &frame) <= (int)size);
     try_list(input);
+    try_location(input);
     try_card(input, &flat);
     try_pulse(input, &flat);
     gf_buf_deinit(&flat);

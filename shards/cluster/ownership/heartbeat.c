@@ -16,6 +16,7 @@
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
+#include "shards/cluster/peers/duplicate.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/recall.h"
@@ -57,6 +58,7 @@ struct gf_heartbeat {
     uint64_t progress;                /* of leaving ... */
     uint64_t progress_ns;             /* ... and when it last changed */
     uint32_t parting_ticks;
+    struct gf_duplicate_signs duplicate_signs;
     struct gf_timer tick;
 };
 
@@ -143,6 +145,8 @@ static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
 
     if (why.size > 0)
         waiting_say(heartbeat, why);
+    if (heartbeat->lease_end_ns == 0 && gf_bytes_equal(why, GF_BYTES(GF_DUPLICATE_REFUSAL)))
+        gf_duplicate_note(&heartbeat->duplicate_signs, heartbeat->worker);
     heartbeat->next_seat = gf_bytes_parse_u64(seat, &leader) && leader < GF_SEATS_MAX
                                ? (uint32_t)leader
                                : heartbeat->seat + 1;

@@ -9,6 +9,7 @@
 #include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/location.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
@@ -19,13 +20,14 @@
 #define REPORT_TICKS 60u
 #define SEARCH_TICKS 20u /* without a lease, until a member looks for later seats */
 #define SEARCH_REST_TICKS 3u
+#define UNRECORDED_TICKS 100u /* until a silent node in `join` counts as outdated */
 
 /* The names that a node knows, in one row. */
 enum place {
     FIRST_SEAT = 0,
     JOIN_PLACE = FIRST_SEAT + GF_SEATS_MAX,
     FIRST_FOUNDER,                              /* once the seats have changed */
-    FIRST_GIVEN = FIRST_FOUNDER + GF_SEATS_MAX, /* the option `peers` of a member */
+    FIRST_GIVEN = FIRST_FOUNDER + GF_SEATS_MAX, /* the option `peers` */
     PLACES_COUNT = FIRST_GIVEN + GF_SEATS_MAX,
 };
 
@@ -39,7 +41,8 @@ struct gf_joining {
     uint32_t searches;
     uint32_t node;   /* of the map, that it has last asked */
     uint32_t ticks;  /* without a lease */
-    const char *why; /* it is still blank */
+    const char *why; /* it is still blank, or in doubt */
+    enum gf_join_trust trust;
     struct gf_peer_call *call;
     struct gf_timer tick;
 };
@@ -107,6 +110,8 @@ const char *gf_joining_address(struct gf_worker *worker, uint32_t seat)
 {
     if (worker->peers->charter->seat != GF_NO_SEAT)
         return worker->peers->contacts[seat].ip;
+    if (worker->nodes->joining->trust != GF_JOIN_TRUSTED)
+        return "";
     return address_of(worker->nodes->joining, FIRST_SEAT + seat);
 }
 
@@ -142,6 +147,27 @@ void gf_joining_hear(struct gf_worker *worker, uint32_t seat,
         join(joining, membership);
 }
 
+static void doubt_end(struct gf_joining *joining)
+{
+    struct gf_worker *worker = joining->worker;
+
+    GF_ASSERT(joining->trust != GF_JOIN_TRUSTED);
+    joining->trust = GF_JOIN_TRUSTED;
+    gf_location_store(worker->peers->identity, &worker->settings, worker->core->driver);
+}
+
+static void doubt_hear(struct gf_joining *joining, const struct gf_membership *other)
+{
+    const struct gf_membership *own = &joining->worker->peers->membership;
+
+    joining->why = "it belongs to another cluster; empty this directory, or start it with that "
+                   "cluster's --peers and --cluster-copied-from or --cluster-moved-from";
+    if (other->charter.cluster == own->charter.cluster)
+        doubt_end(joining);
+    else if (other->hash_seed == own->hash_seed)
+        joining->trust = GF_JOIN_DOUBTED;
+}
+
 static void call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_joining *joining = owner;
@@ -151,6 +177,8 @@ static void call_done(void *owner, const struct gf_peer_call_result *result)
     gf_wire_close(result->wire);
     if (!membership)
         joining->why = result->why;
+    else if (joining->trust != GF_JOIN_TRUSTED)
+        doubt_hear(joining, membership);
     else if (joining->worker->peers->charter->cluster != 0)
         gf_seats_follow_node(joining->worker->peers, membership);
     else if (!membership->is_spread)
@@ -167,6 +195,8 @@ static bool is_to_call(const struct gf_joining *joining, uint32_t place)
     const struct gf_membership *own = &joining->worker->peers->membership;
     const struct gf_peer_name *name = name_of(joining->worker, place);
 
+    if (joining->trust != GF_JOIN_TRUSTED)
+        return place == JOIN_PLACE;
     return name->port != 0 &&
            (own->charter.cluster == 0 || gf_peer_list_find(&own->list, name) == GF_NO_SEAT);
 }
@@ -176,6 +206,8 @@ static void call_next(struct gf_joining *joining)
     struct gf_worker *worker = joining->worker;
     struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY};
 
+    if (joining->trust != GF_JOIN_TRUSTED) /* a call without a life would claim a founder */
+        callee.life = worker->peers->identity->life;
     for (uint32_t left = PLACES_COUNT; left > 0 && !joining->call; left--) {
         joining->place = (joining->place + 1) % PLACES_COUNT;
         if (!is_to_call(joining, joining->place))
@@ -213,7 +245,9 @@ static void tick_fired(struct gf_timer *timer)
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
     joining->ticks++;
-    if (worker->peers->charter->cluster != 0) {
+    if (joining->trust == GF_JOIN_UNRECORDED && joining->ticks > UNRECORDED_TICKS)
+        doubt_end(joining);
+    if (worker->peers->charter->cluster != 0 && joining->trust == GF_JOIN_TRUSTED) {
         if (worker->core->now_ns < worker->directory->lease_end_ns)
             joining->ticks = 0;
         else if (joining->ticks >= SEARCH_TICKS && joining->ticks % SEARCH_REST_TICKS == 0)
@@ -230,8 +264,10 @@ void gf_joining_start(struct gf_worker *worker)
 {
     struct gf_joining *joining = gf_alloc(GF_MEMORY_OTHER, sizeof(*joining));
 
-    *joining =
-        (struct gf_joining){.worker = worker, .place = JOIN_PLACE - 1, .tick.fired = tick_fired};
+    *joining = (struct gf_joining){.worker = worker,
+                                   .place = JOIN_PLACE - 1,
+                                   .trust = worker->peers->identity->join_trust,
+                                   .tick.fired = tick_fired};
     worker->nodes->joining = joining;
     if (worker->peers->charter->cluster != 0 || worker->peers->charter->seat == GF_NO_SEAT)
         gf_timer_start(worker->core, &joining->tick, 0);

@@ -8,6 +8,9 @@
  * addresses in its options and the nodes of its last map. They may know later seats
  * (peers/seats.h).
  *
+ * A member that has only an unknown node in `join` may be a copy of a directory. It calls nobody
+ * else until that node answers as one of its cluster. If the option may be old, the wait ends soon.
+ *
  * When most founders belong to another cluster, they have lost their directories and have founded
  * it anew. The old cluster can grant no lease any more, so the node joins the new one, empty.
  * A node with copies never does: its logs may be all that is left of the keys.

@@ -20,14 +20,18 @@
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/map_rebuild.h"
 #include "shards/cluster/ownership/map_recovery.h"
+#include "shards/cluster/ownership/map_relocation.h"
 #include "shards/cluster/ownership/reach.h"
 #include "shards/cluster/ownership/registrar_state.h"
 #include "shards/cluster/ownership/releases.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/ownership/voters.h"
+#include "shards/cluster/peers/duplicate.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/peers/relocation.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/server.h"
@@ -206,6 +210,18 @@ static bool has_other_name(const struct gf_cluster_map *map, uint16_t number,
     return false;
 }
 
+static const char *taken_name_explain(const struct gf_registrar *registrar, uint16_t holder,
+                                      const struct gf_map_node *node)
+{
+    uint64_t beat_ns = registrar->beat_ns[holder];
+
+    if (node->id != 0 && node->id == registrar->next.nodes[holder].id &&
+        beat_ns != registrar->since_ns &&
+        registrar->worker->core->now_ns <= beat_ns + GF_DUPLICATE_HEARD_NS)
+        return GF_DUPLICATE_REFUSAL;
+    return "a node of this name still has a lease; each node needs a name of its own";
+}
+
 /* Returns NULL, or why the node is not in the map. */
 static const char *node_enter(struct gf_registrar *registrar, const struct gf_map_node *node)
 {
@@ -214,12 +230,16 @@ static const char *node_enter(struct gf_registrar *registrar, const struct gf_ma
 
     if (number != GF_NO_NODE && registrar->next.nodes[number].life == node->life)
         return NULL;
+    if (gf_map_relocation_awaits(&registrar->next, node)) {
+        gf_map_relocation_rename(change(registrar), node);
+        number = gf_cluster_map_find(&registrar->next, node->name);
+    }
     if (has_other_name(&registrar->next, number, node))
         return "it has changed its name";
     if ((node->id != 0) != (registrar->next.copies_count > 0))
         return "it differs from the cluster in whether it keeps logs";
     if (number != GF_NO_NODE && !is_lost(registrar, number, GF_LEASE_TIMEOUTS))
-        return "a node of this name still has a lease; each node needs a name of its own";
+        return taken_name_explain(registrar, number, node);
     if (!gf_cluster_map_add(change(registrar), node))
         return "the cluster has as many nodes as it can have";
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", node->name,
@@ -574,6 +594,8 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
 {
     struct gf_registrar *registrar = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*registrar));
     uint32_t partitions_count = worker->server->router.partitions_count;
+    const struct gf_membership *own = &worker->peers->membership;
+    bool has_relocated;
 
     worker->nodes->registrar = registrar;
     registrar->worker = worker;
@@ -587,9 +609,14 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
     gf_buf_add(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
     registrar->wave = term << 32;
+    has_relocated = gf_relocation_is_between(registrar->next.voters.since, own->voters_since);
     gf_map_recovery_amend(worker, &registrar->next, term);
     if (registrar->next.version == 0 && worker->nodes->copies)
         copies_found(registrar, &worker->server->identity->membership);
+    if (has_relocated) {
+        gf_map_relocation_begin(change(registrar), own);
+        registrar->committed.version = 0; /* no node may get the former addresses */
+    }
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
         registrar->heard_ns[number] = registrar->since_ns;
         registrar->beat_ns[number] = registrar->since_ns;

@@ -5,6 +5,7 @@
 
 #include "shards/base/partitions/release.h"
 #include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/relocation.h"
 #include "shards/server.h"
 
 void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle)
@@ -107,7 +108,7 @@ bool gf_card_is_of_rival(const struct gf_card *card, const struct gf_peers *peer
 
     return gf_card_judge(card, peers) == GF_REFUSAL_OTHER_CLUSTER &&
            other->hash_seed == own->hash_seed && other->list.count == own->list.count &&
-           other->charter.seat != own->charter.seat &&
+           other->charter.seat != own->charter.seat && !gf_relocation_has_parted(own, other) &&
            (other->recoveries >= own->recoveries || card->knows_leader);
 }
 

@@ -72,7 +72,7 @@ struct gf_intent {
 enum gf_refusal {
     GF_REFUSAL_NONE,
     GF_REFUSAL_NOT_NOW,
-    GF_REFUSAL_CONNECTED, /* to this id already */
+    GF_REFUSAL_CONNECTED, /* to this id already; since version 4: and has just heard it */
     GF_REFUSAL_NAME_IN_USE,
     GF_REFUSAL_OTHER_SEAT,
     GF_REFUSAL_OTHER_LIST,

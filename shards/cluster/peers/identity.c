@@ -12,6 +12,8 @@
 #include "shards/base/partitions/release.h"
 #include "shards/base/placement/cluster_map.h"
 #include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/location.h"
+#include "shards/cluster/peers/relocation.h"
 #include "shards/server.h"
 
 #define IDS_PER_SEAT UINT64_C(1000000000000)
@@ -114,6 +116,7 @@ static int choose_as_blank(const struct choice *choice)
 
     if (wrong && (settings->peers[0] || !settings->join[0]))
         return refuse(choice->why, "peers: %s", wrong);
+    choice->identity->given = membership->list;
     membership->version = gf_release_of(settings)->oldest;
     membership->is_spread = wants_spread(settings);
     charter->seats_count = membership->list.count;
@@ -124,20 +127,6 @@ static int choose_as_blank(const struct choice *choice)
     return membership->is_spread ? choose_for_spread(choice) : check_for_one_leader(choice);
 }
 
-static const char *list_conflict(const struct gf_peer_list *stored,
-                                 const struct gf_peer_list *given)
-{
-    if (given->count != stored->count)
-        return "the size of a cluster cannot change";
-    for (uint32_t seat = 0; seat < given->count; seat++) {
-        uint32_t former = gf_peer_list_find(stored, &given->seats[seat]);
-
-        if (former != GF_NO_SEAT && former != seat)
-            return "their order cannot change";
-    }
-    return NULL;
-}
-
 static void overrule(const char *name, uint64_t *option, uint64_t value)
 {
     if (*option != value && *option != gf_settings_find(gf_bytes_of(name))->initial.number)
@@ -146,7 +135,7 @@ static void overrule(const char *name, uint64_t *option, uint64_t value)
     *option = value;
 }
 
-static void choose_as_member(const struct choice *choice)
+static int choose_as_member(const struct choice *choice)
 {
     struct gf_membership *membership = &choice->identity->membership;
     struct gf_settings *settings = choice->settings;
@@ -156,18 +145,21 @@ static void choose_as_member(const struct choice *choice)
 
     if (!wrong)
         choice->identity->given = given;
+    choice->identity->is_stored = true;
+    if (gf_relocation_choose(choice->identity, settings, choice->driver, choice->why.text,
+                             choice->why.size) != GF_OK)
+        return GF_EINVAL;
     if (!wrong)
-        wrong = list_conflict(&membership->list, &given);
+        wrong = gf_peer_list_conflict(&membership->list, &given);
     gf_peer_list_format(&membership->list, stored);
-    choice->identity->is_stored = wrong || gf_peer_list_equal(&given, &membership->list);
     if (membership->voters_since != 0) {
-        choice->identity->is_stored = true;
         gf_log_line(GF_LOG_NOTICE, "cluster: the map's voters were last %s", stored);
     } else if (wrong && (settings->peers[0] || !membership->is_spread)) {
         gf_log_line(GF_LOG_WARNING, "peers: %s; this node stays a member of %s", wrong, stored);
-    } else if (!choice->identity->is_stored) {
+    } else if (!wrong && !gf_peer_list_equal(&given, &membership->list)) {
         gf_log_line(GF_LOG_WARNING, "peers: the addresses change; they were %s", stored);
         membership->list = given;
+        choice->identity->is_stored = false;
     }
     if (membership->is_spread && settings->join[0])
         gf_log_line(GF_LOG_NOTICE,
@@ -177,6 +169,7 @@ static void choose_as_member(const struct choice *choice)
     settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);
     overrule("databases", &settings->databases, membership->databases);
+    return GF_OK;
 }
 
 /* ---- other options ------------------------------------------------------------------------- */
@@ -285,9 +278,7 @@ static int choose_names(const struct choice *choice)
 {
     struct gf_identity *identity = choice->identity;
     const struct gf_settings *settings = choice->settings;
-    struct gf_driver *driver = choice->driver;
     struct gf_membership *membership = &identity->membership;
-    char host[GF_NODE_NAME_MAX] = "localhost";
 
     if (strlen(settings->cluster_zone) >= GF_ZONE_MAX ||
         strpbrk(settings->cluster_zone, " \t\r\n,"))
@@ -301,10 +292,7 @@ static int choose_names(const struct choice *choice)
                              : membership->list.seats[membership->charter.seat];
         return GF_OK;
     }
-    if (driver->ops->host_name)
-        driver->ops->host_name(driver, host, sizeof(host));
-    if (!gf_peer_name_parse(&identity->self, settings->node_name[0] ? settings->node_name : host,
-                            gf_settings_main_port(settings)))
+    if (!gf_peer_name_of_options(&identity->self, settings, choice->driver))
         return refuse(choice->why,
                       "node-name: this node needs a name of the form host or host:port");
     if (membership->voters_since != 0) /* a seat belongs to a name, and that may have changed */
@@ -455,7 +443,7 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
     if (error != GF_OK)
         return error;
     if (identity.membership.charter.cluster != 0)
-        choose_as_member(&choice);
+        error = choose_as_member(&choice);
     else if (settings->peers[0] || settings->cluster_size != 1 || wants_spread(settings) ||
              settings->cluster_copies > 1)
         error = choose_as_blank(&choice);
@@ -552,6 +540,7 @@ int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *
         error = store(server, membership, driver, (struct why){.text = ret_why, .size = why_size});
     if (error != GF_OK)
         return error;
+    gf_location_store(server->identity, &server->settings, driver);
     server->charter = membership->charter;
     atomic_init(&server->next_client, server->charter.seat * IDS_PER_SEAT);
     atomic_init(&server->identity->version, membership->version);
@@ -678,6 +667,8 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
         error = store(server, membership, driver, why);
     if (error != GF_OK)
         return error;
+    if (identity->join_trust == GF_JOIN_TRUSTED)
+        gf_location_store(identity, &server->settings, driver);
     while (identity->life == 0)
         driver->ops->random(driver, &identity->life, sizeof(identity->life));
     atomic_init(&server->next_client, gf_life_first_client(identity->life));

@@ -2,6 +2,7 @@
  *
  * A new node goes by its options. A member goes by its disk, and options that differ are a warning.
  * The one thing that they can change is the address of a seat, as long as the founders have those.
+ * A directory that has been moved or copied starts only as part of a new cluster (relocation.h).
  *
  * All functions block. On failure they return an error and ret_why, of at least 512 bytes.
  */
@@ -14,6 +15,13 @@
 
 struct gf_server;
 
+/* Whether the option `join` of a member without a seat leads to its own cluster. */
+enum gf_join_trust {
+    GF_JOIN_TRUSTED,    /* it does, or it does not matter */
+    GF_JOIN_UNRECORDED, /* the directory does not say what the option was before */
+    GF_JOIN_DOUBTED,    /* it has changed to an unknown node, or leads to a copy of the cluster */
+};
+
 struct gf_identity {
     struct gf_membership membership; /* as at the start, or at gf_identity_spread */
     _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
@@ -21,12 +29,13 @@ struct gf_identity {
     struct gf_proof_key second_key;
     struct ssl_ctx_st *tls; /* owned (core/tls_psk.h); NULL: this node does not encrypt */
     struct gf_peer_name self;
-    struct gf_peer_name join;  /* port 0: the option is not given */
-    struct gf_peer_list given; /* on a member: the option `peers`; count 0: none is valid */
-    uint64_t life;             /* in a spread cluster: random for each start of a server */
-    _Atomic bool votes;        /* for a leader; core 0 writes it */
-    _Atomic bool needs_vote;   /* to be ready: it has kept the seat that it had at its start */
-    bool is_drained;           /* in a spread cluster: the directory has the file `drained` */
+    struct gf_peer_name join;      /* port 0: the option is not given */
+    struct gf_peer_list given;     /* the option `peers`; count 0: none is valid */
+    enum gf_join_trust join_trust; /* at the start */
+    uint64_t life;                 /* in a spread cluster: random for each start of a server */
+    _Atomic bool votes;            /* for a leader; core 0 writes it */
+    _Atomic bool needs_vote;       /* to be ready: it has kept the seat that it had at its start */
+    bool is_drained;               /* in a spread cluster: the directory has the file `drained` */
     /* The keeper sets these once, in a cluster that is to spread (one_leader/conversion.h): */
     uint64_t spread_founders[GF_SEATS_MAX];
     _Atomic bool is_prepared;

@@ -343,6 +343,16 @@ static void spread_follow(struct gf_links *links, const struct gf_card *card)
     }
 }
 
+/* Before version 4, a node also gave this refusal for a link that had fallen silent. */
+static void duplicate_consider(struct gf_peer *peer, const struct gf_card *card)
+{
+    const struct gf_peers *peers = peer->links->peers;
+
+    if (card->refusal == GF_REFUSAL_CONNECTED && card->newest >= 4 && peer->view.id == 0 &&
+        peers->charter->cluster != 0 && card->membership.charter.cluster != 0)
+        gf_duplicate_note(&peer->duplicate_signs, peers->worker);
+}
+
 static void peer_call_done(void *owner, const struct gf_peer_call_result *result)
 {
     struct gf_peer *peer = owner;
@@ -361,6 +371,8 @@ static void peer_call_done(void *owner, const struct gf_peer_call_result *result
         return;
     if (result->card)
         gf_links_note_rival(peer->links, result->card);
+    if (result->card)
+        duplicate_consider(peer, result->card);
     if (result->lasts)
         peer->call_ns = peers->core->now_ns + REFUSED_REST_NS;
     if (result->lasts && strcmp(peer->why, result->why) != 0)
@@ -393,9 +405,12 @@ enum gf_refusal gf_links_judge(const struct gf_links *links, const struct gf_car
     const struct gf_charter *caller = &card->membership.charter;
     const struct gf_peer *peer = &links->seats[caller->seat];
     bool crosses = peer->call && gf_peer_call_awaits_answer(peer->call);
+    bool is_silent = links->peers->core->now_ns > peer->pulse_ns + GF_DUPLICATE_HEARD_NS;
 
+    if (peer->wire && peer->view.id != caller->id)
+        return GF_REFUSAL_NAME_IN_USE;
     if (peer->wire)
-        return peer->view.id == caller->id ? GF_REFUSAL_CONNECTED : GF_REFUSAL_NAME_IN_USE;
+        return is_silent && peer->is_member ? GF_REFUSAL_NOT_NOW : GF_REFUSAL_CONNECTED;
     if (links->are_closed || links->peers->core->now_ns < peer->accept_ns ||
         (crosses && links->peers->charter->seat < caller->seat))
         return GF_REFUSAL_NOT_NOW;

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "shards/cluster/peers/duplicate.h"
 #include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
@@ -29,6 +30,7 @@ struct gf_peer {
     uint64_t contested_ns;          /* for how long */
     struct gf_peer_call *line_call; /* the handshake of its line, on either side */
     struct gf_wire *line_wire;
+    struct gf_duplicate_signs duplicate_signs;
     struct gf_recall recall;
 
     /* Of a seat whose address is stored: calls go there, and to where its name leads, in turn. */

@@ -177,6 +177,7 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     lines.failed |= membership->is_converted && copies == 0;
     charter->seat = gf_seat_of(charter->id);
     voters_take(membership, &lines);
+    membership->copy_of = take_optional(&lines, "copy-of");
     charter->seats_count = membership->list.count;
     return !lines.failed && charter_is_valid(charter) && fits_layout(membership) &&
            __builtin_popcountll(membership->partitions) == 1;
@@ -233,6 +234,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
         size = put_number(text, size, "converted", 1);
     if (membership->voters_since != 0)
         size = put_voters(text, size, membership);
+    if (membership->copy_of != 0)
+        size = put_number(text, size, "copy-of", membership->copy_of);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

@@ -26,6 +26,10 @@
  *     seat 7                          of this node; 7: none
  *     name a:6379                     only on a node that has got its name from a list of peers
  *
+ * Last, in a cluster that was made from copies of another one's directories (relocation.h):
+ *
+ *     copy-of 1583392017733950211
+ *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
  * The file is replaced as a whole. Each start makes the file `gofish` agree with it, so a crash
@@ -37,7 +41,7 @@
 #include "shards/storage/log/charter.h"
 
 #define GF_MEMBERSHIP_TEXT_MAX                                                                     \
-    (640 + 2 * GF_PEER_LIST_TEXT_MAX + GF_PEER_TEXT_MAX + GF_SEATS_MAX * GF_ADDRESS_TEXT_MAX)
+    (672 + 2 * GF_PEER_LIST_TEXT_MAX + GF_PEER_TEXT_MAX + GF_SEATS_MAX * GF_ADDRESS_TEXT_MAX)
 
 struct gf_membership {
     struct gf_charter charter;
@@ -46,6 +50,7 @@ struct gf_membership {
     uint64_t partitions;
     uint64_t databases;
     uint64_t recoveries; /* that this cluster descends from; they all keep the hash seed */
+    uint64_t copy_of;    /* the cluster whose site link and REPLICAOF it has inherited; or 0 */
     bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
     uint8_t copies;      /* of each partition of a spread cluster; 0: one, without a log */
     bool is_spread;      /* then `list` has only the voters of the map */

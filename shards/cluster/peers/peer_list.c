@@ -128,6 +128,29 @@ bool gf_peer_list_equal(const struct gf_peer_list *list, const struct gf_peer_li
     return list->count == other->count;
 }
 
+const char *gf_peer_list_conflict(const struct gf_peer_list *stored,
+                                  const struct gf_peer_list *given)
+{
+    if (given->count != stored->count)
+        return "the size of a cluster cannot change";
+    for (uint32_t seat = 0; seat < given->count; seat++) {
+        uint32_t former = gf_peer_list_find(stored, &given->seats[seat]);
+
+        if (former != GF_NO_SEAT && former != seat)
+            return "their order cannot change";
+    }
+    return NULL;
+}
+
+bool gf_peer_list_overlaps(const struct gf_peer_list *list, const struct gf_peer_list *other)
+{
+    for (uint32_t seat = 0; seat < list->count; seat++) {
+        if (gf_peer_list_find(other, &list->seats[seat]) != GF_NO_SEAT)
+            return true;
+    }
+    return false;
+}
+
 /* ---- which seat is this process ------------------------------------------------------------ */
 
 struct self {
@@ -240,4 +263,42 @@ uint32_t gf_peer_list_find_proven_self(const struct gf_peer_list *list,
                    (has_local_address(&self, peer) && has_bound_address(&self, peer))
                ? seat
                : GF_NO_SEAT;
+}
+
+bool gf_peer_name_of_options(struct gf_peer_name *name, const struct gf_settings *settings,
+                             struct gf_driver *driver)
+{
+    char host[GF_NODE_NAME_MAX] = "localhost";
+
+    if (driver->ops->host_name)
+        driver->ops->host_name(driver, host, sizeof(host));
+    return gf_peer_name_parse(name, settings->node_name[0] ? settings->node_name : host,
+                              gf_settings_main_port(settings));
+}
+
+bool gf_peer_name_leads_here(const struct gf_peer_name *name, const struct gf_settings *settings,
+                             struct gf_driver *driver)
+{
+    struct self self = self_of(NULL, settings, driver);
+
+    return driver->ops->listen_undo && has_port(&self, name) && has_local_address(&self, name) &&
+           (!settings->bind_is_given || has_bound_address(&self, name) ||
+            gf_host_is_listened_on(name->host, settings->bind));
+}
+
+/* The DNS may be down at a start. Two full names that share only their first label differ. */
+bool gf_peer_name_may_be_self(const struct gf_peer_name *name, const struct gf_settings *settings,
+                              struct gf_driver *driver)
+{
+    struct self self = self_of(NULL, settings, driver);
+    bool are_full = strchr(self.name, '.') && strchr(name->host, '.');
+    char ip[GF_NODE_NAME_MAX];
+
+    if (!has_port(&self, name))
+        return strcasecmp(self.name, name->text) == 0;
+    if (has_name(&self, name) || (has_first_label(&self, name) && !are_full))
+        return true;
+    gf_host_resolve(driver, name->host, ip);
+    return gf_host_is_numeric(ip) ? gf_peer_name_leads_here(name, settings, driver)
+                                  : !settings->node_name[0];
 }

@@ -33,6 +33,13 @@ const char *gf_peer_list_parse(struct gf_peer_list *list, struct gf_bytes text,
 void gf_peer_list_format(const struct gf_peer_list *list, char ret_text[GF_PEER_LIST_TEXT_MAX]);
 bool gf_peer_list_equal(const struct gf_peer_list *list, const struct gf_peer_list *other);
 
+/* gf_peer_list_conflict - NULL: the given list only has other addresses for some seats. */
+const char *gf_peer_list_conflict(const struct gf_peer_list *stored,
+                                  const struct gf_peer_list *given);
+
+/* gf_peer_list_overlaps - the two have a name in common. */
+bool gf_peer_list_overlaps(const struct gf_peer_list *list, const struct gf_peer_list *other);
+
 /* gf_peer_list_find - the seat with this host and port; or GF_NO_SEAT. */
 uint32_t gf_peer_list_find(const struct gf_peer_list *list, const struct gf_peer_name *name);
 
@@ -46,3 +53,14 @@ uint32_t gf_peer_list_find_self(const struct gf_peer_list *list, const struct gf
 uint32_t gf_peer_list_find_proven_self(const struct gf_peer_list *list,
                                        const struct gf_settings *settings,
                                        struct gf_driver *driver);
+
+/* These may block.
+ * gf_peer_name_of_options - node-name, or else the machine's name. false: that is no valid name.
+ * gf_peer_name_leads_here - it has an address and a port at which this process is to listen.
+ * gf_peer_name_may_be_self - neither the options nor the machine speak against it. */
+bool gf_peer_name_of_options(struct gf_peer_name *name, const struct gf_settings *settings,
+                             struct gf_driver *driver);
+bool gf_peer_name_leads_here(const struct gf_peer_name *name, const struct gf_settings *settings,
+                             struct gf_driver *driver);
+bool gf_peer_name_may_be_self(const struct gf_peer_name *name, const struct gf_settings *settings,
+                              struct gf_driver *driver);

@@ -44,12 +44,16 @@ static void peers_tick(struct gf_timer *timer)
         gf_links_tick(peers->links);
 }
 
+const struct gf_seat_rules *gf_seat_rules_of(const struct gf_membership *membership)
+{
+    return membership->is_spread ? &voter_seats : &node_seats;
+}
+
 void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
 {
     struct gf_peers *peers = gf_alloc(GF_MEMORY_OTHER, sizeof(*peers));
     uint64_t election_ns = worker->settings.cluster_election_timeout * 1000000u;
-    const struct gf_seat_rules *rules =
-        gf_identity_is_spread(worker->server) ? &voter_seats : &node_seats;
+    const struct gf_seat_rules *rules = gf_seat_rules_of(&worker->server->identity->membership);
     uint64_t listen_ns = election_ns < rules->listen_max_ns ? election_ns : rules->listen_max_ns;
 
     *peers = (struct gf_peers){

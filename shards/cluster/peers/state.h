@@ -33,6 +33,8 @@ struct gf_seat_rules {
     uint64_t listen_max_ns; /* limits seat 0's wait for the calls of an earlier cluster */
 };
 
+const struct gf_seat_rules *gf_seat_rules_of(const struct gf_membership *membership);
+
 struct gf_peers {
     struct gf_worker *worker;
     struct gf_core *core;

@@ -120,7 +120,7 @@ static bool connection_open(struct gf_site_dialog *dialog)
     hang_up(dialog);
     gf_outbound_init(&dialog->outbound, worker, &routines_of(dialog)->wake);
     dialog->outbound.needs_tls = dialog->site->needs_tls;
-    gf_outbound_open(&dialog->outbound, gf_bytes_of(address->host), address->port);
+    gf_outbound_open_stored(&dialog->outbound, address);
     if (!settings->masterauth[0])
         return true;
     gf_courier_add(

@@ -137,7 +137,7 @@ void gf_dialog_connect(struct gf_dialog *dialog, struct gf_attempt *attempt,
         .attempt = attempt, .patience_ns = patience_ns, .heard_ns = gf_attempt_now_ns(attempt)};
     gf_outbound_init(&dialog->outbound, attempt->worker, &attempt->routines->wake);
     dialog->outbound.needs_tls = gf_source_status_parse(settings->replicaof_status).needs_tls;
-    gf_outbound_open(&dialog->outbound, gf_bytes_of(address->host), address->port);
+    gf_outbound_open_stored(&dialog->outbound, address);
 }
 
 bool gf_dialog_open(struct gf_dialog *dialog, struct gf_attempt *attempt,

@@ -1,12 +1,16 @@
 /* See outbound.h. */
 #include "shards/services/outbound/outbound.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "core/tls_stream.h"
+#include "shards/base/settings/replicaof.h"
 #include "shards/cluster/peers/host.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/execution/clients/encryption.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define LOOK_UP_FIRST_NS 1000000u
@@ -105,6 +109,20 @@ void gf_outbound_open(struct gf_outbound *outbound, struct gf_bytes host, uint16
             outbound->tls = gf_encryption_create_client(outbound->worker, outbound->host);
         look_up_fired(&outbound->look_up);
     }
+}
+
+void gf_outbound_open_stored(struct gf_outbound *outbound, const struct gf_source_address *address)
+{
+    const struct gf_identity *identity = outbound->worker->server->identity;
+
+    GF_ASSERT(outbound->state == GF_OUTBOUND_CLOSED);
+    if (identity && identity->membership.copy_of != 0)
+        snprintf(
+            outbound->failure, sizeof(outbound->failure),
+            "a copied cluster calls nobody; if it was moved, use --cluster-moved-from %" PRIu64,
+            identity->membership.copy_of);
+    else
+        gf_outbound_open(outbound, gf_bytes_of(address->host), address->port);
 }
 
 /* ---- bytes ----------------------------------------------------------------------------------- */

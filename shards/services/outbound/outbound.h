@@ -17,6 +17,7 @@
 #include "core/tls.h"
 #include "shards/base/partitions/view.h"
 
+struct gf_source_address;
 struct gf_worker;
 
 #define GF_OUTBOUND_IN_HIGH (1u << 20) /* bytes in `in`, at which it stops receiving */
@@ -64,6 +65,10 @@ void gf_outbound_deinit(struct gf_outbound *outbound);
 
 /* gf_outbound_open - `host` may be any bytes of a client. */
 void gf_outbound_open(struct gf_outbound *outbound, struct gf_bytes host, uint16_t port);
+
+/* gf_outbound_open_stored - the same for an address that is stored with the data. It fails in the
+ * copy of a cluster, which must not act for its original (peers/relocation.h). */
+void gf_outbound_open_stored(struct gf_outbound *outbound, const struct gf_source_address *address);
 
 /* These two are fine in any state. */
 void gf_outbound_advance(struct gf_outbound *outbound);

@@ -1,0 +1,117 @@
+/* Reads and writes the file `location`. See location.h. */
+#include "shards/cluster/peers/location.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/base/settings/settings.h"
+#include "shards/cluster/peers/state.h"
+#include "shards/storage/log/datadir.h"
+
+static bool line_take(struct gf_bytes *rest, const char *prefix, char *ret_value, size_t capacity)
+{
+    struct gf_bytes line = gf_text_cut(rest, '\n');
+
+    if (!gf_text_take(&line, prefix) || line.size >= capacity)
+        return false;
+    snprintf(ret_value, capacity, "%.*s", (int)line.size, line.data);
+    return true;
+}
+
+bool gf_location_parse(struct gf_location *location, struct gf_bytes text)
+{
+    struct gf_bytes first = gf_text_cut(&text, '\n');
+
+    return gf_text_take(&first, "cluster ") && gf_bytes_parse_u64(first, &location->cluster) &&
+           line_take(&text, "name ", location->name, sizeof(location->name)) &&
+           line_take(&text, "namespace ", location->namespace_name, GF_NAMESPACE_MAX) &&
+           line_take(&text, "peers ", location->peers, sizeof(location->peers)) &&
+           line_take(&text, "join ", location->join, sizeof(location->join));
+}
+
+/* A pod has the line "search NAMESPACE.svc.cluster.local ...". */
+void gf_location_parse_namespace(struct gf_bytes text, char ret_name[GF_NAMESPACE_MAX])
+{
+    ret_name[0] = '\0';
+    while (text.size > 0) {
+        struct gf_bytes line = gf_text_cut(&text, '\n');
+        struct gf_bytes head = gf_text_cut(&line, '.');
+
+        if (gf_text_take(&line, "svc.") && line_take(&head, "search ", ret_name, GF_NAMESPACE_MAX))
+            return;
+    }
+}
+
+struct gf_location gf_location_of_process(const struct gf_peer_list *given,
+                                          const struct gf_settings *settings,
+                                          struct gf_driver *driver)
+{
+    struct gf_location location = {0};
+    char *text;
+    size_t size;
+
+    gf_peer_list_format(given, location.peers);
+    snprintf(location.join, sizeof(location.join), "%s", settings->join);
+    if (driver->ops->file_read(driver, "/etc/resolv.conf", &text, &size) == GF_OK) {
+        gf_location_parse_namespace((struct gf_bytes){.data = text, .size = size},
+                                    location.namespace_name);
+        gf_free(GF_MEMORY_OTHER, text);
+    }
+    return location;
+}
+
+static const char *path_in(const char *dir, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/location", dir);
+    return path;
+}
+
+struct gf_location gf_location_read(uint64_t cluster, struct gf_driver *driver, const char *dir)
+{
+    struct gf_location location = {0};
+    char path[GF_DATADIR_PATH_MAX];
+    char *text;
+    size_t size;
+
+    if (driver->ops->file_read(driver, path_in(dir, path), &text, &size) != GF_OK)
+        return location;
+    if (!gf_location_parse(&location, (struct gf_bytes){.data = text, .size = size}) ||
+        (location.cluster != 0 && location.cluster != cluster))
+        location = (struct gf_location){0};
+    gf_free(GF_MEMORY_OTHER, text);
+    return location;
+}
+
+static struct gf_buf text_of(const struct gf_location *location)
+{
+    struct gf_buf text = {0};
+
+    gf_text_format(&text, "cluster %" PRIu64 "\nname %s\nnamespace %s\npeers %s\njoin %s\n",
+                   location->cluster, location->name, location->namespace_name, location->peers,
+                   location->join);
+    return text;
+}
+
+/* With one leader, the file `cluster` says all but the namespace. */
+void gf_location_store(const struct gf_identity *identity, const struct gf_settings *settings,
+                       struct gf_driver *driver)
+{
+    struct gf_location now = gf_location_of_process(&identity->given, settings, driver);
+    struct gf_location last;
+    struct gf_buf text, last_text;
+    char path[GF_DATADIR_PATH_MAX];
+
+    if (!gf_seat_rules_of(&identity->membership)->can_move && !now.namespace_name[0])
+        return;
+    now.cluster = identity->membership.charter.cluster;
+    memcpy(now.name, identity->self.text, sizeof(now.name));
+    last = gf_location_read(now.cluster, driver, settings->dir);
+    text = text_of(&now);
+    last_text = text_of(&last);
+    if (!gf_bytes_equal(gf_buf_bytes(&text), gf_buf_bytes(&last_text))) /* or at the next start */
+        (void)driver->ops->file_replace(driver, path_in(settings->dir, path), gf_buf_bytes(&text));
+    gf_buf_deinit(&text);
+    gf_buf_deinit(&last_text);
+}
