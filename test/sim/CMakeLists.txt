@@ -131,6 +131,10 @@ gf_add_test(sim_spread_copies_rebuild BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..3 --episode rebuild --copies)
 gf_add_test(sim_spread_old_seats BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..2 --episode old-seats)
+gf_add_test(sim_spread_staging BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..2 --episode staging)
+gf_add_test(sim_spread_copies_staging BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..2 --episode staging --copies)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
 gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim

@@ -97,6 +97,8 @@ bool sim_node_start(struct sim_node *node, const struct gf_settings *settings)
     gf_log_use(&node->log);
     node->main_driver = sim_driver_create(&node->machine, NULL);
     error = gf_server_init(&node->server, &own, node->main_driver, why, sizeof(why));
+    if (error != GF_OK && node->may_refuse && !node->machine.disk.dead)
+        sim_disk_crash(&node->machine.disk, false);
     if (error != GF_OK && node->machine.disk.dead) {
         sim_driver_drop(node->main_driver);
         sim_disk_drop(&node->machine.disk);

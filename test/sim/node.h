@@ -21,6 +21,7 @@ struct sim_node {
     struct sim_task tasks[SIM_NODE_CORES_MAX];
     struct gf_driver *main_driver;         /* owned */
     uint16_t started;                      /* cores whose start has returned */
+    bool may_refuse;                       /* to start */
     char said[256];                        /* the last line of its log */
     void (*logged)(struct sim_node *node); /* `said` is new; or NULL */
 };
@@ -33,7 +34,7 @@ void sim_node_deinit(struct sim_node *node);
 /* sim_node_start - build the server and let its cores start; serving after some steps of the world.
  *
  * settings   borrowed for this call; cores 1 .. SIM_NODE_CORES_MAX
- * Returns    false: the disk died meanwhile; there is no process
+ * Returns    false: the disk died meanwhile, or it has refused; there is no process
  */
 bool sim_node_start(struct sim_node *node, const struct gf_settings *settings);
 

@@ -438,6 +438,6 @@ void sim_cluster_deinit(struct sim_cluster *cluster)
         sim_cancel(cluster->world, &cluster->members[seat].start);
     while (sim_world_step(cluster->world))
         continue;
-    for (uint32_t seat = 0; seat < cluster->size; seat++)
+    for (uint32_t seat = 0; seat < cluster->network.count; seat++)
         sim_node_deinit(&cluster->members[seat].node);
 }

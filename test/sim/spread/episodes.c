@@ -647,6 +647,7 @@ static const struct episode extras[] = {
     {.name = "rebuild", .play = sim_trial_rebuild},
     {.name = "remind", .play = sim_trial_remind, .needs_copies = true},
     {.name = "skew", .play = sim_trial_skew},
+    {.name = "staging", .play = sim_trial_staging, .shape = sim_trial_shape_staging},
     {.name = "deadlines", .play = sim_trial_deadlines, .is_planned = true},
     {.name = "outvote", .play = sim_trial_outvote, .needs_copies = true},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},

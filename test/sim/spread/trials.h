@@ -65,5 +65,9 @@ void sim_trial_old_seats(struct sim_cluster *cluster); /* only that */
 /* sim_voter_is_to_go - by this map, as CLUSTER STATUS tells it. */
 bool sim_voter_is_to_go(const struct gf_cluster_map *map, const struct sim_member *member);
 
+/* Of copied directories (staging.c), with its shape. It also suits a cache. */
+uint32_t sim_trial_shape_staging(struct sim_cluster *cluster);
+void sim_trial_staging(struct sim_cluster *cluster);
+
 /* Of releases (update.c). It also suits a cache. */
 void sim_trial_update(struct sim_cluster *cluster);
