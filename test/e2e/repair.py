@@ -16,8 +16,9 @@ import unittest
 from unittest import mock
 
 from cluster_nodes import Cluster, Node
+from full_disk import INSIDE, mount, run_with_own_mounts
 from spread_nodes import Spread, info
-from support.fixture import binary, eventually, run, shell
+from support.fixture import binary, eventually, shell
 from support.resp import Closed, plain
 from support.server import PATIENCE, free_port
 
@@ -533,6 +534,13 @@ class Majority(Vote):
         self.cluster.wait_leader(other_than=self.leader)
         self.check_repaired(self.leader)
 
+    def test_the_other_partitions_of_an_outvoted_leader_are_compared_again(self):
+        self.form(self.one_leader(cores=2))
+        self.damage(self.leader)
+        self.leader.wait_log("is outvoted")
+        self.cluster.wait_leader(other_than=self.leader)
+        self.until(lambda: int(info(self.leader, "stats").get("copy_comparisons", 0)) >= PARTITIONS)
+
     def test_three_outvote_two(self):
         self.check_outvoted(self.one_leader(size=5), 1)
 
@@ -558,7 +566,22 @@ class Majority(Vote):
         self.followers[1].end()
         self.check_tie()
 
+    def on_small_disks(self, cluster):
+        if INSIDE not in os.environ:
+            self.skipTest("mount namespaces are not allowed here")
+        for node in cluster:
+            node.options += ["--durability-segment-size", "256kb", "--dir", mount(self, node, 4)]
+        return cluster
+
+    def test_writes_leave_room_for_the_rewrite_that_a_tie_holds_up(self):
+        self.form(self.on_small_disks(self.with_witness()))
+        self.damage(self.leader)
+        self.leader.wait_log("no majority")
+        for _ in range(150):   # twice as much as a disk holds
+            self.until(lambda: ask(self.leader, "SET", f"{{{self.key}}}", os.urandom(60000)) == b"OK")
+        self.check_repaired(self.leader)
+
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    run()
+    run_with_own_mounts()

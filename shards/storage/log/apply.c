@@ -130,6 +130,17 @@ static void share_done(struct gf_worker *worker, struct gf_fanout *round)
     round_done(worker, round);
 }
 
+static void alarm_on_core(struct gf_worker *worker, struct gf_fanout *round)
+{
+    (void)round;
+    gf_scrub_soon(worker);
+}
+
+static bool has_news(const struct gf_worker *worker)
+{
+    return worker->replay.has_news || gf_scrub_has_alarm(worker);
+}
+
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
 static void pace_pause(struct gf_pace *pace)
@@ -322,7 +333,7 @@ static void slice_run(struct gf_applier *applier)
         gf_maxmemory_check(worker);
         gf_overflow_look(worker, worker->durable.replicas);
     }
-    if (!applier->is_dry || applier->is_hidden || worker->replay.has_news)
+    if (!applier->is_dry || applier->is_hidden || has_news(worker))
         applier_wake(applier);
 }
 
@@ -381,6 +392,8 @@ static bool news_tell(struct gf_applier *applier)
             gf_timer_start(worker->core, &applier->look, REBUILD_LOOK_NS);
     } else if (worker->replay.has_news) {
         round_start(applier, (struct gf_fanout){.on_core = share_on_core, .done = share_done});
+    } else if (gf_scrub_take_alarm(worker)) {
+        round_start(applier, (struct gf_fanout){.on_core = alarm_on_core, .done = round_done});
     } else if (applier->is_hidden) {
         if (applier->probation_ns == UINT64_MAX)
             applier->probation_ns = gf_core_clock_ns(worker->core) + PROBATION_NS;
@@ -439,8 +452,7 @@ bool gf_apply_is_idle(const struct gf_worker *worker)
         return true;
     if (applier->lock != LOCK_NONE || applier->fiber || applier->is_in_round)
         return false;
-    return applier->has_left ||
-           (!applier->has_play && (applier->is_hidden || !worker->replay.has_news));
+    return applier->has_left || (!applier->has_play && (applier->is_hidden || !has_news(worker)));
 }
 
 bool gf_apply_is_at(const struct gf_worker *worker, uint16_t partition)

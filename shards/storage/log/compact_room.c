@@ -589,6 +589,13 @@ bool gf_compact_awaits_leaders(const struct gf_worker *worker)
     return compact->asking_ns != 0 && worker->core->now_ns < compact->asking_ns + limit_ns;
 }
 
+/* If clients took the round's room meanwhile, it could not begin after the verdict either. */
+static bool awaits_verdict(const struct gf_worker *worker)
+{
+    return gf_disputes_any_open(worker) &&
+           gf_compact_room_for_round(worker) >= gf_compact_need_size(worker);
+}
+
 bool gf_compact_needs_room(const struct gf_worker *worker)
 {
     if (worker->loading.moves)
@@ -598,6 +605,7 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     if (is_ending(worker))
         return !is_stuck(worker);
     return gf_compact_may_write(worker) || gf_compact_awaits_leaders(worker) ||
+           awaits_verdict(worker) ||
            (!has_begun(worker) && !worker->layout.mixes_leaders && is_called_for(worker) &&
             gf_compact_others_rewrite(worker));
 }

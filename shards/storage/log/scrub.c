@@ -24,6 +24,8 @@
 #define WAITS_MAX 10000u /* slices; what is locked or moves for longer waits for the next pass */
 #define MARGIN_MS 1000u  /* what expires so soon is left out: the clocks of cores differ a little */
 
+#define SOON_TIMEOUTS 10u /* election timeouts, for a hand-over to end */
+
 /* The bytes of a DIGEST: these numbers, little-endian. Whole keys need only the first three. */
 union step {
     struct {
@@ -50,6 +52,8 @@ struct gf_scrub {
     struct gf_timer rest;
     struct gf_fetch fetch; /* of the next cold values */
     uint64_t ended_ns;     /* the last pass */
+    uint64_t extra_ns;     /* when a pass is due, whatever the interval; or 0 */
+    bool has_alarm;
     bool is_asked;
     bool has_read;        /* in this tick */
     uint32_t slices_left; /* until the next tick, unless it is asked */
@@ -141,6 +145,26 @@ static void step_compare(struct gf_worker *worker, uint16_t partition, const uni
     gf_repair_note_step(worker, partition, seen->db, found[1] != htole64(step->digest));
 }
 
+static void verdict_play(struct gf_worker *worker, uint16_t partition, const union step *step)
+{
+    worker->apply.scrub->has_alarm |= step->verdict.deviation != 0;
+    gf_repair_note_verdict(worker, partition, (uint32_t)step->verdict.pass,
+                           (uint32_t)step->verdict.deviation);
+}
+
+bool gf_scrub_has_alarm(const struct gf_worker *worker)
+{
+    return worker->apply.scrub->has_alarm;
+}
+
+bool gf_scrub_take_alarm(struct gf_worker *worker)
+{
+    bool has_alarm = worker->apply.scrub->has_alarm;
+
+    worker->apply.scrub->has_alarm = false;
+    return has_alarm;
+}
+
 bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
                      const struct gf_entry_reader *reader)
 {
@@ -158,8 +182,7 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
     if (!gf_repair_may_compare(worker, partition) || reader->seen.db >= data->databases_count)
         gf_repair_opinion(worker, partition)->pass = 0;
     else if (step.to == 0)
-        gf_repair_note_verdict(worker, partition, (uint32_t)step.verdict.pass,
-                               (uint32_t)step.verdict.deviation);
+        verdict_play(worker, partition, &step);
     else
         step_compare(worker, partition, &step, &reader->seen);
     return true;
@@ -433,6 +456,11 @@ void gf_scrub_tick(struct gf_worker *worker)
     if (!has_work(scrub) && interval_ns > 0 &&
         worker->core->now_ns >= scrub->ended_ns + interval_ns && may_log(worker))
         partitions_leave(scrub, worker->owned_count);
+    if (!has_work(scrub) && scrub->extra_ns != 0 && worker->core->now_ns >= scrub->extra_ns &&
+        may_log(worker)) {
+        scrub->extra_ns = 0;
+        partitions_leave(scrub, worker->owned_count);
+    }
     scrub->slices_left = TICK_SLICES;
     scrub->has_read = false;
     slice_schedule(scrub);
@@ -446,6 +474,14 @@ void gf_scrub_now(struct gf_worker *worker)
     scrub->is_asked = true;
     scrub->arrival_waits = 0;
     slice_schedule(scrub);
+}
+
+void gf_scrub_soon(struct gf_worker *worker)
+{
+    uint64_t delay_ns = SOON_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
+
+    if (worker->apply.scrub)
+        worker->apply.scrub->extra_ns = worker->core->now_ns + delay_ns;
 }
 
 uint32_t gf_scrub_left(const struct gf_worker *worker)

@@ -23,6 +23,15 @@ void gf_scrub_tick(struct gf_worker *worker);
 /* gf_scrub_now - a new pass begins, at full pace. */
 void gf_scrub_now(struct gf_worker *worker);
 
+/* An outvoted leader may have more damage, and its hand-over ends the passes of all its cores. So
+ * each node that plays such a verdict makes another pass.
+ *
+ * gf_scrub_has_alarm - this core has played one. gf_scrub_take_alarm - ... and forgets that: the
+ * caller runs gf_scrub_soon on all cores. */
+bool gf_scrub_has_alarm(const struct gf_worker *worker);
+bool gf_scrub_take_alarm(struct gf_worker *worker);
+void gf_scrub_soon(struct gf_worker *worker);
+
 /* gf_scrub_left - partitions that this core's pass has yet to finish. */
 uint32_t gf_scrub_left(const struct gf_worker *worker);
 
