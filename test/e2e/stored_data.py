@@ -214,6 +214,15 @@ class Members(unittest.TestCase):
             cluster.wait_leader()
             self.assertRegex(file.read_text(), f"^gofish-cluster {OLDEST}\n")
 
+    def test_one_node_of_version_1_and_a_witness_go_on_with_a_secret(self):
+        with Cluster(*stored.OPTIONS, "--durability", "sync", start=False, secret=True) as cluster:
+            contents = unpack_members(cluster)
+            cluster[0].start("--cluster-witness", "yes")
+            cluster[1].start()
+            self.assertTrue(stored.contents(cluster.wait_leader()) == contents)
+            cluster[2].start()   # it still has version 1
+            cluster.wait_ready()
+
     def open_write_and_rewrite(self, archive_name, has_users=False, has_hints=False):
         with Cluster(*stored.OPTIONS, "--durability", "sync", "--enable-debug-command", "yes",
                      cores=(1, 2, 2), start=False, secret=has_users) as cluster:
@@ -239,10 +248,13 @@ class SpreadMembers(unittest.TestCase):
         self.assertTrue(stored.contents(cluster[1]) == contents)
         self.assertEqual(cluster[2].call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
 
-    def open(self, archive_name, copies_count):
-        cluster = self.enterContext(Spread(
+    def create(self, copies_count):
+        return self.enterContext(Spread(
             "--durability-segment-size", "256kb", copies_count=copies_count, partitions=8,
             cores=(1, 2, 2), secret=True, first_port=stored.SPREAD_PORT, start=False))
+
+    def open(self, archive_name, copies_count):
+        cluster = self.create(copies_count)
         self.check(cluster, unpack_members(cluster, archive_name))
         return cluster
 
@@ -264,6 +276,18 @@ class SpreadMembers(unittest.TestCase):
         self.check(cluster, contents)
         stored.check_shared(cluster[2])
         return cluster
+
+    def test_the_last_founder_of_version_2_recovers_and_takes_a_new_node(self):
+        cluster = self.create(3)
+        unpack_members(cluster, "36ed9fff-spread.tar.xz")
+        cluster[0].start()
+        cluster[0].wait_log("run gofish-cluster recover")
+        with cluster[0].client(60) as client:
+            client.call("CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS", "MAP")   # it may give up on the stored leases
+        cluster[0].wait_log("this node keeps the map")
+        cluster.add().wait_log("this node serves")
+        for node in cluster.live():
+            node.kill()
 
     def test_a_cache_of_version_2(self):
         self.check_cache_keeps_what_is_shared("36ed9fff-cache.tar.xz")

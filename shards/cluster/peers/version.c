@@ -33,7 +33,7 @@ static bool has_majority(const struct gf_links *links)
     uint32_t seats_count = peers->charter->seats_count, count = 0;
 
     if (peers->charter->alone ||
-        (peers->seat_rules->cover_all_nodes && peers->worker->view.leader != GF_NO_SEAT))
+        links->seats[peers->charter->seat].view.status.first_leader != GF_NO_SEAT)
         return true;
     for (uint32_t seat = 0; seat < seats_count; seat++)
         count += links->seats[seat].view.connected || links->seats[seat].wire;
