@@ -18,7 +18,6 @@ uint64_t gf_merger_load_unsent(struct gf_work *work, struct gf_loader *loader)
     return gf_search_loaded(work, loader) ? (uint64_t)count : 0;
 }
 
-/* Release 0.2 sends its rows unsorted, and may leave out their keys. Each still comes once. */
 static const struct gf_datum *key_of(const struct gf_merger *merger, const struct gf_datum *row)
 {
     bool is_incomplete = row[GF_KEY_PROPERTY].kind == GF_DATUM_NUMBER && merger->width > 1;
