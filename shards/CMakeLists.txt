@@ -578,6 +578,7 @@ gf_library(shards
   base/placement/planner_teams.c
   base/placement/planner_owners.c
   base/placement/shared.c
+  base/placement/shared_list.c
 
   base/partitions/detached.c
   base/partitions/events.c
@@ -610,13 +611,15 @@ gf_library(shards
   base/settings/destinations.c
   base/settings/foreign.c
   base/settings/help.c
-  base/settings/indexes_text.c
+  base/settings/list_option.c
   base/settings/loader.c
   base/settings/notify_flags.c
   base/settings/old_line.c
   base/settings/output_limit.c
   base/settings/password.c
   base/settings/replicaof.c
+  base/settings/rope.c
+  base/settings/rope_diff.c
   base/settings/scope.c
   base/settings/secret.c
   base/settings/settings.c

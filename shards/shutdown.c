@@ -131,15 +131,7 @@ static void give_up_waiting(struct gf_worker *worker)
 /* Release 0.2.0 knows no `access-changes`, and would load its log with outdated users. */
 static void access_fold(struct gf_worker *worker)
 {
-    struct gf_access_file *file = &worker->access.file;
-    struct gf_access_file whole = {0};
-
-    if (file->changes.size == 0 || file->content.size == 0)
-        return;
-    (void)gf_access_file_write(&whole, worker->core->driver, worker->settings.dir,
-                               gf_buf_bytes(&file->content), false); /* else both files stay */
-    gf_access_file_deinit(file);
-    *file = whole;
+    gf_access_file_fold(&worker->access.file, worker->core->driver, worker->settings.dir);
 }
 
 void gf_shutdown_poll(struct gf_worker *worker)

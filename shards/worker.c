@@ -43,7 +43,7 @@
 #include "shards/execution/script_store/script_record.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/inbox.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/server.h"
 #include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
@@ -91,7 +91,8 @@ static const struct gf_request_hooks request_hooks = {
 static uint64_t keyless_size(const struct gf_worker *keeper)
 {
     return gf_libraries_size(keeper) + gf_script_record_size(keeper) +
-           strlen(keeper->settings.user) + gf_indexes_text_of(&keeper->settings)->size;
+           gf_settings_users(&keeper->settings)->size +
+           gf_settings_indexes(&keeper->settings)->size;
 }
 
 static void keyless_rewrite(struct gf_worker *keeper)

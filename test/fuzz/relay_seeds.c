@@ -99,6 +99,8 @@ const struct gf_bytes fuzz_seeds[] = {
              "0 @move 1 1 $v 1 0 #1,0,9,0,0,0,3,EXPIRE,c,'9,1,0,9,0,0,0,3,COPY,c,a\n"
              "0 @move 2 1 $v 1 1 #3,0,1,2,2\nm 0020\nw 1\nc KEYS *\nc RANDOMKEY\n"),
     /* What the leader of the map says, and what it is told. */
+    GF_BYTES("l shared #3,cx,*1~$4~PING~\nl change #3\nl change #3,4,f,x,y\n"),
+    GF_BYTES("=\n0 @wish 6 cx x 0 0 0\n0 CONFIG SET user 0 PATCH\n"),
     GF_BYTES("l shared #3,cx,*1~$4~PING~,4,f,*2~$8~FUNCTION~$5~FLUSH~\nl lease 1 0\nl no 1 why\n"
              "w 2\nl map "
              "#1,99,2,0,1,2,0,0,n:1,,10.0.0.2,,7000,1,50,1,1,0,0,0,0,0,"

@@ -7,9 +7,10 @@
 
 #include "shards/base/partitions/router.h"
 #include "shards/base/placement/planner.h"
-#include "shards/base/placement/shared.h"
+#include "shards/base/placement/shared_list.h"
 #include "shards/base/placement/waits.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/cluster/ownership/beat.h"
 #include "shards/cluster/ownership/parcel.h"
 #include "shards/cluster/peers/greeting.h"
@@ -27,6 +28,8 @@
 
 /* clang-format off */
 const struct gf_bytes fuzz_seeds[] = {
+    GF_BYTES("\1\7cuser \0\1h\0130 0 0 a on\t\2\7cuser \0\1h\0105 3 1 ff"),
+    GF_BYTES("0 0 11 0 0 0 a on;6 5 0 0 "),
     GF_BYTES("\1\11\5\0\3" NODE("\5", "\0", "a", "\0", PLAIN) NO_NODE
              NODE("\6", "\0", "b", "\0", PLAIN)
              "\4\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
@@ -107,15 +110,27 @@ static void try_beat(struct gf_bytes input)
 
 static void try_shared(struct gf_bytes input)
 {
+    struct gf_loader loader = gf_loader_of(input);
+    struct gf_rope *rope = gf_rope_create(GF_ROPE_DEFINITIONS);
+    struct gf_shared_list *list = NULL;
     struct gf_shared_command command;
-    struct gf_buf list = {0};
+    struct gf_buf bytes = {0};
 
-    for (struct gf_bytes rest = input; gf_shared_next(&rest, &command);) {
-        gf_shared_put(&list, &command);
-        GF_ASSERT(gf_shared_is_valid(gf_buf_bytes(&list)) && list.size <= input.size);
-        GF_ASSERT(gf_shared_version(gf_buf_bytes(&list)) == command.version);
+    for (struct gf_bytes rest = input; gf_shared_next(&rest, &command); bytes.size = 0) {
+        gf_shared_list_put(&list, &command);
+        gf_shared_list_format(list, &bytes);
+        GF_ASSERT(gf_shared_list_parse(&list, gf_buf_bytes(&bytes)) && bytes.size <= input.size);
+        GF_ASSERT(gf_shared_list_version(list) == command.version);
     }
-    gf_buf_deinit(&list);
+    gf_shared_list_set(&list, NULL);
+    (void)gf_shared_list_play(&list, &loader);
+    gf_shared_list_format(list, &bytes);
+    GF_ASSERT(gf_shared_is_valid(gf_buf_bytes(&bytes)));
+    (void)gf_rope_patch(&rope, input);
+    GF_ASSERT(gf_rope_flatten(rope).size <= input.size);
+    gf_rope_release(rope);
+    gf_shared_list_set(&list, NULL);
+    gf_buf_deinit(&bytes);
 }
 
 /* The input gets a right proof, or the parser would never look at it. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "shards/base/settings/splice.h"
 #include "shards/execution/requests/handover.h"
 
 #define TRIES_MIN 200
@@ -45,6 +46,15 @@ static void call_answered(struct sim_request *request, const struct sim_reply *r
     gf_free(GF_MEMORY_OTHER, call);
 }
 
+/* A channel that makes the users so long that their changes go as splices. */
+static void padding_add(struct sim_command *command)
+{
+    char rule[GF_SPLICE_TEXT_MIN];
+
+    memset(rule, '&', sizeof(rule));
+    sim_command_add(command, (struct gf_bytes){rule, sizeof(rule)});
+}
+
 /* Words are separated by spaces. */
 __attribute__((format(printf, 4, 5))) static void call_send(struct sim_account_client *who,
                                                             call_check *check, uint32_t version,
@@ -69,6 +79,8 @@ __attribute__((format(printf, 4, 5))) static void call_send(struct sim_account_c
         sim_command_add(&command, (struct gf_bytes){at, strcspn(at, " ")});
         at += strcspn(at, " ");
     }
+    if (strstr(format, "SETUSER") && version % 3 == 0)
+        padding_add(&command);
     sim_client_send(&who->client, &command, &call->request);
     sim_command_deinit(&command);
 }

@@ -34,7 +34,7 @@ static void history_run(struct users_change *it)
     if (gf_bytes_is(verb, "add"))
         gf_users_edit_mark(&it->edit, mark);
     else if (gf_bytes_parse_u64(rest, &seen_count))
-        it->is_marked = gf_history_has(it->edit.settings->user, mark.data, seen_count);
+        it->is_marked = gf_history_has(it->edit.settings, mark.data, seen_count);
 }
 
 static void edit_run(struct gf_worker *keeper, struct users_change *it)
@@ -65,13 +65,6 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
         gf_users_edit_load(edit, driver);
 }
 
-static bool changes_users(const struct users_change *it)
-{
-    if (it->action == REMOVE)
-        return it->edit.removed_count > 0;
-    return it->action != HISTORY || it->edit.setting.size > 0;
-}
-
 static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *shared)
 {
     struct users_change *it = gf_container(shared, struct users_change, shared);
@@ -79,9 +72,9 @@ static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *share
     edit_run(keeper, it);
     if (it->edit.why.size > 0)
         return false;
-    if (!changes_users(it))
+    if (!it->edit.setting)
         return true;
-    gf_shared_propose(shared, "user", gf_buf_bytes(&it->edit.setting));
+    gf_shared_propose_list(shared, "user", it->edit.setting);
     if (it->edit.clears_options) {
         gf_shared_propose(shared, "second-password", GF_BYTES(""));
         gf_shared_propose(shared, "requirepass", GF_BYTES(""));

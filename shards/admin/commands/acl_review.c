@@ -84,11 +84,13 @@ static bool users_update(struct gf_worker *worker)
 void gf_acl_apply_settings(struct gf_worker *worker)
 {
     const struct gf_list *conns = &worker->conns;
+    uint64_t options_digest = worker->users.options_digest; /* it includes the feeds */
 
     gf_denials_trim(&worker->denials, worker->settings.acllog_max_len);
     if (!users_update(worker))
         return;
-    for (uint32_t i = 0; i < worker->users.count; i++)
+    for (uint32_t i = 0; options_digest != worker->users.options_digest && i < worker->users.count;
+         i++)
         gf_rights_forget(worker->users.by_name[i], worker->plugins->registry);
     for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);

@@ -2,8 +2,9 @@
 #include "shards/admin/commands/archive_source.h"
 
 #include "shards/base/placement/directory.h"
-#include "shards/base/placement/shared.h"
+#include "shards/base/placement/shared_list.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/cluster/ownership/adoption.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/transport/resp.h"
@@ -91,14 +92,19 @@ static void settings_add(struct gf_buf *entry, struct gf_entry_state *state,
 
 static void adopted_add(struct gf_buf *entry, const struct gf_worker *worker)
 {
-    struct gf_bytes list = gf_adoption_list(worker);
+    const struct gf_shared_list *list = gf_adoption_list(worker);
     struct gf_entry_state state = {0};
-    struct gf_shared_command command;
 
     gf_library_record_into(entry, &state, &worker->catalog->libraries);
-    while (gf_shared_next(&list, &command)) {
-        if (gf_text_take(&command.subject, GF_SHARED_SETTINGS))
-            settings_add(entry, &state, command.request);
+    for (uint32_t i = 0; i < gf_shared_list_count(list); i++) {
+        struct gf_bytes subject = list->items[i]->subject;
+        struct gf_buf request = {0};
+
+        if (!gf_text_take(&subject, GF_SHARED_SETTINGS))
+            continue;
+        gf_shared_item_format(list->items[i], &request);
+        settings_add(entry, &state, gf_buf_bytes(&request));
+        gf_buf_deinit(&request);
     }
 }
 
@@ -106,7 +112,7 @@ static void indexes_add(struct gf_buf *entry, const struct gf_worker *worker)
 {
     const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"),
                                      GF_BYTES("search-indexes"),
-                                     gf_bytes_of(worker->settings.search_indexes)};
+                                     gf_rope_flatten(gf_settings_indexes(&worker->settings))};
 
     gf_entry_add_words(entry, &(struct gf_entry_state){0}, &(struct gf_entry_seen){0}, words,
                        GF_COUNT(words));

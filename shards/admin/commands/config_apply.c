@@ -5,7 +5,7 @@
 #include "shards/admin/commands/acl_command.h"
 #include "shards/admin/commands/config_log.h"
 #include "shards/base/partitions/release.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/stats/usage.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/slow_event.h"
@@ -47,13 +47,12 @@ void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
     gf_config_log_add(worker, row);
 }
 
-void gf_worker_set_indexes(struct gf_worker *worker, struct gf_indexes_text *text, uint64_t version)
+void gf_worker_set_list(struct gf_worker *worker, const struct gf_option *row, struct gf_rope *list,
+                        uint64_t version)
 {
-    const struct gf_option *row = gf_settings_find(GF_BYTES("search-indexes"));
-
     if (!version_raise(worker, row, version))
         return;
-    gf_indexes_text_put(&worker->settings, gf_indexes_text_acquire(text));
+    gf_settings_list_put(&worker->settings, gf_rope_acquire(list));
     gf_config_log_add(worker, row);
 }
 

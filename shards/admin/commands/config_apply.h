@@ -3,7 +3,7 @@
 
 #include "core/bytes.h"
 
-struct gf_indexes_text;
+struct gf_rope;
 struct gf_option;
 struct gf_worker;
 
@@ -14,9 +14,9 @@ struct gf_worker;
 void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
                           struct gf_bytes value, uint64_t version);
 
-/* gf_worker_set_indexes - the same for `search-indexes`, without a copy. */
-void gf_worker_set_indexes(struct gf_worker *worker, struct gf_indexes_text *text,
-                           uint64_t version);
+/* gf_worker_set_list - the same for users or indexes, without a copy. */
+void gf_worker_set_list(struct gf_worker *worker, const struct gf_option *row, struct gf_rope *list,
+                        uint64_t version);
 
 /* gf_worker_apply_settings - derive what the hot path reads after `settings` changed. */
 void gf_worker_apply_settings(struct gf_worker *worker);

@@ -14,6 +14,10 @@
  */
 #include "shards/admin/commands/config_command.h"
 
+#include "core/text.h"
+#include "shards/base/placement/shared.h"
+#include "shards/base/settings/list_option.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/secret.h"
 #include "shards/execution/clients/baseline_file.h"
 #include "shards/execution/script_store/catalog.h"
@@ -134,6 +138,7 @@ static void config_get(struct gf_exec *x)
 struct config_pair {
     const struct gf_option *row;
     struct gf_bytes value; /* owned by the fanout */
+    struct gf_rope *list;  /* in its place; held; or NULL */
 };
 
 /* What a CONFIG SET does to the listening sockets. */
@@ -157,7 +162,10 @@ struct config_set_fanout {
 static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
 {
     for (uint32_t i = 0; i < set->pairs_count; i++) {
-        gf_worker_set_option(worker, set->pairs[i].row, set->pairs[i].value, set->version);
+        if (set->pairs[i].list)
+            gf_worker_set_list(worker, set->pairs[i].row, set->pairs[i].list, set->version);
+        else
+            gf_worker_set_option(worker, set->pairs[i].row, set->pairs[i].value, set->version);
         if (set->is_adopted)
             gf_access_note(worker, set->pairs[i].row, true);
     }
@@ -220,8 +228,10 @@ static void config_set_deinit(struct gf_fanout_command *fanout)
 {
     struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
-    for (uint32_t i = 0; i < set->pairs_count; i++)
+    for (uint32_t i = 0; i < set->pairs_count; i++) {
         gf_free(GF_MEMORY_BUFFERS, (void *)set->pairs[i].value.data);
+        gf_rope_release(set->pairs[i].list);
+    }
     gf_free(GF_MEMORY_OTHER, set->pairs);
     rebind_end(&set->rebind, fanout->worker->server);
 }
@@ -445,7 +455,9 @@ static void log_adopted(const struct gf_worker *worker, const struct config_pair
     char why[512];
 
     gf_settings_copy(&next, &worker->settings);
-    if (gf_settings_set(&next, pair->row, pair->value, why, sizeof(why)) == GF_OK &&
+    if (pair->list)
+        gf_settings_list_put(&next, gf_rope_acquire(pair->list));
+    if ((pair->list || gf_settings_set(&next, pair->row, pair->value, why, sizeof(why)) == GF_OK) &&
         gf_settings_differ(&worker->settings, &next, pair->row))
         gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
                     gf_option_public_name(pair->row, name));
@@ -462,6 +474,40 @@ static uint64_t patient_until_ns(const struct gf_session_exec *session)
     return worker->core->now_ns + worker->settings.cluster_election_timeout * 1000000u;
 }
 
+/* From a spread node to itself (placement/shared.h). */
+static bool is_patch(struct gf_exec *x)
+{
+    const struct gf_session *session = &gf_session_of(x)->conn->session;
+    const struct gf_option *row = option_of(x->args->words[2]);
+
+    return x->args->count == 5 && gf_bytes_is(x->args->words[4], "PATCH") && row &&
+           gf_settings_is_list(row) && session->is_circuit && session->user == GF_USER_UNCHECKED &&
+           !gf_session_of(x)->worker->layout.logs_shared_state;
+}
+
+static void config_patch(struct gf_exec *x)
+{
+    struct gf_worker *worker = gf_session_of(x)->worker;
+    struct config_pair pair = {.row = option_of(x->args->words[2])};
+    struct config_set_fanout *set;
+
+    pair.list = gf_rope_acquire(gf_settings_list(&worker->settings, pair.row));
+    if (!gf_settings_list_allows(x->args->words[3]) ||
+        !gf_rope_patch(&pair.list, x->args->words[3])) {
+        gf_rope_release(pair.list);
+        gf_reply_error_text(x->reply, GF_SHARED_MISFIT);
+        return;
+    }
+    log_adopted(worker, &pair);
+    set = gf_container(gf_fanout_command_create(x, &config_set_kind), struct config_set_fanout,
+                       fanout);
+    set->version = atomic_fetch_add(&worker->server->next_setting, 1) + 1;
+    set->is_adopted = true;
+    set->pairs = gf_alloc(GF_MEMORY_OTHER, sizeof(pair));
+    set->pairs[set->pairs_count++] = pair;
+    gf_fanout_command_start(&set->fanout);
+}
+
 static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
@@ -472,6 +518,10 @@ static void config_set(struct gf_exec *x)
     struct gf_change_scope *scope = gf_session_of(x)->worker->catalog->scope;
     struct rebind rebind = {0};
 
+    if (is_patch(x)) {
+        config_patch(x);
+        return;
+    }
     if (x->args->count % 2 != 0) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
@@ -560,22 +610,25 @@ static void config_rewrite(struct gf_exec *x)
     struct gf_worker *worker = gf_session_of(x)->worker;
     struct gf_settings settings = worker->settings; /* its texts are borrowed */
     struct gf_buf users = {0};
+    struct gf_rope *lines;
     int error;
 
     if (!worker->server->config_path) {
         gf_reply_error(x->reply, GF_MSG_CONFIG_NO_FILE);
         return;
     }
-    if (gf_history_skip(settings.user).size > 0 && !settings.aclfile[0])
+    if (!gf_history_is_all(&settings) && !settings.aclfile[0])
         gf_users_format(&worker->users, "", "\t", &users);
-    gf_buf_add(&users, GF_BYTES("\0"));
-    settings.user = users.data;
+    lines = gf_rope_create(GF_ROPE_USERS);
+    gf_rope_assign(&lines, gf_buf_bytes(&users));
+    settings.user = lines->initial;
     settings.client_pause_status = settings.replicaof_status = (char[]){""};
     if (worker->layout.has_peers)
         settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);
     if (error == GF_OK)
         error = gf_baseline_file_rewritten(worker, &settings);
+    gf_rope_release(lines);
     gf_buf_deinit(&users);
     if (error != GF_OK) {
         gf_log_line(GF_LOG_WARNING, "CONFIG REWRITE: %s: %s", worker->server->config_path,

@@ -9,8 +9,9 @@
 #include "core/log.h"
 #include "core/text.h"
 #include "shards/admin/commands/config_apply.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/replicaof.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/splice.h"
 #include "shards/execution/script_store/change.h"
@@ -36,8 +37,8 @@ static void setting_copy(struct gf_settings *to, const struct gf_settings *from,
     char why[512];
     int error = GF_OK;
 
-    if (gf_settings_is_indexes(row))
-        gf_indexes_text_put(to, gf_indexes_text_acquire(gf_indexes_text_of(from)));
+    if (gf_settings_is_list(row))
+        gf_settings_list_put(to, gf_rope_acquire(gf_settings_list(from, row)));
     else
         error = gf_settings_set(to, row, gf_settings_value(from, row, number), why, sizeof(why));
     GF_ASSERT(error == GF_OK);
@@ -70,9 +71,19 @@ static void record_write(struct gf_worker *keeper, const struct gf_option *row,
         gf_entry_add_word(entry, GF_BYTES("SPLICE"));
 }
 
-static bool is_list(const struct gf_option *row)
+/* The records of one change are in one entry. A change without a hunk gets an empty one, so that
+ * its answer waits for a commit, too. */
+static void splices_write(struct gf_worker *keeper, const struct gf_option *row,
+                          struct gf_rope_diff diff)
 {
-    return gf_settings_is_users(row) || gf_settings_is_indexes(row);
+    (void)gf_rope_diff_next(&diff);
+    do {
+        struct gf_buf splice = {0};
+
+        gf_rope_diff_write(&diff, &splice);
+        record_write(keeper, row, gf_buf_bytes(&splice), true);
+        gf_buf_deinit(&splice);
+    } while (gf_rope_diff_next(&diff));
 }
 
 /* An empty value may have no record that a splice could change: see is_needless. */
@@ -80,22 +91,23 @@ static void change_write(struct gf_worker *keeper, const struct gf_option *row)
 {
     const struct gf_settings *logged = gf_config_log_find(keeper, row);
     char number[GF_SETTINGS_VALUE_SIZE];
-    struct gf_bytes value = gf_settings_value(&keeper->settings, row, number);
-    struct gf_buf splice = {0};
 
-    if (!logged || !is_list(row) || value.size < GF_SPLICE_TEXT_MIN ||
-        gf_settings_value(logged, row, number).size == 0) {
-        record_write(keeper, row, value, false);
-        return;
+    if (logged && gf_settings_is_list(row)) {
+        struct gf_rope_diff diff = {.before = gf_settings_list(logged, row),
+                                    .after = gf_settings_list(&keeper->settings, row)};
+
+        if (diff.before->size > 0 && diff.after->size >= GF_SPLICE_TEXT_MIN) {
+            splices_write(keeper, row, diff);
+            return;
+        }
     }
-    gf_splice_write(&splice, gf_settings_value(logged, row, number), value);
-    record_write(keeper, row, gf_buf_bytes(&splice), true);
-    gf_buf_deinit(&splice);
+    record_write(keeper, row, gf_settings_value(&keeper->settings, row, number), false);
 }
 
 static bool is_logged_alone(const struct gf_option *row)
 {
-    return is_list(row) || gf_settings_is_of_source(row) || gf_settings_is_destinations(row);
+    return gf_settings_is_list(row) || gf_settings_is_of_source(row) ||
+           gf_settings_is_destinations(row);
 }
 
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
@@ -152,35 +164,19 @@ void gf_config_log_rewrite(struct gf_worker *keeper)
     }
 }
 
-/* A replay cannot pause, so it copies the text only once. */
-static bool indexes_splice(struct gf_settings *logged, struct gf_bytes splice)
-{
-    struct gf_bytes pieces[3];
-
-    if (!gf_indexes_text_allows(splice) ||
-        !gf_splice_read(splice, gf_indexes_text_bytes(gf_indexes_text_of(logged)), pieces))
-        return false;
-    gf_indexes_text_put(logged, gf_indexes_text_create(pieces, GF_COUNT(pieces), NULL));
-    return true;
-}
-
 /* Without an earlier record, the log's front is cut off, and a rewrite brings the whole value. */
 static bool splice_replay(struct gf_worker *keeper, const struct gf_option *row,
                           struct gf_bytes splice)
 {
     struct gf_settings *logged = &log_of(keeper)->settings;
-    char number[GF_SETTINGS_VALUE_SIZE];
-    struct gf_buf value = {0};
-    char why[512];
+    struct gf_rope *list;
     bool is_valid;
 
     if (!gf_config_log_find(keeper, row))
         return true;
-    if (gf_settings_is_indexes(row))
-        return indexes_splice(logged, splice);
-    is_valid = gf_splice_apply(splice, gf_settings_value(logged, row, number), &value) &&
-               gf_settings_set(logged, row, gf_buf_bytes(&value), why, sizeof(why)) == GF_OK;
-    gf_buf_deinit(&value);
+    list = gf_rope_acquire(gf_settings_list(logged, row));
+    is_valid = gf_settings_list_allows(splice) && gf_rope_splice(&list, splice);
+    gf_settings_list_put(logged, list);
     return is_valid;
 }
 
@@ -196,8 +192,8 @@ bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words
         return false;
     row = gf_settings_find(words[2]);
     if (count > RECORD_WORDS)
-        return count == RECORD_WORDS + 1 && gf_bytes_is(words[4], "SPLICE") && is_list(row) &&
-               splice_replay(keeper, row, words[3]);
+        return count == RECORD_WORDS + 1 && gf_bytes_is(words[4], "SPLICE") &&
+               gf_settings_is_list(row) && splice_replay(keeper, row, words[3]);
     gf_settings_copy(&trial, &log_of(keeper)->settings);
     is_valid = gf_settings_set(&trial, row, words[3], why, sizeof(why)) == GF_OK &&
                gf_settings_check(&trial, why, sizeof(why)) == GF_OK;

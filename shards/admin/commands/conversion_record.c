@@ -13,17 +13,15 @@
 static void command_add(struct gf_buf *list, const char *kind, struct gf_bytes name,
                         struct gf_chain *words)
 {
-    struct gf_buf subject = {0}, request = {0}, alone = {0};
+    struct gf_buf subject = {0}, request = {0};
 
     gf_shared_subject(&subject, kind, name);
     gf_buf_take_chain(&request, words);
-    gf_shared_put(&alone, &(struct gf_shared_command){.version = 1,
+    gf_shared_write(list, &(struct gf_shared_command){.version = 1,
                                                       .subject = gf_buf_bytes(&subject),
                                                       .request = gf_buf_bytes(&request)});
-    gf_buf_add(list, gf_buf_bytes(&alone));
     gf_buf_deinit(&subject);
     gf_buf_deinit(&request);
-    gf_buf_deinit(&alone);
 }
 
 /* In one command, because options may be valid only together. */

@@ -5,7 +5,7 @@
 #include "core/text.h"
 #include "modules/index/synonyms.h"
 #include "modules/trait.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/session.h"
@@ -23,7 +23,7 @@ struct indexes_change {
     struct gf_indexes_edit edit;
     struct gf_link link; /* gf_indexes.edits, of the keeper */
     struct gf_task task;
-    struct gf_indexes_text *base; /* the setting when `task` began; held while that runs */
+    struct gf_rope *base; /* the setting when `task` began; held while that runs */
 };
 
 /* ---- on the keeper --------------------------------------------------------------------------- */
@@ -37,7 +37,7 @@ static bool change_decide(struct gf_worker *keeper, struct gf_shared_edit *share
     else if (it->run)
         it->run(&it->edit);
     if (!it->edit.error[0])
-        gf_shared_propose_indexes(shared, it->edit.setting);
+        gf_shared_propose_list(shared, "search-indexes", it->edit.setting);
     return true; /* "already exists" is a promise, too */
 }
 
@@ -45,7 +45,7 @@ static void synonyms_add(struct gf_task *task)
 {
     struct indexes_change *it = gf_container(task, struct indexes_change, task);
 
-    it->base = gf_indexes_text_acquire(gf_indexes_text_of(&task->worker->settings));
+    it->base = gf_rope_acquire(gf_settings_indexes(&task->worker->settings));
     gf_indexes_edit_add_synonyms(&it->edit, &task->pace);
 }
 
@@ -69,11 +69,11 @@ static void synonyms_add_done(struct gf_task *task)
 {
     struct indexes_change *it = gf_container(task, struct indexes_change, task);
     struct gf_worker *keeper = task->worker;
-    bool is_stale = it->base && it->base != gf_indexes_text_of(&keeper->settings);
+    bool is_stale = it->base && it->base != gf_settings_indexes(&keeper->settings);
 
     if (!it->base)
         gf_indexes_edit_fail(&it->edit, "OOM no memory for the change");
-    gf_indexes_text_release(it->base);
+    gf_rope_release(it->base);
     it->base = NULL;
     if (is_stale) {
         gf_indexes_edit_reset(&it->edit);
@@ -355,25 +355,25 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "FT.ALIASADD", .run = ft_aliasadd, .flags = EDIT_FLAGS, .arity = 3,
-        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .since = "8.0.0", .group = "search", .complexity = "O(1)",
         .summary = "Gives an index a further name.",
         GF_ARGS(WORD("alias"), WORD("index")),
     },
     {
         .name = "FT.ALIASUPDATE", .run = ft_aliasupdate, .flags = EDIT_FLAGS, .arity = 3,
-        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .since = "8.0.0", .group = "search", .complexity = "O(1)",
         .summary = "Gives an index a further name, which another index may have had.",
         GF_ARGS(WORD("alias"), WORD("index")),
     },
     {
         .name = "FT.ALIASDEL", .run = ft_aliasdel, .flags = EDIT_FLAGS, .arity = 2,
-        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes",
+        .since = "8.0.0", .group = "search", .complexity = "O(1)",
         .summary = "Removes an alias.",
         GF_ARGS(WORD("alias")),
     },
     {
         .name = "FT.SYNUPDATE", .run = ft_synupdate, .flags = EDIT_FLAGS | GF_GROWS, .arity = -4,
-        .since = "8.0.0", .group = "search", .complexity = "O(N), N = indexes and synonyms",
+        .since = "8.0.0", .group = "search", .complexity = "O(N), N = synonyms",
         .summary = "Adds terms to a group of synonyms.",
         GF_ARGS(WORD("index"), WORD("group"), OPTION("skipinitialscan", "SKIPINITIALSCAN"),
                 {.name = "term", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),

@@ -6,8 +6,10 @@
 #include "shards/admin/commands/config_apply.h"
 #include "shards/base/placement/shared.h"
 #include "shards/base/placement/wire_format.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/scope.h"
+#include "shards/base/settings/splice.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
@@ -125,9 +127,9 @@ static void edit_apply(struct gf_worker *worker, const struct gf_change *change)
 
     if (edit->version == 0)
         return;
-    if (edit->indexes)
-        gf_worker_set_indexes(worker, edit->indexes, edit->version);
-    for (uint32_t i = 2; !edit->indexes && i < edit->set_count; i += 2)
+    if (edit->list)
+        gf_worker_set_list(worker, gf_settings_find(edit->set[2]), edit->list, edit->version);
+    for (uint32_t i = edit->list ? 4 : 2; i < edit->set_count; i += 2)
         gf_worker_set_option(worker, gf_settings_find(edit->set[i]), edit->set[i + 1],
                              edit->version);
     edit->kind->apply_settings(worker);
@@ -142,6 +144,12 @@ void gf_shared_edit_decide(struct gf_worker *keeper, struct gf_shared_edit *edit
         change->awaits_commit = is_promise;
         if (has_values(edit))
             edit->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
+    } else if (edit->list && edit->set_count == 4) {
+        const struct gf_rope *old =
+            gf_settings_list(&keeper->settings, gf_settings_find(edit->set[2]));
+
+        if (old->size >= GF_SPLICE_TEXT_MIN)
+            gf_rope_write_patch(old, edit->list, &edit->patch);
     }
     edit_apply(keeper, change);
     gf_change_spread(keeper, change);
@@ -168,12 +176,25 @@ static void followers_await(struct gf_timer *timer)
         gf_fanout_command_finish(fanout);
 }
 
+static void edit_propose(struct gf_shared_edit *edit, struct gf_proposal *proposal)
+{
+    if (edit->list && edit->patch.size == 0)
+        edit->set[3] = gf_rope_flatten(edit->list);
+    settings_propose(proposal, GF_PROPOSAL_EDIT, edit->set, edit->set_count);
+    if (edit->patch.size == 0)
+        return;
+    gf_buf_deinit(&proposal->request);
+    proposal->option = edit->set[2];
+    proposal->list = gf_rope_acquire(edit->list);
+    gf_buf_add(&proposal->patch, gf_buf_bytes(&edit->patch));
+}
+
 static void edit_done(struct gf_worker *home, struct gf_change *change)
 {
     struct gf_shared_edit *edit = gf_container(change, struct gf_shared_edit, change);
 
     if (edit->version == 0 && has_values(edit))
-        settings_propose(edit->fanout.conn->proposal, GF_PROPOSAL_EDIT, edit->set, edit->set_count);
+        edit_propose(edit, edit->fanout.conn->proposal);
     edit->patient_until_ns =
         home->core->now_ns + home->settings.cluster_election_timeout * 1000000u;
     edit->fanout.rest.fired = followers_await;
@@ -214,6 +235,7 @@ void gf_shared_edit_start(struct gf_shared_edit *edit)
 void gf_shared_edit_deinit(struct gf_shared_edit *edit)
 {
     gf_free(GF_MEMORY_BUFFERS, edit->words);
+    gf_buf_deinit(&edit->patch);
 }
 
 void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct gf_bytes value)
@@ -223,11 +245,11 @@ void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct g
     edit->set[edit->set_count++] = value;
 }
 
-void gf_shared_propose_indexes(struct gf_shared_edit *edit, struct gf_indexes_text *text)
+void gf_shared_propose_list(struct gf_shared_edit *edit, const char *option, struct gf_rope *list)
 {
     GF_ASSERT(!has_values(edit));
-    edit->indexes = text;
-    gf_shared_propose(edit, "search-indexes", gf_indexes_text_bytes(text));
+    edit->list = list;
+    gf_shared_propose(edit, option, GF_BYTES(""));
 }
 
 bool gf_shared_edits_meet_other_options(const struct gf_worker *keeper)

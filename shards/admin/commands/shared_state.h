@@ -50,7 +50,7 @@ bool gf_shared_awaits_log(const struct gf_worker *worker);
 
 #define GF_SHARED_EDIT_OPTIONS_MAX 3
 
-struct gf_indexes_text;
+struct gf_rope;
 struct gf_shared_edit;
 
 struct gf_shared_edit_kind {
@@ -73,8 +73,9 @@ struct gf_shared_edit {
     uint32_t words_count;
     struct gf_bytes set[2 + 2 * GF_SHARED_EDIT_OPTIONS_MAX]; /* a CONFIG SET of the new values */
     uint32_t set_count;
-    struct gf_indexes_text *indexes; /* the only new value, which the cores share; or NULL */
-    uint64_t version;                /* of the settings; 0: this node changes nothing now */
+    struct gf_rope *list; /* in the place of the first value; or NULL */
+    struct gf_buf patch;  /* from the keeper's list to that one, for the map; or empty */
+    uint64_t version;     /* of the settings; 0: this node changes nothing now */
     uint64_t patient_until_ns;
 };
 
@@ -87,7 +88,7 @@ void gf_shared_edit_deinit(struct gf_shared_edit *edit);
 
 /* gf_shared_propose - in `decide`. `value` is valid for the option, and lasts until `deinit`. */
 void gf_shared_propose(struct gf_shared_edit *edit, const char *option, struct gf_bytes value);
-void gf_shared_propose_indexes(struct gf_shared_edit *edit, struct gf_indexes_text *text);
+void gf_shared_propose_list(struct gf_shared_edit *edit, const char *option, struct gf_rope *list);
 
 /* gf_shared_edits_meet_other_options - a node that takes the new value may have been started with
  * other options than the keeper, such as another requirepass. */

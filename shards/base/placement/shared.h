@@ -20,6 +20,12 @@
 #define GF_SHARED_INDEXES GF_SHARED_SETTINGS "search_indexes "
 #define GF_SHARED_DESTINATIONS GF_SHARED_SETTINGS "hint_destinations "
 
+/* A node runs a new value of a long list as "CONFIG SET name patch PATCH". With this error, it
+ * runs the whole value. */
+#define GF_SHARED_MISFIT "ERR the patch is for another value"
+
+struct gf_rope;
+
 struct gf_shared_command {
     uint64_t version; /* of the map that brought it */
     struct gf_bytes subject;
@@ -37,7 +43,11 @@ enum gf_proposal_kind {
 struct gf_proposal {
     enum gf_proposal_kind kind;
     struct gf_buf subject;
-    struct gf_buf request; /* in RESP */
+    struct gf_buf request; /* in RESP; empty if there is a `list` */
+    /* Of an edit that sets only the users, or only the indexes: */
+    struct gf_bytes option; /* static */
+    struct gf_rope *list;   /* its new value; held */
+    struct gf_buf patch;    /* from the old one (settings/rope_diff.h) */
 };
 
 void gf_proposal_deinit(struct gf_proposal *proposal);
@@ -46,18 +56,10 @@ void gf_proposal_deinit(struct gf_proposal *proposal);
  * that it replaces no longer name. That of the empty name replaces all of the kind. */
 void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name);
 
-/* gf_shared_put - `list` holds what this function has written, or has passed gf_shared_is_valid. */
-void gf_shared_put(struct gf_buf *list, const struct gf_shared_command *command);
+/* gf_shared_write - appends a command to the bytes of a list (shared_list.h). */
+void gf_shared_write(struct gf_buf *list, const struct gf_shared_command *command);
 
 /* gf_shared_next - takes the first command off `rest`. false: there is none, or it is malformed. */
 bool gf_shared_next(struct gf_bytes *rest, struct gf_shared_command *ret_command);
 
 bool gf_shared_is_valid(struct gf_bytes list);
-
-/* gf_shared_version - of the last command; 0 for an empty list. */
-uint64_t gf_shared_version(struct gf_bytes list);
-
-/* gf_shared_is_overtaken - the command replaces a list, such as the users, but was made by a node
- * that had run the list only up to `known_version`, and another one has changed them since. */
-bool gf_shared_is_overtaken(struct gf_bytes list, const struct gf_shared_command *command,
-                            uint64_t known_version);

@@ -11,9 +11,10 @@
 #include "core/error.h"
 #include "protocol/rdb/format.h"
 #include "shards/base/settings/destinations.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/notify_flags.h"
 #include "shards/base/settings/output_limit.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/slot_metrics.h"
 
@@ -210,13 +211,12 @@ void gf_settings_init(struct gf_settings *settings)
 {
     *settings = (struct gf_settings){0};
     gf_options_init(rows, GF_COUNT(rows), settings);
-    gf_free(GF_MEMORY_OTHER, settings->search_indexes);
-    settings->search_indexes = gf_indexes_text_create(NULL, 0, NULL)->data;
+    gf_settings_lists_init(settings);
 }
 
 void gf_settings_deinit(struct gf_settings *settings)
 {
-    gf_indexes_text_put(settings, NULL);
+    gf_settings_lists_deinit(settings);
     gf_options_deinit(rows, GF_COUNT(rows), settings);
 }
 
@@ -231,8 +231,8 @@ void gf_settings_copy(struct gf_settings *to, const struct gf_settings *from)
 {
     *to = *from;
     for (size_t i = 0; i < GF_COUNT(rows); i++) {
-        if (gf_settings_is_indexes(&rows[i])) {
-            (void)gf_indexes_text_acquire(gf_indexes_text_of(from));
+        if (gf_settings_is_list(&rows[i])) {
+            (void)gf_rope_acquire(gf_settings_list(from, &rows[i]));
         } else if (rows[i].type == GF_OPTION_TEXT) {
             char **field = (char **)(void *)((char *)to + rows[i].offset);
 
@@ -481,14 +481,18 @@ static int set_octal(struct gf_settings *settings, const struct gf_option *row,
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 
-static int set_indexes(struct gf_settings *settings, struct gf_bytes value, char *ret_why,
-                       size_t why_size)
+static int set_list(struct gf_settings *settings, const struct gf_option *row,
+                    struct gf_bytes value, char *ret_why, size_t why_size)
 {
-    if (!gf_indexes_text_allows(value)) {
+    struct gf_rope *list;
+
+    if (!gf_settings_list_allows(value)) {
         snprintf(ret_why, why_size, "argument must not contain a zero byte or a line break");
         return GF_EINVAL;
     }
-    gf_indexes_text_put(settings, gf_indexes_text_create(&value, 1, NULL));
+    list = gf_rope_acquire(gf_settings_list(settings, row));
+    gf_rope_assign(&list, value);
+    gf_settings_list_put(settings, list);
     return GF_OK;
 }
 
@@ -509,8 +513,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
         return set_clients_limit(settings, row, value, ret_why, why_size);
     if (row->offset == offsetof(struct gf_settings, unixsocketperm))
         return set_octal(settings, row, value, ret_why, why_size);
-    if (gf_settings_is_indexes(row))
-        return set_indexes(settings, value, ret_why, why_size);
+    if (gf_settings_is_list(row))
+        return set_list(settings, row, value, ret_why, why_size);
     if (gf_settings_is_destinations(row))
         return set_destinations(settings, row, value, ret_why, why_size);
     return gf_option_parse(row, settings, value, ret_why, why_size);
@@ -530,8 +534,8 @@ struct gf_bytes gf_settings_value(const struct gf_settings *settings, const stru
         gf_notify_format(flags, number);
         return gf_bytes_of(number);
     }
-    if (gf_settings_is_indexes(row))
-        return gf_indexes_text_bytes(gf_indexes_text_of(settings));
+    if (gf_settings_is_list(row))
+        return gf_rope_flatten(gf_settings_list(settings, row));
     if (row->type == GF_OPTION_TEXT)
         return gf_bytes_of(*(char *const *)(const void *)((const char *)settings + row->offset));
     return (struct gf_bytes){
@@ -554,8 +558,8 @@ bool gf_settings_differ(const struct gf_settings *settings, const struct gf_sett
 
     if (row->offset == offsetof(struct gf_settings, partitions) && settings->partitions_is_chosen)
         return !other->partitions_is_chosen && other->partitions != 0;
-    if (gf_settings_is_indexes(row) && settings->search_indexes == other->search_indexes)
-        return false;
+    if (gf_settings_is_list(row))
+        return !gf_rope_equal(gf_settings_list(settings, row), gf_settings_list(other, row));
     /* CONFIG REWRITE has to keep an explicit `no`: without it, a start may choose `yes`. */
     if (row->offset == offsetof(struct gf_settings, cluster_enabled) &&
         settings->cluster_enabled_is_given && !other->cluster_enabled_is_given)

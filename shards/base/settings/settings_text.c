@@ -1,4 +1,5 @@
 /* The config file that CONFIG REWRITE writes. */
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/settings.h"
 
 #include <stdio.h>
@@ -74,21 +75,15 @@ static void append_items(struct gf_buf *buf, const struct gf_settings *settings,
 
 static bool has_user(const struct gf_settings *settings, struct gf_bytes entry)
 {
-    struct gf_bytes name = gf_word_list_next(&entry);
-
-    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
-        entry = gf_text_cut(&rest, '\t');
-        if (gf_bytes_equal(gf_word_list_next(&entry), name))
-            return true;
-    }
-    return false;
+    return gf_rope_find(gf_settings_users(settings), 0, gf_word_list_next(&entry),
+                        &(struct gf_rope_line){0});
 }
 
 /* A user of an included file is left to that file: a second line would stop the next start. */
 static void append_users(struct gf_buf *buf, const struct gf_settings *settings,
                          const struct gf_settings *said)
 {
-    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
+    for (struct gf_bytes rest = gf_rope_flatten(gf_settings_users(settings)); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
 
         if (has_user(said, entry))

@@ -13,7 +13,18 @@
  * and the last `tail` stay, and `middle` replaces those between. */
 void gf_splice_write(struct gf_buf *splice, struct gf_bytes before, struct gf_bytes after);
 
-/* gf_splice_read - the new text's head, middle and tail, borrowed. false: the splice is malformed,
- * or for another size. gf_splice_apply - the same, but it appends them. */
-bool gf_splice_read(struct gf_bytes splice, struct gf_bytes before, struct gf_bytes ret_pieces[3]);
+/* gf_splice_write_frame - appends all but the middle. */
+void gf_splice_write_frame(struct gf_buf *splice, size_t size, size_t head, size_t tail);
+
+/* gf_splice_shared_size - the bytes with which both texts begin, or end. */
+size_t gf_splice_shared_size(struct gf_bytes a, struct gf_bytes b, bool at_end);
+
+struct gf_splice {
+    size_t head, tail;
+    struct gf_bytes middle; /* borrowed */
+};
+
+/* gf_splice_read - false: the splice is malformed, or for a text of another size.
+ * gf_splice_apply - the same, but it appends the new text. */
+bool gf_splice_read(struct gf_bytes splice, size_t before_size, struct gf_splice *ret_splice);
 bool gf_splice_apply(struct gf_bytes splice, struct gf_bytes before, struct gf_buf *after);

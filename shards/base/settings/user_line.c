@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "core/text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/password.h"
 #include "shards/base/settings/settings.h"
 
@@ -76,17 +77,16 @@ bool gf_user_line_is_password(struct gf_loader *loader, struct gf_values values,
 
 static void entry_add(struct gf_loader *loader, struct gf_buf *entry)
 {
-    struct gf_buf all = {0};
-    char why[256];
-
-    gf_buf_add_text(&all, loader->settings->user);
-    gf_buf_add(&all, gf_buf_bytes(entry));
-    gf_buf_add_text(&all, "\t");
     if (gf_text_has_any(gf_buf_bytes(entry), GF_BYTES("\t")) ||
-        gf_settings_set(loader->settings, gf_settings_find(GF_BYTES("user")), gf_buf_bytes(&all),
-                        why, sizeof(why)) != GF_OK)
+        !gf_settings_list_allows(gf_buf_bytes(entry))) {
         gf_loader_complain(loader, "user has a tab, a line break or a zero byte in a rule");
-    gf_buf_deinit(&all);
+    } else {
+        struct gf_rope *users = gf_rope_acquire(gf_settings_users(loader->settings));
+
+        gf_buf_add_text(entry, "\t");
+        gf_rope_append(&users, gf_buf_bytes(entry));
+        gf_settings_list_put(loader->settings, users);
+    }
     gf_buf_deinit(entry);
 }
 

@@ -5,6 +5,7 @@
 
 #include "core/hash.h"
 #include "core/text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/settings.h"
 #include "shards/base/users/history.h"
 #include "shards/base/users/table.h"
@@ -35,7 +36,7 @@ void gf_baseline_add_users(struct gf_buf *baseline, struct gf_bytes entries)
         struct gf_bytes entry = gf_text_cut(&entries, '\t');
         struct gf_bytes rules = rules_of(entry);
 
-        if (!gf_bytes_equal(rules, rules_of(gf_users_entry_find("", name_of(entry)))))
+        if (!gf_bytes_equal(rules, rules_of(gf_users_entry_find(NULL, name_of(entry)))))
             line_add(baseline, name_of(entry), gf_hash64(rules.data, rules.size, 0));
     }
 }
@@ -75,13 +76,12 @@ static void entry_add(struct gf_buf *entries, struct gf_bytes entry)
 static bool is_taken(struct gf_bytes baseline, const struct gf_settings *logged,
                      struct gf_history_mark mark)
 {
-    return gf_history_has(logged->user, mark.text, gf_history_seen_by(baseline));
+    return gf_history_has(logged, mark.text, gf_history_seen_by(baseline));
 }
 
 static bool default_takes_any_password(const struct gf_settings *settings)
 {
-    struct gf_user *user =
-        gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    struct gf_user *user = gf_users_entry_parse(gf_users_entry_find(settings, GF_BYTES("default")));
     bool takes_any = user->takes_any_password;
 
     gf_user_release(user);
@@ -106,7 +106,7 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
     ret_edits->has_passwords = is_new(baseline, &line) &&
                                passwords_digest(own) != passwords_digest(logged) &&
                                !is_taken(baseline, logged, gf_history_mark_of_passwords(own));
-    for (struct gf_bytes rest = gf_bytes_of(own->user); rest.size > 0;) {
+    for (struct gf_bytes rest = gf_rope_flatten(gf_settings_users(own)); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t');
 
         gf_baseline_add_users(&line, entry);
@@ -129,13 +129,23 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
 
 /* ---- applying -------------------------------------------------------------------------------- */
 
-static bool has_name(struct gf_bytes entries, struct gf_bytes name)
+/* A user that exists keeps its id. */
+static void entry_apply(struct gf_rope **users, struct gf_bytes entry)
 {
-    while (entries.size > 0) {
-        if (gf_bytes_equal(name_of(gf_text_cut(&entries, '\t')), name))
-            return true;
+    struct gf_bytes rules = rules_of(entry), name = name_of(entry);
+    struct gf_rope_line old = {.text = gf_users_entry_find(NULL, name)};
+    bool exists = gf_rope_find(*users, 0, name, &old);
+    struct gf_buf next = {0};
+
+    if (rules.size > 0) {
+        gf_buf_add(&next, gf_text_head(old.text, old.text.size - rules_of(old.text).size));
+        entry_add(&next, old.text.size > 0 ? rules : entry);
     }
-    return false;
+    if (exists)
+        gf_rope_replace(users, old.range, gf_buf_bytes(&next), NULL);
+    else if (next.size > 0)
+        gf_rope_append(users, gf_buf_bytes(&next));
+    gf_buf_deinit(&next);
 }
 
 static void option_set(struct gf_settings *settings, const char *name, struct gf_bytes value)
@@ -150,25 +160,11 @@ static void option_set(struct gf_settings *settings, const char *name, struct gf
 void gf_baseline_apply(const struct gf_baseline_edits *edits, const struct gf_settings *own,
                        struct gf_settings *settings)
 {
-    struct gf_buf merged = {0};
+    struct gf_rope *users = gf_rope_acquire(gf_settings_users(settings));
 
-    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
-
-        if (!has_name(gf_buf_bytes(&edits->users), name_of(entry)))
-            entry_add(&merged, entry);
-    }
-    for (struct gf_bytes rest = gf_buf_bytes(&edits->users); rest.size > 0;) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
-        struct gf_bytes old = gf_users_entry_find(settings->user, name_of(entry));
-
-        if (rules_of(entry).size == 0)
-            continue;
-        gf_buf_add(&merged, gf_text_head(old, old.size - rules_of(old).size));
-        entry_add(&merged, old.size > 0 ? rules_of(entry) : entry);
-    }
-    option_set(settings, "user", gf_buf_bytes(&merged));
-    gf_buf_deinit(&merged);
+    for (struct gf_bytes rest = gf_buf_bytes(&edits->users); rest.size > 0;)
+        entry_apply(&users, gf_text_cut(&rest, '\t'));
+    gf_settings_list_put(settings, users);
     if (!edits->has_passwords)
         return;
     option_set(settings, "requirepass", gf_bytes_of(own->requirepass));

@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "core/text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/settings.h"
 #include "shards/base/settings/word_list.h"
 #include "shards/base/users/history.h"
@@ -34,62 +35,66 @@ static struct gf_user *user_create(const struct gf_users_edit *edit, struct gf_b
     return user;
 }
 
-static void size_check(struct gf_users_edit *edit)
+static struct gf_rope **setting_of(struct gf_users_edit *edit)
 {
-    if (edit->setting.size > GF_USERS_SIZE_MAX)
+    if (!edit->setting)
+        edit->setting = gf_rope_acquire(gf_settings_users(edit->settings));
+    return &edit->setting;
+}
+
+static void size_check(struct gf_users_edit *edit, size_t size)
+{
+    if (size > GF_USERS_SIZE_MAX)
         gf_buf_add_text(&edit->why, TOO_LARGE);
 }
 
 static void user_add(struct gf_users_edit *edit, const struct gf_user *user)
 {
-    gf_users_entry_format(user, &edit->setting);
-    size_check(edit);
+    gf_users_entry_format(user, &edit->entries);
+    size_check(edit, edit->entries.size);
 }
 
 /* An entry keeps its place, so that little of the setting changes (settings/splice.h). */
 static void user_put(struct gf_users_edit *edit, const struct gf_user *user)
 {
-    struct gf_bytes rest = gf_history_skip(edit->settings->user);
-    struct gf_bytes front = gf_text_head(rest, 0);
+    struct gf_rope **setting = setting_of(edit);
+    struct gf_rope_line old = {0};
+    struct gf_buf entry = {0};
 
-    while (rest.size > 0) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
-
-        if (gf_bytes_equal(gf_text_cut(&entry, ' '), gf_bytes_of(user->name)))
-            break;
-        front.size = (size_t)(rest.data - front.data);
-    }
-    gf_buf_add(&edit->setting, front);
-    gf_users_entry_format(user, &edit->setting);
-    gf_buf_add(&edit->setting, rest);
-    size_check(edit);
-    gf_history_prepend(edit->settings->user, GF_BYTES(""), &edit->setting);
+    gf_users_entry_format(user, &entry);
+    GF_ASSERT(gf_settings_list_allows(gf_buf_bytes(&entry)));
+    if (gf_rope_find(*setting, 0, gf_bytes_of(user->name), &old))
+        gf_rope_replace(setting, old.range, gf_buf_bytes(&entry), NULL);
+    else
+        gf_rope_append(setting, gf_buf_bytes(&entry));
+    gf_buf_deinit(&entry);
+    size_check(edit, (*setting)->size - gf_history_size(edit->settings));
 }
 
 void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
 {
-    for (struct gf_bytes rest = gf_history_skip(edit->settings->user); rest.size > 0;) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
-        struct gf_bytes rules = entry;
-        struct gf_bytes name = gf_text_cut(&rules, ' ');
-        uint32_t i = 0;
+    const struct gf_rope *first = gf_settings_users(edit->settings);
 
-        while (i < count && !gf_bytes_equal(name, names[i]))
-            i++;
-        edit->removed_count += i < count;
-        if (i < count)
-            continue;
-        gf_buf_add(&edit->setting, entry);
-        gf_buf_add_text(&edit->setting, "\t");
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_rope_line line = {0};
+
+        while (names[i].size > 0 && gf_rope_find(edit->setting ?: first, 0, names[i], &line)) {
+            gf_rope_replace(setting_of(edit), line.range, GF_BYTES(""), NULL);
+            line.range.size = 0;
+            edit->removed_count++;
+        }
     }
-    gf_history_prepend(edit->settings->user, GF_BYTES(""), &edit->setting);
 }
 
 void gf_users_edit_mark(struct gf_users_edit *edit, struct gf_bytes mark)
 {
+    struct gf_rope_range old = {.size = gf_history_size(edit->settings)};
+    struct gf_buf history = {0};
+
     GF_ASSERT(edit->has_history);
-    gf_buf_add(&edit->setting, gf_history_skip(edit->settings->user));
-    gf_history_prepend(edit->settings->user, mark, &edit->setting);
+    gf_history_prepend(edit->settings, mark, &history);
+    gf_rope_replace(setting_of(edit), old, gf_buf_bytes(&history), NULL);
+    gf_buf_deinit(&history);
 }
 
 static bool differs_from_options(const struct gf_users_edit *edit, const struct gf_user *user)
@@ -159,7 +164,7 @@ static uint64_t options_replaced(const struct gf_users_edit *edit, const struct 
 
 void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words, uint32_t count)
 {
-    struct gf_bytes entry = gf_users_entry_find(edit->settings->user, words[0]);
+    struct gf_bytes entry = gf_users_entry_find(edit->settings, words[0]);
     bool is_default = gf_bytes_equal(words[0], GF_BYTES("default"));
     struct gf_user *user;
 
@@ -186,7 +191,8 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
 
 void gf_users_edit_deinit(struct gf_users_edit *edit)
 {
-    gf_buf_deinit(&edit->setting);
+    gf_rope_release(edit->setting);
+    gf_buf_deinit(&edit->entries);
     gf_buf_deinit(&edit->why);
 }
 
@@ -271,9 +277,9 @@ static void load_mark(struct gf_users_edit *edit)
     for (uint32_t i = 0; i < edit->users->count; i++)
         gf_buf_add_text(&marks,
                         gf_history_mark_of(gf_bytes_of(edit->users->by_name[i]->name)).text);
-    for (struct gf_bytes rest = gf_buf_bytes(&edit->setting); rest.size > 0;)
+    for (struct gf_bytes rest = gf_buf_bytes(&edit->entries); rest.size > 0;)
         gf_buf_add_text(&marks, gf_history_mark_of(gf_text_cut(&rest, '\t')).text);
-    gf_history_prepend(edit->settings->user, gf_buf_bytes(&marks), &edit->setting);
+    gf_history_prepend(edit->settings, gf_buf_bytes(&marks), &edit->entries);
     gf_buf_deinit(&marks);
 }
 
@@ -294,13 +300,16 @@ void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver)
     gf_free(GF_MEMORY_OTHER, data);
     if (edit->has_history)
         load_mark(edit);
+    if (edit->why.size == 0)
+        gf_rope_assign(setting_of(edit), gf_buf_bytes(&edit->entries));
 }
 
 static void option_add(struct gf_users_edit *edit)
 {
     struct gf_buf lines = {0};
 
-    for (struct gf_bytes rest = gf_bytes_of(edit->settings->user); rest.size > 0;) {
+    for (struct gf_bytes rest = gf_rope_flatten(gf_settings_users(edit->settings));
+         rest.size > 0;) {
         gf_buf_add_text(&lines, "user ");
         gf_buf_add(&lines, gf_text_cut(&rest, '\t'));
         gf_buf_add_text(&lines, "\n");
@@ -325,7 +334,7 @@ int gf_users_seed(struct gf_settings *settings, const struct gf_registry *regist
     snprintf(ret_why, why_size, "%.*s", (int)edit.why.size, gf_buf_bytes(&edit.why).data);
     error = edit.why.size > 0 ? GF_EINVAL
                               : gf_settings_set(settings, gf_settings_find(GF_BYTES("user")),
-                                                gf_buf_bytes(&edit.setting), ret_why, why_size);
+                                                gf_buf_bytes(&edit.entries), ret_why, why_size);
     gf_users_edit_deinit(&edit);
     return error;
 }

@@ -17,7 +17,8 @@ struct gf_users_edit {
     bool has_history;         /* a cluster that keeps one (history.h) */
 
     /* The result. */
-    struct gf_buf setting;
+    struct gf_rope *setting; /* held; NULL: nothing has changed */
+    struct gf_buf entries;   /* of a file or of the `user` lines */
     bool clears_options; /* `default` has its own passwords now, so requirepass must be emptied */
     uint32_t removed_count;
     struct gf_buf why; /* not empty: it has failed */

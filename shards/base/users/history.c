@@ -6,6 +6,7 @@
 
 #include "core/hash.h"
 #include "core/text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/settings.h"
 #include "shards/base/users/table.h"
 
@@ -14,16 +15,21 @@
 struct history {
     uint64_t count;
     struct gf_bytes marks; /* the last ones */
-    struct gf_bytes users;
+    size_t size;
 };
 
-static struct history history_parse(const char *setting)
+static struct history history_parse(const struct gf_settings *settings)
 {
-    struct history it = {.marks = GF_BYTES(""), .users = gf_bytes_of(setting)};
+    struct history it = {.marks = GF_BYTES("")};
+    struct gf_rope_line first;
 
-    if (!gf_text_take(&it.users, " @"))
+    if (settings->user[0] != ' ')
         return it;
-    it.marks = gf_text_cut(&it.users, '\t');
+    first = gf_rope_line_at(gf_settings_users(settings), 0);
+    if (!gf_text_take(&first.text, " @"))
+        return it;
+    it.marks = first.text;
+    it.size = first.range.size;
     if (!gf_bytes_parse_u64(gf_text_cut(&it.marks, ','), &it.count) ||
         it.marks.size % GF_HISTORY_MARK_SIZE != 0)
         it.marks.size = 0;
@@ -56,14 +62,24 @@ struct gf_history_mark gf_history_mark_of_passwords(const struct gf_settings *se
     return mark_make(GF_BYTES(""), gf_bytes_of(second.text), gf_users_option_digest(settings));
 }
 
-struct gf_bytes gf_history_skip(const char *setting)
+struct gf_bytes gf_history_skip(const struct gf_settings *settings)
 {
-    return history_parse(setting).users;
+    return gf_text_skip(gf_rope_flatten(gf_settings_users(settings)), gf_history_size(settings));
 }
 
-uint64_t gf_history_count(const char *setting)
+size_t gf_history_size(const struct gf_settings *settings)
 {
-    return history_parse(setting).count;
+    return history_parse(settings).size;
+}
+
+bool gf_history_is_all(const struct gf_settings *settings)
+{
+    return gf_history_size(settings) == gf_settings_users(settings)->size;
+}
+
+uint64_t gf_history_count(const struct gf_settings *settings)
+{
+    return history_parse(settings).count;
 }
 
 uint64_t gf_history_seen_by(struct gf_bytes baseline)
@@ -76,9 +92,9 @@ uint64_t gf_history_seen_by(struct gf_bytes baseline)
                : 0;
 }
 
-bool gf_history_has(const char *setting, const char *mark, uint64_t seen_count)
+bool gf_history_has(const struct gf_settings *settings, const char *mark, uint64_t seen_count)
 {
-    struct history it = history_parse(setting);
+    struct history it = history_parse(settings);
 
     for (; it.marks.size > 0 && it.count > seen_count; it.count--) {
         it.marks.size -= GF_HISTORY_MARK_SIZE;
@@ -88,9 +104,10 @@ bool gf_history_has(const char *setting, const char *mark, uint64_t seen_count)
     return false;
 }
 
-void gf_history_prepend(const char *setting, struct gf_bytes marks, struct gf_buf *users)
+void gf_history_prepend(const struct gf_settings *settings, struct gf_bytes marks,
+                        struct gf_buf *users)
 {
-    struct history old = history_parse(setting);
+    struct history old = history_parse(settings);
     struct gf_buf all = {0}, next = {0};
     struct gf_bytes kept;
 

@@ -25,15 +25,20 @@ struct gf_history_mark {
 struct gf_history_mark gf_history_mark_of(struct gf_bytes entry);
 struct gf_history_mark gf_history_mark_of_passwords(const struct gf_settings *settings);
 
-/* gf_history_skip - the users of a value of the setting. */
-struct gf_bytes gf_history_skip(const char *setting);
+/* gf_history_skip - the users behind it. It flattens the setting. */
+struct gf_bytes gf_history_skip(const struct gf_settings *settings);
 
-uint64_t gf_history_count(const char *setting);
+/* gf_history_size - its bytes in the setting. gf_history_is_all - no user follows it. */
+size_t gf_history_size(const struct gf_settings *settings);
+bool gf_history_is_all(const struct gf_settings *settings);
+
+uint64_t gf_history_count(const struct gf_settings *settings);
 uint64_t gf_history_seen_by(struct gf_bytes baseline);
 
 /* gf_history_has - it is the last mark of its name, and not among the first `seen_count`. */
-bool gf_history_has(const char *setting, const char *mark, uint64_t seen_count);
+bool gf_history_has(const struct gf_settings *settings, const char *mark, uint64_t seen_count);
 
 /* gf_history_prepend - puts the setting's history, with further marks, in front of `users`.
  * It keeps the last 1,024. */
-void gf_history_prepend(const char *setting, struct gf_bytes marks, struct gf_buf *users);
+void gf_history_prepend(const struct gf_settings *settings, struct gf_bytes marks,
+                        struct gf_buf *users);

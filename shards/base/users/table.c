@@ -1,14 +1,14 @@
-/* Two sorted arrays, which every change builds anew. See table.h. */
+/* Two sorted arrays, in which a change touches only the users that it names. See table.h. */
 #include "shards/base/users/table.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/text.h"
+#include "shards/base/settings/list_option.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/settings.h"
-#include "shards/base/users/history.h"
 
 #define AS_STORED ((struct gf_rule_context){0})
 
@@ -19,14 +19,12 @@ static struct gf_bytes entry_name(struct gf_bytes entry)
     return gf_text_cut(&entry, ' ');
 }
 
-struct gf_bytes gf_users_entry_find(const char *setting, struct gf_bytes name)
+struct gf_bytes gf_users_entry_find(const struct gf_settings *settings, struct gf_bytes name)
 {
-    for (struct gf_bytes rest = gf_bytes_of(setting); rest.size > 0;) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
+    struct gf_rope_line line = {0};
 
-        if (gf_bytes_equal(entry_name(entry), name))
-            return entry;
-    }
+    if (settings && gf_rope_find(gf_settings_users(settings), 0, name, &line))
+        return line.text;
     return gf_bytes_equal(name, GF_BYTES("default")) ? GF_BYTES("default on nopass ~* &* +@all")
                                                      : GF_BYTES("");
 }
@@ -67,8 +65,7 @@ void gf_users_entry_format(const struct gf_user *user, struct gf_buf *out)
 struct gf_user *gf_users_make_default(const struct gf_settings *settings)
 {
     const char *options[] = {settings->requirepass, settings->second_password};
-    struct gf_user *user =
-        gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    struct gf_user *user = gf_users_entry_parse(gf_users_entry_find(settings, GF_BYTES("default")));
     struct gf_buf rules = {0};
 
     for (size_t i = 0; i < GF_COUNT(options) && options[i][0]; i++)
@@ -91,8 +88,7 @@ uint32_t gf_users_option_digest(const struct gf_settings *settings)
 bool gf_users_drop_replaced_option(struct gf_settings *settings)
 {
     static const char *const names[] = {"second-password", "requirepass"};
-    struct gf_user *user =
-        gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    struct gf_user *user = gf_users_entry_parse(gf_users_entry_find(settings, GF_BYTES("default")));
     uint32_t digest = gf_users_option_digest(settings);
     bool is_replaced =
         !user->takes_any_password && digest != 0 &&
@@ -108,66 +104,136 @@ bool gf_users_drop_replaced_option(struct gf_settings *settings)
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static const struct gf_user *user_at(const void *element)
+/* The first place in `by_name` whose name is not smaller. */
+static uint32_t name_place(const struct gf_users *users, struct gf_bytes name)
 {
-    return *(const struct gf_user *const *)element;
+    uint32_t low = 0, high = users->count;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+
+        if (gf_bytes_compare(gf_bytes_of(users->by_name[middle]->name), name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
 }
 
-static int name_search(const void *name, const void *element)
+static uint32_t id_place(const struct gf_users *users, uint64_t id)
 {
-    return gf_bytes_compare(*(const struct gf_bytes *)name, gf_bytes_of(user_at(element)->name));
-}
+    uint32_t low = 0, high = users->count;
 
-static int name_compare(const void *a, const void *b)
-{
-    return strcmp(user_at(a)->name, user_at(b)->name);
-}
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
 
-static int id_search(const void *key, const void *element)
-{
-    uint64_t id = *(const uint64_t *)key;
-
-    return (id > user_at(element)->id) - (id < user_at(element)->id);
-}
-
-static int id_compare(const void *a, const void *b)
-{
-    return id_search(&user_at(a)->id, b);
+        if (users->by_id[middle]->id < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
 }
 
 struct gf_user *gf_users_find(const struct gf_users *users, struct gf_bytes name)
 {
-    struct gf_user **found = NULL;
+    uint32_t at = name_place(users, name);
 
-    if (users->count > 0)
-        found = bsearch(&name, users->by_name, users->count, sizeof(*found), name_search);
-    return found ? *found : NULL;
+    if (at == users->count || !gf_bytes_equal(gf_bytes_of(users->by_name[at]->name), name))
+        return NULL;
+    return users->by_name[at];
 }
 
 struct gf_user *gf_users_find_id(const struct gf_users *users, uint64_t id)
 {
-    struct gf_user **found = bsearch(&id, users->by_id, users->count, sizeof(*found), id_search);
+    uint32_t at = id_place(users, id);
 
-    return found ? *found : NULL;
+    return at < users->count && users->by_id[at]->id == id ? users->by_id[at] : NULL;
 }
 
-static struct gf_user *user_of_entry(const struct gf_users *old, struct gf_bytes entry)
+static void array_add(struct gf_user **array, uint32_t count, uint32_t at, struct gf_user *user)
 {
-    struct gf_user *user = gf_users_find(old, entry_name(entry));
-    uint64_t digest = gf_hash64(entry.data, entry.size, 0);
+    memmove(array + at + 1, array + at, (count - at) * sizeof(*array));
+    array[at] = user;
+}
 
+/* A damaged setting may give one id to several users, so the user may be behind `at`. */
+static void array_remove(struct gf_user **array, uint32_t count, uint32_t at,
+                         const struct gf_user *user)
+{
+    while (at < count && array[at] != user)
+        at++;
+    GF_ASSERT(at < count);
+    memmove(array + at, array + at + 1, (count - at - 1) * sizeof(*array));
+}
+
+static void user_add(struct gf_users *users, struct gf_user *user)
+{
+    if (users->count == users->capacity) {
+        size_t size;
+
+        users->capacity = 2 * users->capacity + 1;
+        size = users->capacity * sizeof(*users->by_name);
+        users->by_name = gf_realloc_reserved(GF_MEMORY_OTHER, users->by_name, size);
+        users->by_id = gf_realloc_reserved(GF_MEMORY_OTHER, users->by_id, size);
+        GF_ASSERT(users->by_name && users->by_id);
+    }
+    array_add(users->by_name, users->count, name_place(users, gf_bytes_of(user->name)), user);
+    array_add(users->by_id, users->count, id_place(users, user->id), user);
+    users->count++;
+}
+
+static void user_remove(struct gf_users *users, struct gf_user *user)
+{
+    if (!user)
+        return;
+    array_remove(users->by_name, users->count, name_place(users, gf_bytes_of(user->name)), user);
+    array_remove(users->by_id, users->count, id_place(users, user->id), user);
+    users->count--;
+    gf_user_release(user);
+}
+
+/* Makes the user of an old or new entry agree with the setting. The empty name is the history. */
+static void user_follow(void *context, struct gf_bytes entry)
+{
+    struct gf_users *users = context;
+    struct gf_bytes name = entry_name(entry);
+    struct gf_user *user = gf_users_find(users, name);
+    struct gf_rope_line line = {0};
+    uint64_t digest;
+
+    if (name.size == 0 || user == users->default_user)
+        return;
+    if (!gf_rope_find(users->setting, 0, name, &line)) {
+        user_remove(users, user);
+        return;
+    }
+    digest = gf_hash64(line.text.data, line.text.size, 0);
     if (user && user->digest == digest)
-        user->refs++;
-    else
-        user = gf_users_entry_parse(entry);
+        return;
+    user_remove(users, user);
+    user = gf_users_entry_parse(line.text);
     user->digest = digest;
-    return user;
+    user_add(users, user);
+}
+
+static void default_follow(struct gf_users *users, const struct gf_settings *settings)
+{
+    struct gf_bytes entry = gf_users_entry_find(settings, GF_BYTES("default"));
+    uint64_t digest = gf_hash64(entry.data, entry.size, users->options_digest);
+
+    if (users->default_user && users->default_user->digest == digest)
+        return;
+    user_remove(users, users->default_user);
+    users->default_user = gf_users_make_default(settings);
+    users->default_user->digest = digest;
+    user_add(users, users->default_user);
 }
 
 /* A feed changes who may use its stream. */
-static uint64_t digest_of(const struct gf_settings *settings)
+static uint64_t options_digest_of(const struct gf_settings *settings)
 {
-    const char *texts[] = {settings->user, settings->requirepass, settings->second_password,
+    const char *texts[] = {settings->requirepass, settings->second_password,
                            settings->hint_destinations};
     uint64_t digest = 0;
 
@@ -178,28 +244,19 @@ static uint64_t digest_of(const struct gf_settings *settings)
 
 bool gf_users_update(struct gf_users *users, const struct gf_settings *settings)
 {
-    struct gf_users next = {.digest = digest_of(settings)};
-    size_t size = sizeof(*next.by_name);
+    struct gf_rope *old = users->setting, *setting = gf_settings_users(settings);
+    uint64_t options_digest = options_digest_of(settings);
 
-    if (users->count > 0 && users->digest == next.digest)
+    if (old && users->options_digest == options_digest && gf_rope_equal(old, setting))
         return false;
-    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;
-         (void)gf_text_cut(&rest, '\t'))
-        size += sizeof(*next.by_name);
-    next.by_name = gf_alloc_zero(GF_MEMORY_OTHER, size);
-    next.by_name[next.count++] = next.default_user = gf_users_make_default(settings);
-    for (struct gf_bytes rest = gf_history_skip(settings->user); rest.size > 0;) {
-        struct gf_bytes entry = gf_text_cut(&rest, '\t');
-
-        if (!gf_bytes_equal(entry_name(entry), GF_BYTES("default")))
-            next.by_name[next.count++] = user_of_entry(users, entry);
-    }
-    next.by_id = memcpy(gf_alloc(GF_MEMORY_OTHER, size), next.by_name, size);
-    qsort(next.by_name, next.count, sizeof(*next.by_name), name_compare);
-    qsort(next.by_id, next.count, sizeof(*next.by_id), id_compare);
-    next.nobody = gf_user_create(GF_BYTES("(unknown)"), AS_STORED);
-    gf_users_deinit(users);
-    *users = next;
+    if (!old)
+        users->nobody = gf_user_create(GF_BYTES("(unknown)"), AS_STORED);
+    users->setting = gf_rope_acquire(setting);
+    users->options_digest = options_digest;
+    users->digest = options_digest + setting->digest;
+    default_follow(users, settings);
+    gf_rope_diff_visit(old, setting, user_follow, users);
+    gf_rope_release(old);
     return true;
 }
 
@@ -208,6 +265,7 @@ void gf_users_deinit(struct gf_users *users)
     for (uint32_t i = 0; i < users->count; i++)
         gf_user_release(users->by_name[i]);
     gf_user_release(users->nobody);
+    gf_rope_release(users->setting);
     gf_free(GF_MEMORY_OTHER, users->by_name);
     gf_free(GF_MEMORY_OTHER, users->by_id);
 }

@@ -11,18 +11,22 @@
 
 #include "shards/base/users/user.h"
 
+struct gf_rope;
 struct gf_settings;
 
-#define GF_USERS_SIZE_MAX (1u << 20) /* bytes of the setting; each change reads all of it */
+#define GF_USERS_SIZE_MAX (1u << 20) /* bytes of the setting */
 
 /* Zeroed, it is empty. */
 struct gf_users {
     struct gf_user **by_name; /* a reference to each; owned */
     struct gf_user **by_id;   /* the same users; owned */
     uint32_t count;
+    uint32_t capacity;
+    struct gf_rope *setting;      /* that they follow; held */
     struct gf_user *default_user; /* one of them */
     struct gf_user *nobody;       /* stands for users that this core does not know; owned */
     uint64_t digest;              /* of the settings */
+    uint64_t options_digest;      /* of those other than `user` */
 };
 
 /* gf_users_update - follows the settings. Returns whether anything has changed. A user that stays
@@ -38,8 +42,8 @@ struct gf_user *gf_users_find_id(const struct gf_users *users, uint64_t id);
 void gf_users_format(const struct gf_users *users, const char *before, const char *behind,
                      struct gf_buf *out);
 
-/* gf_users_entry_find - in a value of the setting; empty: there is none. */
-struct gf_bytes gf_users_entry_find(const char *setting, struct gf_bytes name);
+/* gf_users_entry_find - empty: there is none. `settings` may be NULL, for no entries. */
+struct gf_bytes gf_users_entry_find(const struct gf_settings *settings, struct gf_bytes name);
 
 /* gf_users_entry_parse - gives a new user. That of a damaged entry is off, and has no rights. */
 struct gf_user *gf_users_entry_parse(struct gf_bytes entry);

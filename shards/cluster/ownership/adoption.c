@@ -3,7 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
-#include "shards/base/placement/shared.h"
+#include "shards/base/placement/shared_list.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/heartbeat.h"
 #include "shards/cluster/ownership/state.h"
@@ -26,15 +26,17 @@ enum stage {
 struct gf_adoption {
     struct gf_worker *worker;
     enum stage stage;
-    struct gf_buf list;
-    struct gf_buf heritage;     /* requests; until they have run */
-    uint16_t next_node;         /* to ask for it */
-    struct gf_timer patience;   /* with the node that is asked; later a rest before a retry */
-    struct gf_circuit *circuit; /* to that node; later to this one, while commands are under way */
+    struct gf_shared_list *list; /* held */
+    struct gf_shared_list *sent; /* the last that has run or is under way, for patches; held */
+    struct gf_buf heritage;      /* requests; until they have run */
+    uint16_t next_node;          /* to ask for it */
+    struct gf_timer patience;    /* with the node that is asked; later a rest before a retry */
+    struct gf_circuit *circuit;  /* to that node; later to this one, while commands are under way */
     uint32_t unanswered_count;
     uint64_t sent_version;
     uint64_t version;
     bool has_conflict; /* a library was refused, because another one has a function of its name */
+    bool has_misfit;   /* a patch was refused, so the commands under way must run again */
     bool rebuilds;     /* the commands under way make all libraries anew */
 };
 
@@ -59,8 +61,10 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     struct gf_adoption *adoption = owner;
     bool is_conflict = begins_with(reply, "-ERR Function ");
 
-    if (gf_resp_is(reply, '-') && !begins_with(reply, "-ERR Library not found") &&
-        (adoption->rebuilds || !is_conflict))
+    if (begins_with(reply, "-" GF_SHARED_MISFIT))
+        adoption->has_misfit = true;
+    else if (gf_resp_is(reply, '-') && !begins_with(reply, "-ERR Library not found") &&
+             (adoption->rebuilds || !is_conflict))
         gf_log_line(GF_LOG_WARNING, "cluster: a shared command has failed here: %.*s",
                     (int)reply.size - 3, reply.data + 1);
     adoption->has_conflict |= is_conflict;
@@ -73,7 +77,11 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     adoption->rebuilds = false;
     gf_circuit_release(adoption->circuit);
     adoption->circuit = NULL;
-    adoption->version = adoption->sent_version;
+    if (adoption->has_misfit)
+        gf_shared_list_set(&adoption->sent, NULL);
+    else
+        adoption->version = adoption->sent_version;
+    adoption->has_misfit = false;
     gf_buf_deinit(&adoption->heritage);
     commands_send(adoption);
     gf_heartbeat_look(adoption->worker);
@@ -86,6 +94,7 @@ static void circuit_ended(void *owner, bool may_have_run)
     (void)may_have_run; /* they may run twice */
     adoption->circuit = NULL;
     adoption->unanswered_count = 0;
+    gf_shared_list_set(&adoption->sent, NULL);
     adoption->has_conflict |= adoption->rebuilds;
     adoption->rebuilds = false;
     if (!is_stopping(adoption->worker))
@@ -124,19 +133,38 @@ static void request_send(struct gf_adoption *adoption, struct gf_bytes request)
     adoption->unanswered_count++;
 }
 
+static void item_send(struct gf_adoption *adoption, const struct gf_shared_item *item)
+{
+    struct gf_buf patch = {0}, request = {0};
+    const char *option = gf_shared_item_write_patch(item, adoption->sent, &patch);
+
+    if (option) {
+        const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(option),
+                                         gf_buf_bytes(&patch), GF_BYTES("PATCH")};
+        struct gf_chain chain = {0};
+
+        gf_resp_put_request(&chain, words, GF_COUNT(words));
+        gf_buf_take_chain(&request, &chain);
+    } else {
+        gf_shared_item_format(item, &request);
+    }
+    request_send(adoption, gf_buf_bytes(&request));
+    gf_buf_deinit(&patch);
+    gf_buf_deinit(&request);
+}
+
 /* Whether a library meets a conflict depends on the lists that this node has skipped, and on its
  * own clients. So after one it runs the list from the start, like a new node, until all fit. */
 static void libraries_rebuild(struct gf_adoption *adoption)
 {
-    struct gf_bytes rest = gf_buf_bytes(&adoption->list);
-    struct gf_shared_command command;
+    struct gf_shared_list *list = adoption->list;
 
     adoption->has_conflict = false;
     adoption->rebuilds = true;
     request_send(adoption, GF_BYTES("*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n"));
-    while (gf_shared_next(&rest, &command)) {
-        if (begins_with(command.subject, GF_SHARED_LIBRARIES))
-            request_send(adoption, command.request);
+    for (uint32_t i = 0; i < gf_shared_list_count(list); i++) {
+        if (begins_with(list->items[i]->subject, GF_SHARED_LIBRARIES))
+            item_send(adoption, list->items[i]);
     }
 }
 
@@ -149,7 +177,7 @@ static bool waits_for_map(struct gf_adoption *adoption)
                       !(worker->attention & GF_ATTENTION_VERSION);
 
     if (allows_all || is_stopping(worker) ||
-        worker->directory->map.version >= gf_shared_version(gf_buf_bytes(&adoption->list)))
+        worker->directory->map.version >= gf_shared_list_version(adoption->list))
         return false;
     atomic_store(&worker->server->is_adopting, true);
     gf_timer_start(worker->core, &adoption->patience, MAP_LOOK_NS);
@@ -159,18 +187,18 @@ static bool waits_for_map(struct gf_adoption *adoption)
 /* The heritage comes last, because its pause would hold up the list. */
 static void commands_send(struct gf_adoption *adoption)
 {
-    struct gf_bytes rest = gf_buf_bytes(&adoption->list);
-    struct gf_shared_command command;
-    struct gf_bytes request;
+    struct gf_shared_list *list = adoption->list;
+    struct gf_bytes rest, request;
 
     if (waits_for_map(adoption))
         return;
-    while (gf_shared_next(&rest, &command)) {
-        if (command.version <= adoption->version)
+    for (uint32_t i = 0; i < gf_shared_list_count(list); i++) {
+        if (list->items[i]->version <= adoption->version)
             continue;
-        request_send(adoption, command.request);
-        adoption->sent_version = command.version;
+        item_send(adoption, list->items[i]);
+        adoption->sent_version = list->items[i]->version;
     }
+    gf_shared_list_set(&adoption->sent, list);
     rest = gf_buf_bytes(&adoption->heritage);
     while ((request = gf_resp_next(&rest)).size > 0)
         request_send(adoption, request);
@@ -289,19 +317,39 @@ void gf_adoption_bequeath(struct gf_conn *conn, const struct gf_bytes *words, ui
 
 /* ---- for others ------------------------------------------------------------------------------ */
 
-void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list)
+static void list_run(struct gf_adoption *adoption)
 {
-    struct gf_adoption *adoption = worker->nodes->adoption;
-
-    adoption->list.size = 0;
-    gf_buf_add(&adoption->list, list);
     if (adoption->stage >= RUNNING && !adoption->circuit)
         commands_send(adoption);
 }
 
-struct gf_bytes gf_adoption_list(const struct gf_worker *worker)
+void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list)
 {
-    return gf_buf_bytes(&worker->nodes->adoption->list);
+    (void)gf_shared_list_parse(&worker->nodes->adoption->list, list); /* else its front runs */
+    list_run(worker->nodes->adoption);
+}
+
+bool gf_adoption_take_change(struct gf_worker *worker, struct gf_bytes change)
+{
+    struct gf_adoption *adoption = worker->nodes->adoption;
+    struct gf_loader loader = gf_loader_of(change);
+    struct gf_shared_list *list = NULL;
+    bool fits;
+
+    gf_shared_list_set(&list, adoption->list);
+    fits =
+        gf_load_u64(&loader) == gf_shared_list_version(list) && gf_shared_list_play(&list, &loader);
+    if (fits) {
+        gf_shared_list_set(&adoption->list, list);
+        list_run(adoption);
+    }
+    gf_shared_list_set(&list, NULL);
+    return fits;
+}
+
+struct gf_shared_list *gf_adoption_list(const struct gf_worker *worker)
+{
+    return worker->nodes->adoption->list;
 }
 
 void gf_adoption_look(struct gf_worker *worker)
@@ -335,7 +383,8 @@ void gf_adoption_start(struct gf_worker *worker)
 void gf_adoption_stop(struct gf_worker *worker)
 {
     gf_timer_stop(worker->core, &worker->nodes->adoption->patience);
-    gf_buf_deinit(&worker->nodes->adoption->list);
+    gf_shared_list_set(&worker->nodes->adoption->list, NULL);
+    gf_shared_list_set(&worker->nodes->adoption->sent, NULL);
     gf_buf_deinit(&worker->nodes->adoption->heritage);
     gf_free(GF_MEMORY_OTHER, worker->nodes->adoption);
 }

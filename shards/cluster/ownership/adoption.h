@@ -22,8 +22,11 @@ void gf_adoption_stop(struct gf_worker *worker);
 
 /* gf_adoption_take - the committed list. Its commands that have not run yet follow soon. */
 void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list);
+/* gf_adoption_take_change - the same, as the version of the last list and a change of that
+ * (placement/shared_list.h). false: it does not fit. */
+bool gf_adoption_take_change(struct gf_worker *worker, struct gf_bytes change);
 /* gf_adoption_list - the last one that it has taken. */
-struct gf_bytes gf_adoption_list(const struct gf_worker *worker);
+struct gf_shared_list *gf_adoption_list(const struct gf_worker *worker);
 
 /* gf_adoption_look - all cores have the map that this one has. */
 void gf_adoption_look(struct gf_worker *worker);

@@ -4,6 +4,7 @@
  *   "@beat" bytes     ---->
  *                     <----      ["map", bytes]      when it is newer than the node's
  *                     <----      ["shared", bytes]   the same (placement/shared.h)
+ *                     <----      ["change", bytes]   of the last such list; from version 4 on
  *                     <----      ["lease", asked, wave]  the node may serve by that map
  *                     <----      ["out"]             no lease, until its cuts have healed
  *                     <----      ["no", seat, why]   ask that founder, or another

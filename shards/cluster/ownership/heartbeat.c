@@ -106,6 +106,13 @@ static void lease_pass_on(struct gf_heartbeat *heartbeat)
         gf_ownership_lease(worker, heartbeat->lease_end_ns);
 }
 
+/* A new connection begins with a whole list. */
+static void change_take(struct gf_heartbeat *heartbeat, struct gf_bytes change)
+{
+    if (!gf_adoption_take_change(heartbeat->worker, change))
+        heartbeat->next_seat = heartbeat->seat + 1;
+}
+
 static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
 {
     struct gf_worker *worker = heartbeat->worker;
@@ -174,6 +181,8 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
         map_take(heartbeat, gf_resp_next_text(&rest));
     else if (gf_bytes_is(name, "shared"))
         gf_adoption_take(heartbeat->worker, gf_resp_next_text(&rest));
+    else if (gf_bytes_is(name, "change"))
+        change_take(heartbeat, gf_resp_next_text(&rest));
     else if (gf_bytes_is(name, "lease"))
         lease_take(heartbeat, rest);
     else if (gf_bytes_is(name, "out"))

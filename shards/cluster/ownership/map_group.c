@@ -74,17 +74,21 @@ static bool cannot_found(const struct gf_map_group *group)
 static void serve(struct gf_map_group *group, const struct gf_standing *standing)
 {
     struct gf_bytes map = gf_buf_bytes(&group->state.map);
-    struct gf_bytes shared = gf_buf_bytes(&group->state.shared);
+    struct gf_shared_list *shared = NULL;
 
-    if (gf_map_state_is_empty(&group->state))
-        shared = gf_recoveries_of(standing->first_term) > 0 ? gf_adoption_list(group->worker)
-                                                            : gf_buf_bytes(&group->legacy.shared);
+    if (!gf_map_state_is_empty(&group->state))
+        gf_shared_list_set(&shared, group->state.shared);
+    else if (gf_recoveries_of(standing->first_term) > 0)
+        gf_shared_list_set(&shared, gf_adoption_list(group->worker));
+    else /* it was checked */
+        (void)gf_shared_list_parse(&shared, gf_buf_bytes(&group->legacy.shared));
     group->tenure = standing->tenure;
     gf_voters_init(&group->voters, group->worker);
     gf_journal_serve(group->journal);
     if (group->state.is_damaged ||
         !gf_registrar_start(group->worker, map, shared, standing->first_term))
         gf_durable_give_up(group->worker, "cluster: the map in the log cannot be read");
+    gf_shared_list_set(&shared, NULL);
     gf_log_line(GF_LOG_NOTICE, "cluster: this node keeps the map, in term %" PRIu64,
                 standing->first_term);
 }
@@ -110,7 +114,8 @@ static void resign(struct gf_map_group *group)
     resign_finish(group);
 }
 
-uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared)
+uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map,
+                             struct gf_shared_list *shared)
 {
     struct gf_map_group *group = worker->nodes->group;
     struct gf_buf entry = {0};
@@ -461,7 +466,7 @@ struct gf_voters *gf_map_group_voters(const struct gf_worker *worker)
 
 uint64_t gf_map_group_shared_version(const struct gf_worker *worker)
 {
-    return gf_shared_version(gf_buf_bytes(&worker->nodes->group->state.shared));
+    return gf_shared_list_version(worker->nodes->group->state.shared);
 }
 
 struct gf_op *gf_map_group_create(struct gf_worker *worker)

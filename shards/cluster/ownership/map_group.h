@@ -19,6 +19,7 @@ struct gf_op;
 struct gf_replicas;
 struct gf_view;
 struct gf_voters;
+struct gf_shared_list;
 struct gf_worker;
 
 #define GF_MAP_GROUP 0 /* its number in its own log */
@@ -72,5 +73,6 @@ struct gf_voters *gf_map_group_voters(const struct gf_worker *worker);
  *
  * gf_map_group_append - the next state.
  * gf_map_group_ask - when that is settled, this node still led after the call (thesis, 6.4). */
-uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared);
+uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map,
+                             struct gf_shared_list *shared);
 uint64_t gf_map_group_ask(struct gf_worker *worker);

@@ -3,20 +3,20 @@
  *   whole     map, shared commands
  *   change    "", splice of the map, the new shared commands          (from version 3 on)
  *
- * In a change, a request is its first lines, and a splice (settings/splice.h) of the rest against
- * the earlier command with that subject.
+ * placement/shared_list.h has the format of the new commands.
  */
 #pragma once
 
 #include <stdint.h>
 
 #include "core/buf.h"
+#include "shards/base/placement/shared_list.h"
 
 /* All zeroes: that of an empty log. */
 struct gf_map_state {
     struct gf_buf map;
-    struct gf_buf shared; /* as in placement/shared.h */
-    bool is_damaged;      /* by an entry since the last whole one */
+    struct gf_shared_list *shared; /* held */
+    bool is_damaged;               /* by an entry since the last whole one */
     /* Of the changes since then: */
     uint64_t changes_count;
     uint64_t changes_size;
@@ -28,7 +28,7 @@ bool gf_map_state_is_empty(const struct gf_map_state *state);
 
 void gf_map_state_play(struct gf_map_state *state, struct gf_bytes entry);
 
-/* gf_map_state_advance - makes the entry for the next state, and plays it. Returns whether that
+/* gf_map_state_advance - makes the entry for the next state, and takes that. Returns whether that
  * entry is whole. */
-bool gf_map_state_advance(struct gf_map_state *state, struct gf_bytes map, struct gf_bytes shared,
-                          struct gf_buf *ret_entry);
+bool gf_map_state_advance(struct gf_map_state *state, struct gf_bytes map,
+                          struct gf_shared_list *shared, struct gf_buf *ret_entry);

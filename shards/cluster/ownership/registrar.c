@@ -13,7 +13,7 @@
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/planner.h"
-#include "shards/base/placement/shared.h"
+#include "shards/base/placement/shared_list.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/beat.h"
 #include "shards/cluster/ownership/lines.h"
@@ -69,10 +69,10 @@ bool gf_registrar_is_unheard(const struct gf_registrar *registrar, uint16_t numb
 static void state_take(struct state *state, const struct gf_registrar *registrar)
 {
     state->version = registrar->next.version;
-    state->shared_version = gf_shared_version(gf_buf_bytes(&registrar->next_shared));
-    state->map.size = state->shared.size = 0;
+    state->shared_version = gf_shared_list_version(registrar->next_shared);
+    state->map.size = 0;
     gf_cluster_map_format(&registrar->next, &state->map);
-    gf_buf_add(&state->shared, gf_buf_bytes(&registrar->next_shared));
+    gf_shared_list_set(&state->shared, registrar->next_shared);
 }
 
 /* The founders may have lost their directories, and nodes of their old cluster still have leases.
@@ -99,8 +99,8 @@ void gf_registrar_log(struct gf_registrar *registrar)
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
     registrar->is_changed = false;
     state_take(logged, registrar);
-    registrar->logged_position = gf_map_group_append(registrar->worker, gf_buf_bytes(&logged->map),
-                                                     gf_buf_bytes(&logged->shared));
+    registrar->logged_position =
+        gf_map_group_append(registrar->worker, gf_buf_bytes(&logged->map), logged->shared);
 }
 
 /* ---- callers --------------------------------------------------------------------------------- */
@@ -119,6 +119,26 @@ static void refuse(struct gf_conn *conn, uint32_t seat, const char *why)
     gf_resp_put_word(&conn->out, gf_bytes_of(why));
 }
 
+static void shared_tell(const struct gf_registrar *registrar, struct caller *caller,
+                        struct gf_shared_list *list)
+{
+    struct gf_chain chain = {0};
+    struct gf_saver saver = {.chain = &chain};
+    struct gf_buf whole = {0};
+
+    gf_save_u64(&saver, gf_shared_list_version(caller->shared));
+    if (caller->shared && gf_view_has_version(&registrar->worker->view, 4) &&
+        gf_shared_list_save_change(caller->shared, list, &saver)) {
+        gf_resp_put_chain(push(caller->conn, "change", 1), &chain);
+    } else {
+        gf_shared_list_format(list, &whole);
+        gf_resp_put_word(push(caller->conn, "shared", 1), gf_buf_bytes(&whole));
+    }
+    gf_shared_list_set(&caller->shared, list);
+    gf_chain_clear(&chain);
+    gf_buf_deinit(&whole);
+}
+
 static void caller_tell(const struct gf_registrar *registrar, struct caller *caller)
 {
     const struct state *committed = &registrar->committed;
@@ -126,7 +146,7 @@ static void caller_tell(const struct gf_registrar *registrar, struct caller *cal
     if (!gf_conn_is_open(caller->conn))
         return;
     if (caller->shared_version < committed->shared_version)
-        gf_resp_put_word(push(caller->conn, "shared", 1), gf_buf_bytes(&committed->shared));
+        shared_tell(registrar, caller, committed->shared);
     if (caller->map_version < committed->version)
         gf_resp_put_word(push(caller->conn, "map", 1), gf_buf_bytes(&committed->map));
     caller->shared_version = committed->shared_version;
@@ -163,6 +183,7 @@ static void caller_destroy(struct caller *caller)
     gf_conn_close(caller->conn, false);
     gf_conn_unpin(caller->conn);
     gf_list_remove(&caller->link);
+    gf_shared_list_set(&caller->shared, NULL);
     gf_free(GF_MEMORY_OTHER, caller);
 }
 
@@ -589,8 +610,8 @@ static void copies_found(struct gf_registrar *registrar, const struct gf_members
                          (uint8_t)membership->list.count);
 }
 
-bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
-                        uint64_t term)
+bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map,
+                        struct gf_shared_list *shared, uint64_t term)
 {
     struct gf_registrar *registrar = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*registrar));
     uint32_t partitions_count = worker->server->router.partitions_count;
@@ -603,10 +624,9 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
     registrar->since_ns = gf_core_clock_ns(worker->core);
     gf_list_init(&registrar->callers);
     gf_cluster_map_init(&registrar->next, partitions_count);
-    if ((map.size > 0 && !gf_cluster_map_parse(&registrar->next, map, partitions_count)) ||
-        !gf_shared_is_valid(shared))
+    if (map.size > 0 && !gf_cluster_map_parse(&registrar->next, map, partitions_count))
         return false;
-    gf_buf_add(&registrar->next_shared, shared);
+    gf_shared_list_set(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
     registrar->wave = term << 32;
     has_relocated = gf_relocation_is_between(registrar->next.voters.since, own->voters_since);
@@ -640,10 +660,10 @@ void gf_registrar_stop(struct gf_worker *worker)
     gf_releases_deinit(&registrar->releases);
     gf_traffic_deinit(&registrar->balancing.traffic);
     gf_rooms_deinit(&registrar->rooms);
-    gf_buf_deinit(&registrar->next_shared);
+    gf_shared_list_set(&registrar->next_shared, NULL);
     gf_buf_deinit(&registrar->logged.map);
-    gf_buf_deinit(&registrar->logged.shared);
+    gf_shared_list_set(&registrar->logged.shared, NULL);
     gf_buf_deinit(&registrar->committed.map);
-    gf_buf_deinit(&registrar->committed.shared);
+    gf_shared_list_set(&registrar->committed.shared, NULL);
     gf_free(GF_MEMORY_OTHER, registrar);
 }

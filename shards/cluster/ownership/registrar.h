@@ -23,14 +23,15 @@
 
 struct gf_buf;
 struct gf_conn;
+struct gf_shared_list;
 struct gf_worker;
 
 /* All on core 0. */
 
-/* gf_registrar_start - with the committed state; both are empty in a new cluster. false: they are
- * malformed. */
-bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
-                        uint64_t term);
+/* gf_registrar_start - with the committed state; both are empty in a new cluster. false: the map
+ * is malformed. */
+bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map,
+                        struct gf_shared_list *shared, uint64_t term);
 void gf_registrar_stop(struct gf_worker *worker);
 void gf_registrar_tick(struct gf_worker *worker);
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
@@ -53,11 +54,12 @@ struct gf_wish {
         GF_WISH_UNDRAIN,
         GF_WISH_RECOVER,
         GF_WISH_MOVE,
-        GF_WISH_RELEASE
+        GF_WISH_RELEASE,
+        GF_WISH_PATCH /* SHARE with gf_shared_list_patch; from version 4 on */
     } kind;
     struct gf_bytes subject; /* or the name of the node; or a partition's number, empty for all */
     struct gf_bytes request; /* or the name of the node that a partition is to move to */
-    uint64_t known_version;  /* for gf_shared_is_overtaken */
+    uint64_t known_version;  /* for gf_shared_list_overtakes */
     uint64_t term;           /* the ticket; 0 at first */
     uint64_t version;
 };
@@ -77,6 +79,7 @@ enum gf_wish_result {
     GF_WISH_NO_FIT,    /* it has no room for the partition */
     GF_WISH_NO_MAJORITY,
     GF_WISH_TOO_OLD, /* the cluster's version is */
+    GF_WISH_MISFIT,  /* the patch is for another value */
 };
 
 enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish);

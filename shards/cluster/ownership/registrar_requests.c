@@ -5,7 +5,7 @@
 #include "shards/base/placement/majority.h"
 #include "shards/base/placement/map_drains.h"
 #include "shards/base/placement/planner_pins.h"
-#include "shards/base/placement/shared.h"
+#include "shards/base/placement/shared_list.h"
 #include "shards/base/placement/waits.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/map_rebuild.h"
@@ -188,23 +188,32 @@ static enum gf_wish_result recover(struct gf_registrar *registrar, const struct 
     return result;
 }
 
+static bool shares(const struct gf_wish *wish)
+{
+    return wish->kind == GF_WISH_SHARE || wish->kind == GF_WISH_PATCH;
+}
+
 static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
 {
     struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
-    struct gf_buf list = {0};
+    enum gf_wish_result result = GF_WISH_WAITS;
+    struct gf_shared_list *list = NULL;
 
-    if (gf_shared_is_overtaken(gf_buf_bytes(&registrar->next_shared), &command,
-                               wish->known_version))
-        return GF_WISH_OVERTAKEN;
-    gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
-    gf_shared_put(&list, &command);
-    if (list.size > GF_SHARED_SIZE_MAX) {
-        gf_buf_deinit(&list);
-        return GF_WISH_TOO_LARGE;
+    gf_shared_list_set(&list, registrar->next_shared);
+    if (wish->kind == GF_WISH_PATCH) {
+        if (!gf_shared_list_patch(&list, &command, wish->known_version))
+            result = GF_WISH_MISFIT;
+    } else if (gf_shared_list_overtakes(list, &command, wish->known_version)) {
+        result = GF_WISH_OVERTAKEN;
+    } else {
+        gf_shared_list_put(&list, &command);
     }
-    gf_buf_deinit(&registrar->next_shared);
-    registrar->next_shared = list;
-    return GF_WISH_WAITS;
+    if (result == GF_WISH_WAITS && list->size > GF_SHARED_SIZE_MAX)
+        result = GF_WISH_TOO_LARGE;
+    if (result == GF_WISH_WAITS)
+        gf_shared_list_set(&registrar->next_shared, list);
+    gf_shared_list_set(&list, NULL);
+    return result;
 }
 
 /* A node may serve by an earlier lease, such as a former leader's, before it calls here. */
@@ -226,11 +235,11 @@ static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *
 
     if (registrar->committed.version < wish->version)
         return false;
-    while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
+    while (shares(wish) && (caller = caller_next(registrar, caller))) {
         if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
             return gf_registrar_is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
     }
-    for (uint16_t i = 0; wish->kind == GF_WISH_SHARE && i < registrar->next.nodes_count; i++) {
+    for (uint16_t i = 0; shares(wish) && i < registrar->next.nodes_count; i++) {
         if (serves_unconnected(registrar, i))
             return gf_registrar_is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
     }
@@ -268,7 +277,7 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
     else if (wish->kind == GF_WISH_MOVE || wish->kind == GF_WISH_RELEASE)
         result = pin_set(registrar, wish);
     else
-        result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
+        result = shares(wish) ? share(registrar, wish) : drain_set(registrar, wish);
     wish->term = registrar->term;
     wish->version = registrar->next.version;
     gf_registrar_log(registrar);

@@ -12,12 +12,12 @@
 struct gf_conn;
 struct gf_worker;
 
-/* One version, as bytes. */
+/* One version. */
 struct state {
     uint64_t version;
     uint64_t shared_version;
     struct gf_buf map;
-    struct gf_buf shared;
+    struct gf_shared_list *shared; /* held */
 };
 
 /* A node that beats here. */
@@ -28,6 +28,8 @@ struct caller {
     uint64_t map_version; /* that it has been sent */
     uint64_t shared_version;
     uint64_t shared_run; /* ... and has run */
+    /* The last list that this connection has carried; held. */
+    struct gf_shared_list *shared;
     /* The lease that it waits for; position 0: none. */
     uint64_t asked_ns;
     uint64_t position;
@@ -40,8 +42,8 @@ struct gf_registrar {
     uint64_t since_ns;
     uint64_t tick_ns; /* of the last one */
     struct gf_cluster_map next;
-    struct gf_buf next_shared;
-    bool is_changed; /* `next` has a version of its own */
+    struct gf_shared_list *next_shared; /* held */
+    bool is_changed;                    /* `next` has a version of its own */
     struct state logged;
     uint64_t logged_position; /* 0: `logged` is committed, too */
     struct state committed;

@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/settings/rope.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/round.h"
@@ -51,7 +52,7 @@ static enum gf_wish_result request_ask(struct gf_batch *batch, struct gf_wish *w
         wish->version = (uint64_t)gf_resp_number(gf_resp_next(&rest));
     }
     gf_round_deinit(&round);
-    return result > 0 && result <= GF_WISH_TOO_OLD ? (enum gf_wish_result)result : GF_WISH_WAITS;
+    return result > 0 && result <= GF_WISH_MISFIT ? (enum gf_wish_result)result : GF_WISH_WAITS;
 }
 
 static enum gf_wish_result request_send(struct gf_batch *batch, struct gf_wish wish)
@@ -66,6 +67,40 @@ static enum gf_wish_result request_send(struct gf_batch *batch, struct gf_wish w
     return result;
 }
 
+static void list_request_write(const struct gf_proposal *proposal, struct gf_buf *request)
+{
+    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), proposal->option,
+                                     gf_rope_flatten(proposal->list)};
+    struct gf_chain chain = {0};
+
+    gf_resp_put_request(&chain, words, GF_COUNT(words));
+    gf_buf_take_chain(request, &chain);
+}
+
+/* A list goes as a whole only if the leader cannot take its patch. */
+static enum gf_wish_result proposal_send(struct gf_batch *batch, const struct gf_proposal *proposal,
+                                         uint64_t known_version)
+{
+    struct gf_wish wish = {.kind = GF_WISH_PATCH,
+                           .subject = gf_buf_bytes(&proposal->subject),
+                           .request = gf_buf_bytes(&proposal->patch),
+                           .known_version = known_version};
+    enum gf_wish_result result = GF_WISH_MISFIT;
+    struct gf_buf whole = {0};
+
+    if (proposal->list && gf_view_has_version(&batch->hold.worker->view, 4))
+        result = request_send(batch, wish);
+    if (result != GF_WISH_MISFIT)
+        return result;
+    if (proposal->list)
+        list_request_write(proposal, &whole);
+    wish.kind = GF_WISH_SHARE;
+    wish.request = gf_buf_bytes(proposal->list ? &whole : &proposal->request);
+    result = request_send(batch, wish);
+    gf_buf_deinit(&whole);
+    return result;
+}
+
 enum gf_message_id gf_admin_request_propose(struct gf_batch *batch,
                                             const struct gf_proposal *proposal,
                                             uint64_t known_version)
@@ -74,10 +109,7 @@ enum gf_message_id gf_admin_request_propose(struct gf_batch *batch,
     enum gf_wish_result result;
 
     GF_ASSERT(is_edit || proposal->kind == GF_PROPOSAL_APPLIED);
-    result = request_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
-                                                  .subject = gf_buf_bytes(&proposal->subject),
-                                                  .request = gf_buf_bytes(&proposal->request),
-                                                  .known_version = is_edit ? known_version : 0});
+    result = proposal_send(batch, proposal, is_edit ? known_version : 0);
     if (result == GF_WISH_DONE)
         return GF_MSG_NONE;
     if (result == GF_WISH_TOO_LARGE)
@@ -139,6 +171,7 @@ void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
         [GF_WISH_NO_FIT] = {.why = "that node has no room for the partition"},
         [GF_WISH_NO_MAJORITY] = {.why = "the partition has no majority"},
         [GF_WISH_TOO_OLD] = {.error = GF_MSG_CLUSTER_VERSION},
+        [GF_WISH_MISFIT] = {.error = GF_MSG_USERS_IN_DOUBT},
     };
     enum gf_wish_result result = gf_bytes_is(call->words[1], "MOVE")    ? move(batch, call)
                                  : gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call)
@@ -194,7 +227,7 @@ void gf_admin_request_receive(struct gf_conn *conn, const struct gf_bytes *words
     struct arrival *arrival;
     uint64_t kind;
 
-    if (count != 7 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RELEASE ||
+    if (count != 7 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_PATCH ||
         !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version) ||
         !gf_bytes_parse_u64(words[6], &wish.known_version)) {
         gf_served_refuse(conn);

@@ -10,6 +10,7 @@
 #include "core/text.h"
 #include "shards/base/partitions/lifecycle.h"
 #include "shards/base/settings/destinations.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/users/history.h"
 #include "shards/execution/clients/access_status.h"
 #include "shards/execution/clients/auth.h"
@@ -20,6 +21,7 @@
 
 #define RETRY_NS 2000000000u
 
+/* `user` is the last: see gf_access_content. */
 static const char *const names[] = {"requirepass", "protected-mode", "second-password", "user"};
 
 static const struct gf_option *row_at(size_t index)
@@ -31,7 +33,7 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 {
     bool restricts = settings->requirepass[0] || settings->renamed_commands[0] ||
                      settings->disabled_commands[0] || settings->tls_port != 0 ||
-                     gf_history_skip(settings->user).size > 0 || settings->aclfile[0];
+                     !gf_history_is_all(settings) || settings->aclfile[0];
 
     if (!restricts || settings->cluster_secret_file[0])
         return GF_OK;
@@ -44,29 +46,55 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 
 /* ---- the file ------------------------------------------------------------------------------ */
 
-static struct gf_buf content_of(const struct gf_worker *worker)
+static struct gf_access_content content_of(const struct gf_worker *worker)
 {
     char number[GF_SETTINGS_VALUE_SIZE];
-    struct gf_buf content = {0};
+    struct gf_access_content content = {0};
 
     for (size_t i = 0; i < GF_COUNT(names); i++) {
         if (!(worker->access.logged & (1u << i)))
             continue;
-        gf_buf_add(&content, gf_bytes_of(names[i]));
-        gf_buf_add(&content, GF_BYTES("\0"));
-        gf_buf_add(&content, gf_settings_value(&worker->settings, row_at(i), number));
-        gf_buf_add(&content, GF_BYTES("\0"));
+        gf_buf_add(&content.head, gf_bytes_of(names[i]));
+        gf_buf_add(&content.head, GF_BYTES("\0"));
+        if (i == GF_COUNT(names) - 1) {
+            content.users = gf_rope_acquire(gf_settings_users(&worker->settings));
+        } else {
+            gf_buf_add(&content.head, gf_settings_value(&worker->settings, row_at(i), number));
+            gf_buf_add(&content.head, GF_BYTES("\0"));
+        }
     }
     return content;
 }
 
+static uint64_t text_digest(const struct gf_buf *text, uint64_t seed)
+{
+    return text->size > 0 ? gf_hash64(text->data, text->size, seed) : 0;
+}
+
+static void digest_publish(struct gf_worker *worker)
+{
+    struct gf_access *access = &worker->access;
+    struct gf_access_content content;
+    struct gf_buf text = {0};
+
+    access->published = access->digest;
+    if (!access->publishes_text)
+        return;
+    content = content_of(worker);
+    gf_access_content_format(&content, &text);
+    access->published = text_digest(&text, worker->server->hash_seed);
+    gf_access_content_deinit(&content);
+    gf_buf_deinit(&text);
+}
+
 static void digest_renew(struct gf_worker *worker)
 {
-    struct gf_buf content = content_of(worker);
+    struct gf_access_content content = content_of(worker);
+    uint64_t seed = worker->server->hash_seed + (content.users ? content.users->digest : 0);
 
-    worker->access.digest =
-        content.size > 0 ? gf_hash64(content.data, content.size, worker->server->hash_seed) : 0;
-    gf_buf_deinit(&content);
+    worker->access.digest = text_digest(&content.head, seed);
+    gf_access_content_deinit(&content);
+    digest_publish(worker);
 }
 
 void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged)
@@ -126,8 +154,7 @@ static uint64_t meaning_of(const struct gf_settings *settings, const struct gf_o
 
 static bool opens_default(const struct gf_settings *own, const struct gf_settings *stored)
 {
-    struct gf_user *wanted =
-        gf_users_entry_parse(gf_users_entry_find(own->user, GF_BYTES("default")));
+    struct gf_user *wanted = gf_users_entry_parse(gf_users_entry_find(own, GF_BYTES("default")));
     struct gf_user *actual = gf_users_make_default(stored);
     bool opens = gf_user_is_open(actual) && !gf_user_is_open(wanted);
 
@@ -214,10 +241,10 @@ void gf_access_init(struct gf_worker *worker)
 
     (void)content_apply(worker->server, &worker->settings, &access->logged); /* it was checked */
     gf_access_drop_replaced(worker);
+    access->is_unconfirmed = access->publishes_text = worker->layout.replicates_settings;
     digest_renew(worker);
     access->stored = gf_access_digest(worker);
     access->has_edits = gf_baseline_has_edits(&worker->server->edits);
-    access->is_unconfirmed = worker->layout.replicates_settings;
 }
 
 uint64_t gf_access_digest(const struct gf_worker *worker)
@@ -229,7 +256,7 @@ uint64_t gf_access_status(const struct gf_worker *worker)
 {
     uint64_t feeds = gf_destinations_mark(worker->destinations) >> (64 - GF_ACCESS_FEED_BITS);
 
-    return gf_access_digest(worker) ^ feeds;
+    return worker->access.published ^ feeds;
 }
 
 static bool logins_agree(uint64_t status, uint64_t other)
@@ -254,11 +281,9 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
 
 static int content_write(struct gf_worker *worker)
 {
-    struct gf_buf content = content_of(worker);
     int error = gf_access_file_write(&worker->access.file, worker->core->driver,
-                                     worker->settings.dir, gf_buf_bytes(&content), true);
+                                     worker->settings.dir, content_of(worker), true);
 
-    gf_buf_deinit(&content);
     worker->access.retry_ns = error == GF_OK ? 0 : worker->core->now_ns + RETRY_NS;
     return error;
 }
@@ -358,15 +383,28 @@ bool gf_access_lacks_common_password(const struct gf_view *view)
 
 /* ---- provisional clients ------------------------------------------------------------------- */
 
+/* The leader's version decides, because a full disk may keep a follower's from rising. */
+static void digest_follow(struct gf_worker *worker, uint8_t leader_version)
+{
+    bool publishes_text = leader_version < 4;
+
+    if (worker->access.publishes_text == publishes_text)
+        return;
+    worker->access.publishes_text = publishes_text;
+    digest_publish(worker);
+}
+
 void gf_access_look(struct gf_worker *worker)
 {
     const struct gf_view *view = &worker->view;
     bool was_unconfirmed = worker->access.is_unconfirmed;
 
+    if (view->leader != GF_NO_SEAT)
+        digest_follow(worker, view->seats[view->leader].version);
     worker->access.is_unconfirmed =
         view->role != GF_ROLE_LEADER &&
         (view->leader == GF_NO_SEAT ||
-         !logins_agree(view->seats[view->leader].status.access, gf_access_digest(worker)));
+         !logins_agree(view->seats[view->leader].status.access, worker->access.published));
     if (!was_unconfirmed || worker->access.is_unconfirmed)
         return;
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;

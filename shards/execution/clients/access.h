@@ -33,6 +33,8 @@ struct gf_access {
     uint32_t logged;     /* a bit for each of the settings that the log has */
     bool is_unconfirmed; /* there is no leader, or it has other values */
     uint64_t digest;     /* of the logged values */
+    uint64_t published;  /* the digest that the nodes compare ... */
+    bool publishes_text; /* ... which before version 4 is that of the whole text */
     uint64_t stored;     /* the digest of the file, on the core that writes it */
     uint64_t retry_ns;   /* ... and when it repeats a write that has failed; or 0 */
     struct gf_access_file file;

@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/text.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/splice.h"
 #include "shards/server.h"
 
@@ -64,25 +65,47 @@ int gf_access_file_read(struct gf_driver *driver, const char *dir, struct gf_buf
     return error;
 }
 
-/* Returns whether the changes are still short enough. */
-static bool change_add(struct gf_access_file *file, struct gf_bytes content)
+void gf_access_content_format(const struct gf_access_content *content, struct gf_buf *out)
 {
-    struct gf_buf splice = {0};
-
-    if (file->changes.size == 0)
-        gf_text_format(&file->changes, "%" PRIu64 " ", digest_of(gf_buf_bytes(&file->content)));
-    gf_splice_write(&splice, gf_buf_bytes(&file->content), content);
-    gf_text_format(&file->changes, "%zu ", splice.size);
-    gf_buf_add(&file->changes, gf_buf_bytes(&splice));
-    gf_buf_deinit(&splice);
-    return file->changes.size <= CHANGES_SIZE_MAX && file->changes.size < content.size;
+    gf_buf_add(out, gf_buf_bytes(&content->head));
+    if (!content->users)
+        return;
+    gf_rope_copy(content->users, (struct gf_rope_range){.size = content->users->size}, out);
+    gf_buf_add(out, GF_BYTES("\0"));
 }
 
-static int whole_write(struct gf_driver *driver, const char *dir, struct gf_bytes content)
+void gf_access_content_deinit(struct gf_access_content *content)
+{
+    gf_buf_deinit(&content->head);
+    gf_rope_release(content->users);
+    content->users = NULL;
+}
+
+/* Returns whether the changes lead to the content now, and are still short enough. */
+static bool change_add(struct gf_access_file *file, const struct gf_access_content *content)
+{
+    struct gf_rope_diff diff = {.before = file->content.users, .after = content->users};
+
+    if (!diff.before || !diff.after || diff.before->size < GF_SPLICE_TEXT_MIN ||
+        !gf_bytes_equal(gf_buf_bytes(&file->content.head), gf_buf_bytes(&content->head)))
+        return false;
+    if (file->changes.size == 0)
+        gf_text_format(&file->changes, "%" PRIu64 " ", file->digest);
+    gf_rope_diff_write_all(diff, content->head.size, 1, &file->changes);
+    return file->changes.size <= CHANGES_SIZE_MAX && file->changes.size < diff.after->size;
+}
+
+static int whole_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir)
 {
     char path[GF_DATADIR_PATH_MAX];
-    int error = driver->ops->file_replace(driver, path_of(dir, WHOLE, path), content);
+    struct gf_buf text = {0};
+    int error;
 
+    gf_access_content_format(&file->content, &text);
+    file->digest = digest_of(gf_buf_bytes(&text));
+    gf_buf_deinit(&file->changes);
+    error = driver->ops->file_replace(driver, path_of(dir, WHOLE, path), gf_buf_bytes(&text));
+    gf_buf_deinit(&text);
     if (error != GF_OK)
         return error;
     error = driver->ops->file_remove(driver, path_of(dir, CHANGES, path));
@@ -90,26 +113,32 @@ static int whole_write(struct gf_driver *driver, const char *dir, struct gf_byte
 }
 
 int gf_access_file_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir,
-                         struct gf_bytes content, bool may_splice)
+                         struct gf_access_content content, bool may_splice)
 {
     char path[GF_DATADIR_PATH_MAX];
+    bool is_spliced = may_splice && change_add(file, &content);
     int error;
 
-    if (may_splice && file->content.size >= GF_SPLICE_TEXT_MIN && change_add(file, content)) {
+    gf_access_content_deinit(&file->content);
+    file->content = content;
+    if (is_spliced)
         error = driver->ops->file_replace(driver, path_of(dir, CHANGES, path),
                                           gf_buf_bytes(&file->changes));
-    } else {
-        error = whole_write(driver, dir, content);
-        gf_buf_deinit(&file->changes);
-    }
-    file->content.size = 0;
-    if (error == GF_OK)
-        gf_buf_add(&file->content, content);
+    else
+        error = whole_write(file, driver, dir);
+    if (error != GF_OK)
+        gf_access_file_deinit(file);
     return error;
+}
+
+void gf_access_file_fold(struct gf_access_file *file, struct gf_driver *driver, const char *dir)
+{
+    if (file->changes.size > 0 && whole_write(file, driver, dir) != GF_OK)
+        gf_access_file_deinit(file);
 }
 
 void gf_access_file_deinit(struct gf_access_file *file)
 {
-    gf_buf_deinit(&file->content);
+    gf_access_content_deinit(&file->content);
     gf_buf_deinit(&file->changes);
 }

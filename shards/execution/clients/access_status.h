@@ -1,7 +1,7 @@
 /* What a node publishes of the settings by which it judges clients: gf_node_status.access.
  *
  * Feeds are among them, because a feed decides who may read its stream. They change only the low
- * bits of gf_access_digest. So a node that lacks only a feed can still confirm its passwords.
+ * bits of the digest. So a node that lacks only a feed can still confirm its passwords.
  */
 #pragma once
 

@@ -40,7 +40,7 @@ static int file_read(struct gf_driver *driver, const char *path, struct gf_buf *
 static void start_add(struct gf_buf *baseline, const struct gf_server *server)
 {
     gf_baseline_add_passwords(baseline, &server->settings);
-    gf_baseline_add_users(baseline, gf_bytes_of(server->settings.user));
+    gf_baseline_add_users(baseline, gf_history_skip(&server->settings));
 }
 
 /* Reads the lines of the file, and apart from them its count of marks. */
@@ -86,7 +86,7 @@ static int baseline_write(const struct gf_server *server, struct gf_driver *driv
     uint64_t seen_count;
     int error = GF_OK;
 
-    gf_text_format(&text, GF_HISTORY_SEEN "%" PRIu64, gf_history_count(logged->user));
+    gf_text_format(&text, GF_HISTORY_SEEN "%" PRIu64, gf_history_count(logged));
     gf_buf_add(&text, gf_buf_bytes(baseline));
     if (has_directory(server) && (lines_read(server, driver, &old, &seen_count) != GF_OK ||
                                   !gf_bytes_equal(gf_buf_bytes(&old), gf_buf_bytes(baseline))))
@@ -117,7 +117,7 @@ static void idle_edits_drop(struct gf_buf *edits, const struct gf_settings *logg
     for (struct gf_bytes rest = gf_buf_bytes(edits); rest.size > 0;) {
         struct gf_bytes entry = gf_text_cut(&rest, '\t'), rules = entry;
         struct gf_bytes name = gf_text_cut(&rules, ' ');
-        struct gf_bytes old = gf_users_entry_find(logged->user, name);
+        struct gf_bytes old = gf_users_entry_find(logged, name);
 
         if (strcmp(gf_history_mark_of(entry).text,
                    gf_history_mark_of(old.size > 0 ? old : name).text) == 0)
@@ -272,7 +272,7 @@ static bool is_aclfile_edited(struct gf_worker *worker, struct gf_buf texts[ORIG
     if (access->aclfile_digest == known_text && access->aclfile_users == known_users)
         return false;
     gf_users_edit_load(&edit, worker->core->driver);
-    gf_baseline_add_users(&texts[ACLFILE], gf_buf_bytes(&edit.setting));
+    gf_baseline_add_users(&texts[ACLFILE], gf_buf_bytes(&edit.entries));
     access->aclfile_users = edit.why.size > 0 ? known_users : users_digest(&texts[ACLFILE]);
     gf_users_edit_deinit(&edit);
     return access->aclfile_users != known_users;
@@ -286,7 +286,7 @@ static void aclfile_follow(struct gf_worker *worker)
     if (is_aclfile_edited(worker, texts)) {
         struct gf_buf merged;
 
-        gf_baseline_add_users(&texts[LOG], gf_history_skip(worker->settings.user));
+        gf_baseline_add_users(&texts[LOG], gf_history_skip(&worker->settings));
         merged = baseline_merge(texts);
         (void)baseline_write(worker->server, worker->core->driver, &worker->settings, &merged);
     }
@@ -327,8 +327,8 @@ int gf_baseline_file_rewritten(const struct gf_worker *worker, const struct gf_s
     if (start->aclfile[0])
         lines_keep(&baseline, worker, false);
     else
-        gf_baseline_add_users(&baseline, gf_bytes_of(start->user));
-    gf_baseline_add_users(&baseline, gf_bytes_of(settings->user));
+        gf_baseline_add_users(&baseline, gf_history_skip(start));
+    gf_baseline_add_users(&baseline, gf_history_skip(settings));
     gf_baseline_add_passwords(&baseline, start);
     gf_baseline_add_passwords(&baseline, settings);
     return baseline_write(worker->server, worker->core->driver, &worker->settings, &baseline);

@@ -65,8 +65,7 @@ static bool bypasses_password(const struct gf_admission *a)
         a->worker->access.is_unconfirmed && a->worker->view.leader != GF_NO_SEAT;
 
     return (a->command->traits & GF_MOVES_LEADER) && !settings->sentinel_password[0] &&
-           (settings->requirepass[0] || gf_history_skip(settings->user).size > 0 ||
-            leader_may_have_one);
+           (settings->requirepass[0] || !gf_history_is_all(settings) || leader_may_have_one);
 }
 
 enum gf_admission_verdict gf_sentinel_mode_check_allowed(struct gf_admission *a)

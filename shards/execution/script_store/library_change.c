@@ -237,12 +237,39 @@ void gf_libraries_rewrite(struct gf_worker *keeper)
         change_record(keeper, waiting);
 }
 
+static const struct gf_library_entry *entry_before(const struct gf_library_set *set,
+                                                   const struct gf_library_entry *entry)
+{
+    struct gf_link *link = entry ? entry->link.prev : set->entries.head.prev;
+
+    return link == &set->entries.head ? NULL : gf_container(link, struct gf_library_entry, link);
+}
+
+static bool set_has(const struct gf_library_set *set, const struct gf_library *library)
+{
+    const struct gf_library_entry *entry = gf_library_set_find(set, library->name);
+
+    return entry && entry->library == library;
+}
+
+/* A core's set is an earlier state of the keeper's, in which new libraries come last. So only a
+ * removal makes it read them all. */
 void gf_libraries_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
 {
+    const struct gf_library_set *wanted = &keeper->catalog->libraries;
+    struct gf_library_set *own = &worker->catalog->libraries;
+    const struct gf_library_entry *at = entry_before(wanted, NULL);
+
     if (worker == keeper)
         return;
-    gf_library_set_clear(&worker->catalog->libraries);
-    gf_library_set_add_all(&worker->catalog->libraries, &keeper->catalog->libraries);
+    while (at && !set_has(own, at->library))
+        at = entry_before(wanted, at);
+    while ((at = gf_library_set_next(wanted, at)))
+        gf_library_set_add(own, at->library);
+    if (own->libraries.count == wanted->libraries.count)
+        return;
+    gf_library_set_clear(own);
+    gf_library_set_add_all(own, wanted);
 }
 
 void gf_libraries_adopted(struct gf_worker *keeper)

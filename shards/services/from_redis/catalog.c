@@ -9,6 +9,7 @@
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
 #include "shards/base/settings/definition.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/services/from_redis/coverage.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/worker.h"
@@ -111,7 +112,7 @@ static struct gf_buf setting_copy(const struct gf_catalog_feed *feed)
 {
     struct gf_buf copy = {0};
 
-    gf_buf_add_text(&copy, worker_of(feed)->settings.search_indexes);
+    gf_buf_add(&copy, gf_rope_flatten(gf_settings_indexes(&worker_of(feed)->settings)));
     return copy;
 }
 

@@ -1,29 +1,33 @@
 /* Which instances of a core cover a key: one look-up for each length that a prefix has.
  *
- * A coverage never changes, so a core that has borrowed a partition may read it. Only its own core
- * acquires and releases it. Its instances are freed after it.
+ * A coverage never changes, so a core that has borrowed a partition may read
+ * it. A change makes a copy, which shares the untouched buckets. Only its own core acquires
+ * and releases a coverage. Its instances are freed after it.
  */
 #pragma once
 
 #include "modules/keyspace/observer.h"
-#include "shards/base/partitions/key_table.h"
 
-struct gf_indexes;
+#define GF_COVERAGE_BUCKETS 128u
+#define GF_COVERAGE_INITIALS (UINT8_MAX + 2) /* each byte, and the empty prefix */
+
 struct gf_instance;
 
 struct gf_coverage {
     struct gf_observer observer; /* all types, and the first bytes of all prefixes */
-    struct gf_bytes initials[UINT8_MAX + 2];
-    struct gf_key_table table;
-    struct gf_coverage_prefix *prefixes; /* owned */
-    uint32_t prefixes_count;
-    size_t *sizes; /* of prefixes: distinct and ascending; owned */
+    struct gf_bytes initials[GF_COVERAGE_INITIALS];
+    char initial_bytes[GF_COVERAGE_INITIALS];
+    uint32_t initial_counts[GF_COVERAGE_INITIALS];           /* of prefixes */
+    uint32_t hash_count, json_count;                         /* of instances */
+    struct gf_coverage_bucket *buckets[GF_COVERAGE_BUCKETS]; /* held; or NULL */
+    struct gf_coverage_size *sizes; /* of prefixes: distinct and ascending; owned */
     uint32_t sizes_count;
     uint32_t holders_count;
 };
 
-/* gf_coverage_create - of the instances that are not dropped; NULL if there is none. */
-struct gf_coverage *gf_coverage_create(const struct gf_indexes *indexes);
+/* Both exchange the caller's hold for one of a copy. Without instances, a coverage is NULL. */
+void gf_coverage_add(struct gf_coverage **coverage, struct gf_instance *instance);
+void gf_coverage_remove(struct gf_coverage **coverage, const struct gf_instance *instance);
 
 /* Both ignore NULL. */
 struct gf_coverage *gf_coverage_acquire(struct gf_coverage *coverage);
@@ -36,7 +40,8 @@ struct gf_coverage_walk {
     uint32_t types; /* a bit for each type that the key may have */
 
     uint32_t size_index;
-    const struct gf_coverage_prefix *next;
+    uint64_t hash; /* of the key's head with the size before that index */
+    const struct gf_coverage_prefix *next, *end;
 };
 
 /* gf_coverage_next - an instance for each prefix that the key has; then NULL. */

@@ -6,13 +6,13 @@
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
 #include "shards/base/settings/definition.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/services/indexes/synonyms_line.h"
 #include "shards/worker.h"
 
-/* At each change, each core reads the whole setting in one go. */
+/* At a start, each core reads the whole setting in one go. */
 #define SETTING_SIZE_MAX (1u << 20)
 #define NAMES_MAX 2048u
 #define FOLD_STEPS 256u /* of a gf_synonyms_update_step */
@@ -25,7 +25,7 @@ void gf_indexes_edit_fail(struct gf_indexes_edit *edit, const char *error)
 
 void gf_indexes_edit_reset(struct gf_indexes_edit *edit)
 {
-    gf_indexes_text_release(edit->setting);
+    gf_rope_release(edit->setting);
     edit->setting = NULL;
     edit->error[0] = '\0';
     edit->is_denied = false;
@@ -62,42 +62,66 @@ bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit)
     return instance && schema_permit(edit, instance->schema, GF_GRANT_READ);
 }
 
-/* Writes the setting with a new line for the name words[0], and without its old one of that
- * kind. Indexes come first.
- *
- * kind       NULL: without any line for that name, and without its aliases
- */
+/* ---- lines ----------------------------------------------------------------------------------- */
+
+static bool is_any_line(struct gf_bytes line)
+{
+    return line.size > 0;
+}
+
+static bool is_definition_line(struct gf_bytes line)
+{
+    return !gf_synonyms_line_is_next(line);
+}
+
+static bool is_alias_line(struct gf_bytes line)
+{
+    return gf_bytes_is(gf_text_cut(&line, ' '), GF_DEFINITION_ALIAS);
+}
+
+/* Of the lines that have `name` as this word. */
+static void lines_remove(struct gf_rope **setting, uint32_t word, struct gf_bytes name,
+                         bool (*goes)(struct gf_bytes line))
+{
+    for (struct gf_rope_line line = {0}; gf_rope_find(*setting, word, name, &line);) {
+        if (!goes(line.text))
+            continue;
+        gf_rope_replace(setting, line.range, GF_BYTES(""), NULL);
+        line.range.size = 0;
+    }
+}
+
+/* The setting without the lines of a name, and without its aliases. */
+static void setting_remove(struct gf_indexes_edit *edit, struct gf_bytes name)
+{
+    edit->setting = gf_rope_acquire(gf_settings_indexes(&edit->worker->settings));
+    lines_remove(&edit->setting, 1, name, is_any_line);
+    lines_remove(&edit->setting, 2, name, is_alias_line);
+}
+
+/* The setting with a new definition of words[0]. An index keeps its place, or else comes first.
+ * An alias comes last, and so behind its index. */
 static void setting_put(struct gf_indexes_edit *edit, const char *kind,
                         const struct gf_bytes *words, uint32_t count)
 {
-    struct gf_bytes rest = gf_bytes_of(edit->worker->settings.search_indexes);
-    bool is_written = kind && gf_bytes_is(gf_bytes_of(kind), GF_DEFINITION_INDEX);
-    struct gf_definition it = {.wants_names_only = true};
-    struct gf_buf text = {0};
-    uint32_t others_count = 0;
+    bool is_new = !gf_indexes_find(edit->worker, words[0]);
+    struct gf_rope_line old = {0};
+    struct gf_buf line = {0};
 
-    if (is_written)
-        gf_definition_write(&text, kind, words, count);
-    while (gf_definition_next(&rest, &it)) {
-        bool has_name = gf_bytes_equal(it.words[0], words[0]);
-        bool is_synonyms = gf_bytes_is(it.kind, GF_DEFINITION_SYNONYMS);
-        bool is_its_alias =
-            gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) && gf_bytes_equal(it.words[1], words[0]);
-        bool goes = kind ? has_name && !is_synonyms : has_name || is_its_alias;
-
-        if (!goes) {
-            gf_buf_add(&text, it.line);
-            gf_buf_add_text(&text, ";");
-            others_count += !has_name && !is_synonyms;
-        }
-    }
-    if (kind && !is_written)
-        gf_definition_write(&text, kind, words, count);
-    if (kind && (others_count >= NAMES_MAX || text.size > SETTING_SIZE_MAX))
-        gf_indexes_edit_fail(edit, TOO_MANY);
+    edit->setting = gf_rope_acquire(gf_settings_indexes(&edit->worker->settings));
+    if (!is_new)
+        (void)gf_rope_find(edit->setting, 1, words[0], &old);
+    lines_remove(&edit->setting, 1, words[0], is_definition_line);
+    gf_definition_write(&line, kind, words, count);
+    if (is_alias_line(gf_buf_bytes(&line)))
+        gf_rope_append(&edit->setting, gf_buf_bytes(&line));
     else
-        edit->setting = gf_indexes_text_create(&(struct gf_bytes){text.data, text.size}, 1, NULL);
-    gf_buf_deinit(&text);
+        gf_rope_replace(&edit->setting, (struct gf_rope_range){.offset = old.range.offset},
+                        gf_buf_bytes(&line), NULL);
+    gf_buf_deinit(&line);
+    if (edit->worker->indexes->names.count + is_new > NAMES_MAX ||
+        edit->setting->size > SETTING_SIZE_MAX)
+        gf_indexes_edit_fail(edit, TOO_MANY);
 }
 
 /* ---- indexes --------------------------------------------------------------------------------- */
@@ -144,12 +168,12 @@ void gf_indexes_edit_drop(struct gf_indexes_edit *edit)
     const struct gf_schema *schema = schema_find(edit);
 
     if (schema)
-        setting_put(edit, NULL, &schema->name, 1);
+        setting_remove(edit, schema->name);
 }
 
 void gf_indexes_edit_drop_all(struct gf_indexes_edit *edit)
 {
-    edit->setting = gf_indexes_text_create(NULL, 0, NULL);
+    edit->setting = gf_rope_create(GF_ROPE_DEFINITIONS);
 }
 
 /* ---- aliases --------------------------------------------------------------------------------- */
@@ -190,7 +214,7 @@ void gf_indexes_edit_remove_alias(struct gf_indexes_edit *edit)
     if (!is_alias(edit, edit->words[0]))
         gf_indexes_edit_fail(edit, "Alias does not exist");
     else if (gf_indexes_edit_permit(edit, edit->words[0]))
-        setting_put(edit, NULL, edit->words, 1);
+        setting_remove(edit, edit->words[0]);
 }
 
 /* ---- synonyms -------------------------------------------------------------------------------- */
@@ -204,14 +228,11 @@ static const char *group_add(struct gf_indexes_edit *edit, struct gf_synonyms_li
 
     gf_synonyms_line_find(line);
     error = gf_synonyms_line_add(line, group, &added, &offset);
-    if (!error && line->setting.size + added.size > SETTING_SIZE_MAX)
+    if (!error && line->setting->size + added.size > SETTING_SIZE_MAX)
         error = TOO_MANY;
-    if (!error) {
-        const struct gf_bytes pieces[] = {gf_text_head(line->setting, offset), gf_buf_bytes(&added),
-                                          gf_text_skip(line->setting, offset)};
-
-        edit->setting = gf_indexes_text_create(pieces, GF_COUNT(pieces), line->pace);
-    }
+    if (!error)
+        gf_rope_replace(&edit->setting, (struct gf_rope_range){.offset = offset},
+                        gf_buf_bytes(&added), line->pace);
     gf_buf_deinit(&added);
     return error;
 }
@@ -219,13 +240,12 @@ static const char *group_add(struct gf_indexes_edit *edit, struct gf_synonyms_li
 void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit, struct gf_pace *pace)
 {
     struct gf_synonyms_update update = {.words = edit->words + 1, .count = edit->words_count - 1};
-    struct gf_synonyms_line line = {
-        .setting = gf_indexes_text_bytes(gf_indexes_text_of(&edit->worker->settings)),
-        .pace = pace};
+    struct gf_synonyms_line line = {.pace = pace};
     const struct gf_schema *schema = schema_find(edit);
 
     if (!schema)
         return;
+    line.setting = edit->setting = gf_rope_acquire(gf_settings_indexes(&edit->worker->settings));
     line.index = gf_schema_acquire(schema)->name;
     while (gf_synonyms_update_step(&update))
         gf_pace_step(pace, FOLD_STEPS);

@@ -4,7 +4,7 @@
 #include "modules/index/schema.h"
 
 struct gf_command;
-struct gf_indexes_text;
+struct gf_rope;
 struct gf_pace;
 struct gf_worker;
 
@@ -14,7 +14,7 @@ struct gf_indexes_edit {
     const struct gf_command *command;
     const struct gf_bytes *words; /* of the request, behind the command's name */
     uint32_t words_count;
-    struct gf_indexes_text *setting;  /* out, unless there is an error; held */
+    struct gf_rope *setting;          /* out, unless there is an error; held */
     char error[GF_SCHEMA_ERROR_SIZE]; /* out: the whole reply; or empty */
     bool is_denied;                   /* out: the error is that the index has keys of others */
 };

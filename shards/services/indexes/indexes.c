@@ -8,7 +8,8 @@
 #include "core/text.h"
 #include "modules/aggregate/index_filter.h"
 #include "shards/base/settings/definition.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
+#include "shards/base/settings/rope_diff.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/lookout.h"
@@ -21,9 +22,9 @@
 #define TICK_INSTANCES 32u /* idle ones that one tick looks at */
 
 struct gf_index_name {
-    struct gf_key_node node; /* first */
-    struct gf_index_name *older;
-    struct gf_instance *instance;
+    struct gf_key_node node;      /* first */
+    struct gf_instance *instance; /* NULL: it is an alias ... */
+    struct gf_bytes target;       /* ... for this name; in `text` */
     struct gf_synonyms *synonyms; /* held; or NULL */
     uint64_t changes_count;       /* gf_indexes.changes_count when a query last looked for them */
     char text[];
@@ -36,45 +37,65 @@ static uint64_t hash_of(struct gf_bytes text)
     return gf_hash64(text.data, text.size, 0);
 }
 
-static struct gf_index_name *name_find(const struct gf_index_names *names, struct gf_bytes text)
+static struct gf_index_name *name_find(const struct gf_key_table *names, struct gf_bytes text)
 {
-    struct gf_key_node *node = gf_key_table_find(&names->table, 0, hash_of(text), text);
+    struct gf_key_node *node = gf_key_table_find(names, 0, hash_of(text), text);
 
     return node ? gf_container(node, struct gf_index_name, node) : NULL;
 }
 
-static struct gf_instance *names_find(const struct gf_index_names *names, struct gf_bytes text)
+static bool needs_stamps(const struct gf_instance *instance)
 {
-    const struct gf_index_name *name = name_find(names, text);
-
-    return name ? name->instance : NULL;
+    return instance->first_schema->skips_initial_scan && !instance->first_schema->is_json;
 }
 
-static void names_add(struct gf_index_names *names, struct gf_bytes text,
-                      struct gf_instance *instance)
+static void name_add(struct gf_indexes *indexes, struct gf_bytes text, struct gf_instance *instance,
+                     struct gf_bytes target)
 {
-    struct gf_index_name *name = gf_alloc(GF_MEMORY_OTHER, sizeof(*name) + text.size);
+    struct gf_index_name *name = gf_alloc(GF_MEMORY_OTHER, sizeof(*name) + text.size + target.size);
 
     *name = (struct gf_index_name){.node = {.hash = hash_of(text), .key = {name->text, text.size}},
-                                   .older = names->newest,
-                                   .instance = instance};
+                                   .instance = instance,
+                                   .target = {name->text + text.size, target.size}};
     memcpy(name->text, text.data, text.size);
-    gf_key_table_add(&names->table, &name->node);
-    names->newest = name;
+    memcpy(name->text + text.size, target.data, target.size);
+    gf_key_table_add(&indexes->names, &name->node);
+    if (!instance)
+        return;
+    gf_coverage_add(&indexes->coverage, instance);
+    indexes->skipping_count += needs_stamps(instance);
+}
+
+/* Drops its instance. NULL is fine. */
+static void name_remove(struct gf_indexes *indexes, struct gf_index_name *name)
+{
+    if (!name)
+        return;
+    if (name->instance) {
+        indexes->skipping_count -= needs_stamps(name->instance);
+        gf_coverage_remove(&indexes->coverage, name->instance);
+        gf_instance_drop(name->instance);
+    }
+    gf_key_table_remove(&indexes->names, &name->node);
+    gf_synonyms_release(name->synonyms);
+    gf_free(GF_MEMORY_OTHER, name);
 }
 
 struct gf_instance *gf_indexes_find(const struct gf_worker *worker, struct gf_bytes name)
 {
-    return names_find(&worker->indexes->names, name);
+    const struct gf_index_name *known = name_find(&worker->indexes->names, name);
+
+    if (known && !known->instance)
+        known = name_find(&worker->indexes->names, known->target);
+    return known ? known->instance : NULL;
 }
 
 /* A new list points into the setting, which is held here until the list is complete. */
 static struct gf_synonyms *synonyms_renew(struct gf_indexes *indexes, struct gf_bytes index,
                                           struct gf_pace *pace)
 {
-    struct gf_indexes_text *setting = gf_indexes_text_acquire(indexes->setting);
-    struct gf_synonyms_line line = {
-        .setting = gf_indexes_text_bytes(setting), .index = index, .pace = pace};
+    struct gf_rope *setting = gf_rope_acquire(indexes->setting);
+    struct gf_synonyms_line line = {.setting = setting, .index = index, .pace = pace};
     uint64_t changes_count = indexes->changes_count;
     struct gf_synonyms *synonyms;
     struct gf_index_name *name;
@@ -88,7 +109,7 @@ static struct gf_synonyms *synonyms_renew(struct gf_indexes *indexes, struct gf_
         name->changes_count = changes_count;
     }
     gf_synonyms_line_read(synonyms, pace);
-    gf_indexes_text_release(setting);
+    gf_rope_release(setting);
     return synonyms;
 }
 
@@ -118,24 +139,6 @@ struct gf_instance *gf_indexes_next(const struct gf_indexes *indexes,
     return NULL;
 }
 
-/* Drops the instances that the new names do not have. */
-static void names_replace(struct gf_indexes *indexes, struct gf_index_names names)
-{
-    struct gf_index_name *old;
-
-    while ((old = indexes->names.newest)) {
-        if (names_find(&names, old->instance->schema->name) != old->instance)
-            gf_instance_drop(old->instance);
-        indexes->names.newest = old->older;
-        gf_key_table_remove(&indexes->names.table, &old->node);
-        gf_synonyms_release(old->synonyms);
-        gf_free(GF_MEMORY_OTHER, old);
-    }
-    indexes->names = names;
-    gf_coverage_release(indexes->coverage);
-    indexes->coverage = gf_coverage_create(indexes);
-}
-
 /* ---- SKIPINITIALSCAN ------------------------------------------------------------------------- */
 
 /* A log may bring a definition after writes that were made later. Those must not be skipped. */
@@ -160,25 +163,21 @@ static void scan_skip(struct gf_instance *instance)
 /* A hash that no walk has adopted tells of its changes only by a stamp. */
 static void stamps_look(struct gf_worker *worker)
 {
-    bool wants = worker->heap->observers_count > 0 ||
+    bool wants = worker->heap->observers_count > 0 || worker->indexes->skipping_count > 0 ||
                  gf_eviction_is_lrm((enum gf_eviction_policy)worker->settings.maxmemory_policy);
 
-    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));)
-        wants |= it->schema->skips_initial_scan && !it->schema->is_json;
     gf_events_stamp(&worker->events, wants);
 }
 
 /* ---- the setting ----------------------------------------------------------------------------- */
 
 /* A definition that this release cannot use stays in the setting, for a release that can. */
-static struct gf_instance *instance_for(struct gf_worker *worker, const struct gf_definition *it)
+static struct gf_instance *instance_for(struct gf_worker *worker, const struct gf_definition *it,
+                                        struct gf_instance *old)
 {
-    struct gf_instance *old = gf_indexes_find(worker, it->words[0]);
     char error[GF_SCHEMA_ERROR_SIZE] = "it is neither an index nor an alias";
     const struct gf_schema *schema = NULL;
 
-    if (old && old->id == hash_of(it->line))
-        return old;
     if (gf_bytes_is(it->kind, GF_DEFINITION_INDEX))
         schema = gf_schema_create(it->words, it->words_count, error);
     if (schema && gf_index_filter_check(schema, error)) {
@@ -199,55 +198,72 @@ static struct gf_instance *instance_for(struct gf_worker *worker, const struct g
     return NULL;
 }
 
-static void definitions_apply(struct gf_worker *worker, struct gf_bytes rest)
+/* Returns whether the line defines its name, which then has replaced `old`. */
+static bool definition_apply(struct gf_worker *worker, struct gf_bytes line,
+                             struct gf_index_name *old)
 {
-    struct gf_index_names names = {0};
+    struct gf_instance *known = old ? old->instance : NULL;
     struct gf_definition it = {0};
+    bool is_usable = false;
 
-    while (gf_definition_next(&rest, &it)) {
-        struct gf_index_name *known = name_find(&names, it.words[0]);
-        struct gf_instance *instance;
+    if (known && known->id == hash_of(line))
+        return true;
+    while (gf_definition_next(&line, &it)) {
+        bool is_alias = gf_bytes_is(it.kind, GF_DEFINITION_ALIAS);
+        struct gf_instance *instance = is_alias ? NULL : instance_for(worker, &it, known);
 
-        it.wants_names_only = gf_synonyms_line_is_next(rest);
-        if (known)
-            continue;
-        instance = gf_bytes_is(it.kind, GF_DEFINITION_ALIAS) ? names_find(&names, it.words[1])
-                                                             : instance_for(worker, &it);
-        if (instance)
-            names_add(&names, it.words[0], instance);
+        is_usable = is_alias || instance;
+        if (is_alias || (instance && instance != known)) {
+            name_remove(worker->indexes, old);
+            name_add(worker->indexes, it.words[0], instance, is_alias ? it.words[1] : GF_BYTES(""));
+        }
     }
-    names_replace(worker->indexes, names);
+    return is_usable;
 }
 
-/* Returns whether an index or alias has changed. */
-static bool setting_take(struct gf_indexes *indexes, struct gf_indexes_text *setting)
+/* The first usable line with a name defines it. */
+static void name_follow(struct gf_worker *worker, struct gf_bytes name)
 {
-    uint64_t old_hash = indexes->setting_hash;
+    struct gf_indexes *indexes = worker->indexes;
+    struct gf_index_name *old = name_find(&indexes->names, name);
 
-    if (indexes->setting == setting)
-        return false;
-    gf_indexes_text_release(indexes->setting);
-    indexes->setting = gf_indexes_text_acquire(setting);
-    indexes->changes_count++;
-    indexes->setting_hash = 1;
-    for (struct gf_bytes rest = gf_indexes_text_bytes(setting); rest.size > 0;) {
-        struct gf_bytes line = gf_text_cut(&rest, ';');
-
-        if (!gf_synonyms_line_is_next(line))
-            indexes->setting_hash = gf_hash64(line.data, line.size, indexes->setting_hash);
+    for (struct gf_rope_line line = {0}; gf_rope_find(indexes->setting, 1, name, &line);) {
+        if (!gf_synonyms_line_is_next(line.text) && definition_apply(worker, line.text, old))
+            return;
     }
-    return indexes->setting_hash != old_hash;
+    name_remove(indexes, old);
+}
+
+static void line_follow(void *worker, struct gf_bytes line)
+{
+    struct gf_definition it = {.wants_names_only = true};
+
+    if (gf_synonyms_line_is_next(line))
+        return;
+    while (gf_definition_next(&line, &it))
+        name_follow(worker, it.words[0]);
+}
+
+/* Takes over the caller's hold. */
+static void setting_take(struct gf_worker *worker, struct gf_rope *setting)
+{
+    struct gf_rope *old = worker->indexes->setting;
+
+    worker->indexes->setting = setting;
+    worker->indexes->changes_count++;
+    gf_rope_diff_visit(old, setting, line_follow, worker);
+    gf_rope_release(old);
 }
 
 void gf_indexes_apply_settings(struct gf_worker *worker)
 {
-    struct gf_indexes_text *setting = gf_indexes_text_of(&worker->settings);
+    struct gf_rope *setting = gf_settings_indexes(&worker->settings);
     struct gf_indexes *indexes = worker->indexes;
     uint64_t serial = indexes->serial;
 
-    if (!indexes->has_left && setting_take(indexes, setting)) {
+    if (!indexes->has_left && indexes->setting != setting) {
         gf_readiness_look(worker); /* a start that is over does not wait for a new index */
-        definitions_apply(worker, gf_indexes_text_bytes(setting));
+        setting_take(worker, gf_rope_acquire(setting));
         gf_readiness_look(worker);
         gf_events_want(&worker->events, &indexes->sink, indexes->coverage ? GF_EVENT_CHANGED : 0);
     }
@@ -326,7 +342,7 @@ static void swaps_look(struct gf_worker *worker)
 void gf_indexes_tick(struct gf_worker *worker)
 {
     struct gf_indexes *indexes = worker->indexes;
-    uint32_t period = 1 + indexes->names.table.count / TICK_INSTANCES;
+    uint32_t period = 1 + indexes->names.count / TICK_INSTANCES;
     uint64_t turn = indexes->ticks_count++;
 
     swaps_look(worker);
@@ -349,7 +365,8 @@ void gf_indexes_tick(struct gf_worker *worker)
 void gf_indexes_leave(struct gf_worker *worker)
 {
     worker->indexes->has_left = true;
-    names_replace(worker->indexes, (struct gf_index_names){0});
+    setting_take(worker, gf_rope_create(GF_ROPE_DEFINITIONS));
+    GF_ASSERT(worker->indexes->names.count == 0);
 }
 
 bool gf_indexes_are_quiet(const struct gf_worker *worker)
@@ -389,6 +406,6 @@ void gf_indexes_deinit(struct gf_worker *worker)
     gf_tasks_deinit(&worker->indexes->tasks);
     gf_free(GF_MEMORY_OTHER, worker->indexes->lookouts);
     gf_free(GF_MEMORY_OTHER, worker->indexes->stamps);
-    gf_indexes_text_release(worker->indexes->setting);
+    gf_rope_release(worker->indexes->setting);
     gf_free(GF_MEMORY_OTHER, worker->indexes);
 }

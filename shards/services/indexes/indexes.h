@@ -10,28 +10,22 @@
 
 struct gf_exec;
 
-/* Of indexes and aliases. */
-struct gf_index_names {
-    struct gf_key_table table;
-    struct gf_index_name *newest; /* a list; owned */
-};
-
 struct gf_indexes {
     struct gf_tasks tasks;
-    struct gf_list instances;        /* gf_instance.link; dropped ones, too, until they are freed */
-    struct gf_list edits;            /* on the keeper: those that wait, behind the one that runs */
-    struct gf_indexes_text *setting; /* that the names follow; held; NULL at first */
-    struct gf_index_names names;
+    struct gf_list instances;     /* gf_instance.link; dropped ones, too, until they are freed */
+    struct gf_list edits;         /* on the keeper: those that wait, behind the one that runs */
+    struct gf_rope *setting;      /* that the names follow; held; NULL at first */
+    struct gf_key_table names;    /* of indexes and aliases; owned */
     struct gf_coverage *coverage; /* held; NULL without an index */
     struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
     struct gf_linker linker;
     struct gf_event_sink sink; /* hears of SWAPDB, and of the writes after it */
     uint64_t serial;           /* of the newest instance */
     uint64_t ticks_count;
-    uint64_t hold_seen_ns;  /* backlog.h */
-    uint64_t setting_hash;  /* of `setting`, without its synonyms */
-    uint64_t changes_count; /* of `setting` */
-    uint64_t backlog_size;  /* of all instances */
+    uint64_t hold_seen_ns;   /* backlog.h */
+    uint32_t skipping_count; /* indexes of hashes with SKIPINITIALSCAN */
+    uint64_t changes_count;  /* of `setting` */
+    uint64_t backlog_size;   /* of all instances */
     uint64_t backlog_size_max;
     uint64_t stamp;         /* counts the changes that writers have made */
     uint64_t *stamps;       /* of the last one, by the hash of its key (marks.c); or NULL; owned */

@@ -278,6 +278,7 @@ struct gf_instance *gf_instance_create(struct gf_worker *worker, const struct gf
 
     *instance = (struct gf_instance){
         .schema = schema,
+        .first_schema = gf_schema_acquire(schema),
         .id = id,
         .name_hash = gf_hash64(schema->name.data, schema->name.size, 0),
         .filled_count = schema->fields_count,
@@ -327,6 +328,7 @@ void gf_instance_destroy(struct gf_instance *instance)
     gf_timer_stop(instance->worker->core, &instance->delay);
     gf_list_remove(&instance->link);
     gf_schema_release(instance->schema);
+    gf_schema_release(instance->first_schema);
     gf_free(GF_MEMORY_OTHER, instance->marks);
     gf_free(GF_MEMORY_OTHER, instance);
 }

@@ -31,10 +31,11 @@ enum gf_pass_result {
 #define GF_INDEX_STARVED "OOM the index is incomplete, because there is no memory for it"
 
 struct gf_instance {
-    const struct gf_schema *schema; /* held; acquire it to keep it over a pause */
-    uint64_t id;                    /* a hash of the definition: the same on all cores and nodes */
-    uint64_t name_hash;             /* the same, but FT.ALTER does not change it */
-    struct gf_index *index;         /* owned; outside the gate it may be NULL */
+    const struct gf_schema *schema;       /* held; acquire it to keep it over a pause */
+    const struct gf_schema *first_schema; /* held: coverages point at its prefixes */
+    uint64_t id;            /* a hash of the definition: the same on all cores and nodes */
+    uint64_t name_hash;     /* the same, but FT.ALTER does not change it */
+    struct gf_index *index; /* owned; outside the gate it may be NULL */
 
     struct gf_worker *worker;
     struct gf_link link;        /* gf_indexes.instances */

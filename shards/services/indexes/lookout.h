@@ -31,8 +31,9 @@ struct gf_lookout {
     uint64_t cursor; /* of that walk */
 
     /* These go with the partition when it is lent. */
-    uint64_t swap_slots; /* of the SWAPDBs that no marks know of yet */
-    bool is_swapping;    /* until their backfills end; counts in gf_server.index_swaps_count */
+    uint64_t swap_slots;   /* of the SWAPDBs that no marks know of yet */
+    bool may_have_preview; /* else no instance hides the partition, or defers its keys */
+    bool is_swapping;      /* until their backfills end; counts in gf_server.index_swaps_count */
     /* What the last has brought, if that can be backfilled. It is only compared. */
     const struct gf_keyspace *swapped;
 };

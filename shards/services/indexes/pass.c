@@ -350,6 +350,7 @@ static bool partition_hide(struct pass *pass)
     if (!marks->is_hidden && marks_hold(marks)) {
         marks->is_hidden = gf_index_hide_partition(pass->instance->index, marks->partition);
         pass->is_starved |= !marks->is_hidden;
+        marks->lookout->may_have_preview = true;
     }
     return marks->is_hidden;
 }
@@ -540,6 +541,7 @@ static void preview_index(struct pass *pass, struct gf_bytes key)
             return;
         gf_marks_add_deferred(marks, key);
         marks->deferred_size += was_deferred ? 0 : size;
+        marks->lookout->may_have_preview = true;
     }
     gf_index_retire(pass->instance->index, key, &pass->task->pace);
 }

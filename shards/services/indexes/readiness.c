@@ -88,10 +88,14 @@ static void preview_report(struct gf_worker *worker, uint32_t place)
 {
     uint16_t id = worker->owned[place];
     struct gf_preview_report report = {.is_indexed = preview_look(worker, place)};
+    struct gf_lookout *lookout = &worker->indexes->lookouts[place];
+    bool may_owe = lookout->may_have_preview;
 
-    for (struct gf_instance *it = NULL; (it = gf_indexes_next(worker->indexes, it));) {
+    lookout->may_have_preview = false;
+    for (struct gf_instance *it = NULL; may_owe && (it = gf_indexes_next(worker->indexes, it));) {
         const struct gf_marks *marks = &it->marks[place];
 
+        lookout->may_have_preview |= marks->is_hidden || marks->deferred_size > 0;
         report.owed_size += marks->deferred_size;
         report.has_documents |=
             marks->is_hidden && (marks->deferred_size > 0 ||

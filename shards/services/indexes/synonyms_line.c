@@ -37,20 +37,20 @@ bool gf_synonyms_line_is_next(struct gf_bytes rest)
 
 void gf_synonyms_line_find(struct gf_synonyms_line *line)
 {
-    struct gf_buf head = {0};
+    struct gf_rope_line it = {0};
 
     GF_ASSERT(!line->groups.data);
-    gf_buf_add_text(&head, GF_DEFINITION_SYNONYMS);
-    gf_definition_write_word(&head, line->index);
-    gf_buf_add_text(&head, " ");
-    for (struct gf_bytes rest = line->setting; rest.size > 0 && !line->groups.data;) {
-        struct gf_bytes it = gf_text_cut(&rest, ';');
+    while (!line->groups.data && gf_rope_find(line->setting, 1, line->index, &it)) {
+        struct gf_bytes rest = it.text;
 
-        if (begins_with(it, gf_buf_bytes(&head)))
-            line->groups = gf_text_skip(it, head.size - 1);
-        gf_pace_step(line->pace, 1 + (uint32_t)(it.size / GF_PACE_STEP_SIZE));
+        if (!gf_synonyms_line_is_next(rest))
+            continue;
+        rest = gf_text_skip(rest, strlen(GF_DEFINITION_SYNONYMS));
+        (void)word_take(&rest, line->pace);
+        if (rest.size > 0)
+            line->groups = rest;
+        line->offset = it.range.offset + it.text.size - rest.size;
     }
-    gf_buf_deinit(&head);
     for (struct gf_bytes rest = line->groups; rest.size > 0; line->words_count++)
         (void)word_take(&rest, line->pace);
     if (line->groups.data)
@@ -135,13 +135,15 @@ const char *gf_synonyms_line_add(const struct gf_synonyms_line *line,
                                  const struct gf_synonyms *group, struct gf_buf *added,
                                  size_t *ret_offset)
 {
-    struct gf_bytes setting = line->setting, terms = terms_find(line, group->words[0]);
-    struct gf_bytes grown = terms.data ? terms : line->groups.data ? line->groups : setting;
+    struct gf_bytes terms = terms_find(line, group->words[0]);
+    struct gf_bytes grown = terms.data ? terms : line->groups;
     const char *error;
 
-    GF_ASSERT(setting.size > 0 && group->words_count == group->terms_count + 2);
+    GF_ASSERT(line->setting->size > 0 && group->words_count == group->terms_count + 2);
     if (!line->groups.data) {
-        gf_buf_add_text(added, setting.data[setting.size - 1] == ';' ? "" : ";");
+        struct gf_rope_line last = gf_rope_line_at(line->setting, line->setting->size - 1);
+
+        gf_buf_add_text(added, last.range.size > last.text.size ? "" : ";");
         gf_buf_add_text(added, GF_DEFINITION_SYNONYMS);
         gf_definition_write_word(added, line->index);
     }
@@ -150,6 +152,7 @@ const char *gf_synonyms_line_add(const struct gf_synonyms_line *line,
     error = terms_write(line, group, terms, added);
     if (!terms.data)
         gf_buf_add_text(added, line->groups.data ? " " : " ;");
-    *ret_offset = (size_t)(grown.data - setting.data) + grown.size;
+    *ret_offset = grown.data ? line->offset + (size_t)(grown.data - line->groups.data) + grown.size
+                             : line->setting->size;
     return error;
 }

@@ -7,15 +7,18 @@
 
 #include "core/buf.h"
 #include "modules/index/synonyms.h"
+#include "shards/base/settings/rope.h"
 
 /* gf_synonyms_line_is_next - whether this part of the setting begins with such a line. */
 bool gf_synonyms_line_is_next(struct gf_bytes rest);
 
 struct gf_synonyms_line {
-    struct gf_bytes setting, index;
+    const struct gf_rope *setting;
+    struct gf_bytes index;
     struct gf_pace *pace;
     /* Of gf_synonyms_line_find: */
     struct gf_bytes groups; /* the words behind the index, each after a space; no data: no line */
+    size_t offset;          /* of `groups` in the setting */
     size_t words_count;
     uint64_t hash;
 };

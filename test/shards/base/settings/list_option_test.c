@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "core/error.h"
-#include "shards/base/settings/indexes_text.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/settings/settings.h"
 
 static int set(struct gf_settings *settings, struct gf_bytes value)
@@ -13,7 +13,7 @@ static int set(struct gf_settings *settings, struct gf_bytes value)
                            sizeof(why));
 }
 
-Test(indexes_text, a_copy_of_the_settings_holds_the_same_text)
+Test(list_option, a_copy_of_the_settings_holds_the_same_text)
 {
     struct gf_settings first, second;
 
@@ -25,7 +25,7 @@ Test(indexes_text, a_copy_of_the_settings_holds_the_same_text)
     cr_expect_eq(set(&first, GF_BYTES("alias\0a i;")), GF_EINVAL);
     cr_assert_eq(set(&first, GF_BYTES("")), GF_OK);
     gf_settings_deinit(&first);
-    cr_expect_str_eq(second.search_indexes, "alias a i;");
-    cr_expect_eq(gf_indexes_text_of(&second)->holders_count, 1);
+    cr_expect_str_eq(gf_rope_flatten(gf_settings_indexes(&second)).data, "alias a i;");
+    cr_expect_eq(gf_settings_indexes(&second)->holders_count, 1);
     gf_settings_deinit(&second);
 }
