@@ -81,8 +81,8 @@ static bool row_is_in(const struct gf_command *row, const struct category *categ
         return named > 0;
     if (strcmp(category->name, "@slow") == 0)
         return (row->flags & GF_FAST) == 0;
-    if (category->flags == GF_READ && (row->flags & GF_ADMIN))
-        return false; /* +@read must not grant DEBUG DIGEST */
+    if ((category->flags & (GF_READ | GF_WRITE)) && (row->flags & GF_ADMIN))
+        return false; /* +@read must not grant DEBUG DIGEST, nor +@write SITE.LINK */
     if ((row->flags & category->flags) != 0)
         return true;
     /* A container only leads to its subcommands; the group says what those do. */

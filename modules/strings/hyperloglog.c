@@ -354,6 +354,7 @@ static const struct gf_command commands[] = {
         .name = "PFDEBUG", .run = pfdebug, .flags = GF_WRITE | GF_GROWS | GF_ADMIN, .arity = 3,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_ACCESS,
         .since = "2.8.9", .group = "hyperloglog", .complexity = "O(1): there are 16384 registers",
+        .categories = "@write", /* as in Redis */
         .summary = "GETREG, DECODE, ENCODING and TODENSE: what a HyperLogLog looks like inside.",
         GF_ARGS({.name = "subcommand", .type = GF_ARG_STRING},
                 {.name = "key", .type = GF_ARG_KEY}),

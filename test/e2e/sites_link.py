@@ -216,6 +216,18 @@ class Access(SitesCase):
         east.ask("SET", "s:a", 1)
         settle(east, west)
 
+    def test_a_link_is_not_for_writers_or_strangers(self):
+        east, west = self.site(), self.site()
+        link(east, west)
+        client = self.enterContext(east.client())
+        for rights in "~* +@read +@write", "~* +@all -@write", "~other:* +@all", "%R~* +@all":
+            east.ask("ACL", "SETUSER", "limited", "reset", "on", "nopass", *rights.split())
+            client.call("AUTH", "limited", "any")
+            for words in link_to(west), ("SITE.UNLINK",), ("SITE.HELLO", PREFIX, 0, 0), ("SITE.MERGE", PREFIX, 0, 0, 0, ""):
+                self.refuses(client, words, "NOPERM")
+        east.ask("ACL", "SETUSER", "limited", "reset", "on", "nopass", f"~{PREFIX}*", "+site.unlink")
+        self.assertEqual(client.call("SITE.UNLINK"), resp.OK)
+
     def test_tls(self):
         tls, foreign = certificates.Setup(), certificates.Setup()
         ports = [free_port() for _ in range(3)]

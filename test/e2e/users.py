@@ -71,6 +71,15 @@ class Paths:
     def blocked_count(self):
         return sum(int(info(node, "clients")["blocked_clients"]) for node in self.nodes)
 
+    def test_a_feed_is_not_for_writers_or_strangers(self):
+        create, drop = ("FEED.CREATE", "changes", "PREFIX", "app:"), ("FEED.DROP", "changes")
+        self.assertEqual(self.admin.call(*create), OK)
+        self.addCleanup(self.admin.call, *drop)
+        for rules in "~* +@read +@write", "~* +@all -@write", "~app:* +@all", "~changes +@all":
+            for words in create, drop:
+                self.assertError(self.log_in(rules).call(*words), "^NOPERM")
+        self.assertEqual(self.log_in("%R~app:* ~changes +feed.drop").call(*drop), OK)
+
     def test_a_user_who_may_do_nothing(self):
         docs = self.connect()
         docs.call("HELLO", 3)
@@ -248,6 +257,18 @@ class OneNode(Paths, Case):
     def setUpClass(cls):
         cls.server = cls.enterClassContext(start_server("--enable-debug-command", "yes"))
         cls.nodes = [cls.server]
+
+    def test_no_category_of_applications_has_a_command_that_administers(self):
+        as_in_redis = {"pfdebug": {"@write", "@hyperloglog"}, "pfselftest": {"@hyperloglog"}, "lastsave": {"@fast"},
+                       "role": {"@fast"}, **{f"client|{name}": {"@connection"}
+                                             for name in ("kill", "list", "no-evict", "pause", "unblock", "unpause")}}
+        found = {}
+        for container in self.admin.call("COMMAND").value:
+            for row in container, *container.value[9].value:
+                name, categories = row.value[0].value.decode(), {it.value.decode() for it in row.value[6].value}
+                if "@admin" in categories or name.startswith(("site.", "feed.")):
+                    found[name] = categories - {"@admin", "@dangerous", "@slow"}
+        self.assertEqual({name: others for name, others in found.items() if others}, as_in_redis)
 
     def test_log_as_redis_py_reads_it(self):
         self.admin.pipeline([("ACL", "LOG", "RESET"), ("CONFIG", "RESETSTAT")])

@@ -73,19 +73,33 @@ void gf_destination_edit_start(struct gf_exec *x, gf_destination_editor *editor)
     gf_shared_edit_start(shared);
 }
 
-bool gf_destination_edit_permits(struct gf_exec *x, const struct gf_destination *destination)
+static const char *refusal_of(struct gf_exec *x, const struct gf_destination *it)
 {
     const struct gf_conn *conn = gf_session_of(x)->conn;
     struct gf_rights_request request =
         gf_permit_request_of(conn, x->command, x->args->words, x->args->count);
+    struct gf_user *user = conn->limits;
+    bool is_feed = it->stream.data != NULL;
 
-    if (conn->session.db != 0) {
-        gf_reply_error_text(x->reply, "ERR feeds and sites cover only database 0");
-        return false;
-    }
-    if (!conn->limits || gf_rights_allow_prefixes(conn->limits, &request, destination->prefixes,
-                                                  destination->prefixes_count, GF_GRANT_READ))
-        return true;
-    gf_reply_error_text(x->reply, "NOPERM this user may not read all keys with these prefixes");
-    return false;
+    if (user && is_feed && !gf_rights_allow_writing(user, &request, it->stream))
+        return "NOPERM this user may not write to this stream";
+    if (conn->session.db != 0)
+        return "ERR feeds and sites cover only database 0";
+    if (!user)
+        return NULL;
+    if (!gf_rights_allow_prefixes(user, &request, it->prefixes, it->prefixes_count, GF_GRANT_READ))
+        return "NOPERM this user may not read all keys with these prefixes";
+    if (!is_feed &&
+        !gf_rights_allow_prefixes(user, &request, it->prefixes, it->prefixes_count, GF_GRANT_WRITE))
+        return "NOPERM this user may not write all keys with these prefixes";
+    return NULL;
+}
+
+bool gf_destination_edit_permits(struct gf_exec *x, const struct gf_destination *destination)
+{
+    const char *refusal = refusal_of(x, destination);
+
+    if (refusal)
+        gf_reply_error_text(x->reply, refusal);
+    return !refusal;
 }

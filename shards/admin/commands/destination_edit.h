@@ -29,5 +29,6 @@ void gf_destination_edit_put(struct gf_destination_edit *edit, uint32_t index, u
                              const struct gf_bytes *words, uint32_t count);
 
 /* gf_destination_edit_permits - the client's user may read all keys with the destination's
- * prefixes, in database 0. Otherwise it answers an error. */
+ * prefixes, in database 0. It may also write a feed's stream, or all keys of a link.
+ * Otherwise it answers an error. */
 bool gf_destination_edit_permits(struct gf_exec *x, const struct gf_destination *destination);

@@ -22,15 +22,6 @@ static const char *feed_add(struct gf_destination_edit *edit)
     return NULL;
 }
 
-static bool may_write(struct gf_exec *x, struct gf_bytes stream)
-{
-    const struct gf_conn *conn = gf_session_of(x)->conn;
-    struct gf_rights_request request =
-        gf_permit_request_of(conn, x->command, x->args->words, x->args->count);
-
-    return !conn->limits || gf_rights_allow_writing(conn->limits, &request, stream);
-}
-
 static void feed_create(struct gf_exec *x)
 {
     struct gf_destination feed;
@@ -40,8 +31,6 @@ static void feed_create(struct gf_exec *x)
         gf_reply_error_text(x->reply, error);
     else if (x->args->count > GF_DESTINATION_WORDS_MAX)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
-    else if (!may_write(x, feed.stream))
-        gf_reply_error_text(x->reply, "NOPERM this user may not write to this stream");
     else if (gf_destination_edit_permits(x, &feed))
         gf_destination_edit_start(x, feed_add);
 }

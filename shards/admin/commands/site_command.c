@@ -4,6 +4,7 @@
 #include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/services/courier/site_link.h"
+#include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
 #include "shards/worker.h"
 
@@ -146,7 +147,11 @@ static const char *site_remove(struct gf_destination_edit *edit)
 
 static void site_unlink(struct gf_exec *x)
 {
-    gf_destination_edit_start(x, site_remove);
+    const struct gf_destination *site =
+        gf_hints_destination(gf_session_of(x)->worker, GF_SITE_INDEX);
+
+    if (!site || !gf_session_of(x)->conn->limits || gf_destination_edit_permits(x, site))
+        gf_destination_edit_start(x, site_remove);
 }
 
 /* clang-format off */

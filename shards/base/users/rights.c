@@ -112,11 +112,19 @@ static struct gf_denial databases_check(const struct gf_rules *databases,
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
+/* +@write grants no write that administers, but -@write takes those away too. */
+static uint32_t categories_revoking(const struct gf_command *command)
+{
+    return gf_command_categories(command) |
+           (command->flags & GF_WRITE ? gf_category_find(GF_BYTES("write")) : 0);
+}
+
 /* argument   the request's first; or NULL, for a verdict that holds for all requests */
 static enum verdict verdict_find(const struct gf_rules *commands, const struct gf_rights_request *r,
                                  const struct gf_bytes *argument)
 {
-    uint32_t categories = gf_command_categories(r->command);
+    uint32_t granting = gf_command_categories(r->command),
+             revoking = categories_revoking(r->command);
     enum verdict refusal = NEVER;
     struct gf_bytes subcommand;
     struct gf_bytes command;
@@ -129,6 +137,7 @@ static enum verdict verdict_find(const struct gf_rules *commands, const struct g
         const struct gf_rule *rule = &commands->items[i];
         struct gf_bytes second = rule->text;
         struct gf_bytes first = gf_text_cut(&second, '|');
+        uint32_t categories = rule->grant ? granting : revoking;
 
         if (gf_text_take(&first, "@") ? !(categories & gf_category_find(first))
                                       : !gf_bytes_equal(first, command))

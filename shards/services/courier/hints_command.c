@@ -210,7 +210,8 @@ static const struct gf_command subcommands[] = {SUBCOMMANDS(ROW) GF_HELP_ROW("8.
 #define NUMBER(text) {.name = (text), .type = GF_ARG_INTEGER}
 #define SITE_ROW \
     .traits = GF_STRICT, .key_first = 1, .key_last = 1, .key_step = 1, \
-    .key_flags = GF_KEY_RW | GF_KEY_UPDATE, .since = "8.0.0", .group = "server"
+    .key_flags = GF_KEY_RW | GF_KEY_UPDATE, .since = "8.0.0", .group = "server", \
+    .categories = "-@write" /* with them, an application could pose as the other site */
 
 static const struct gf_command commands[] = {
     {
