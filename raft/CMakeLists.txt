@@ -5,7 +5,7 @@ gf_library(raft
 
   consensus.c election.c entry_memory.c feed.c flow.c history.c history_restore.c lane.c membership.c play.c replica.c
   replicas.c serve.c standing.c rpc.c
-  carry.c need.c poll.c recovery.c refresh.c reread.c seating.c spread.c vitals.c wish.c
+  carry.c need.c poll.c quiet.c recovery.c refresh.c reread.c seating.c spread.c vitals.c wish.c
 )
 
 # The static library without the part that does its own input and output, which would need libuv: an

@@ -71,6 +71,7 @@ static void entries_append(const struct gf_carry *carry)
         GF_LOG_NOTICE,
         "core %u: nobody rewrites partition %u, so its %.1f MiB are copied to the end of the log",
         carry->replica->set->core->id, history->group, (double)carry->size / (1 << 20));
+    gf_quiet_wake(carry->replica);
     gf_history_reset(history, &base);
     for (uint64_t i = 0; i < carry->count; i++) {
         gf_history_append(history, carry->entries[i]);

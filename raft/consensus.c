@@ -124,6 +124,7 @@ static struct raft_update step(struct gf_replica *replica, struct raft_event *ev
     struct raft_update update;
     int error;
 
+    GF_ASSERT(!replica->quiet.is_quiet);
     event->time += raft->now;
     error = raft_step(raft, event, &update);
     GF_ASSERT(error == 0);
@@ -255,6 +256,7 @@ void gf_consensus_learn_term(struct gf_replica *replica, uint64_t term)
 
     if (term <= replica->history.term)
         return;
+    gf_quiet_wake(replica);
     message.type = RAFT_REQUEST_VOTE;
     message.request_vote =
         (struct raft_request_vote){.version = VOTE_VERSION, .term = term, .disrupt_leader = true};

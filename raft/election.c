@@ -58,6 +58,18 @@ void gf_election_suspect(struct gf_replica *replica)
     replica->silence = SUSPECT_TICKS;
 }
 
+void gf_election_resume(struct gf_replica *replica)
+{
+    gf_election_set_leader(replica, replica->leader);
+    replica->answered = 0;
+    if (replica->leads)
+        return;
+    replica->silence =
+        (uint32_t)(replica->set->tick - replica->followers[replica->leader].heard_tick);
+    GF_ASSERT(replica->silence < LOYAL_TICKS);
+    replica->patience -= replica->silence;
+}
+
 /* It has dropped a log in which it had promised more than it holds now. */
 static bool is_below_floor(const struct gf_replica *replica)
 {

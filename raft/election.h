@@ -20,6 +20,9 @@ void gf_election_set_leader(struct gf_replica *replica, uint32_t seat);
 /* gf_election_suspect - the leader is probably dead: the election comes sooner. */
 void gf_election_suspect(struct gf_replica *replica);
 
+/* gf_election_resume - the group has a leader, and was quiet: its timers run again. */
+void gf_election_resume(struct gf_replica *replica);
+
 void gf_election_tick(struct gf_replica *replica);
 
 /* gf_election_claim - in a spread cluster: this node is wanted as the leader, and is not yet. Nodes

@@ -324,8 +324,7 @@ uint64_t gf_feed_acked(const struct gf_replica *replica)
 
 bool gf_feed_is_behind(const struct gf_lane *lane)
 {
-    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
-        struct gf_replica *replica = &lane->set->groups[i];
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(lane->set, replica));) {
         const struct gf_follower *follower = follower_on(replica, lane);
 
         if (follower && is_fed(replica, follower) &&

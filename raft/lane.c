@@ -118,8 +118,8 @@ void gf_lane_give_credit(struct gf_lane *lane)
 /* Heartbeats may be queued behind a large entry. So its bytes count as heartbeats of all groups. */
 static void lane_vouch(struct gf_lane *lane)
 {
-    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
-        struct gf_replica *replica = &lane->set->groups[i];
+    lane->beat_tick = lane->set->tick;
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(lane->set, replica));) {
         uint32_t seat = replica->leader;
 
         if (seat == GF_NO_SEAT || replica->followers[seat].lane != lane ||
@@ -133,8 +133,7 @@ static void lane_vouch(struct gf_lane *lane)
 
 void gf_lane_excuse(struct gf_lane *lane)
 {
-    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
-        struct gf_replica *replica = &lane->set->groups[i];
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(lane->set, replica));) {
         uint32_t seat = gf_seating_of(replica, lane);
 
         if (replica->leads && seat != GF_NO_SEAT)
@@ -152,8 +151,10 @@ void gf_lane_tick(struct gf_lane *lane)
     if (lane->vitals.flags & GF_VITALS_SIDELINED)
         gf_flow_release(&lane->flow);
     gf_lane_give_credit(lane);
-    if (lane->set->tick % (2 * (uint64_t)GF_HEARTBEAT_TICKS) == 0)
-        credit_send(lane); /* a lane between two followers has no other sign of life */
+    /* The heartbeat of quiet groups, and the only sign of life between two followers. */
+    if (lane->set->tick % (lane->quiet_count > 0 ? GF_HEARTBEAT_TICKS : 2 * GF_HEARTBEAT_TICKS) ==
+        0)
+        credit_send(lane);
     /* A scan keeps files. It must not wait for a peer while the disk fills. */
     lane->starved_ticks += lane->is_starved;
     if (gf_lane_is_stuck(lane)) {
@@ -175,6 +176,7 @@ static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
     }
     gf_flow_take(&lane->flow, credit - lane->credit, gf_lane_window(lane->set));
     lane->credit = credit;
+    lane->beat_tick = lane->set->tick;
     return NULL;
 }
 
@@ -307,6 +309,7 @@ void gf_lane_close(struct gf_lane *lane)
 
         if (seat == GF_NO_SEAT)
             continue;
+        gf_quiet_wake_by(replica, lane);
         replica->followers[seat].lane = NULL;
         if (replica->leader == seat)
             gf_election_suspect(replica);

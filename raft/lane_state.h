@@ -16,6 +16,8 @@ struct gf_lane {
     uint64_t need_tick;     /* ... and when it came */
     uint64_t need_told;     /* gf_replicas.needs_count of the last one that was sent */
     uint64_t heard_tick;    /* when bytes last came */
+    uint64_t beat_tick;     /* when the peer last gave a sign that counts as a heartbeat */
+    uint32_t quiet_count;   /* of the groups that rely on those (quiet.h) */
     uint64_t vitals_told;   /* gf_own_vitals.told_count of the last ones that were sent */
     bool has_vitals;
     struct gf_vitals vitals; /* of the peer */

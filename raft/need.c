@@ -65,11 +65,21 @@ struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t gr
         need.amount = own.amount > need.amount ? own.amount : need.amount;
         need.flags |= own.flags;
         able_count += !(own.flags & spared) &&
-                      replicas->tick < replica->followers[seat].heard_tick + GF_ELECTION_TICKS;
+                      (replica->quiet.is_quiet ||
+                       replicas->tick < replica->followers[seat].heard_tick + GF_ELECTION_TICKS);
     }
     if (able_count > members->voters_count / 2u)
         need.flags &= (uint8_t)~spared;
     return need;
+}
+
+bool gf_needs_are_heard(const struct gf_replicas *replicas)
+{
+    for (struct gf_lane *lane = NULL; (lane = lane_next(replicas, lane));) {
+        if (replicas->tick < lane->need_tick + GF_ELECTION_TICKS)
+            return true;
+    }
+    return false;
 }
 
 void gf_needs_forget(struct gf_replicas *replicas)
@@ -82,9 +92,7 @@ uint64_t gf_needs_lag_ms(const struct gf_replicas *replicas)
 {
     uint64_t ticks = 0;
 
-    for (uint32_t i = 0; i < replicas->groups_count; i++) {
-        const struct gf_replica *replica = &replicas->groups[i];
-
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(replicas, replica));) {
         if (!votes_and_follows(replica))
             continue;
         if (replica->is_loading)

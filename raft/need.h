@@ -26,6 +26,9 @@ void gf_needs_tell(struct gf_replicas *replicas, struct gf_need need);
 struct gf_need gf_needs_of_group(const struct gf_replicas *replicas, uint16_t group,
                                  uint8_t spared);
 
+/* gf_needs_are_heard - false: gf_needs_of_group finds nothing for any group. */
+bool gf_needs_are_heard(const struct gf_replicas *replicas);
+
 /* gf_needs_forget - the amounts that have come so far are dealt with. */
 void gf_needs_forget(struct gf_replicas *replicas);
 

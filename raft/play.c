@@ -17,6 +17,7 @@ void gf_play_offer(struct gf_replica *replica)
 
 void gf_play_wipe(struct gf_replica *replica)
 {
+    gf_quiet_wake(replica);
     replica->played = replica->history.next_base.index;
     replica->is_ahead = false;
     replica->is_wiped = true;

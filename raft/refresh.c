@@ -50,6 +50,7 @@ void gf_refresh_set_unsound(struct gf_replicas *replicas, uint16_t group, bool i
 {
     struct gf_replica *replica = gf_replica_find(replicas, group);
 
+    gf_quiet_wake(replica);
     replica->is_unsound = is_unsound;
     if (is_unsound)
         leader_tell(replica, GF_RPC_REWRITE, 0);

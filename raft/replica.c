@@ -40,6 +40,8 @@ void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc me
 
     if (!follower->lane)
         return;
+    if (replica->quiet.is_quiet)
+        gf_quiet_wake(replica);
     message.group = replica->history.group;
     if (gf_replica_is_mute(replica)) {
         if (!is_ballot(replica, &follower->held))
@@ -65,6 +67,7 @@ static void held_send(struct gf_replica *replica)
 void gf_replica_submit(struct gf_replica *replica, struct gf_kept *entry)
 {
     GF_ASSERT(replica->leads);
+    gf_quiet_wake(replica);
     gf_feed_count(replica, entry->size);
     gf_consensus_submit(replica, entry);
     gf_kept_release(entry);
@@ -254,6 +257,7 @@ void gf_replica_want_rewrite(struct gf_replica *replica, uint64_t base_index)
 {
     if (!replica->leads || base_index < replica->history.next_base.index)
         return;
+    gf_quiet_wake(replica);
     replica->set->rewrite_asked = true;
     replica->asked_base = replica->history.next_base.index;
 }
@@ -324,6 +328,8 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
     case GF_RPC_POLLED:
     case GF_RPC_NEED:
     case GF_RPC_VITALS:
+    case GF_RPC_QUIET:
+    case GF_RPC_WAKE:
     case GF_RPC_NONE:
     case GF_RPC_TYPES_END:
         break;
@@ -338,6 +344,8 @@ const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
     uint32_t seat;
     uint64_t term;
 
+    if (gf_quiet_receive(replica, lane, message))
+        return NULL;
     if (GF_UNLIKELY(message->term > replica->history.term))
         gf_recovery_meet(replica, message->term);
     seat = gf_seating_admit(replica, lane);

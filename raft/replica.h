@@ -1,8 +1,4 @@
-/* The state of replication on one core. Private to raft/; the server uses replicas.h.
- *
- * Time is counted in ticks, not read from a clock. So a core that has stood still for a while does
- * not conclude that all others are dead.
- */
+/* The state of replication on one core. Private to raft/; the server uses replicas.h. */
 #pragma once
 
 #include "core/core.h"
@@ -10,14 +6,14 @@
 #include "raft/follower.h"
 #include "raft/history.h"
 #include "raft/lane.h"
+#include "raft/quiet.h"
 #include "raft/rpc.h"
 #include "raft/spread.h"
+#include "raft/ticks.h"
 #include "raft/vitals.h"
 
 struct gf_journal_options;
 
-#define GF_ELECTION_TICKS 10u
-#define GF_HEARTBEAT_TICKS 2u
 #define GF_GROUP_SEATS GF_NO_SEAT /* seating.h */
 
 /* One group. */
@@ -52,6 +48,7 @@ struct gf_replica {
     uint64_t invited_tick; /* of the last TAKE_OVER */
     uint64_t invited_term;
     uint64_t seated_index; /* history.members_index when they last got seats */
+    struct gf_quiet_group quiet;
     struct gf_link playable_link;
     struct gf_link served_link;
     struct gf_group_history history;
@@ -91,6 +88,7 @@ struct gf_replicas {
     struct gf_replica **by_id; /* owned; NULL where a group lives elsewhere */
     uint32_t by_id_count;
     struct gf_list lanes;
+    struct gf_quiet quiet;
 
     bool runs; /* from gf_replicas_start to gf_replicas_leave */
     bool is_stale;

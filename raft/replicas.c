@@ -23,7 +23,6 @@
 #define SCAN_RETRY_TICKS 2u
 #define SCAN_SAY_TICKS (60 * GF_ELECTION_TICKS)
 #define LOADING_PASSES 3u
-#define CURRENT_TICKS (6 * (uint64_t)GF_ELECTION_TICKS) /* twice the lag that is always current */
 
 static void lanes_visit(struct gf_replicas *set, void (*visit)(struct gf_lane *lane))
 {
@@ -36,6 +35,12 @@ static void groups_visit(struct gf_replicas *set, void (*visit)(struct gf_replic
 {
     for (uint32_t i = 0; i < set->groups_count; i++)
         visit(&set->groups[i]);
+}
+
+static void awake_visit(struct gf_replicas *set, void (*visit)(struct gf_replica *replica))
+{
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(set, replica));)
+        visit(replica);
 }
 
 /* ---- time ------------------------------------------------------------------------------------ */
@@ -84,7 +89,7 @@ static void current_tick(struct gf_replica *replica)
     if (replica->history.last_index < replica->log_goal)
         return;
     if (replica->log_goal > 0)
-        replica->current_end = replica->log_since + CURRENT_TICKS;
+        replica->current_end = replica->log_since + GF_CURRENT_TICKS;
     replica->log_goal = replica->leader != GF_NO_SEAT ? replica->leader_commit : 0;
     replica->log_since = replica->set->tick;
 }
@@ -92,11 +97,11 @@ static void current_tick(struct gf_replica *replica)
 /* While nothing is committed, the majority may be waiting for this node's log. */
 static void flow_tick(struct gf_replicas *set)
 {
-    uint64_t commits = 0;
+    uint64_t commits = set->quiet.commits;
     bool is_behind;
 
-    for (uint32_t i = 0; i < set->groups_count; i++)
-        commits += gf_replica_known_commit(&set->groups[i]);
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(set, replica));)
+        commits += gf_replica_known_commit(replica);
     if (commits != set->commits)
         set->commit_tick = set->tick;
     set->commits = commits;
@@ -123,6 +128,7 @@ static void group_tick(struct gf_replica *replica)
     gf_replica_tidy(replica);
     if (replica->set->tick % GF_HEARTBEAT_TICKS == 0)
         commit_note(replica);
+    gf_quiet_tick(replica);
 }
 
 void gf_replicas_scan_failed(struct gf_replicas *set, int error)
@@ -175,14 +181,15 @@ static void ticker_fired(struct gf_timer *timer)
     gf_vitals_tick(set);
     scans_tick(set);
     lanes_visit(set, gf_lane_tick);
-    groups_visit(set, group_tick);
+    awake_visit(set, group_tick);
+    lanes_visit(set, gf_quiet_lane_tick);
     gf_serve_tick(set);
     ticker_start(set);
 }
 
 static void teller_fired(struct gf_timer *timer)
 {
-    groups_visit(gf_container(timer, struct gf_replicas, teller), gf_feed_tell_commit);
+    awake_visit(gf_container(timer, struct gf_replicas, teller), gf_feed_tell_commit);
 }
 
 static void flush_done(struct gf_op *op, int result)
@@ -196,7 +203,7 @@ void gf_replicas_durable(struct gf_replicas *set)
     if (!set->runs || set->is_stale)
         return;
     gf_vitals_durable(set);
-    groups_visit(set, gf_replica_durable);
+    awake_visit(set, gf_replica_durable);
     lanes_visit(set, gf_lane_give_credit);
 }
 
@@ -246,12 +253,26 @@ void gf_replicas_played(struct gf_replicas *set, size_t size)
 
 /* ---- for the server -------------------------------------------------------------------------- */
 
+static void quiet_tidy(struct gf_replica *replica)
+{
+    if (replica->quiet.is_quiet)
+        gf_replica_tidy(replica);
+}
+
 void gf_replicas_steer(struct gf_replicas *replicas, const struct gf_course *course)
 {
+    const struct gf_course old = replicas->course;
+
     replicas->course = *course;
-    for (uint32_t i = 0; i < replicas->groups_count; i++) {
-        if (replicas->groups[i].leads)
-            gf_election_hand_over(&replicas->groups[i]);
+    if (course->forgotten != old.forgotten ||
+        memcmp(course->members, old.members, sizeof(old.members)) != 0)
+        groups_visit(replicas, gf_quiet_wake);
+    /* Quiet groups keep a part of their share of the tail. */
+    if (course->tail_size < old.tail_size)
+        groups_visit(replicas, quiet_tidy);
+    for (struct gf_replica *replica = NULL; (replica = gf_awake_next(replicas, replica));) {
+        if (replica->leads)
+            gf_election_hand_over(replica);
     }
 }
 
@@ -365,6 +386,7 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
                                                            .wal = wal,
                                                            .kept_total = &set->kept_size};
     }
+    gf_quiet_init(set);
     return set;
 }
 
@@ -446,6 +468,7 @@ void gf_groups_spread(struct gf_replicas *set, const uint64_t founders[GF_SEATS_
     GF_ASSERT(!set->options.is_spread);
     GF_ASSERT(!set->serves);
     GF_ASSERT(gf_list_empty(&set->lanes));
+    groups_visit(set, gf_quiet_wake);
     set->options.is_spread = true;
     set->options.changed = NULL;
     memcpy(set->options.founders, founders, sizeof(set->options.founders));
@@ -487,6 +510,7 @@ void gf_replicas_destroy(struct gf_replicas *set)
         gf_consensus_close(&set->groups[i]);
         gf_history_deinit(&set->groups[i].history);
     }
+    gf_quiet_deinit(set);
     gf_free(GF_MEMORY_LOG, set->groups);
     gf_free(GF_MEMORY_LOG, set->by_id);
     gf_free(GF_MEMORY_LOG, set);

@@ -127,6 +127,8 @@ struct gf_standing {
 };
 
 struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas);
+/* gf_standing_add - that of further groups. The tenure and the fields of group 0 stay. */
+void gf_standing_add(struct gf_standing *sum, const struct gf_standing *part);
 
 /* With `has_wish`:
  *

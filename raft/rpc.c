@@ -17,7 +17,8 @@ static const uint8_t numbers_count[GF_RPC_TYPES_END] = {
     [GF_RPC_TAKE_OVER] = 3, [GF_RPC_QUESTION] = 2,  [GF_RPC_ACK] = 2,     [GF_RPC_REJECT] = 2,
     [GF_RPC_CONFIRM] = 2,   [GF_RPC_REWRITE] = 2,   [GF_RPC_CANVASS] = 3, [GF_RPC_VOTE] = 1,
     [GF_RPC_CREDIT] = 2,    [GF_RPC_POLL] = 2,      [GF_RPC_POLLED] = 2,  [GF_RPC_READY] = 1,
-    [GF_RPC_DROPPED] = 1,   [GF_RPC_NEED] = 2,      [GF_RPC_VITALS] = 4,
+    [GF_RPC_DROPPED] = 1,   [GF_RPC_NEED] = 2,      [GF_RPC_VITALS] = 4,  [GF_RPC_QUIET] = 2,
+    [GF_RPC_WAKE] = 1,
 };
 
 size_t gf_rpc_header_size(uint8_t first)
@@ -67,6 +68,8 @@ static bool is_possible(const struct gf_rpc *m)
     case GF_RPC_REWRITE:
     case GF_RPC_READY:
     case GF_RPC_DROPPED:
+    case GF_RPC_QUIET:
+    case GF_RPC_WAKE:
         return m->term > 0 && m->kind == 0;
     case GF_RPC_CANVASS:
         return names_an_entry(m) && m->kind <= GF_VOTE_INVITED;

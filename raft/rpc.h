@@ -48,6 +48,9 @@ enum gf_rpc_type {
     GF_RPC_NEED,    /* of the lane: need.h; `kind` has the flags, `index` the amount */
     /* Of the lane, in any cluster: vitals.h. `kind` has the flags, and four numbers the rest. */
     GF_RPC_VITALS,
+    /* From version 4 of a cluster on: quiet.h. */
+    GF_RPC_QUIET, /* from a leader: its log ends at `index`, and no more heartbeats come */
+    GF_RPC_WAKE,  /* to or from a leader: the sender is not quiet                        */
     GF_RPC_TYPES_END
 };
 

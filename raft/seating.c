@@ -37,6 +37,7 @@ void gf_seating_connect(struct gf_replica *replica, struct gf_lane *lane)
     if (seat == GF_NO_SEAT)
         return;
     GF_ASSERT(seat != replica->set->seat && !replica->followers[seat].lane);
+    gf_quiet_wake(replica);
     seat_take(replica, seat, lane->peer, lane);
 }
 

@@ -18,6 +18,7 @@ static void settle_done(struct gf_op *op, int result)
 void gf_serve_take(struct gf_replica *replica)
 {
     GF_ASSERT(replica->set->serves && !replica->serves);
+    gf_quiet_wake(replica);
     replica->serves = true;
     replica->is_loading = false;
     gf_list_push_back(&replica->set->served, &replica->served_link);
@@ -25,6 +26,7 @@ void gf_serve_take(struct gf_replica *replica)
 
 void gf_serve_release(struct gf_replica *replica)
 {
+    gf_quiet_wake(replica);
     replica->serves = false;
     gf_list_remove(&replica->served_link);
     gf_play_offer(replica);

@@ -1,6 +1,8 @@
 /* What the server asks of single groups. See spread.h. */
 #include "raft/spread.h"
 
+#include <string.h>
+
 #include "raft/carry.h"
 #include "raft/election.h"
 #include "raft/feed.h"
@@ -11,16 +13,26 @@
 
 #define READY_TICKS 3u /* for which an heir's word holds */
 
+static bool wishes_are_equal(const struct gf_group_wish *a, const struct gf_group_wish *b)
+{
+    return a->leader == b->leader && a->heir == b->heir && a->members_count == b->members_count &&
+           memcmp(a->members, b->members, sizeof(a->members)) == 0 && a->change == b->change &&
+           a->agreed_index == b->agreed_index && a->agreed_term == b->agreed_term &&
+           a->leaver == b->leaver && a->recoveries == b->recoveries;
+}
+
 void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf_group_wish *wish)
 {
     struct gf_replica *replica = gf_replica_find(replicas, group);
 
+    if (!wishes_are_equal(&replica->wish, wish))
+        gf_quiet_wake(replica);
     if (replica->wish.leader != wish->leader)
         replica->pleas = 0;
     if (replica->wish.change != wish->change)
         replica->change_index = wish->change != 0 ? replica->history.last_index + 1 : 0;
     replica->wish = *wish;
-    if (!replicas->runs || replicas->is_stale)
+    if (!replicas->runs || replicas->is_stale || replica->quiet.is_quiet)
         return;
     gf_wish_follow(replica);
     gf_replica_update(replica);
@@ -108,13 +120,14 @@ bool gf_groups_are_stale(const struct gf_replicas *replicas)
 
 void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size)
 {
-    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+    for (uint32_t i = 0; i < replicas->groups_count && size > 0; i++) {
         struct gf_replica *replica = &replicas->groups[i];
         const struct gf_base *base = &replica->history.next_base;
 
         if (replica->history.last_index == 1 || replica->is_loading ||
             gf_wal_before(replicas->wal, base->mark) >= size)
             continue;
+        gf_quiet_wake(replica);
         if (replica->leads)
             replica->asked_base = base->index;
         else if (replica->leader != GF_NO_SEAT)

@@ -86,22 +86,64 @@ static void standing_add_first(struct gf_standing *standing, const struct gf_rep
     }
 }
 
+void gf_standing_add(struct gf_standing *sum, const struct gf_standing *part)
+{
+    sum->leads_any |= part->leads_any;
+    sum->leads_all &= part->leads_all;
+    sum->lacks_quorum |= part->lacks_quorum;
+    sum->has_played &= part->has_played;
+    sum->is_loading |= part->is_loading;
+    sum->is_incomplete |= part->is_incomplete;
+    sum->is_current &= part->is_current;
+    sum->is_voter &= part->is_voter;
+    sum->has_quorum &= part->has_quorum;
+    sum->is_stale |= part->is_stale;
+    sum->lag_ms = part->lag_ms > sum->lag_ms ? part->lag_ms : sum->lag_ms;
+    sum->offset += part->offset;
+    sum->unplayed += part->unplayed;
+    sum->backlog += part->backlog;
+    sum->loading_count += part->loading_count;
+    sum->voters &= part->voters;
+    sum->heirs &= part->heirs;
+}
+
+static const struct gf_standing of_no_group = {
+    .leads_all = true,
+    .has_played = true,
+    .is_current = true,
+    .has_quorum = true,
+    .voters = ALL_SEATS,
+    .heirs = ALL_SEATS,
+    .first_leader = GF_NO_SEAT,
+};
+
+/* The standing of quiet groups does not change, so their block keeps it. */
+static void block_add(struct gf_standing *sum, const struct gf_replicas *set, uint32_t number)
+{
+    struct gf_quiet_block *block = &set->quiet.blocks[number];
+
+    if (!block->has_standing) {
+        block->standing = of_no_group;
+        for (uint32_t i = 0; i < GF_QUIET_BLOCK_GROUPS; i++) {
+            const struct gf_replica *replica =
+                gf_replica_find(set, (uint16_t)(number * GF_QUIET_BLOCK_GROUPS + i));
+
+            if (replica)
+                standing_add(&block->standing, replica);
+        }
+        block->has_standing = block->awake == 0;
+    }
+    gf_standing_add(sum, &block->standing);
+}
+
 struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas)
 {
-    struct gf_standing standing = {
-        .tenure = replicas->tenure,
-        .leads_all = true,
-        .has_played = true,
-        .is_current = true,
-        .has_quorum = true,
-        .is_stale = replicas->is_stale,
-        .voters = ALL_SEATS,
-        .heirs = ALL_SEATS,
-        .first_leader = GF_NO_SEAT,
-    };
+    struct gf_standing standing = of_no_group;
 
-    for (uint32_t i = 0; i < replicas->groups_count; i++)
-        standing_add(&standing, &replicas->groups[i]);
+    standing.tenure = replicas->tenure;
+    standing.is_stale = replicas->is_stale;
+    for (uint32_t i = 0; i < replicas->quiet.blocks_count; i++)
+        block_add(&standing, replicas, i);
     standing.is_voter = (standing.voters & (1u << replicas->seat)) != 0;
     if (gf_replica_find(replicas, 0))
         standing_add_first(&standing, gf_replica_find(replicas, 0));

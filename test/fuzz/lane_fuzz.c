@@ -24,11 +24,13 @@ enum step {
     STEP_BYTES,
     STEP_WISH,
     STEP_VITALS,
+    STEP_QUIET,
+    STEP_WAKE,
     STEPS_COUNT
 };
 
 _Static_assert(STEP_TICK == 023, "the seeds name steps by their numbers");
-_Static_assert(GF_RPC_VITALS + 1 == GF_RPC_TYPES_END, "each later message needs a step");
+_Static_assert(GF_RPC_WAKE + 1 == GF_RPC_TYPES_END, "each later message needs a step");
 
 #define SEED(text)                                                                                 \
     {                                                                                              \
@@ -47,6 +49,8 @@ const struct gf_bytes fuzz_seeds[] = {
     SEED(FOLLOW "\31\1\0\40" SYNC LEAD "\2\0\200\0\26\0\0\0\31\6\0\121" SYNC FOLLOW),
     SEED("\30\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
     SEED(LEAD "\32\3\0\1\23\37\0\0\27\0\0\0" SYNC),
+    SEED("\31\0\0\1\1\1\0\0" SYNC
+         "\2\0\0\0\25\0\0\0\23\4\0\0\33\0\0\0\23\2\0\0\34\0\0\0\33\0\0\0" FOLLOW),
     {0},
 };
 
@@ -66,6 +70,8 @@ static const char *message_send(struct replica_fixture *f, uint32_t seat, const 
     char bytes[GF_MEMBERS_SIZE_MAX];
     uint64_t term;
 
+    if (step[0] % STEPS_COUNT >= STEP_QUIET)
+        message.type = step[0] % STEPS_COUNT == STEP_QUIET ? GF_RPC_QUIET : GF_RPC_WAKE;
     message.term = near(f->history->term, step[1], true);
     if (step[2] & 64)
         message.term += RECOVERY;
@@ -165,11 +171,13 @@ static void input_play(struct replica_fixture *f, const uint8_t *data, size_t si
         uint64_t recoveries = gf_recoveries_of(f->history->term);
         uint32_t seat = 1 + (data[2] & 1u);
 
+        gf_quiet_allow(f->set, true);
         if (may_recover)
             gf_recovery_allow(f->set);
         if (step_run(f, seat, data, size - STEP_SIZE))
             replica_connect(f, PEER_ID(seat));
         gf_history_check(f->history);
+        GF_ASSERT(!f->replica->quiet.is_quiet || gf_quiet_is_idle(f->replica));
         GF_ASSERT(
             f->history->commit_index >= commit_index ||
             ((may_recover || f->is_spread) && gf_recoveries_of(f->history->term) > recoveries) ||

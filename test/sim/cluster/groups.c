@@ -27,6 +27,8 @@ static const char *violation_find(const struct gf_replica *replica, const struct
         return "an entry counts as persisted before it is written";
     if (replica->played > history->commit_index)
         return "an entry is applied before it is committed";
+    if (replica->quiet.is_quiet && !gf_quiet_is_idle(replica))
+        return "a quiet group has work to do";
     return NULL;
 }
 
