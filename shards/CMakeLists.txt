@@ -523,6 +523,7 @@ gf_library(shards
   storage/cold/spill.c
   storage/cold/warming.c
 
+  storage/memory/activity.c
   storage/memory/background.c
   storage/memory/defrag.c
   storage/memory/eviction.c
@@ -583,6 +584,7 @@ gf_library(shards
   base/partitions/detached.c
   base/partitions/events.c
   base/partitions/hidden.c
+  base/partitions/idle_mark.c
   base/partitions/key_table.c
   base/partitions/keys.c
   base/partitions/lifecycle.c

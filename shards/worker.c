@@ -191,6 +191,7 @@ static const struct gf_memory_hooks memory_hooks = {
     .keeps_expired = gf_upkeep_keeps_expired,
     .expiry_limit_ms = gf_upkeep_expiry_limit_ms,
     .expired = gf_upkeep_expired,
+    .announce = gf_upkeep_announce,
     .slice_done = serve_waiters,
     .spill = gf_cold_spill,
 };

@@ -160,6 +160,8 @@ gf_add_test(sim_spread_tls BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 2 --copies --tls --twice)
 gf_add_test(sim_spread_users BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 5..6 --episode users)
+gf_add_test(sim_spread_copies_quiet BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..12 --episode quiet)
 gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1,5 --copies --episode users)
 gf_add_test(sim_spread_troubles BUILDS release LIMIT 900 LABELS sim

@@ -11,6 +11,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
+#include "raft/quiet.h"
 #include "shards/cluster/ownership/copies.h"
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/map_margin.h"
@@ -29,6 +30,7 @@
 #include "shards/services/indexes/indexes.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/scrub.h"
+#include "shards/storage/memory/activity.h"
 #include "shards/worker.h"
 
 #define ROUNDS_MAX 200u        /* a partition that is on loan in all of them is not counted */

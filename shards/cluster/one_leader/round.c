@@ -70,6 +70,17 @@ static void order_run(struct gf_worker *worker, struct gf_round *round)
 
 /* ---- reports --------------------------------------------------------------------------------- */
 
+/* It takes a look at each partition, and changes only when entries are applied. */
+static uint64_t logged_ms(const struct gf_worker *worker, struct gf_round_core *core)
+{
+    const struct gf_standing *standing = &core->report.standing;
+
+    if (standing->leads_any || standing->offset != core->clock_offset)
+        core->clock_ms = gf_promise_logged_ms(worker);
+    core->clock_offset = standing->has_played && gf_apply_is_idle(worker) ? standing->offset : 0;
+    return core->clock_ms;
+}
+
 static void report_log(struct gf_worker *worker, struct gf_round_core *core)
 {
     struct gf_round_report *report = &core->report;
@@ -84,7 +95,7 @@ static void report_log(struct gf_worker *worker, struct gf_round_core *core)
             report->tenure.flags |= GF_NODE_REFUSES;
         return;
     }
-    report->clock_ms = gf_promise_logged_ms(worker);
+    report->clock_ms = logged_ms(worker, core);
     report->is_applied = report->standing.has_played && gf_apply_is_idle(worker) &&
                          gf_apply_is_whole(worker) && !worker->apply.is_broken &&
                          !gf_repair_bars_any(worker) && !worker->settings.cluster_witness;
@@ -130,24 +141,6 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     report_log(worker, core);
 }
 
-static void standing_add(struct gf_standing *sum, const struct gf_standing *core)
-{
-    sum->leads_any |= core->leads_any;
-    sum->leads_all &= core->leads_all;
-    sum->lacks_quorum |= core->lacks_quorum;
-    sum->is_current &= core->is_current;
-    sum->is_voter &= core->is_voter;
-    sum->has_quorum &= core->has_quorum;
-    sum->is_stale |= core->is_stale;
-    sum->lag_ms = core->lag_ms > sum->lag_ms ? core->lag_ms : sum->lag_ms;
-    sum->offset += core->offset;
-    sum->unplayed += core->unplayed;
-    sum->backlog += core->backlog;
-    sum->loading_count += core->loading_count;
-    sum->voters &= core->voters;
-    sum->heirs &= core->heirs;
-}
-
 struct gf_round_report gf_round_sum(const struct gf_round *round)
 {
     uint16_t first = round->fanout.home->server->router.owners[0]; /* it reports on group 0 */
@@ -158,7 +151,7 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
 
         if (i == first)
             continue;
-        standing_add(&sum.standing, &core->standing);
+        gf_standing_add(&sum.standing, &core->standing);
         gf_tenure_add(&sum.tenure, &core->tenure);
         sum.clock_ms = core->clock_ms > sum.clock_ms ? core->clock_ms : sum.clock_ms;
         sum.cold_size += core->cold_size;

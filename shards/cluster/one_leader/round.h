@@ -38,7 +38,9 @@ struct gf_round_report {
 /* A core's own during a round, and core 0's between two. */
 struct gf_round_core {
     struct gf_round_report report;
-    uint64_t pinned; /* gf_standing.tenure at gf_round_pin */
+    uint64_t pinned;       /* gf_standing.tenure at gf_round_pin */
+    uint64_t clock_ms;     /* gf_promise_logged_ms ... */
+    uint64_t clock_offset; /* ... when exactly this gf_standing.offset was applied; or 0 */
     struct gf_tenure_watch watch;
 };
 

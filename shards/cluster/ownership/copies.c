@@ -2,6 +2,7 @@
 #include "shards/cluster/ownership/copies.h"
 
 #include "core/alloc.h"
+#include "raft/quiet.h"
 #include "raft/spread.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/majority.h"
@@ -18,6 +19,12 @@
 
 #define ALONE_TIMEOUTS 2u /* election timeouts for which a served group may lack its majority */
 
+/* What the last look at a partition has found. */
+struct copy {
+    bool was_current; /* at some time since the map last gave this node a copy */
+    bool is_loaded;   /* as in gf_copies_report.loaded_count */
+};
+
 struct gf_copies {
     const char *loss;
     bool gives_up;      /* as in the last order */
@@ -29,7 +36,8 @@ struct gf_copies {
     uint64_t move;        /* that `wish` is for */
     struct gf_pause_wish wish;
     struct gf_wave_core wave;
-    bool is_loaded[]; /* by partition: its copy has been current since the map last gave it one */
+    uint32_t loaded_count;
+    struct copy partitions[];
 };
 
 /* ---- wishes ---------------------------------------------------------------------------------- */
@@ -198,15 +206,18 @@ static void agreement_report(struct gf_copies_report *report, uint16_t id,
 }
 
 /* The keys of a copy that lags are still in memory. */
-static bool is_loaded(struct gf_worker *worker, uint16_t id,
-                      const struct gf_group_standing *standing)
+static void loaded_note(struct gf_worker *worker, uint16_t id,
+                        const struct gf_group_standing *standing)
 {
     const struct gf_directory *directory = worker->directory;
     bool is_wanted = gf_map_copies_have(&directory->map.partitions[id].copies, directory->self);
-    bool *it = &worker->nodes->copies->is_loaded[id];
+    struct gf_copies *copies = worker->nodes->copies;
+    struct copy *it = &copies->partitions[id];
 
-    *it = is_wanted && (*it || standing->is_current);
-    return is_wanted ? *it : standing->is_held;
+    copies->loaded_count -= it->is_loaded;
+    it->was_current = is_wanted && (it->was_current || standing->is_current);
+    it->is_loaded = is_wanted ? it->was_current : standing->is_held;
+    copies->loaded_count += it->is_loaded;
 }
 
 /* Returns whether the partition is served, and lacks its majority. */
@@ -219,6 +230,11 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     enum gf_serving_state state = worker->durable.serving->partitions[id].state;
     bool is_owner = it->owner != GF_NO_NODE && it->owner == directory->self;
     bool has_locks = state == GF_SERVING_SERVED && gf_replay_first_aside(&worker->replay, id);
+    bool has_outcomes = gf_serving_has_outcomes(worker, id);
+    bool is_lost = gf_majority_is_lost(&directory->map, id);
+    bool lags = is_behind(directory, id, standing.is_current);
+    bool is_pending =
+        is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
 
     order->may_begin[id] = is_owner && gf_copies_may_begin(worker, id);
     if (is_owner)
@@ -230,14 +246,32 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
         (standing.has_heir || state == GF_SERVING_FOLLOWED))
         hand_over_begin(worker, id);
     agreement_report(report, id, &it->copies, &standing);
-    order->holdings[id].end = gf_majority_is_lost(&directory->map, id)
-                                  ? gf_recovery_end(worker->durable.replicas, id)
-                                  : (struct gf_log_end){0};
-    report->is_behind |= is_behind(directory, id, standing.is_current);
-    report->loaded_count += is_loaded(worker, id, &standing);
-    report->is_pending |=
-        is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
+    worker->nodes->has_new_holdings |= is_lost || order->holdings[id].end.index != 0;
+    order->holdings[id].end =
+        is_lost ? gf_recovery_end(worker->durable.replicas, id) : (struct gf_log_end){0};
+    loaded_note(worker, id, &standing);
+    report->is_behind |= lags;
+    report->is_pending |= is_pending;
+    report->wave.has_outcomes |= has_outcomes;
+    gf_quiet_set_seen(worker->durable.replicas, id,
+                      !has_locks && !has_outcomes && !lags && !is_pending &&
+                          !standing.is_contradicted);
     return state != GF_SERVING_FOLLOWED && standing.lacks_quorum;
+}
+
+/* Passes over quiet groups that had nothing to report. Returns as partition_look. */
+static bool partitions_look(struct gf_worker *worker, const struct gf_copies_order *order,
+                            struct gf_copies_report *report)
+{
+    struct gf_replicas *replicas = worker->durable.replicas;
+    bool lacks_quorum = false;
+
+    for (uint32_t i = 0; i < worker->owned_count && !worker->nodes->is_at_rest; i++)
+        gf_quiet_set_seen(replicas, worker->owned[i], false);
+    for (uint32_t id = 0; (id = gf_quiet_next_unseen(replicas, id)) != GF_NO_GROUP; id++)
+        lacks_quorum |= partition_look(worker, (uint16_t)id, order, report);
+    report->loaded_count = worker->nodes->copies->loaded_count;
+    return lacks_quorum;
 }
 
 void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *order,
@@ -245,7 +279,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
 {
     struct gf_copies *copies = worker->nodes->copies;
     bool had_lanes = gf_carriers_have_map(worker->peers);
-    bool lacks_quorum = false;
+    bool lacks_quorum, has_outcomes;
 
     copies->gives_up = order->gives_up;
     report->tenure.is_open = worker->durable.open;
@@ -264,14 +298,15 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     }
     gf_compact_look(worker);
     hand_over_look(worker, &order->news);
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        lacks_quorum |= partition_look(worker, worker->owned[i], order, report);
+    lacks_quorum = partitions_look(worker, order, report);
     gf_inheritance_tidy(worker);
     report->tenure = gf_tenure_report(worker, &copies->watch);
     report->tenure.loss = loss_find(worker, &report->tenure, lacks_quorum);
     report->is_stale = gf_groups_are_stale(worker->durable.replicas);
     report->wish = copies->wish;
+    has_outcomes = report->wave.has_outcomes;
     report->wave = gf_wave_look(worker, &copies->wave, order->wave);
+    report->wave.has_outcomes = has_outcomes;
 }
 
 void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *core)
@@ -353,9 +388,9 @@ void gf_copies_start(struct gf_worker *worker)
 {
     const struct gf_charter *charter = &worker->server->identity->membership.charter;
 
-    worker->nodes->copies =
-        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_copies) +
-                                           worker->server->router.partitions_count * sizeof(bool));
+    worker->nodes->copies = gf_alloc_zero(
+        GF_MEMORY_OTHER,
+        sizeof(struct gf_copies) + worker->server->router.partitions_count * sizeof(struct copy));
     if (worker->durable.open) {
         log_inherit(worker, charter);
         return;

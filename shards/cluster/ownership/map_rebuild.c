@@ -137,11 +137,22 @@ static struct search latest_find(const struct gf_cluster_map *map, const struct 
     return search;
 }
 
+static bool has_unknown(const struct gf_cluster_map *map)
+{
+    for (uint32_t node = 0; node < map->nodes_count; node++) {
+        if (map->nodes[node].id != 0 && map->nodes[node].id <= GF_COPIES_MAX)
+            return true;
+    }
+    return false;
+}
+
 /* A leaver counts as a voter that runs, and one alone is no majority. */
 bool gf_map_rebuild_judge(struct gf_cluster_map *map, const struct gf_holdings *nodes)
 {
     bool has_changed = false;
 
+    if (!has_unknown(map))
+        return false;
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         struct gf_map_copies *copies = &map->partitions[id].copies;
         struct search search;

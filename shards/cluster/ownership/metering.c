@@ -35,6 +35,7 @@ static void window_end(struct gf_worker *worker, struct gf_metering *metering, u
         bool counts =
             worker->directory->states[id] != GF_PARTITION_AWAY && accesses > meter->accesses;
 
+        worker->nodes->has_new_holdings |= counts || meter->rate != 0;
         meter->rate =
             counts ? scale(accesses - meter->accesses, 1e9 / (double)span_ns, UINT32_MAX) : 0;
         meter->accesses = accesses;
@@ -53,7 +54,7 @@ uint32_t gf_metering_look(struct gf_worker *worker, struct gf_holding *holdings)
     if (span_ns < gf_directory_timeouts_ns(worker, GF_TRAFFIC_WINDOW_TIMEOUTS))
         return metering->work;
     window_end(worker, metering, span_ns);
-    for (uint32_t i = 0; i < worker->owned_count; i++)
+    for (uint32_t i = 0; i < worker->owned_count && worker->nodes->has_new_holdings; i++)
         holdings[worker->owned[i]].rate = metering->meters[worker->owned[i]].rate;
     return metering->work;
 }

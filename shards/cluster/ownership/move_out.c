@@ -315,7 +315,7 @@ struct gf_pause_wish gf_move_out_look(struct gf_worker *worker, const struct gf_
         out->state = ENDING;
         out->heard_ns = worker->core->now_ns;
     }
-    if (out->state == IDLE || out->state == ENDING)
+    if ((out->state == IDLE && !worker->nodes->is_at_rest) || out->state == ENDING)
         step_in(out, 0);
     if (out->state < PAUSING || out->is_over)
         return (struct gf_pause_wish){0};

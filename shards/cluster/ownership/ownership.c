@@ -53,6 +53,7 @@ struct core_report {
     bool has_dismissed;
     bool has_refused;
     bool is_indexing;
+    bool has_new_holdings;
     struct gf_node_set suspects;
     struct gf_copies_report copies;
 };
@@ -66,6 +67,7 @@ struct order {
     uint64_t owed_size;  /* of all cores, by their last reports */
     uint64_t generation; /* of requests */
     uint32_t flags;      /* of the node */
+    bool is_at_rest;     /* for each partition, this order is the last one, which was fulfilled */
     bool is_draining;
     bool is_swapping;           /* a swap waits for its partition */
     struct gf_pause_wish pause; /* number 0: none */
@@ -139,22 +141,10 @@ static enum gf_partition_state state_of(const struct order *order, uint32_t id)
     return is_paused(order, id) ? GF_PARTITION_PAUSED : GF_PARTITION_SERVED;
 }
 
-static void directory_renew(struct gf_worker *worker, const struct order *order)
+static void states_renew(struct gf_worker *worker, const struct order *order)
 {
     struct gf_directory *directory = worker->directory;
-    struct gf_cluster_map old = directory->map;
-    bool is_news = old.version != order->map.version;
 
-    if (is_news) {
-        directory->map = (struct gf_cluster_map){0};
-        gf_cluster_map_copy(&directory->map, &order->map);
-        gf_releases_follow(worker);
-    }
-    worker->view.seats[worker->view.self].status.flags = order->flags;
-    directory->self = order->self;
-    directory->lease_end_ns = order->lease_end_ns;
-    directory->paused_generation = order->paused_generation;
-    directory->dismisses = order->dismisses;
     directory->is_settled = true;
     directory->owned_count = 0;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
@@ -171,6 +161,27 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
         directory->is_settled &=
             wanted_of(order, id) == order->held[id] && given_of(order, id) == order->held[id];
     }
+}
+
+static void directory_renew(struct gf_worker *worker, const struct order *order)
+{
+    struct gf_directory *directory = worker->directory;
+    struct gf_cluster_map old = directory->map;
+    bool is_news = old.version != order->map.version;
+
+    if (is_news) {
+        directory->map = (struct gf_cluster_map){0};
+        gf_cluster_map_copy(&directory->map, &order->map);
+        gf_releases_follow(worker);
+    }
+    worker->view.seats[worker->view.self].status.flags = order->flags;
+    directory->self = order->self;
+    directory->lease_end_ns = order->lease_end_ns;
+    directory->paused_generation = order->paused_generation;
+    directory->dismisses = order->dismisses;
+    worker->nodes->is_at_rest = order->is_at_rest;
+    if (!order->is_at_rest)
+        states_renew(worker, order);
     (void)gf_directory_look(worker);
     worker->nodes->renewed(worker, is_news);
     if (is_news) {
@@ -242,6 +253,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     report->sent_size = gf_move_out_sent(worker);
     report->weights = gf_weighing_look(worker, ownership->holdings);
     report->work = gf_metering_look(worker, ownership->holdings);
+    report->has_new_holdings = worker->nodes->has_new_holdings;
+    worker->nodes->has_new_holdings = false;
     report->is_indexing = worker->request_hooks->is_indexing(worker);
     report->owed_size = gf_preview_owed_size(worker);
     report->has_refused = worker->nodes->has_refused;
@@ -397,6 +410,8 @@ static void phases_advance(struct gf_ownership *ownership)
         ownership->report.has_guests |= ownership->cores[core].has_guests;
         ownership->report.has_dismissed &= ownership->cores[core].has_dismissed;
     }
+    if (order->is_at_rest)
+        return;
     order->is_draining = order->is_swapping = false;
     ownership->report.holds_keys = false;
     ownership->report.loaded_count = 0;
@@ -476,7 +491,7 @@ static const char *loss_of(const struct gf_ownership *ownership)
 {
     const struct order *order = &ownership->order;
 
-    for (uint32_t id = 0; id < order->map.partitions_count; id++) {
+    for (uint32_t id = 0; id < order->map.partitions_count && !order->is_at_rest; id++) {
         if (order->held[id] != 0 && order->held[id] != given_of(order, id))
             return "the map has given one of its partitions to another node";
     }
@@ -552,6 +567,35 @@ static void suspects_call(struct gf_ownership *ownership, const struct gf_node_s
     }
 }
 
+static void holdings_report(struct gf_ownership *ownership)
+{
+    uint32_t count = ownership->map.partitions_count;
+    bool has_news = false;
+
+    for (uint16_t core = 0; core < ownership->worker->core->count; core++)
+        has_news |= ownership->cores[core].has_new_holdings;
+    if (!has_news)
+        return;
+    gf_holdings_format(ownership->holdings, count, &ownership->report.holdings);
+    gf_holdings_format_rates(ownership->holdings, count, &ownership->report.rates);
+}
+
+/* With the same map, the next round would change the state and the phase of no partition. */
+static bool is_at_rest(const struct gf_ownership *ownership)
+{
+    const struct order *order = &ownership->order;
+
+    if (ownership->is_due || ownership->awaits_index || ownership->report.copies.is_ending ||
+        order->tenure != GF_TENURE_STEADY || order->pause.number != 0 || order->owed_size != 0 ||
+        !ownership->worker->directory->is_settled)
+        return false;
+    for (uint32_t id = 0; id < order->map.partitions_count && !order->is_at_rest; id++) {
+        if (ownership->phases[id] != OPEN || order->map.partitions[id].move != 0)
+            return false;
+    }
+    return true;
+}
+
 static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
@@ -569,8 +613,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     flags_sum(ownership);
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
-    gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);
-    gf_holdings_format_rates(ownership->holdings, ownership->map.partitions_count, &report->rates);
+    holdings_report(ownership);
+    ownership->order.is_at_rest = is_at_rest(ownership);
     report->sent_size = report->work = 0;
     report->weights = (struct gf_weights){0};
     for (uint16_t core = 0; core < worker->core->count; core++) {
@@ -605,6 +649,7 @@ static void round_start(struct gf_timer *timer)
     struct order *order = &ownership->order;
 
     GF_ASSERT(!ownership->is_out);
+    order->is_at_rest &= order->map.version == ownership->map.version && !ownership->gives_up;
     if (order->map.version != ownership->map.version)
         gf_cluster_map_copy(&order->map, &ownership->map);
     order->self = gf_cluster_map_find_life(&order->map, worker->server->identity->life);
@@ -612,7 +657,8 @@ static void round_start(struct gf_timer *timer)
     order->gives_up = ownership->gives_up;
     order->dismisses = ownership->dismisses;
     order->wave = ownership->wave;
-    memcpy(order->held, ownership->held, order->map.partitions_count * sizeof(*order->held));
+    if (!order->is_at_rest)
+        memcpy(order->held, ownership->held, order->map.partitions_count * sizeof(*order->held));
     ownership->is_due = false;
     ownership->is_out = true;
     worker->nodes->busy_count++;

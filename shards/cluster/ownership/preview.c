@@ -46,11 +46,16 @@ struct gf_preview_keys gf_preview_keys(const struct gf_worker *worker, uint16_t 
                                     !gf_serving_followed(worker, partition)};
 }
 
+bool gf_preview_may_exist(const struct gf_worker *worker)
+{
+    return !worker->nodes->is_at_rest;
+}
+
 uint64_t gf_preview_owed_size(const struct gf_worker *worker)
 {
     uint64_t size = 0;
 
-    for (uint32_t i = 0; i < worker->owned_count; i++)
+    for (uint32_t i = 0; i < worker->owned_count && gf_preview_may_exist(worker); i++)
         size += worker->nodes->previews[worker->owned[i]].owed_size;
     return size;
 }

@@ -46,6 +46,9 @@ struct gf_preview_keys gf_preview_keys(const struct gf_worker *worker, uint16_t 
 void gf_preview_report(struct gf_worker *worker, uint16_t partition,
                        struct gf_preview_report report);
 
+/* gf_preview_may_exist - false: no partition needs a report. */
+bool gf_preview_may_exist(const struct gf_worker *worker);
+
 /* gf_preview_owed_size - the sum of this core's reports. */
 uint64_t gf_preview_owed_size(const struct gf_worker *worker);
 

@@ -585,7 +585,7 @@ void gf_registrar_tick(struct gf_worker *worker)
         (void)change(registrar);
     if (gf_map_rebuild_judge(&registrar->next, registrar->rooms.holdings))
         (void)change(registrar);
-    if ((gf_rooms_judge(&registrar->rooms, &registrar->next) &&
+    if ((gf_rooms_tick(&registrar->rooms, &registrar->next) &&
          gf_planner_has_work(&registrar->next, worker->directory->routers)) ||
         gf_releases_judge(&registrar->releases, &registrar->next, worker))
         (void)change(registrar);

@@ -14,9 +14,10 @@
 #define DISK_PER_DATA 3 /* the log, its rewrite, and deletions (log/compact_reserve.h) */
 #define MARGIN_PART 16u /* of what a node can hold: it is left for its clients' writes */
 #define OUTSIZE_MEANS 2u
-#define CROWDED_TIMEOUTS 2u /* above 7/8, until a node is crowded: large requests come and go */
-#define FULL_TIMEOUTS 8u    /* of a full disk, until copies go: a rewrite may make room */
-#define RETRY_COUNT 5u      /* of calls that judge the rooms, for each that has the planner try */
+#define CROWDED_TIMEOUTS 2u  /* above 7/8, until a node is crowded: large requests come and go */
+#define FULL_TIMEOUTS 8u     /* of a full disk, until copies go: a rewrite may make room */
+#define RETRY_COUNT 5u       /* of calls that judge the rooms, for each that has the planner try */
+#define TICK_PARTITIONS 512u /* that are judged for each tick, while all nodes have room */
 
 static uint64_t cold_limit(const struct gf_settings *settings)
 {
@@ -515,6 +516,14 @@ bool gf_rooms_judge(struct gf_rooms *rooms, struct gf_cluster_map *map)
     survey_deinit(&survey);
     rooms->is_constrained = is_constrained(map);
     return rooms->is_constrained ? ++rooms->judged_count % RETRY_COUNT == 0 : was_constrained;
+}
+
+bool gf_rooms_tick(struct gf_rooms *rooms, struct gf_cluster_map *map)
+{
+    if (!rooms->is_constrained && ++rooms->ticks < map->partitions_count / TICK_PARTITIONS)
+        return false;
+    rooms->ticks = 0;
+    return gf_rooms_judge(rooms, map);
 }
 
 /* Each outsized partition of the node fits on some other. */

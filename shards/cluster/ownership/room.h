@@ -52,6 +52,7 @@ struct gf_rooms {
     bool is_warned_of[GF_NODES_MAX]; /* the log has said that a partition does not fit there */
     bool is_constrained;             /* the planner, by room, when that was last judged */
     uint32_t judged_count;           /* how often it has been so */
+    uint32_t ticks;
 };
 
 /* gf_rooms_hear - a beat of that node. */
@@ -62,6 +63,8 @@ void gf_rooms_deinit(struct gf_rooms *rooms);
 /* gf_rooms_judge - sets those fields of the map that only its leader has. true: it is time to
  * ask whether the planner has work, because room holds it back or drives it. */
 bool gf_rooms_judge(struct gf_rooms *rooms, struct gf_cluster_map *map);
+/* gf_rooms_tick - the same, but seldom for a large map while all nodes have room. */
+bool gf_rooms_tick(struct gf_rooms *rooms, struct gf_cluster_map *map);
 
 enum gf_room_verdict { GF_ROOM_ENOUGH, GF_ROOM_LACKS_MEMORY, GF_ROOM_LACKS_DISK };
 

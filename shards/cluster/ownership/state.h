@@ -23,6 +23,8 @@ struct gf_nodes {
     uint64_t others_owed_size;    /* gf_preview_owed_size of the other cores, a round ago */
     uint32_t busy_count;          /* fanouts and tasks that are under way from here */
     bool has_refused;             /* a move to this core, since the last round */
+    bool has_new_holdings;        /* this round has changed one of this core's (holdings.h) */
+    bool is_at_rest; /* the last round found all partitions as the map wants them, and no move */
     bool has_left;
     struct gf_strays strays; /* on core 0 of a voter */
 

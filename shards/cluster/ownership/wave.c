@@ -22,7 +22,7 @@ static void outcomes_age(struct gf_worker *worker, struct gf_wave_core *core,
 struct gf_wave_report gf_wave_look(struct gf_worker *worker, struct gf_wave_core *core,
                                    struct gf_wave_news news)
 {
-    struct gf_wave_report report = {.has_outcomes = gf_serving_has_outcomes(worker)};
+    struct gf_wave_report report = {0};
 
     if (worker->view.role == GF_ROLE_DEPOSED) {
         core->passing.number = 0;
@@ -48,8 +48,12 @@ struct gf_wave_report gf_wave_look(struct gf_worker *worker, struct gf_wave_core
 bool gf_wave_has_passed(const struct gf_cluster_map *map, const struct gf_wave_report *reports,
                         uint64_t number)
 {
-    bool is_needed = false;
+    bool has_outcomes = false, is_needed = false;
 
+    for (uint32_t node = 0; node < map->nodes_count; node++)
+        has_outcomes |= reports[node].has_outcomes;
+    if (!has_outcomes)
+        return false;
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         const struct gf_map_partition *it = &map->partitions[id];
 

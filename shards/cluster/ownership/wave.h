@@ -37,6 +37,7 @@ struct gf_wave_core {
     uint64_t seen;     /* a wave that was under way after that; or 0 */
 };
 
+/* gf_wave_look - leaves `has_outcomes` to the caller. */
 struct gf_wave_report gf_wave_look(struct gf_worker *worker, struct gf_wave_core *core,
                                    struct gf_wave_news news);
 

@@ -51,6 +51,14 @@ struct gf_weighing {
     uint64_t weighed_size; /* begun_size of the last pass that has ended */
     uint64_t rest_end_ns;
     struct gf_timer timer;
+
+    /* The holdings are set again only when something that they depend on has changed. */
+    bool has_new_weights;
+    bool counted_only_spared;
+    int counted_policy;
+    uint64_t counted_size; /* of the core's data */
+    struct weight total;
+    uint64_t largest_size;   /* of a partition */
     struct weight weights[]; /* by partition */
 };
 
@@ -113,8 +121,11 @@ static struct gf_partition *partition_of(const struct gf_worker *worker, uint16_
 
 static void partition_end(struct gf_weighing *weighing, uint16_t id)
 {
-    if (!weighing->has_gaps || weighing->sum.size > weighing->weights[id].size)
+    if (!weighing->has_gaps || weighing->sum.size > weighing->weights[id].size) {
+        weighing->has_new_weights |=
+            memcmp(&weighing->weights[id], &weighing->sum, sizeof(weighing->sum)) != 0;
         weighing->weights[id] = weighing->sum;
+    }
     weighing->sum = (struct weight){0};
     weighing->has_gaps = false;
     weighing->db = 0;
@@ -224,23 +235,38 @@ void gf_weights_add(struct gf_weights *sum, const struct gf_weights *weights)
     sum->spared_size += weights->spared_size;
 }
 
-struct gf_weights gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
+/* The core's size matters only as a bound of its partitions' sizes. */
+static bool holdings_are_old(const struct gf_weighing *weighing, uint64_t size)
+{
+    const struct gf_worker *worker = weighing->worker;
+    uint64_t least = size < weighing->counted_size ? size : weighing->counted_size;
+
+    return weighing->has_new_weights ||
+           weighing->counted_only_spared != gf_weighing_counts_only_spared(worker) ||
+           weighing->counted_policy != worker->settings.maxmemory_policy ||
+           (size != weighing->counted_size && least < weighing->largest_size);
+}
+
+static void holdings_set(struct gf_worker *worker, struct gf_holding *holdings, uint64_t size)
 {
     struct gf_weighing *weighing = worker->nodes->weighing;
-    uint64_t size = data_size(worker);
-    struct gf_weights all = {.cold_size = gf_cold_live_size(worker),
-                             .cold_room_size = gf_cold_room_size(worker)};
 
-    pass_consider(weighing, size);
+    worker->nodes->has_new_holdings = true;
+    weighing->has_new_weights = false;
+    weighing->counted_only_spared = gf_weighing_counts_only_spared(worker);
+    weighing->counted_policy = worker->settings.maxmemory_policy;
+    weighing->counted_size = size;
+    weighing->total = (struct weight){0};
+    weighing->largest_size = 0;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         struct weight weight = weighing->weights[worker->owned[i]];
         struct gf_holding *holding = &holdings[worker->owned[i]];
 
-        if (size >= SIZE_MIN) { /* otherwise no pass has renewed the weight */
-            all.size += weight.size;
-            all.resident_size += weight.resident_size;
-            all.spared_size += weight.spared_size;
-        }
+        weighing->total.size += weight.size;
+        weighing->total.resident_size += weight.resident_size;
+        weighing->total.spared_size += weight.spared_size;
+        if (weight.size > weighing->largest_size)
+            weighing->largest_size = weight.size;
         if (gf_weighing_counts_only_spared(worker))
             weight.size =
                 weight.spared_size > weight.key_size ? weight.spared_size : weight.key_size;
@@ -249,6 +275,23 @@ struct gf_weights gf_weighing_look(struct gf_worker *worker, struct gf_holding *
         weight.key_size = weight.key_size < size ? weight.key_size : size;
         holding->size = weight.size >= SIZE_MIN ? weight.size : 0;
         holding->need_size = holding->size != 0 ? need_of(worker, weight) : 0;
+    }
+}
+
+struct gf_weights gf_weighing_look(struct gf_worker *worker, struct gf_holding *holdings)
+{
+    struct gf_weighing *weighing = worker->nodes->weighing;
+    uint64_t size = data_size(worker);
+    struct gf_weights all = {.cold_size = gf_cold_live_size(worker),
+                             .cold_room_size = gf_cold_room_size(worker)};
+
+    pass_consider(weighing, size);
+    if (holdings_are_old(weighing, size))
+        holdings_set(worker, holdings, size);
+    if (size >= SIZE_MIN) { /* otherwise no pass has renewed the weights */
+        all.size = weighing->total.size;
+        all.resident_size = weighing->total.resident_size;
+        all.spared_size = weighing->total.spared_size;
     }
     if (is_far_above(size, weighing->weighed_size))
         all.unweighed_size = size - weighing->weighed_size;

@@ -2,12 +2,14 @@
 #include "shards/cluster/tenure/tenure.h"
 
 #include "core/assert.h"
+#include "raft/quiet.h"
 #include "raft/spread.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/worker.h"
 
 #define STUCK_TIMEOUTS 40u /* election timeouts for which a batch may wait */
+#define QUIET_VERSION 4u
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
@@ -85,6 +87,7 @@ struct gf_tenure_report gf_tenure_report(struct gf_worker *worker, struct gf_ten
 
     if (!durable->open)
         return report;
+    gf_quiet_allow(durable->replicas, gf_view_has_version(&worker->view, QUIET_VERSION));
     if (mode != GF_SERVING_FOLLOWING && !gf_groups_are_steady(durable->replicas))
         report.loss = "another node leads one of its partitions";
     else if (worker->apply.must_resign && report.serves)

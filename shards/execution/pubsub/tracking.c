@@ -239,7 +239,8 @@ static void evict(struct gf_worker *worker, uint64_t excess)
 void gf_tracking_tick(struct gf_worker *worker)
 {
     uint64_t limit = worker->settings.tracking_table_max_keys;
-    uint64_t count = gf_tracking_keys(worker);
+    /* The sink wants changes as soon as a key is tracked. */
+    uint64_t count = worker->tracking->sink.wanted != 0 ? gf_tracking_keys(worker) : 0;
     bool wanted = count > 0 || any_core_has(worker, true);
 
     gf_events_want(&worker->events, &worker->tracking->sink, wanted ? GF_EVENT_CHANGED : 0);

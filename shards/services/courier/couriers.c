@@ -7,7 +7,8 @@
 #include "shards/services/courier/sweeper.h"
 #include "shards/worker.h"
 
-#define SWEEP_TICKS 10u /* between two looks for hints that nobody wants */
+#define SWEEP_TICKS 10u      /* between two looks for hints that nobody wants ... */
+#define SWEEP_PARTITIONS 64u /* ... and one more for so many partitions */
 
 static void courier_ensure(struct gf_courier *place, struct gf_worker *worker, uint32_t index,
                            void (*run)(struct gf_courier *courier))
@@ -26,6 +27,7 @@ static void courier_ensure(struct gf_courier *place, struct gf_worker *worker, u
 void gf_couriers_tick(struct gf_worker *worker)
 {
     struct gf_couriers *couriers = worker->couriers;
+    uint32_t sweep_ticks = SWEEP_TICKS + worker->owned_count / SWEEP_PARTITIONS;
 
     for (uint32_t rest = gf_hints_defined(worker); rest != 0;) {
         uint32_t index = gf_destinations_pop(&rest);
@@ -34,7 +36,7 @@ void gf_couriers_tick(struct gf_worker *worker)
                        index == GF_SITE_INDEX ? gf_site_courier_run : gf_feed_courier_run);
     }
     if (worker->hints->overdue.size > 0 ||
-        (couriers->ticks++ % SWEEP_TICKS == 0 && gf_sweeper_has_work(worker)))
+        (couriers->ticks++ % sweep_ticks == 0 && gf_sweeper_has_work(worker)))
         courier_ensure(&couriers->sweeper, worker, GF_DESTINATIONS_MAX, gf_sweeper_run);
     if (!gf_couriers_are_quiet(worker))
         gf_routines_wake(&couriers->routines);

@@ -345,7 +345,8 @@ void gf_indexes_tick(struct gf_worker *worker)
     uint32_t period = 1 + indexes->names.count / TICK_INSTANCES;
     uint64_t turn = indexes->ticks_count++;
 
-    swaps_look(worker);
+    if (atomic_load(&worker->server->index_swaps_count) > 0)
+        swaps_look(worker);
     for (struct gf_link *link = gf_list_peek_front(&indexes->instances); link;
          link = gf_list_next(&indexes->instances, link)) {
         struct gf_instance *it = gf_container(link, struct gf_instance, link);

@@ -106,7 +106,7 @@ void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keysp
     if (here->bulk.client != 0 &&
         gf_bulk_join(here->server, here->bulk.client, &lookout->swap_slots))
         lookout->swapped = keyspace;
-    if (lookout->swapped && !lookout->is_swapping) {
+    if (lookout->swap_slots != 0 && !lookout->is_swapping) {
         lookout->is_swapping = true;
         atomic_fetch_add(&here->server->index_swaps_count, 1);
     }

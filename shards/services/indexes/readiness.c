@@ -106,7 +106,7 @@ static void preview_report(struct gf_worker *worker, uint32_t place)
 
 bool gf_readiness_is_indexing(struct gf_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->owned_count; i++)
+    for (uint32_t i = 0; i < worker->owned_count && gf_preview_may_exist(worker); i++)
         preview_report(worker, i);
     worker->indexes->awaits_partitions = !worker->directory->is_settled;
     gf_readiness_look(worker);

@@ -15,6 +15,7 @@ struct gf_apply {
     struct gf_op playable;        /* gf_replicas_options.playable */
     bool is_broken;               /* the node is to hand over what it leads (repair.h) */
     bool must_resign;             /* it still serves a partition that it has to rebuild */
+    bool is_sound;                /* no partition is being repaired, or is marked (repair.h) */
     uint32_t hidden_count;        /* cores that rebuild: GF_ATTENTION_REBUILD */
     struct gf_applier *applier;   /* owned */
     struct gf_repair *repairs;    /* by partition; owned */

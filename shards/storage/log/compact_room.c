@@ -7,6 +7,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "raft/frame_size.h"
 #include "raft/journal.h"
+#include "raft/quiet.h"
 #include "raft/spread.h"
 #include "shards/base/partitions/command_run.h"
 #include "shards/server.h"
@@ -710,8 +711,10 @@ uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
                          worker->compact.capacity / worker->server->cores_count / URGENT_PART &&
                      gf_compact_is_scarce(worker);
 
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint16_t id = worker->owned[i];
+    /* A group that is asked is awake. */
+    for (uint32_t i = 0; (i = gf_quiet_next_awake(worker->durable.replicas, i)) != GF_NO_GROUP;
+         i++) {
+        uint16_t id = (uint16_t)i;
 
         if (gf_serving_has(worker->durable.serving, id) &&
             gf_group_is_asked(worker->durable.replicas, id, is_urgent) &&
@@ -728,9 +731,9 @@ static uint64_t old_size_find(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
     uint64_t size = gf_journal_size(worker->durable.journal);
     uint64_t segment_size = worker->settings.durability_segment_size;
-    uint64_t written = gf_compact_written_size(worker);
     uint64_t data = data_size(worker);
     bool is_tight = gf_compact_is_tight(worker);
+    uint64_t written;
 
     if (data > compact->data_peak || worker->maxmemory.overflow.state != GF_OVERFLOW_NONE)
         compact->data_peak = data;
@@ -741,6 +744,7 @@ static uint64_t old_size_find(struct gf_worker *worker)
         compact->data_peak = data;
         return UINT64_MAX;
     }
+    written = gf_compact_written_size(worker);
     if (is_tight &&
         gf_journal_past(worker->durable.journal) > written + written / GAIN_PART + segment_size)
         return size / GAIN_PART;

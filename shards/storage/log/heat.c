@@ -12,6 +12,7 @@
 #include "modules/keyspace/uses.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/warming.h"
+#include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
@@ -97,7 +98,7 @@ static int64_t keys_count(struct gf_worker *worker)
 {
     int64_t count = -(int64_t)gf_cold_figures_of(worker).keys;
 
-    gf_eviction_count(worker);
+    gf_eviction_count_active(worker);
     if (!worker->cold)
         return atomic_load(&worker->maxmemory.keys);
     for (uint32_t i = 0; i < worker->owned_count; i++) {
@@ -150,9 +151,18 @@ static bool partitions_collect(struct gf_worker *worker, uint64_t since_ms)
     return has_all;
 }
 
+static void active_collect(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
+        if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
+            partition_collect(worker, worker->partitions[worker->owned[i]], worker->heat.since_ms);
+    }
+}
+
 void gf_heat_tick(struct gf_worker *worker)
 {
     struct gf_heat *heat = &worker->heat;
+    uint64_t since_ms = heat->since_ms;
 
     if (!is_wanted(worker)) {
         if (heat->since_ms != 0 && partitions_collect(worker, 0))
@@ -161,7 +171,10 @@ void gf_heat_tick(struct gf_worker *worker)
     }
     period_renew(worker, keys_count(worker));
     heat->saw_rewrite |= worker->compact.active;
-    (void)partitions_collect(worker, heat->since_ms); /* the next tick finds the others */
+    if (heat->since_ms == since_ms)
+        active_collect(worker);
+    else
+        (void)partitions_collect(worker, heat->since_ms); /* a later tick finds the others */
 }
 
 bool gf_heat_replay(struct gf_worker *worker, uint16_t partition, const struct gf_entry_seen *seen,

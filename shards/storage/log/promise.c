@@ -1,10 +1,12 @@
 /* CLOCK steps. A core promises in the log of its first partition; in a spread cluster, in all that
- * it serves. See promise.h. */
+ * it serves, unless they are idle. See promise.h. */
 #include "shards/storage/log/promise.h"
 
 #include "shards/worker.h"
 
 #define LEAD_PART 4u /* of an election timeout */
+/* For which an idle partition still gets steps: a read that needs its own waits for the disks. */
+#define LINGER_TIMEOUTS 4u
 
 static void clock_log(struct gf_worker *worker, uint16_t partition, uint64_t time_ms)
 {
@@ -12,23 +14,59 @@ static void clock_log(struct gf_worker *worker, uint16_t partition, uint64_t tim
                        &worker->record.states[partition], time_ms);
 }
 
+static uint64_t next_until_ms(struct gf_worker *worker)
+{
+    return gf_core_clock_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
+}
+
 static void promise_make(struct gf_worker *worker)
 {
     struct gf_promise *promise = &worker->durable.promise;
 
-    promise->until_ms =
-        gf_core_clock_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
-    for (uint32_t i = 0; i < (worker->layout.mixes_leaders ? worker->owned_count : 1); i++) {
-        if (gf_serving_has(worker->durable.serving, worker->owned[i]))
-            clock_log(worker, worker->owned[i], promise->until_ms);
-    }
+    promise->until_ms = next_until_ms(worker);
+    clock_log(worker, worker->owned[0], promise->until_ms);
     promise->position = gf_journal_position(worker->durable.journal);
+}
+
+static void partition_renew(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition_promise *it = &worker->durable.serving->promises[id];
+    uint64_t until_ms = worker->durable.promise.until_ms;
+
+    if (!it->is_served || it->until_ms == until_ms)
+        return;
+    if (!gf_idle_mark_holds(it->mark, worker->partitions[id], until_ms))
+        it->busy_ms = until_ms;
+    if (until_ms > it->busy_ms + LINGER_TIMEOUTS * worker->settings.cluster_election_timeout)
+        return;
+    clock_log(worker, id, until_ms);
+    it->until_ms = until_ms;
+    it->mark = gf_idle_mark_take(worker->partitions[id], &worker->locks);
+}
+
+static void partitions_renew(struct gf_worker *worker, bool has_run_out)
+{
+    struct gf_promise *promise = &worker->durable.promise;
+
+    if (has_run_out)
+        promise->until_ms = next_until_ms(worker);
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        partition_renew(worker, worker->owned[i]);
+    if (has_run_out)
+        promise->position = gf_journal_position(worker->durable.journal);
 }
 
 void gf_promise_renew(struct gf_worker *worker)
 {
+    bool has_run_out;
+
+    if (!worker->record.on)
+        return;
     /* Another core may have read a borrowed key in a turn that began after this one. */
-    if (worker->record.on && gf_core_clock_ms(worker->core) > worker->durable.promise.until_ms)
+    has_run_out = gf_core_clock_ms(worker->core) > worker->durable.promise.until_ms;
+    if (worker->layout.mixes_leaders)
+        partitions_renew(worker, has_run_out);
+    else if (has_run_out)
         promise_make(worker);
 }
 

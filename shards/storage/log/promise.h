@@ -7,11 +7,17 @@
  *
  * The lead is shorter than an election, so that time has usually passed by then. A leader that
  * hands over takes back the rest.
+ *
+ * In a spread cluster each partition has its own next leader, and so needs its own steps. An idle
+ * one gets none, so that its group stays quiet. The batch that follows its next use has one again,
+ * and so has the first promise that reaches one of its expiries.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "shards/base/partitions/idle_mark.h"
 
 struct gf_worker;
 
@@ -20,6 +26,14 @@ struct gf_promise {
     uint64_t until_ms;     /* of its last CLOCK step                       */
     uint64_t position;     /* of the journal, at which that is committed   */
     uint64_t committed_ms; /* no later leader begins with an earlier clock */
+};
+
+/* Of one partition in a spread cluster. */
+struct gf_partition_promise {
+    uint64_t until_ms;        /* the last gf_promise.until_ms that its log has got ... */
+    struct gf_idle_mark mark; /* ... and the partition at that moment */
+    uint64_t busy_ms;         /* the last until_ms at which it was not idle */
+    bool is_served;
 };
 
 /* gf_promise_renew - a batch is about to leave. gf_promise_settled - one is settled. */

@@ -91,6 +91,7 @@ static void state_set(struct gf_worker *worker, uint16_t partition, enum state s
     it->state = state;
     it->is_broken &= state != SOUND && state != KEPT && state != REPLAYING;
     it->differs &= state != SOUND;
+    worker->apply.is_sound = false;
     if (worker->durable.replicas)
         leader_tell(worker, partition);
 }
@@ -196,6 +197,8 @@ bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition)
 
 bool gf_repair_bars_any(const struct gf_worker *worker)
 {
+    if (worker->apply.is_sound)
+        return false;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         if (gf_repair_bars_serving(worker, worker->owned[i]))
             return true;
@@ -205,6 +208,8 @@ bool gf_repair_bars_any(const struct gf_worker *worker)
 
 bool gf_repair_awaits_copy(const struct gf_worker *worker)
 {
+    if (worker->apply.is_sound)
+        return false;
     for (uint32_t i = 0; worker->apply.repairs && i < worker->owned_count; i++) {
         struct gf_refresh_status status;
 
@@ -233,6 +238,7 @@ static void mark_write(struct gf_worker *worker, uint16_t partition)
     int error = driver->ops->file_replace(driver, mark_path(worker, partition, path), GF_BYTES(""));
 
     worker->apply.repairs[partition].is_marked = true;
+    worker->apply.is_sound = false;
     if (error != GF_OK)
         gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; run CLUSTER COMPARE after the next start",
                     path, gf_error_text(error));
@@ -511,6 +517,9 @@ void gf_repair_tick(struct gf_worker *worker)
     if (!worker->durable.replicas || !worker->apply.repairs || worker->shutdown.since_ms != 0)
         return;
     worker->apply.must_resign = false;
+    if (worker->apply.is_sound && !worker->apply.is_broken)
+        return;
+    worker->apply.is_sound = true;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_repair *it = &worker->apply.repairs[worker->owned[i]];
 
@@ -519,6 +528,7 @@ void gf_repair_tick(struct gf_worker *worker)
         else if (it->state == SOUND && it->is_marked && worker->durable.open)
             mark_look(worker, worker->owned[i]);
         is_broken |= it->is_broken;
+        worker->apply.is_sound &= it->state == SOUND && !it->is_marked;
     }
     if (worker->apply.is_broken && !is_broken && !gf_op_is_deferred(&worker->apply.playable))
         gf_core_defer(worker->core, GF_PHASE_WORK, &worker->apply.playable);
@@ -537,4 +547,5 @@ void gf_repair_stop(struct gf_worker *worker)
 {
     gf_free(GF_MEMORY_OTHER, worker->apply.repairs);
     worker->apply.repairs = NULL;
+    worker->apply.is_sound = false;
 }

@@ -70,6 +70,8 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     GF_ASSERT(it->state == GF_SERVING_FOLLOWED);
     it->state = GF_SERVING_SERVED;
     it->is_fresh = true;
+    worker->durable.serving->served_count++;
+    worker->durable.serving->promises[partition] = (struct gf_partition_promise){.is_served = true};
     it->position = gf_durable_written(worker);
     gf_replay_discard_drafts_of(worker, partition);
     gf_salvage_conclude_partition(worker, partition);
@@ -86,16 +88,15 @@ static void partition_end(struct gf_worker *worker, uint16_t partition, uint64_t
     *it = (struct gf_serving_partition){.state = GF_SERVING_ENDING,
                                         .position = gf_durable_written(worker),
                                         .freed_ms = is_covered ? 0 : freed_ms};
+    worker->durable.serving->served_count--;
+    worker->durable.serving->may_be_ending = true;
+    worker->durable.serving->promises[partition].is_served = false;
     gf_journal_flush(worker->durable.journal);
 }
 
 bool gf_serving_has_any(const struct gf_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (gf_serving_has(worker->durable.serving, worker->owned[i]))
-            return true;
-    }
-    return false;
+    return worker->durable.serving->served_count > 0;
 }
 
 /* ---- all partitions at once ------------------------------------------------------------------ */
@@ -210,17 +211,27 @@ void gf_serving_end(struct gf_worker *worker, uint16_t partition)
     keys_exchange(worker, partition);
 }
 
+/* All followed partitions have the same settings, so the first one tells whether they are old. */
+static void access_follow(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (!gf_eviction_set_access(&worker->settings,
+                                    &worker->replay.partitions[worker->owned[i]]->context))
+            return;
+    }
+}
+
 bool gf_serving_look(struct gf_worker *worker)
 {
-    const struct gf_settings *settings = &worker->settings;
     bool is_ending = false;
 
+    access_follow(worker);
+    if (!worker->durable.serving->may_be_ending)
+        return false;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
         struct gf_serving_partition *it = serving_of(worker, id);
-        struct gf_keyspace_context *context = &worker->replay.partitions[id]->context;
 
-        gf_eviction_set_access(settings, context);
         if (it->state == GF_SERVING_ENDING && it->position <= worker->durable.settled &&
             gf_groups_are_steady(worker->durable.replicas)) {
             it->state = GF_SERVING_FOLLOWED;
@@ -228,6 +239,7 @@ bool gf_serving_look(struct gf_worker *worker)
         }
         is_ending |= it->state == GF_SERVING_ENDING;
     }
+    worker->durable.serving->may_be_ending = is_ending;
     return is_ending;
 }
 
@@ -344,23 +356,22 @@ void gf_serving_age_outcomes(struct gf_worker *worker)
     }
 }
 
-bool gf_serving_has_outcomes(struct gf_worker *worker)
+bool gf_serving_has_outcomes(struct gf_worker *worker, uint16_t partition)
 {
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (gf_serving_has(worker->durable.serving, worker->owned[i]) &&
-            gf_replay_outcomes(&worker->replay, worker->owned[i])->count > 0)
-            return true;
-    }
-    return false;
+    return gf_serving_has(worker->durable.serving, partition) &&
+           gf_replay_outcomes(&worker->replay, partition)->count > 0;
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */
 
 void gf_serving_start(struct gf_worker *worker)
 {
-    size_t size = worker->server->router.partitions_count * sizeof(struct gf_serving_partition);
+    uint32_t count = worker->server->router.partitions_count;
+    size_t size =
+        count * (sizeof(struct gf_serving_partition) + sizeof(struct gf_partition_promise));
 
     worker->durable.serving = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_serving) + size);
+    worker->durable.serving->promises = (void *)&worker->durable.serving->partitions[count];
 }
 
 void gf_serving_hide(struct gf_worker *worker)

@@ -22,6 +22,8 @@
 #include <stdint.h>
 
 #include "raft/place.h"
+#include "shards/base/partitions/idle_mark.h"
+#include "shards/storage/log/promise.h"
 
 struct gf_partition;
 struct gf_worker;
@@ -34,6 +36,7 @@ struct gf_serving_partition {
     uint64_t position;       /* of the journal: SERVED, of its first entry; ENDING, of its last */
     uint64_t freed_ms;       /* ENDING: of the latest expiry that the log may not cover (ahead.h) */
     struct gf_log_place end; /* for the transaction that has borrowed all keys (archive.h) */
+    struct gf_idle_mark announced; /* SERVED: at its last gf_upkeep_announce */
 };
 
 enum gf_serving_mode {
@@ -54,6 +57,9 @@ struct gf_serving {
     enum gf_serving_mode mode;
     struct gf_serving_commit frozen; /* when it froze */
     uint64_t first_joint;            /* the number of this office's first joint within the node */
+    uint32_t served_count;
+    bool may_be_ending;                    /* some partition */
+    struct gf_partition_promise *promises; /* by partition; in this block, behind ... */
     struct gf_serving_partition partitions[];
 };
 
@@ -124,6 +130,6 @@ enum gf_evidence {
 enum gf_evidence gf_serving_evidence(struct gf_worker *worker, uint16_t partition, uint64_t number);
 
 /* gf_serving_age_outcomes - all joints that were open anywhere at the last call are closed. So the
- * outcomes from before that call go. gf_serving_has_outcomes - some are left. */
+ * outcomes from before that call go. gf_serving_has_outcomes - it is served, and has some left. */
 void gf_serving_age_outcomes(struct gf_worker *worker);
-bool gf_serving_has_outcomes(struct gf_worker *worker);
+bool gf_serving_has_outcomes(struct gf_worker *worker, uint16_t partition);

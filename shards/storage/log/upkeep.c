@@ -68,6 +68,19 @@ void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
         gf_record_expired(worker, partition, until_ms);
 }
 
+/* The step would wake a quiet group. */
+void gf_upkeep_announce(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+{
+    struct gf_serving_partition *it = &worker->durable.serving->partitions[partition];
+
+    if (!worker->record.on || it->state != GF_SERVING_SERVED ||
+        gf_idle_mark_holds(it->announced, worker->partitions[partition], until_ms))
+        return;
+    gf_record_expired(worker, partition, until_ms);
+    if (worker->record.states[partition].expired_ms >= gf_core_now_ms(worker->core))
+        it->announced = gf_idle_mark_take(worker->partitions[partition], &worker->locks);
+}
+
 /* One step is enough, because a start takes the latest time of all logs. */
 void gf_upkeep_log_time(struct gf_worker *worker)
 {

@@ -24,4 +24,5 @@ bool gf_upkeep_is_replaying(const struct gf_worker *worker);
 void gf_upkeep_limit_log(struct gf_worker *worker, size_t size);
 bool gf_upkeep_keeps_expired(const struct gf_worker *worker);
 uint64_t gf_upkeep_expiry_limit_ms(const struct gf_worker *worker, uint16_t partition);
+void gf_upkeep_announce(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
 void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);

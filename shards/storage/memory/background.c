@@ -7,6 +7,7 @@
 #include "core/extent.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/server.h"
+#include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/storage/memory/reclaim.h"
@@ -16,16 +17,28 @@
 #define PARTITION_BUDGET 64 /* buckets or objects between two looks at the clock */
 #define ROUND_TICKS 4       /* ticks between rounds of a core that is not pushed */
 
+/* Passes over partitions that are not active. Returns false if that ends the round. */
+static bool round_goes_on(struct gf_worker *worker)
+{
+    struct gf_background *background = worker->background;
+
+    while (background->round_idle < worker->owned_count) {
+        uint32_t first = background->next_partition % worker->owned_count;
+
+        background->next_partition = gf_activity_next(worker, first);
+        background->round_idle += background->next_partition - first;
+        if (background->next_partition < worker->owned_count)
+            break;
+    }
+    return background->round_idle < worker->owned_count;
+}
+
 /* The next partition that is this core's to touch now; NULL when the one in turn is lent or
  * locked as a whole. */
 static struct gf_partition *partition_next(struct gf_worker *worker)
 {
-    struct gf_background *background = worker->background;
-    uint16_t id;
+    uint16_t id = worker->owned[worker->background->next_partition++];
 
-    if (background->next_partition >= worker->owned_count)
-        background->next_partition = 0;
-    id = worker->owned[background->next_partition++];
     return gf_locks_let_tidy(&worker->locks, id) ? worker->partitions[id] : NULL;
 }
 
@@ -67,7 +80,7 @@ static void background_work_done(struct gf_op *op, int result)
     }
     if (pressed)
         background->round_idle = 0;
-    while (background->round_idle < worker->owned_count) {
+    while (round_goes_on(worker)) {
         struct gf_partition *partition = partition_next(worker);
         bool more = gf_extent_settle() || gf_reclaim_garbage(worker);
 
@@ -90,13 +103,19 @@ static void background_work_done(struct gf_op *op, int result)
     worker->memory_hooks->slice_done(worker);
 }
 
-void gf_background_poke(struct gf_worker *worker)
+static void round_start(struct gf_worker *worker)
 {
     struct gf_background *background = worker->background;
 
     background->round_idle = 0;
     if (!gf_op_is_deferred(&background->work))
         gf_core_defer(worker->core, GF_PHASE_WORK, &background->work);
+}
+
+void gf_background_poke(struct gf_worker *worker)
+{
+    gf_activity_stir_all(worker);
+    round_start(worker);
 }
 
 void gf_background_catch_up(struct gf_worker *worker)
@@ -109,7 +128,7 @@ void gf_background_catch_up(struct gf_worker *worker)
 
 static bool anything_volatile(const struct gf_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
+    for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
         const struct gf_partition *partition =
             worker->memory_hooks->followed(worker, worker->owned[i]);
 
@@ -128,8 +147,12 @@ static bool anything_volatile(const struct gf_worker *worker)
 void gf_background_tick(struct gf_worker *worker)
 {
     worker->background->between_commands_ms = gf_core_now_ms(worker->core);
-    if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||
-        gf_reclaim_is_pending(worker->server) || gf_extent_settle())
+    if (++worker->background->ticks % ROUND_TICKS == 0) {
+        gf_activity_renew(worker, gf_op_is_deferred(&worker->background->work));
+        if (anything_volatile(worker))
+            round_start(worker);
+    }
+    if (gf_reclaim_is_pending(worker->server) || gf_extent_settle())
         gf_background_poke(worker);
     gf_expiry_announce(worker);
     gf_defrag_tick(worker);
@@ -140,6 +163,7 @@ struct gf_background *gf_background_create(struct gf_worker *worker)
     struct gf_background *background = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*background));
 
     background->worker = worker;
+    background->activity = gf_activity_create(worker);
     background->work.done = background_work_done;
     return background;
 }
@@ -150,6 +174,7 @@ void gf_background_destroy(struct gf_background *background)
         return;
     gf_core_defer_cancel(background->worker->core, &background->work);
     gf_defrag_stop(background->worker);
+    gf_activity_destroy(background->activity);
     gf_free(GF_MEMORY_OTHER, (void *)background->included);
     gf_free(GF_MEMORY_OTHER, background);
 }

@@ -23,9 +23,11 @@ struct gf_background {
     uint32_t ticks;                /* so far */
     bool missed;                   /* a round has passed over a partition that was not here */
     uint64_t announced;            /* the activity at the last gf_expiry_announce; 0: one is due */
+    uint64_t evictable;            /* the sum of gf_partition.evictable */
     uint64_t expire_paused;        /* DEBUG SET-ACTIVE-EXPIRE 0 */
     uint64_t writes_wait_until_ns; /* for the indexes to catch up (indexes/backlog.h) */
     struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
+    struct gf_activity *activity;         /* owned */
     struct gf_defrag *defrag;             /* NULL until its first round; owned */
 
     /* For gf_expiry_reclaim. */

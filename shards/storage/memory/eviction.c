@@ -7,16 +7,18 @@
 #include "modules/keyspace/merit.h"
 #include "modules/keyspace/stub.h"
 #include "shards/server.h"
+#include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/expiry.h"
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
 #define STUCK_TICKS_MAX 10
-#define UPKEEP_TICKS 10 /* a second */
-#define STEP_TRIES 64   /* candidates of one step, about 0.1 ms */
-#define STEP_SIZE 16384 /* bytes of one step at most: then pages are looked for */
-#define STEP_SLACK 4096 /* bytes more than needed, so that not every write evicts */
+#define UPKEEP_TICKS 10        /* a second */
+#define UPKEEP_PARTITIONS 128u /* in that time, at most */
+#define STEP_TRIES 64          /* candidates of one step, about 0.1 ms */
+#define STEP_SIZE 16384        /* bytes of one step at most: then pages are looked for */
+#define STEP_SLACK 4096        /* bytes more than needed, so that not every write evicts */
 
 bool gf_eviction_takes_all(const struct gf_worker *worker)
 {
@@ -106,6 +108,13 @@ static uint64_t keys_count(const struct gf_worker *worker, struct gf_keyspace *c
     return count;
 }
 
+static void partition_count(struct gf_worker *worker, struct gf_partition *partition,
+                            uint32_t *used)
+{
+    partition->evictable = keys_count(worker, partition->databases, used) +
+                           keys_count(worker, included_of(worker, partition->id), used);
+}
+
 /* A partition that is away counts as it did the last time: another core may be changing it. */
 void gf_eviction_count(struct gf_worker *worker)
 {
@@ -117,13 +126,13 @@ void gf_eviction_count(struct gf_worker *worker)
         bool away = gf_locks_is_away(&worker->locks, worker->owned[i]);
 
         if (!away)
-            partition->evictable = keys_count(worker, partition->databases, &used) +
-                                   keys_count(worker, included_of(worker, partition->id), &used);
+            partition_count(worker, partition, &used);
         else if (used < worker->maxmemory.databases_used)
             used = worker->maxmemory.databases_used;
         keys += partition->evictable;
     }
     worker->maxmemory.databases_used = used;
+    worker->background->evictable = keys;
     atomic_store_explicit(&worker->maxmemory.keys, (int64_t)keys, memory_order_relaxed);
 }
 
@@ -132,27 +141,51 @@ static bool has_keys(const struct gf_worker *worker)
     return atomic_load_explicit(&worker->maxmemory.keys, memory_order_relaxed) > 0;
 }
 
-static void partition_upkeep(const struct gf_partition *partition, uint64_t now_ms)
+void gf_eviction_count_active(struct gf_worker *worker)
+{
+    uint64_t *keys = &worker->background->evictable;
+
+    if (gf_activity_count(worker) == worker->owned_count) {
+        gf_eviction_count(worker);
+        return;
+    }
+    for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
+        struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (gf_locks_is_away(&worker->locks, worker->owned[i]))
+            continue;
+        *keys -= partition->evictable;
+        partition_count(worker, partition, &worker->maxmemory.databases_used);
+        *keys += partition->evictable;
+    }
+    atomic_store_explicit(&worker->maxmemory.keys, (int64_t)*keys, memory_order_relaxed);
+}
+
+static void partition_upkeep(const struct gf_partition *partition, uint64_t now_ms,
+                             uint32_t seconds)
 {
     for (uint32_t db = 0; partition && db < partition->databases_count; db++) {
-        if (partition->databases[db])
+        for (uint32_t i = 0; i < seconds && partition->databases[db]; i++)
             gf_merit_upkeep(partition->databases[db], now_ms);
     }
 }
 
-/* A share of the partitions, and the copies that this core follows in their place. */
+/* A share of the partitions, and the copies that this core follows in their place. Among many, each
+ * gets the upkeep of several seconds at once. */
 static void partitions_upkeep(struct gf_worker *worker)
 {
     uint64_t now_ms = gf_core_now_ms(worker->core);
-    uint32_t first = worker->maxmemory.upkeep_ticks++ % UPKEEP_TICKS;
+    uint32_t seconds = 1 + worker->owned_count / UPKEEP_PARTITIONS;
+    uint32_t ticks = seconds * UPKEEP_TICKS;
 
-    for (uint32_t i = first; i < worker->owned_count; i += UPKEEP_TICKS) {
+    for (uint32_t i = worker->maxmemory.upkeep_ticks++ % ticks; i < worker->owned_count;
+         i += ticks) {
         uint16_t id = worker->owned[i];
 
         if (!gf_locks_let_tidy(&worker->locks, id))
             continue;
-        partition_upkeep(worker->partitions[id], now_ms);
-        partition_upkeep(worker->memory_hooks->followed(worker, id), now_ms);
+        partition_upkeep(worker->partitions[id], now_ms, seconds);
+        partition_upkeep(worker->memory_hooks->followed(worker, id), now_ms, seconds);
     }
 }
 
@@ -163,7 +196,7 @@ void gf_eviction_tick(struct gf_worker *worker)
     partitions_upkeep(worker);
     if (worker->settings.maxmemory == 0)
         return;
-    gf_eviction_count(worker);
+    gf_eviction_count_active(worker);
     memory->stuck_ticks = memory->is_stuck ? memory->stuck_ticks + 1 : 0;
     memory->is_stuck = false;
 }
@@ -231,20 +264,26 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
     return count > 0;
 }
 
-void gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspace_context *context)
+bool gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspace_context *context)
 {
     enum gf_eviction_policy policy = (enum gf_eviction_policy)settings->maxmemory_policy;
+    const struct gf_keyspace_context old = *context;
 
     context->hits = gf_eviction_is_hits(policy);
     context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU || context->hits;
     context->lrm = gf_eviction_is_lrm(policy);
     context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
     context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
+    return context->hits != old.hits || context->lfu != old.lfu || context->lrm != old.lrm ||
+           context->lfu_log_factor != old.lfu_log_factor ||
+           context->lfu_decay_min != old.lfu_decay_min;
 }
 
 void gf_eviction_apply_settings(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++)
-        gf_eviction_set_access(&worker->settings, &worker->partitions[worker->owned[i]]->context);
+        (void)gf_eviction_set_access(&worker->settings,
+                                     &worker->partitions[worker->owned[i]]->context);
     (void)gf_settings_spared(&worker->settings, &worker->maxmemory.spared); /* it was checked */
+    gf_activity_stir_all(worker);
 }

@@ -28,6 +28,8 @@ bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db);
 /* gf_eviction_count - count this core's keys that the policy may evict, locked ones included, and
  * publish the number in gf_maxmemory.keys. */
 void gf_eviction_count(struct gf_worker *worker);
+/* gf_eviction_count_active - the same, but only active partitions are counted anew (activity.h). */
+void gf_eviction_count_active(struct gf_worker *worker);
 
 void gf_eviction_tick(struct gf_worker *worker);
 
@@ -42,8 +44,9 @@ int64_t gf_eviction_data_size(const struct gf_worker *worker);
  * that is freed in slices. false: no key was found this time. */
 bool gf_eviction_step(struct gf_worker *worker, int64_t size);
 
-/* gf_eviction_set_access - makes a partition note accesses as the policy needs them. */
-void gf_eviction_set_access(const struct gf_settings *settings,
+/* gf_eviction_set_access - makes a partition note accesses as the policy needs them.
+ * Returns whether that is a change. */
+bool gf_eviction_set_access(const struct gf_settings *settings,
                             struct gf_keyspace_context *context);
 
 void gf_eviction_apply_settings(struct gf_worker *worker);

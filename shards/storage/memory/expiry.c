@@ -312,8 +312,8 @@ void gf_expiry_announce(struct gf_worker *worker)
         uint16_t id = worker->owned[i];
 
         if (gf_locks_let_tidy(&worker->locks, id))
-            worker->memory_hooks->expired(worker, id,
-                                          gf_locks_held_since(&worker->locks, id, now_ms));
+            worker->memory_hooks->announce(worker, id,
+                                           gf_locks_held_since(&worker->locks, id, now_ms));
         if (gf_locks_held(&worker->locks, id) > 0)
             background->announced = 0;
     }

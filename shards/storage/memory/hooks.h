@@ -32,6 +32,8 @@ struct gf_memory_hooks {
     uint64_t (*expiry_limit_ms)(const struct gf_worker *worker, uint16_t partition);
     /* Keys or fields that had expired by until_ms were removed. */
     void (*expired)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
+    /* The same if some may have gone unnoticed. Between commands. */
+    void (*announce)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
     /* Moves some values of this core to disk. */
     enum gf_spill (*spill)(struct gf_worker *worker);
     /* A slice of background work has ended. It may have removed keys. */

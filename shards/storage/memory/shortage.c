@@ -4,6 +4,7 @@
 #include "core/core.h"
 #include "raft/need.h"
 #include "shards/server.h"
+#include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/eviction.h"
@@ -31,7 +32,9 @@ struct gf_shortage {
     uint64_t looked_ns;
     int64_t owed_size; /* bytes to evict; below 0 after a large key */
     bool awaits_room;
-    bool has_told; /* of a need, at the last look */
+    bool has_told;    /* of a need, at the last look */
+    bool has_heard;   /* of one, its own included, at the last look */
+    bool reaches_all; /* all partitions with evictable keys had leaders, at the last look */
     struct shortage_partition partitions[];
 };
 
@@ -99,18 +102,36 @@ static void partition_count(struct gf_worker *worker, uint16_t id)
     }
 }
 
+static void keys_count_active(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
+        const struct shortage_partition *it = &memory->shortage->partitions[worker->owned[i]];
+        struct shortage_partition old = *it;
+
+        partition_count(worker, worker->owned[i]);
+        memory->held_keys += it->keys - old.keys;
+        memory->held_evictable += it->evictable - old.evictable;
+    }
+}
+
 static void keys_count(struct gf_worker *worker)
 {
-    const struct gf_shortage *shortage = worker->maxmemory.shortage;
+    struct gf_shortage *shortage = worker->maxmemory.shortage;
     const struct shortage_partition *partitions = shortage->partitions;
     uint64_t keys = 0, evictable = 0;
 
+    shortage->reaches_all = true;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
 
         partition_count(worker, id);
         keys += partitions[id].keys;
-        evictable += gf_needs_reach(shortage->replicas, id) ? partitions[id].evictable : 0;
+        if (partitions[id].evictable == 0 || gf_needs_reach(shortage->replicas, id))
+            evictable += partitions[id].evictable;
+        else
+            shortage->reaches_all = false;
     }
     atomic_store_explicit(&worker->maxmemory.held_keys, keys, memory_order_relaxed);
     atomic_store_explicit(&worker->maxmemory.held_evictable, evictable, memory_order_relaxed);
@@ -207,16 +228,23 @@ static void look_fired(struct gf_timer *timer)
     struct gf_shortage *shortage = gf_container(timer, struct gf_shortage, look);
     struct gf_worker *worker = shortage->worker;
     struct gf_need need;
+    bool hears = gf_needs_are_heard(shortage->replicas);
     bool has_need;
 
     shortage->looked_ns = worker->core->now_ns;
-    keys_count(worker);
+    if (hears || !shortage->reaches_all || gf_maxmemory_missing_size(worker) > 0 ||
+        gf_activity_count(worker) == worker->owned_count)
+        keys_count(worker);
+    else
+        keys_count_active(worker);
     need = need_find(worker);
     has_need = need.amount > 0 || need.flags != 0;
     if (has_need || shortage->has_told)
         gf_needs_tell(shortage->replicas, need);
     shortage->has_told = has_need;
-    needs_take(worker, need.amount);
+    if (hears || has_need || shortage->has_heard || shortage->owed_size != 0)
+        needs_take(worker, need.amount);
+    shortage->has_heard = hears || has_need;
     gf_maxmemory_heed(worker);
     if (gf_shortage_of_followers(worker, GF_SHORTAGE_DISK | GF_SHORTAGE_ROOM))
         worker->attention |= GF_ATTENTION_DISK;

@@ -270,8 +270,12 @@ const char *sim_copies_outcomes_lack(struct sim_cluster *cluster)
         struct sim_member *member = &cluster->members[seat];
 
         for (uint16_t core = 0; sim_health_worker(member, core); core++) {
-            if (gf_serving_has_outcomes(&member->node.server.workers[core]))
-                return "an outcome is never forgotten";
+            struct gf_worker *worker = &member->node.server.workers[core];
+
+            for (uint32_t i = 0; i < worker->owned_count; i++) {
+                if (gf_serving_has_outcomes(worker, worker->owned[i]))
+                    return "an outcome is never forgotten";
+            }
         }
     }
     return NULL;

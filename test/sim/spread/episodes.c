@@ -654,6 +654,7 @@ static const struct episode extras[] = {
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "troubles", .play = sim_trial_troubles, .shape = sim_trial_shape_ward},
     {.name = "wait", .play = sim_trial_wait, .needs_copies = true, .shape = shape_async},
+    {.name = "quiet", .play = sim_trial_quiet, .needs_copies = true},
     {.name = "lag", .play = sim_trial_lag, .needs_copies = true, .shape = shape_sparse},
     {.name = "convert",
      .play = plan,

@@ -19,6 +19,9 @@ void sim_trial_usurp(struct sim_cluster *cluster);
 void sim_trial_clocks(struct sim_cluster *cluster);
 void sim_trial_wait(struct sim_cluster *cluster);
 
+/* Of idle groups (quiet.c). */
+void sim_trial_quiet(struct sim_cluster *cluster);
+
 /* Of joints (deals.c). */
 void sim_trial_inherit(struct sim_cluster *cluster);
 void sim_trial_maroon(struct sim_cluster *cluster);

@@ -38,6 +38,7 @@ static void setup(void)
     for (uint32_t id = 0; id < GROUPS_MAX; id++)
         groups[id] = id == ASKED ? &asked : &other;
     gf_list_init(&replicas.lanes);
+    gf_list_push_back(&replicas.lanes, &lane.link);
     asked.followers[0].lane = &lane;
     gf_members_put(&asked.history.members, lane.peer, true);
     gf_evictor_init(&worker->maxmemory.evictor, GF_ALLKEYS_LRU, GF_EVICT_SAMPLES_DEFAULT);
