@@ -309,6 +309,7 @@ gf_library(shards
   cluster/peers/relocation.c
   cluster/peers/seats.c
   cluster/peers/socket.c
+  cluster/peers/twins.c
   cluster/peers/version.c
   cluster/peers/welcome.c
   cluster/peers/wire.c

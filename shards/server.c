@@ -223,7 +223,7 @@ static int server_take_seat(struct gf_server *server, struct gf_driver *driver, 
 
     if (grows && server->settings.cluster_witness)
         return witness_refuse("dir has a single node's data, which a witness could not serve; "
-                              "give the witness an empty directory",
+                              "keep that data, and give the witness another, empty directory",
                               ret_why, why_size);
     if (grows && (!datadir->is_flat || datadir->partitions != server->settings.partitions)) {
         gf_move_plan(server, GF_MOVE_GROWING);

@@ -34,7 +34,7 @@ struct client_options {
 
 #define CLIENT_TLS_USAGE                                                                           \
     "  --tls              connect with TLS; the next four imply it\n"                              \
-    "  --cacert FILE      the CA of the server's certificate (the system's)\n"                     \
+    "  --cacert FILE      the server's certificate, or its CA (the system's)\n"                    \
     "  --sni NAME         the name that it must have (the host's)\n"                               \
     "  --cert FILE        this client's certificate\n"                                             \
     "  --key FILE         and its key\n"

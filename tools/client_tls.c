@@ -33,6 +33,8 @@ static SSL_CTX *context_create(const struct client_options *options)
     if (key && (SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) != 1 ||
                 SSL_CTX_check_private_key(context) != 1))
         client_fail(CLIENT_USAGE, "--key: the key of --cert cannot be read from %s", key);
+    if (options->cacert) /* it may be the server's own certificate, as with curl */
+        X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
     return context;

@@ -21,7 +21,8 @@
 
 static const char usage[] =
     "[options] [ACTION]\n\n"
-    "  status                 the nodes, and how they are (the default)\n\n"
+    "  status                 the nodes, and how they are (the default)\n"
+    "  form                   start a new cluster, if the first of its peers is in none\n\n"
     "For a cluster with one leader:\n"
     "  hand-over [HOST:PORT]  make a follower the leader\n"
     "  forget HOST:PORT       take the vote from a node that is down\n"
@@ -50,6 +51,7 @@ static const char usage[] =
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
     "Of status also: 3 a node needs attention, 4 there is no leader, 5 partitions are moving.\n"
+    "Of form also: 3 the nodes of an earlier cluster still run.\n"
     "Of drain and move also: 3 it makes no progress, 4 there is no leader.\n";
 
 struct arguments {
@@ -267,6 +269,22 @@ static void forget(struct client *client, const struct arguments *arguments)
     printf("%s has no vote now. It gets one again when it returns and has caught up.\n", name);
 }
 
+static void form_ask(void *client)
+{
+    ask(client, (const char *[]){"CLUSTER", "FORM", NULL});
+}
+
+/* A script must not try again beside an earlier cluster: it would form a twin later. */
+static int form(struct client *client)
+{
+    char why[CLIENT_WHY_MAX];
+
+    if (!client_try(form_ask, client, why))
+        client_fail(strstr(why, "earlier cluster") ? STATUS_DEGRADED : CLIENT_FAILED, "%s", why);
+    puts("The cluster has formed.");
+    return 0;
+}
+
 static bool can_recover(const struct node *node)
 {
     return node->is_connected && node->votes && !strstr(node->flags, "incomplete") &&
@@ -330,7 +348,8 @@ static void recover(struct client *client, const struct arguments *arguments,
     ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
                                  arguments->force ? "FORCE" : NULL, NULL});
     printf("\n%s restarts, and serves when it has read its log.\n"
-           "Now stop ALL other nodes. Then empty their data directories, and start them.\n",
+           "Now stop ALL other nodes. Then empty their data directories, and start them.\n"
+           "Keep a copy of each: writes that only those nodes have are otherwise LOST.\n",
            own->name);
 }
 
@@ -431,7 +450,8 @@ static struct arguments arguments_parse(int argc, char **argv)
     if (arguments.name)
         target_parse(&arguments, arguments.name);
     fits = arguments.host ? is_action(&arguments, "forget")
-                          : is_action(&arguments, "status") || is_action(&arguments, "spread");
+                          : is_action(&arguments, "status") || is_action(&arguments, "spread") ||
+                                is_action(&arguments, "form");
     if (arguments.cancels || (!fits && !is_action(&arguments, "hand-over")))
         client_fail(CLIENT_USAGE, "no such action, or not with these arguments; try --help");
     return arguments;
@@ -523,13 +543,16 @@ int main(int argc, char **argv)
     notes = notes_parse(info);
     is_spread = text_after(info, "cluster_map_version:", "\r").size > 0;
     is_single = !is_spread && text_after(info, "own_node:", "\r").size == 0;
-    if (is_spread)
+    if (is_action(&arguments, "form"))
+        exit_status = form(&client);
+    else if (is_spread)
         exit_status = run_spread(&client, &arguments);
     else if (is_action(&arguments, "status") && is_single && single_print(&notes))
         exit_status = STATUS_DEGRADED;
     else
         exit_status = run_with_leader(&client, &arguments, info);
     if (is_action(&arguments, "status")) {
+        notes_print_twin(&notes);
         if (!is_single)
             disks_print(&client, &notes, arguments.timeout_s);
         if (notes_print_restore(&notes) && exit_status != STATUS_NO_LEADER)

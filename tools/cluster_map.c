@@ -55,6 +55,7 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->is_leased = number_after(line, ",leased=") != 0;
     node->votes = number_after(line, ",votes=") != 0;
     node->evicts = number_after(line, ",evicts=") != 0;
+    node->hears_twin = memmem(flags.data, flags.size, "twin", strlen("twin")) != NULL;
     node->is_broken = memmem(flags.data, flags.size, "broken", strlen("broken")) != NULL;
     node->has_slow_disk = memmem(flags.data, flags.size, "slow-disk", strlen("slow-disk")) != NULL;
     node->has_full_memory =

@@ -35,6 +35,7 @@ struct node {
     bool votes;
     bool evicts;
     bool is_broken;
+    bool hears_twin;
     bool has_slow_disk;
     bool has_full_memory;
     int64_t speaks; /* the newest version of a cluster that its release has */

@@ -43,6 +43,7 @@ struct notes notes_parse(struct gf_bytes info)
 {
     struct notes notes = {.refusal = notes_refusal(text_after(info, "refuses_writes:", "\r"))};
 
+    notes.hears_twin = gf_bytes_is(text_after(info, "cluster_twin:", "\r"), "1");
     notes.has_backups =
         gf_bytes_is(text_after(info, "aof_enabled:", "\r"), "1") &&
         gf_bytes_parse_i64(text_after(info, "last_backup_age_sec:", "\r"), &notes.backup_age_s);
@@ -50,6 +51,15 @@ struct notes notes_parse(struct gf_bytes info)
     notes.disk_percent = figure_after(info, "disk_full_perc:");
     notes.disk_room = figure_after(info, "disk_room:");
     return notes;
+}
+
+void notes_print_twin(const struct notes *notes)
+{
+    if (notes->hears_twin)
+        puts("\nTHERE MAY BE TWO DATABASES: another cluster claims the same founders. Either may "
+             "have\n"
+             "the last copies of the data. Keep all directories, and see \"A twin\" in the "
+             "runbook.");
 }
 
 void notes_print_backup(const struct notes *notes)

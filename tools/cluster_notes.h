@@ -13,6 +13,7 @@ bool notes_print_refusal(const char *node, const char *refusal);
 /* Of the node that is asked. */
 struct notes {
     const char *refusal;
+    bool hears_twin;
     bool is_partial;                 /* a restore is unfinished */
     int64_t disk_percent, disk_room; /* 0: not known */
     bool has_backups;                /* it has a log, and its release can back that up */
@@ -21,6 +22,9 @@ struct notes {
 
 struct notes notes_parse(struct gf_bytes info);
 void notes_print_backup(const struct notes *notes);
+
+/* notes_print_twin - a warning, if the node hears of a twin. */
+void notes_print_twin(const struct notes *notes);
 
 /* These return whether they have printed anything. */
 bool notes_print_restore(const struct notes *notes);

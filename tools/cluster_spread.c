@@ -27,6 +27,8 @@ static const char *trouble_of(const struct cluster *cluster, const struct node *
         return node->is_down ? "DOWN" : "SILENT";
     if (!node->is_leased)
         return "NO LEASE";
+    if (node->hears_twin)
+        return "TWIN";
     if (node->is_broken)
         return "BROKEN";
     if (node->has_slow_disk)

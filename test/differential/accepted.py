@@ -21,7 +21,7 @@ class Accepted(NamedTuple):
 def _new_in_7_2(pair):
     new = {b"client|setinfo", b"client|no-touch", b"client|import-source",
            b"client|maint_notifications", b"client|capa",
-           b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"health",
+           b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"cluster|form", b"health",
            b"archive", b"archive|describe", b"archive|open", b"archive|cut", b"archive|read",
            b"archive|shared", b"archive|close", b"archive|stored", b"archive|help",
            b"clusterscan", b"cluster|slot-stats", b"hotkeys", b"hotkeys|start", b"hotkeys|stop",

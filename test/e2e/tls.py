@@ -394,6 +394,7 @@ class Programs(Case):
         values = [os.urandom(size) for size in [3 << 20] + [1000] * 5000]
         self.admin.pipeline([("SET", key, value) for key, value in enumerate(values)])
         self.assertEqual(tool("rdb-export", *words, *self.tls.flags)[0], 0)
+        self.assertEqual(tool("rdb-export", *words, *self.tls.flags, "--cacert", f"{self.tls.live}/tls.crt")[0], 0)
         self.admin.call("FLUSHALL")
         for flags, reason in ((["--tls"], "see --cacert"), (self.tls.flags[:3], "TLS: "),
                               ([*self.tls.flags, "--sni", "other"], "hostname mismatch"), ([], "with TLS")):

@@ -129,6 +129,8 @@ gf_add_test(sim_spread_rebuild BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..2 --episode rebuild)
 gf_add_test(sim_spread_copies_rebuild BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..3 --episode rebuild --copies)
+gf_add_test(sim_spread_blank_founders BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..3 --episode blank-founders)
 gf_add_test(sim_spread_old_seats BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..2 --episode old-seats)
 gf_add_test(sim_spread_staging BUILDS release LIMIT 900 LABELS sim

@@ -20,6 +20,12 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} knows no leader."}
 
+      - alert: GofishTwin
+        expr: gofish_cluster_twin == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} hears of another cluster with the same founders. Keep all directories."}
+
       - alert: GofishFrequentElections
         expr: changes(gofish_raft_term[15m]) > 5
         for: 1m

@@ -38,6 +38,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'gofish_cluster_twin{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_cluster_twin{instance="well"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishTwin
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill hears of another cluster with the same founders. Keep all directories."}
+
+  - interval: 1m
+    input_series:
       - {series: 'gofish_raft_term{instance="ill"}', values: '1+1x20'}
       - {series: 'gofish_raft_term{instance="well"}', values: '1 2 3 4x17'}
     alert_rule_test:

@@ -11,6 +11,7 @@
 #include "modules/trait.h"
 #include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/commands/compare_command.h"
+#include "shards/admin/commands/office_command.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/cluster.h"
@@ -495,6 +496,12 @@ static const struct gf_command cluster_subcommands[] = {
         GF_ARGS({.name = "options", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE"},
                          {.name = "takeover", .type = GF_ARG_TOKEN, .token = "TAKEOVER"})}),
+    },
+    {
+        .name = "FORM", .run = gf_cluster_form_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_LOADING_OK,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(1)",
+        .summary = "Forms a cluster of new nodes, unless this node is in one. Only go-fish has it.",
     },
     {
         .name = "RECOVER", .run = cluster_recover, .arity = -3,

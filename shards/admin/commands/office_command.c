@@ -350,6 +350,19 @@ void gf_cluster_spread_run(struct gf_exec *x)
         x, (struct errand){.step = spread_begin, .deadline_ms = deadline_in(worker, BEGIN_LIMIT)});
 }
 
+/* ---- CLUSTER FORM ---------------------------------------------------------------------------- */
+
+static bool form(struct gf_worker *worker, struct errand *errand)
+{
+    return errand_end(errand,
+                      worker->layout.has_peers ? gf_peers_form(worker) : "this node has no peers");
+}
+
+void gf_cluster_form_run(struct gf_exec *x)
+{
+    errand_start(x, (struct errand){.step = form});
+}
+
 /* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */
 
 /* For a moment, a node still names a leader to which it has lost its link. */
@@ -374,7 +387,8 @@ static const char *why_not_recover(const struct gf_view *view, bool is_forced)
         const struct gf_node_status *status = &view->seats[seat].status;
 
         if (view->seats[seat].is_rival)
-            return "another node has recovered already; empty this node's directory to join it";
+            return "another node has recovered already; this node can join it with an empty "
+                   "directory, but keep a copy: writes that only this node has are then LOST";
         if (!view->seats[seat].connected)
             continue;
         if (status->flags & GF_NODE_LEADS)

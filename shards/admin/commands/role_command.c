@@ -255,6 +255,7 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
         (flags & (GF_NODE_LEAVING | GF_NODE_STOPPING)) == GF_NODE_LEAVING ? "leaving" : NULL,
         flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,
+        flags & GF_NODE_TWIN ? "twin" : NULL,
         flags & GF_NODE_UNCALLABLE ? "uncallable" : NULL,
         node->contested ? "contested" : NULL,
         node->lacked_modules || node->other_module[0] ? "other-modules" : NULL,
@@ -332,6 +333,8 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "second_repl_offset:-1");
     GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
                   "repl_backlog_first_byte_offset", "repl_backlog_histlen");
+    gf_info_number(text, "cluster_twin",
+                   (view->seats[view->self].status.flags & GF_NODE_TWIN) != 0);
     if (kind->info_replication)
         kind->info_replication(report, text);
     gf_info_number(text, "cluster_speaks", gf_release_of(report->settings)->newest);
@@ -412,6 +415,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "belongs to no cluster yet: see its log";
     if (worker->core->now_ns >= gf_local_lease_end_ns(worker))
         return "has no lease from a leader of the map: see its log";
+    if (worker->layout.has_peers && atomic_load(&worker->server->identity->yields_to_twin))
+        return "has a twin, which may have the data: see the founders' logs";
     if (view->yields_to_rival)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)

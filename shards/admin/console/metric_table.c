@@ -237,6 +237,8 @@ const struct gf_metric gf_metric_table[] = {
     {COUNTER("gofish_copy_repairs_total"), .line = "copy_repairs",
      .help = "Partitions that were replaced by a fresh copy."},
 
+    {GAUGE("gofish_cluster_twin"), .line = "cluster_twin",
+     .help = "1 if this node hears of another cluster with the same founders."},
     {GAUGE("gofish_cluster_speaks"), .line = "cluster_speaks",
      .help = "The newest version of a cluster that this node's release speaks."},
     {GAUGE("gofish_cluster_version_held"), .line = "cluster_version_held",

@@ -51,6 +51,7 @@ enum gf_node_flag {
      * on, and the leader has answered all that do not block. */
     GF_NODE_HOLDS_REQUESTS = 1u << 26,
     GF_NODE_INDEXING = 1u << 27, /* it has loaded its data, and cannot search it yet */
+    GF_NODE_TWIN = 1u << 29,     /* it hears of a cluster with the same founders (peers/twins.h) */
     GF_NODE_PARTIAL = 1u << 30,  /* a restore is unfinished (log/partial.h) */
 };
 

@@ -5,7 +5,8 @@
  *                     <----      ["map", bytes]      when it is newer than the node's
  *                     <----      ["shared", bytes]   the same (placement/shared.h)
  *                     <----      ["change", bytes]   of the last such list; from version 4 on
- *                     <----      ["lease", asked, wave]  the node may serve by that map
+ *                     <----      ["lease", asked, wave, twin]  the node may serve by that map;
+ *                                                    release 0.3 ignores twin (peers/twins.h)
  *                     <----      ["out"]             no lease, until its cuts have healed
  *                     <----      ["no", seat, why]   ask that founder, or another
  *

@@ -21,6 +21,7 @@
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/seats.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
@@ -123,6 +124,7 @@ static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
         return;
     if (gf_bytes_parse_u64(gf_resp_next_text(&rest), &wave))
         gf_ownership_wave(worker, (struct gf_wave_news){wave, asked_ns});
+    gf_twins_hear_leader(worker->peers, gf_bytes_is(gf_resp_next_text(&rest), "1"));
     heartbeat->unanswered_ticks = 0;
     heartbeat->map_heard_ns = worker->core->now_ns;
     heartbeat->lease_end_ns = asked_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS);

@@ -32,6 +32,7 @@
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/relocation.h"
 #include "shards/cluster/peers/state.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/server.h"
@@ -153,8 +154,9 @@ static void caller_tell(const struct gf_registrar *registrar, struct caller *cal
     caller->map_version = committed->version;
     if (caller->position != 0 && caller->position <= registrar->settled &&
         caller->version <= committed->version) {
-        gf_resp_put_number(push(caller->conn, "lease", 2), caller->asked_ns);
+        gf_resp_put_number(push(caller->conn, "lease", 3), caller->asked_ns);
         gf_resp_put_number(&caller->conn->out, registrar->wave);
+        gf_resp_put_number(&caller->conn->out, gf_twins_several_call(registrar->worker->peers));
         caller->position = 0;
     }
 }

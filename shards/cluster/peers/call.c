@@ -16,6 +16,7 @@
 #include "shards/cluster/peers/opening.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/recall.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/peers/version.h"
 
 #define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
@@ -157,6 +158,9 @@ static void call_end(struct gf_peer_call *call, struct gf_peer_call_result resul
         call->wire = NULL;
     else if (call->queue && is_for_clients && !result.card)
         gf_recall_soon(call->peers, call->callee.seat);
+    if (result.card || result.membership)
+        gf_twins_hear_answer(call->peers,
+                             result.card ? &result.card->membership : result.membership);
     gf_peer_call_cancel(call);
     done(owner, &result);
 }
@@ -234,7 +238,8 @@ static const char *greeting_explain(const struct gf_peer_call *call,
     if (other->charter.cluster == 0)
         return "it belongs to no cluster yet";
     if (other->charter.cluster != call->peers->charter->cluster)
-        return "it belongs to another cluster; to join that, a node needs an empty directory";
+        return "it belongs to another cluster; keep this node's directory, which may have the last "
+               "copies of its data";
     return "another node has that address now";
 }
 

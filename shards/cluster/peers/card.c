@@ -74,6 +74,11 @@ bool gf_card_is_to_follow(const struct gf_card *card, const struct gf_peers *pee
     return (has_old_list || is_left_behind(own, other)) && has_common_version(card, peers);
 }
 
+bool gf_card_kinds_match(const struct gf_membership *own, const struct gf_membership *other)
+{
+    return own->is_spread == other->is_spread && own->copies == other->copies;
+}
+
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers)
 {
     const struct gf_membership *own = &peers->membership;
@@ -82,7 +87,7 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
 
     if (is_left_behind(own, other) || is_left_behind(other, own))
         return has_common_version(card, peers) ? GF_REFUSAL_NOT_NOW : GF_REFUSAL_OTHER_VERSION;
-    if (own->is_spread != other->is_spread || own->copies != other->copies)
+    if (!gf_card_kinds_match(own, other))
         return GF_REFUSAL_OTHER_KIND;
     if (are_members && !is_same_cluster(own, other))
         return GF_REFUSAL_OTHER_CLUSTER;
@@ -122,7 +127,8 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
     [GF_REFUSAL_OTHER_SIZE] = "the size of a cluster cannot change; it has the peers ",
     [GF_REFUSAL_OTHER_CLUSTER] =
         ("it belongs to another cluster; check --peers and --dir on both nodes. A node can join "
-         "only with an empty directory, so first find out whose data is wanted"),
+         "only with an empty directory, and its data is then LOST, so first find out whose data is "
+         "wanted"),
     [GF_REFUSAL_OTHER_VERSION] =
         "one of the two releases of gofish does not speak the cluster's version; ",
     [GF_REFUSAL_OTHER_DATA] =

@@ -7,6 +7,9 @@
 /* gf_card_init - for the connection `handle`, without an intent or a refusal. */
 void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle);
 
+/* gf_card_kinds_match - they have the same cluster-leaders and cluster-copies. */
+bool gf_card_kinds_match(const struct gf_membership *own, const struct gf_membership *other);
+
 /* gf_card_judge - whether the two nodes belong together. Both sides come to the same result. */
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers);
 

@@ -4,8 +4,11 @@
 #include <inttypes.h>
 
 #include "shards/cluster/peers/links.h"
+#include "shards/cluster/peers/version.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+
+#define REMIND_NS UINT64_C(60000000000)
 
 static bool store(struct gf_peers *peers, const struct gf_membership *membership)
 {
@@ -28,8 +31,37 @@ static bool restart_as(struct gf_peers *peers, const struct gf_membership *membe
     return true;
 }
 
-bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
-                      uint8_t version)
+/* The founders may have lost their directories, while other nodes keep copies or the map. A second
+ * cluster would answer that all keys are missing. So seat 0 first listens for calls of such nodes.
+ * It does so with the options for one leader, too: they may date from before CLUSTER SPREAD. */
+static bool may_have_members(const struct gf_peers *peers)
+{
+    return peers->charter->seat == 0 && !peers->charter->alone &&
+           peers->core->now_ns < atomic_load(&peers->founding_ns);
+}
+
+/* Blank nodes have links only to blank nodes, and one with data only to empty ones. */
+static const char *why_not_found(const struct gf_peers *peers)
+{
+    const struct gf_charter *charter = peers->charter;
+
+    GF_ASSERT(charter->cluster == 0);
+    if (charter->seat != 0 && !charter->alone)
+        return "ask the first of the peers, or the one that brings data";
+    if (may_have_members(peers))
+        return atomic_load(&peers->is_called_by_member)
+                   ? "an earlier cluster still calls this node, and may have data; see the log"
+                   : "this node has only just started; ask again";
+    for (uint32_t seat = 0; seat < charter->seats_count; seat++) {
+        if (!peers->links->seats[seat].view.connected)
+            return "not all peers are connected; see the log";
+        if (peers->links->seats[seat].has_data)
+            return "another peer brings data; ask that one";
+    }
+    return NULL;
+}
+
+static bool found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX], uint8_t version)
 {
     struct gf_membership next = gf_peers_membership(peers);
 
@@ -39,6 +71,37 @@ bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_M
     if (!next.charter.alone) /* the others lack its log, so they join as learners */
         memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
     return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
+}
+
+const char *gf_forming_found(struct gf_peers *peers)
+{
+    struct gf_links *links = peers->links;
+    const char *why = why_not_found(peers);
+    uint64_t founders[GF_SEATS_MAX] = {0};
+
+    if (why)
+        return why;
+    for (uint32_t seat = 0; seat < peers->charter->seats_count; seat++)
+        founders[seat] = links->seats[seat].view.id;
+    if (!found(peers, founders, gf_version_to_found(links)))
+        return "the data directory cannot be written; see the log";
+    gf_links_close(links);
+    return NULL;
+}
+
+void gf_forming_consider(struct gf_peers *peers)
+{
+    if (peers->charter->cluster != 0 || why_not_found(peers))
+        return;
+    if (peers->worker->settings.cluster_auto_form) {
+        (void)gf_forming_found(peers);
+    } else if (peers->core->now_ns >= peers->links->remind_ns) {
+        peers->links->remind_ns = peers->core->now_ns + REMIND_NS;
+        gf_log_line(
+            GF_LOG_NOTICE,
+            "cluster: all founders are new, and wait for gofish-cluster form. That starts a "
+            "NEW database: if there was one before, see \"A twin\" in the runbook first");
+    }
 }
 
 /* The item that names a node without a list of its own; or NULL. */

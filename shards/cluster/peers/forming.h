@@ -1,14 +1,15 @@
 /* The changes of the charter while the server runs, on core 0.
  *
- * Each returns whether the disk has the change. All but the last three then restart the server.
+ * A bool says whether the disk has the change. All but the last three then restart the server.
  */
 #pragma once
 
 #include "shards/cluster/peers/state.h"
 
-/* gf_forming_found - all other nodes are empty, and speak `version`. */
-bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
-                      uint8_t version);
+/* gf_forming_found - of a blank node. Returns NULL, or why it cannot found a cluster now.
+ * gf_forming_consider - tries that, unless the node is a member or waits for CLUSTER FORM. */
+const char *gf_forming_found(struct gf_peers *peers);
+void gf_forming_consider(struct gf_peers *peers);
 
 /* gf_forming_join - a blank node has met a member, or see gf_card_is_to_follow. A founder that has
  * lost its directory, and knew no list of peers, takes its seat. */

@@ -8,6 +8,7 @@
 #include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/state.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/peers/version.h"
 #include "shards/cluster/peers/welcome.h"
 #include "shards/cluster/peers/wire.h"
@@ -88,8 +89,10 @@ int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame
 
 static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
 {
-    atomic_store(&peers->worker->server->workers[0].peers->founding_ns,
-                 peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
+    struct gf_peers *first = peers->worker->server->workers[0].peers;
+
+    atomic_store(&first->is_called_by_member, true);
+    atomic_store(&first->founding_ns, peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
     gf_incident_log(
         peers->worker, GF_INCIDENT_PEER,
         "cluster: a node of cluster %" PRIu64 " calls, so no new cluster forms; give "
@@ -97,18 +100,13 @@ static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
         cluster);
 }
 
-/* Only a call to a founder names no life. */
 static void stranger_hear(struct gf_peers *peers, const struct gf_visit *visit)
 {
-    if (gf_seats_have_declined(peers, visit->greeting.cluster))
-        return;
-    if (peers->charter->cluster == 0 && peers->charter->seat == 0)
+    if (peers->charter->cluster != 0)
+        gf_twins_hear_call(peers, visit);
+    else if (peers->charter->seat == 0 && !gf_membership_is_cache(&peers->membership) &&
+             !gf_seats_have_declined(peers, visit->greeting.cluster))
         founding_put_off(peers, visit->greeting.cluster);
-    else if (peers->charter->cluster != 0 && visit->greeting.to_life == 0)
-        gf_incident_log(peers->worker, GF_INCIDENT_PEER,
-                        "cluster: THERE MAY BE TWO DATABASES: a node at %s takes this one for a "
-                        "founder of cluster %" PRIu64 ", whose keys are not here",
-                        visit->ip, visit->greeting.cluster);
 }
 
 void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
@@ -133,8 +131,7 @@ void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
     if (greeting->port != 0 && peers->seats && gf_seats_hear_invitation(peers, visit))
         atomic_store(&peers->founding_ns,
                      peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
-    else if (greeting->cluster != 0 && greeting->cluster != membership.charter.cluster &&
-             !gf_membership_is_cache(&membership))
+    else if (greeting->cluster != 0 && greeting->cluster != membership.charter.cluster)
         stranger_hear(peers, visit);
     if (accepts && is_lane)
         gf_carriers_accept_node(peers, greeting, wire);

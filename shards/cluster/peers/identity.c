@@ -164,7 +164,7 @@ static int choose_as_member(const struct choice *choice)
     if (membership->is_spread && settings->join[0])
         gf_log_line(GF_LOG_NOTICE,
                     "join: this node has joined the cluster of %s; for another one it needs an "
-                    "empty directory",
+                    "empty directory, and its data is then LOST",
                     stored);
     settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);

@@ -43,6 +43,9 @@ struct gf_identity {
     bool has_second_secret;
     bool is_tls_optional;
     bool is_stored; /* the disk has exactly this membership */
+    /* Core 0 writes these (twins.h): */
+    _Atomic bool hears_twin;
+    _Atomic bool yields_to_twin; /* so it is not ready */
 };
 
 /* gf_identity_choose - before the directory is opened. Sets server->identity, unless this is a

@@ -134,33 +134,6 @@ static void peer_disconnect(void *owner, const char *why)
     publish(peer->links);
 }
 
-/* The founders may have lost their directories, while other nodes keep copies or the map. A second
- * cluster would answer that all keys are missing. So seat 0 first listens for calls of such nodes.
- * It does so with the options for one leader, too: they may date from before CLUSTER SPREAD. */
-static bool may_have_members(const struct gf_peers *peers)
-{
-    return peers->charter->seat == 0 && !peers->charter->alone &&
-           peers->core->now_ns < atomic_load(&peers->founding_ns);
-}
-
-/* Blank nodes have links only to blank nodes, and one with data only to empty ones. */
-static void consider_forming(struct gf_links *links)
-{
-    const struct gf_charter *charter = links->peers->charter;
-    uint64_t founders[GF_SEATS_MAX] = {0};
-
-    if (charter->cluster != 0 || (charter->seat != 0 && !charter->alone) ||
-        may_have_members(links->peers))
-        return;
-    for (uint32_t seat = 0; seat < charter->seats_count; seat++) {
-        if (!links->seats[seat].view.connected || links->seats[seat].has_data)
-            return;
-        founders[seat] = links->seats[seat].view.id;
-    }
-    if (gf_forming_found(links->peers, founders, gf_version_to_found(links)))
-        gf_links_close(links);
-}
-
 static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
 {
     struct gf_peer *peer = owner;
@@ -198,7 +171,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     }
     if (is_news)
         publish(links);
-    consider_forming(links);
+    gf_forming_consider(links->peers);
     gf_version_consider(links);
     return NULL;
 }
@@ -327,7 +300,8 @@ void gf_links_note_rival(struct gf_links *links, const struct gf_card *card)
     peer->view.is_rival = true;
     gf_log_line(GF_LOG_WARNING,
                 "cluster: THERE ARE TWO DATABASES: a recovery has split %s from this cluster. Stop "
-                "the nodes whose data is not wanted, and start them with empty directories",
+                "the nodes whose data is not wanted, and keep a copy of their directories: their "
+                "writes are LOST when they join with empty ones",
                 name_of(peer));
     tell_office(links);
 }

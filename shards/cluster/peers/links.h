@@ -54,6 +54,7 @@ struct gf_links {
     bool has_met_spread; /* a peer has spread already */
     uint64_t untold_ns;  /* since gf_peers_tell, or since this node was busy; counted in ticks */
     uint64_t report_ns;  /* of the last line about who is missing */
+    uint64_t remind_ns;  /* no line about the wait for CLUSTER FORM before this time */
 
     struct gf_fanout fanout; /* brings `contacts` to all cores */
     struct gf_contact contacts[GF_SEATS_MAX];

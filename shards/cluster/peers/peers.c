@@ -12,6 +12,7 @@
 #include "shards/cluster/peers/host.h"
 #include "shards/cluster/peers/links.h"
 #include "shards/cluster/peers/seats.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/peers/version.h"
 #include "shards/server.h"
 
@@ -40,6 +41,8 @@ static void peers_tick(struct gf_timer *timer)
     consider_lanes(peers);
     if (peers->seats)
         gf_seats_tick(peers);
+    if (peers->twins)
+        gf_twins_tick(peers);
     if (peers->links)
         gf_links_tick(peers->links);
 }
@@ -82,8 +85,10 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         if (seat < peers->charter->seats_count && gf_host_is_numeric(host))
             memcpy(peers->contacts[seat].ip, host, strlen(host) + 1);
     }
-    if (worker->core->id == 0)
+    if (worker->core->id == 0) {
         gf_seats_start(peers);
+        gf_twins_start(peers);
+    }
     if (worker->core->id == 0 && peers->charter->seat != GF_NO_SEAT)
         peers->links = gf_links_create(peers, changed);
     gf_door_open(peers);
@@ -119,6 +124,8 @@ void gf_peers_leave(struct gf_worker *worker)
     gf_carriers_leave(peers);
     if (peers->seats)
         gf_seats_leave(peers);
+    if (peers->twins)
+        gf_twins_leave(peers);
     if (peers->links)
         gf_links_close(peers->links);
     gf_peer_calls_leave(peers);
@@ -134,6 +141,7 @@ void gf_peers_stop(struct gf_worker *worker)
     GF_ASSERT(gf_peers_are_quiet(worker));
     gf_free(GF_MEMORY_OTHER, worker->peers->links);
     gf_free(GF_MEMORY_OTHER, worker->peers->seats);
+    gf_free(GF_MEMORY_OTHER, worker->peers->twins);
     gf_free(GF_MEMORY_OTHER, worker->peers);
     worker->peers = NULL;
 }
@@ -272,6 +280,11 @@ uint64_t gf_peers_time_us(const struct gf_worker *worker)
         sorted[at] = time_us;
     }
     return sorted[(count - 1) / 2];
+}
+
+const char *gf_peers_form(struct gf_worker *worker)
+{
+    return worker->peers->charter->cluster != 0 ? NULL : gf_forming_found(worker->peers);
 }
 
 void gf_peers_rejoin(struct gf_worker *worker)

@@ -71,6 +71,10 @@ bool gf_peers_has_answered(const struct gf_worker *worker, uint32_t seat);
  * middle, the earlier. A node that has gone still counts, as its clock last stood. */
 uint64_t gf_peers_time_us(const struct gf_worker *worker);
 
+/* gf_peers_form - for CLUSTER FORM. NULL: this node is a member, or restarts as one. Otherwise why
+ * it founds no cluster now. */
+const char *gf_peers_form(struct gf_worker *worker);
+
 /* gf_peers_rejoin - this disk is an old copy. The server restarts with a new id and no data. */
 void gf_peers_rejoin(struct gf_worker *worker);
 

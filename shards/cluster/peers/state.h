@@ -72,8 +72,10 @@ struct gf_peers {
     uint64_t *called_lives;   /* by node: the life that has got carriers; or NULL; owned */
     struct gf_links *links;   /* on core 0 of a node that has or has had a seat; owned */
     struct gf_seats *seats;   /* on core 0; owned */
+    struct gf_twins *twins;   /* on core 0; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
-    _Atomic uint64_t founding_ns; /* on core 0 of a blank founder: it waits until then */
+    _Atomic uint64_t founding_ns;     /* on core 0 of a blank founder: it waits until then */
+    _Atomic bool is_called_by_member; /* ... and not only because it has just started */
 };
 
 /* gf_peers_membership - with the version that the disk has now. */

@@ -5,6 +5,7 @@
 #include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/line.h"
 #include "shards/cluster/peers/links.h"
+#include "shards/cluster/peers/twins.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
@@ -39,6 +40,7 @@ static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf
                         gf_card_explain(&visit->card, refusal, text));
     if (refusal == GF_REFUSAL_OTHER_CLUSTER && peers->links)
         gf_links_note_rival(peers->links, &visit->card);
+    gf_twins_hear_call(peers, visit);
     put_answer(peers, visit, refusal, gf_wire_out(wire));
     gf_wire_finish(wire);
 }

@@ -4,6 +4,7 @@
 #include "core/log.h"
 #include "raft/vitals.h"
 #include "shards/base/placement/local_map.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/server.h"
 #include "shards/storage/log/compact_room.h"
@@ -142,6 +143,8 @@ uint32_t gf_health_of_process(const struct gf_worker *worker)
         flags |= GF_NODE_STOPPING;
     if (atomic_load(&worker->server->is_leaving))
         flags |= GF_NODE_LEAVING;
+    if (atomic_load(&worker->server->identity->hears_twin))
+        flags |= GF_NODE_TWIN;
     if (atomic_load(&worker->server->indexing_cores) > 0)
         flags |= GF_NODE_INDEXING;
     if (atomic_load(&worker->server->is_partial))

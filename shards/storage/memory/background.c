@@ -126,20 +126,35 @@ void gf_background_catch_up(struct gf_worker *worker)
     gf_background_poke(worker);
 }
 
+static bool may_have_keys(const struct gf_worker *worker, uint16_t id)
+{
+    const struct gf_partition *partition = worker->memory_hooks->followed(worker, id);
+
+    if (!partition)
+        partition = worker->partitions[id];
+    if (partition->owner != worker->core->id)
+        return true; /* on loan: it may have some */
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        if (partition->databases[db] && gf_keyspace_count(partition->databases[db]) > 0)
+            return true;
+    }
+    return false;
+}
+
+bool gf_background_may_have_keys(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (may_have_keys(worker, worker->owned[i]))
+            return true;
+    }
+    return false;
+}
+
 static bool anything_volatile(const struct gf_worker *worker)
 {
     for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
-        const struct gf_partition *partition =
-            worker->memory_hooks->followed(worker, worker->owned[i]);
-
-        if (!partition)
-            partition = worker->partitions[worker->owned[i]];
-        if (partition->owner != worker->core->id)
-            return true; /* on loan: it may have some */
-        for (uint32_t db = 0; db < partition->databases_count; db++) {
-            if (partition->databases[db] && gf_keyspace_count(partition->databases[db]) > 0)
-                return true;
-        }
+        if (may_have_keys(worker, worker->owned[i]))
+            return true;
     }
     return false;
 }

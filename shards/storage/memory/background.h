@@ -53,3 +53,6 @@ void gf_background_catch_up(struct gf_worker *worker);
 /* gf_background_only_spills - no key may be evicted now, but a replay, a script or reads may need
  * values to go to disk. */
 bool gf_background_only_spills(const struct gf_worker *worker);
+
+/* gf_background_may_have_keys - false: all partitions of this core are empty, copies included. */
+bool gf_background_may_have_keys(const struct gf_worker *worker);

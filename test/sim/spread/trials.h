@@ -55,6 +55,10 @@ void sim_trial_stragglers(struct sim_cluster *cluster);
 /* Of the map's recovery (founders.c). It needs a cache. */
 void sim_trial_empty_founders(struct sim_cluster *cluster);
 
+/* Of twins (blank_founders.c). */
+void sim_trial_blank_founders(struct sim_cluster *cluster);
+uint32_t sim_trial_shape_blank_founders(struct sim_cluster *cluster);
+
 /* Of pins and load (placement.c), with the shape for both. They also suit a cache. */
 uint32_t sim_trial_shape_placed(struct sim_cluster *cluster);
 void sim_trial_move(struct sim_cluster *cluster);

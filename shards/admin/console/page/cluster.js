@@ -24,6 +24,7 @@ const TROUBLES = {
   uncallable: 'cannot be called by a peer',
   contested: 'is the name of two processes',
   rival: 'was split off by a recovery',
+  twin: 'hears of another cluster with the same founders',
 };
 
 const ownName = info => `${location.hostname}:${info.tcp_port}`;
@@ -83,6 +84,7 @@ function spreadState(node, report, isMute) {
   if (node.cut_off) return ['cut off', 'bad'];
   if (!report || (isMute && hasEverAnswered(node.name))) return ['silent', 'bad'];
   if (report.flags?.includes('broken')) return ['broken', 'bad'];
+  if (report.flags?.includes('twin')) return ['twin', 'bad'];
   if (node.loading) return ['loading', 'warn'];
   if (!report.leased) return ['without a lease', 'warn'];
   if (node.full) return ['full', 'warn'];
@@ -102,7 +104,7 @@ function spreadNodes(status, isMute) {
   }).sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
 }
 
-const SENTENCES = { broken: TROUBLES.broken, 'no figures': NO_FIGURES };
+const SENTENCES = { broken: TROUBLES.broken, twin: TROUBLES.twin, 'no figures': NO_FIGURES };
 
 function spread(info, status, isMute) {
   const [map = {}] = status.rows(/map/);
