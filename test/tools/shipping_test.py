@@ -79,6 +79,18 @@ class Chart(Case):
             text = self.render(CHART, "spread=true" + values)
             self.assertEqual(re.findall(r"--maxmemory-policy=(.*)", text), policies, values)
 
+    def test_a_database_forms_only_by_the_job_of_its_installation(self):
+        for values, waits, has_job in (("", True, True), ("spread=true,copies=3", True, True),
+                                       ("image=gofish:mine,tls.secretName=t,tls.verifyClients=true", True, True),
+                                       ("form=never", True, False), ("form=auto", False, False),
+                                       ("spread=true", False, False), ("image=gofish:0.3.0", False, False)):
+            text = self.render(CHART, values)
+            self.assertEqual(("GOFISH_CLUSTER_AUTO_FORM" in text, "kind: Job" in text), (waits, has_job), values)
+        text = output("helm", "template", "shop", self.charts_of("aec233b9")[1], "--kube-version", "1.30.0",
+                      "--is-upgrade", "--set", "image=gofish:0.4.0")
+        self.assertIn("GOFISH_CLUSTER_AUTO_FORM", text)
+        self.assertNotIn("kind: Job", text)
+
     def test_values_on_disk_get_a_volume_that_an_upgrade_can_add(self):
         pods, claims = self.render(CHART, "cold.size=10Gi,cold.className=ssd").split("volumeClaimTemplates:")
         for part in "--cold-size=9216mb", "--cold-dir=/cold", "mountPath: /cold", "ClassName: ssd", "storage: 10Gi":
@@ -100,7 +112,7 @@ class Chart(Case):
     def test_a_live_restore_is_a_job_beside_the_usual_pods(self):
         values = "spread=true,copies=3,replicas=9,clusterSecret=s,password=p,backup.archive=true,backup.secretName=s3"
         text = self.render(CHART, values + ",restore.from=s3://b,restore.live=true,restore.time=1700000000")
-        pods, job = text.split("kind: Job")
+        pods, job = text.rsplit("kind: Job", 1)
         self.assertTrue(pods.startswith(self.render(CHART, values)))
         for part in ('[gofish-backup, restore, "s3://b"]', '"--time","1700000000","--without-settings"]',
                      "restartPolicy: Never", "mountPath: /tmp"):

@@ -116,6 +116,8 @@ spec:
             - name: ZONE # empty, unless Kubernetes copies this label from the machine
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - name: GOFISH_CLUSTER_AUTO_FORM # no flag, because older releases pass over a variable
+              value: "no"
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: gofish, key: password}
@@ -166,3 +168,58 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 8Gi}
+---
+# Forms the database. It runs again if it is created again, so do not apply it a second time.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: gofish-form-741e383b
+  labels: {gofish/forms: "gofish"}
+spec:
+  podFailurePolicy:
+    rules:
+      - {action: FailJob, onExitCodes: {operator: In, values: [3]}}
+      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
+  template:
+    metadata:
+      labels: {app: gofish-form}
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: form
+          image: localhost/gofish:0.4.0
+          command:
+            - sh
+            - -c
+            - |
+              until gofish-cluster form "$@"; do
+                case $? in
+                2) exit 0 ;; # a release before 0.4, which forms by itself
+                3) exit 3 ;; # there is an earlier database
+                esac
+                sleep 1
+              done
+            - form
+          args: ["--host","gofish-0.gofish"]
+          env:
+            - name: REDISCLI_AUTH
+              valueFrom:
+                secretKeyRef: {name: gofish, key: password}
+          resources:
+            requests:
+              cpu: 10m
+            limits:
+              cpu: 500m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}

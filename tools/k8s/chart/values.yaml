@@ -25,6 +25,12 @@ size: 3
 # Empty = as many as there are, so `kubectl scale` lasts.
 replicas: ""
 
+# When pods with empty volumes start a new database. It needs release 0.4; a cache is always `auto`.
+# once = at the installation, by a Job. With `helm template`, change it to `never` afterwards.
+# never = only when you run `gofish-cluster form`.
+# auto = whenever all founders are empty, also after the loss of their volumes.
+form: once
+
 # What clients give with AUTH, and what the nodes prove to each other.
 # An empty one is generated at the installation, and kept by upgrades.
 password: ""

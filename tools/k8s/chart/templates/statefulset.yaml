@@ -237,6 +237,10 @@ spec:
             - name: GOFISH_CLUSTER_HOLD_VERSION # release 0.3 ignores it, but would refuse the flag
               value: {{ quote . }}
             {{- end }}
+            {{- if ne (include "gofish.form" .) "auto" }}
+            - name: GOFISH_CLUSTER_AUTO_FORM # no flag, because older releases pass over a variable
+              value: "no"
+            {{- end }}
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: password}
