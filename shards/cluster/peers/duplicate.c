@@ -44,7 +44,8 @@ void gf_duplicate_note(struct gf_duplicate_signs *signs, struct gf_worker *worke
     (void)driver->ops->file_replace(driver, mark.path, gf_bytes_of(mark.text)); /* or next time */
     gf_durable_give_up(worker,
                        "cluster: another process runs with this node's id, so this directory is a "
-                       "copy. Empty it, or make a new cluster with --cluster-copied-from");
+                       "copy. Make a new cluster with --cluster-copied-from; or empty it, and its "
+                       "data is then LOST");
 }
 
 bool gf_duplicate_is_marked(const struct gf_charter *charter, struct gf_driver *driver,
