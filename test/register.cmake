@@ -1,22 +1,22 @@
 # How a test is registered with ctest. tools/test reads the properties that are set here.
 set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules that the tests need
 set(GF_LAST_RELEASE aec233b9)
-set(GF_LAST_LINTED 50a1007b) # any commit that has passed the linters; a later one saves CI time
 find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
 find_library(CRITERION_LIBRARY criterion REQUIRED)
 
 # gf_add_test(<name> BUILDS <preset>... LIMIT <seconds> [LABELS <label>...] [NEEDS <target>...]
-#             [WAITS] COMMAND <word>...)
+#             [COVERS <path>...] [WAITS] COMMAND <word>...)
 #
-# BUILDS   where CI runs the test (test/README.md says how to choose). They become labels. `quick` is
+# BUILDS   where the test runs (test/README.md says how to choose). They become labels. `quick` is
 #          the debug build of a plain `tools/test`; the others belong to `tools/test --thorough`.
 #          `full` leaves the test to `tools/soak --full`.
-# LIMIT    the time limit without sanitizers. Tests with a high limit start first.
+# LIMIT    the time limit without sanitizers.
 # LABELS   `sim`, `fuzz` and `lint` run at idle priority, and their limit is of CPU time.
 # NEEDS    what to build first, besides the program and each $<TARGET_FILE:...> in the command.
+# COVERS   files and folders whose change makes the gate prefer the test. The command's are added.
 # WAITS    the test mostly waits, so it takes one slot of tools/test instead of three.
 function(gf_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 test WAITS LIMIT "BUILDS;LABELS;NEEDS;COMMAND")
+  cmake_parse_arguments(PARSE_ARGV 1 test WAITS LIMIT "BUILDS;LABELS;NEEDS;COVERS;COMMAND")
   add_test(NAME ${name} COMMAND ${test_COMMAND})
 
   list(GET test_COMMAND 0 program)
@@ -27,6 +27,15 @@ function(gf_add_test name)
   foreach(target IN LISTS test_NEEDS)
     list(APPEND files $<TARGET_FILE:${target}>)
   endforeach()
+
+  foreach(word IN LISTS test_COMMAND)
+    cmake_path(IS_PREFIX CMAKE_SOURCE_DIR "${word}" is_in_tree)
+    if(is_in_tree)
+      file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${word})
+      list(APPEND test_COVERS ${path})
+    endif()
+  endforeach()
+  list(TRANSFORM test_COVERS PREPEND covers:)
 
   set(limit ${test_LIMIT})
   set(environment PYTHONDONTWRITEBYTECODE=1)
@@ -39,13 +48,13 @@ function(gf_add_test name)
   if(test_WAITS)
     set(slots 1)
   endif()
-  list(APPEND test_LABELS ${test_BUILDS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${limit} COST ${test_LIMIT} PROCESSORS ${slots}
+  list(APPEND test_LABELS ${test_BUILDS} ${test_COVERS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${limit} PROCESSORS ${slots}
                        LABELS "${test_LABELS}" REQUIRED_FILES "${files}"
                        ENVIRONMENT "${environment};GF_TIMEOUT_S=${limit}")
 endfunction()
 
-# gf_unit_builds(<variable> <source>) - where CI runs the unit tests in <source>. A file that may start
+# gf_unit_builds(<variable> <source>) - where the unit tests in <source> run. A file that may start
 # threads also runs in the tsan build.
 function(gf_unit_builds variable source)
   file(READ ${source} text)
@@ -78,7 +87,8 @@ function(gf_unit_suites program source builds)
       set_property(TEST ${name} APPEND PROPERTY LABELS ${builds})
       continue()
     endif()
-    gf_add_test(${name} BUILDS ${builds} LIMIT 300 COMMAND ${program} --jobs 1 --filter ${suite}/*)
+    gf_add_test(${name} BUILDS ${builds} LIMIT 300 COVERS test/${path} ${folder}
+                COMMAND ${program} --jobs 1 --filter ${suite}/*)
     # Criterion's runner counts neither a leak, which is reported too late, nor a crash in a teardown.
     set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION
                          "LeakSanitizer;crashed during its setup or teardown")

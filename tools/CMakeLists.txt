@@ -60,11 +60,13 @@ tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
           NEEDS gofish rdb_import rdb_export inspect cluster compare backup)
 # Its builds have idle priority, so it belongs in the background.
 tool_test(runner debug test/tools/runner_test.py LABELS lint)
+tool_test(gate quick test/tools/gate_test.py)
 tool_test(setup quick test/tools/setup_test.py)
 tool_test(shipping release test/tools/shipping_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one
   gf_add_test(linters BUILDS release LIMIT 1800 LABELS lint
-              COMMAND ${CMAKE_SOURCE_DIR}/tools/lint --since ${GF_LAST_LINTED})
+              COMMAND sh -c "exec \"$0\" --since \${GF_CHANGED_SINCE:-${GF_LAST_RELEASE}}"
+                      ${CMAKE_SOURCE_DIR}/tools/lint)
   gf_add_test(packages BUILDS full LIMIT 7200
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/package_test.py)
 endif()

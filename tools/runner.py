@@ -1,151 +1,104 @@
 """Runs tests, after building the programs that they need.
 
     tools/test                    a part of every kind of test, in one build: at most 10 minutes
-    tools/test --thorough         the rest of what CI runs, in four builds, and the linters
+    tools/test --sample           the rest of the gate: as many other tests as fit its budget
+    tools/test --thorough [PART]  all other tests, in four builds; a part takes under 40 minutes
     tools/test ring               the tests that match, in the debug build if it has them
     tools/test --preset asan      every test that this build has; with a pattern, those that match
-    tools/test --list [PATTERN]   the tests and where they run; nothing is built
+    tools/test --list ...         the tests, the sample or the parts; nothing is built
+    tools/test --record           copies the times of the latest runs to test/costs.tsv
 
-A pattern is a label (e2e, differential, sim, fuzz) or a regular expression that matches from the
-start of a word in a test's name: `ring` finds unit_core_ring, but not the tests of strings.
+A pattern is a label (e2e, differential, sim, plant, fuzz) or a regular expression that matches from
+the start of a word in a test's name: `ring` finds unit_core_ring, but not the tests of strings.
 
 A test's output is printed as soon as the test fails, and the test is not repeated. The last line is
 `N passed, N failed`; a build that fails counts as one test. The exit status is 0 only if something
-ran and nothing failed. build/test-times.tsv keeps the latest times of each test and build.
+ran and nothing failed. build/test-times.tsv keeps the latest times of each test that has passed.
 """
 import argparse
 import contextlib
-import functools
-import json
 import math
-import platform
+import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
-from pathlib import Path
-from typing import Any
+import tomllib
 
+from runner_costs import Costs, Row, parts_of, read_rows, recorded, write_rows
+from runner_history import read_history
 from runner_queue import CPUS, Job, Queue, Result
-from runner_report import BUILDS, END_TO_END, REST, SIMULATORS, Report, Row, say
+from runner_report import Report, minutes, print_names, say
+from runner_sample import Sample
+from runner_tests import (BUILD, FULL, JOBS, PRESETS, QUICK, ROOT, SLOTS_PER_JOB, Failure, Test,
+                          labelled, listed, tests_of, thorough_of)
 
-TOOLS = Path(__file__).resolve().parent
-BUILD = TOOLS.parent / "build"
-PRESETS = ("release", "asan", "tsan", "debug")   # in the order of their builds
-QUICK = "quick"   # the label of what runs without --thorough, in the debug build
-FULL = "full"     # the label of what CI leaves to tools/soak --full
-BACKGROUND = {"sim", "fuzz", "lint"}   # the labels of tests that never look at a real clock
-KINDS = {"lint": BUILDS, "sim": SIMULATORS, "e2e": END_TO_END, "differential": END_TO_END}
-JOBS = 3            # for two cores
-SLOTS_PER_JOB = 3   # a test that mostly waits takes one slot (test/register.cmake)
+RULES = tomllib.loads((ROOT / "test/gate.toml").read_text("utf-8"))
+COSTS = ROOT / "test/costs.tsv"
+TIMES = BUILD / "test-times.tsv"
 BUILD_LIMIT_S = 3600
 
 
-class Failure(Exception):
-    """Something that keeps tests from running."""
+def all_tests() -> list[Test]:
+    return [test for preset in PRESETS for test in tests_of(preset)]
 
 
-class Test:
-    """What gf_add_test (test/register.cmake) has told ctest."""
-
-    def __init__(self, preset: str, row: dict[str, Any]) -> None:
-        self.preset = preset
-        self.name: str = row["name"]
-        self.command: list[str] = row.get("command", [])   # none while its program is missing
-        self.properties = {pair["name"]: pair["value"] for pair in row["properties"]}
-        self.labels: list[str] = self.properties.get("LABELS", [])
-        self.programs: list[str] = self.properties.get("REQUIRED_FILES", [])
-        self.is_background = not BACKGROUND.isdisjoint(self.labels)
-        self.kind = next((KINDS[label] for label in self.labels if label in KINDS), REST)
-
-    def matches(self, pattern: str) -> bool:
-        return pattern in self.labels or bool(re.search(rf"(^|_|(?=_))({pattern})", self.name))
-
-    def job(self) -> Job:
-        get = self.properties.get
-        slots = sys.maxsize if get("RUN_SERIAL") else get("PROCESSORS", 1)
-        return Job(["env", *get("ENVIRONMENT", []), *launcher(self.preset), *self.command],
-                   Path(self.properties["WORKING_DIRECTORY"]), limit_s=self.properties["TIMEOUT"],
-                   rank=get("COST", 0), slots=1 if self.is_background else slots,
-                   is_background=self.is_background, locks=set(get("RESOURCE_LOCK", [])))
-
-    def outcome(self, result: Result) -> str:
-        """By the rules of ctest."""
-        def says(name: str) -> bool:
-            return any(re.search(text, result.output) for text in self.properties.get(name, []))
-
-        if result.status is None or says("FAIL_REGULAR_EXPRESSION"):
-            return "failed"
-        if result.status == self.properties.get("SKIP_RETURN_CODE"):
-            return "skipped"
-        if "PASS_REGULAR_EXPRESSION" in self.properties:
-            return "passed" if says("PASS_REGULAR_EXPRESSION") else "failed"
-        return "passed" if result.status == 0 else "failed"
+def plan_sample(costs: Costs) -> list[Test]:
+    history = read_history(ROOT)
+    if history.base:
+        os.environ["GF_CHANGED_SINCE"] = history.base   # for the linters
+    sample = Sample(all_tests(), costs, RULES, history)
+    say(f"{len(history.changed)} files have changed since {history.base or 'the start'}")
+    for reason, tests in sample.chosen.items():
+        print_names(f"{reason}, about {minutes(sample.spent_s[reason]).strip()}", tests)
+    print_names("left to --thorough", sample.left_out())
+    return sample.tests()
 
 
-Plan = dict[str, list[Test]]   # by preset
+def plan_thorough(wanted: str, costs: Costs) -> list[Test]:
+    """A build's name stands for all of its parts, and no name for all parts."""
+    parts = parts_of(thorough_of(all_tests()), costs, 60 * RULES["part_minutes"])
+    names = [name for name in parts if wanted in ("", name, name.partition("-")[0])]
+    if not names:
+        raise Failure(f"no part '{wanted}'; there are {', '.join(parts)}")
+    for name in names:
+        say(f"part {name}: {len(parts[name])} tests, about "
+            f"{minutes(costs.of_run(parts[name])).strip()}")
+    return [test for name in names for test in parts[name]]
 
 
-def output_of(*command: str) -> str:
-    done = subprocess.run(command, capture_output=True, errors="replace", check=False)
-    if done.returncode != 0:
-        print(done.stdout[-8000:], done.stderr, flush=True)
-        raise Failure(" ".join(command[:4]))
-    return done.stdout
-
-
-def listed(preset: str) -> list[Test]:
-    listing = output_of("ctest", "--test-dir", str(BUILD / preset), "--show-only=json-v1")
-    return [Test(preset, row) for row in json.loads(listing)["tests"]]
-
-
-def tests_of(preset: str) -> list[Test]:
-    """Configures a build, and returns all of its tests."""
-    output_of("cmake", "--preset", preset, "-DGF_TESTS=ON")
-    return listed(preset)
-
-
-def names_in(plan: Plan) -> set[str]:
-    return {test.name for tests in plan.values() for test in tests}
-
-
-def labelled(tests: list[Test], label: str) -> list[Test]:
-    return [test for test in tests if label in test.labels]
-
-
-def plan_quick() -> Plan:
-    return {"debug": labelled(tests_of("debug"), QUICK)}
-
-
-def plan_thorough() -> Plan:
-    known = {preset: tests_of(preset) for preset in PRESETS}
-    quick = labelled(known["debug"], QUICK)
-    plan = {preset: labelled(known[preset], preset) for preset in PRESETS}
-    plan["debug"] = [test for test in plan["debug"] if test not in quick]
-    elsewhere = {QUICK: quick, **{preset: labelled(known[preset], FULL) for preset in PRESETS}}
-    if forgotten := names_in(known) - names_in(plan) - names_in(elsewhere):
-        raise Failure(f"no build runs {', '.join(sorted(forgotten))} (see test/register.cmake)")
-    return plan
-
-
-def plan_matching(pattern: str, presets: list[str]) -> Plan:
+def plan_matching(pattern: str, presets: list[str]) -> list[Test]:
     """Without presets, each test is planned once. Debug and release together have all tests."""
-    plan: Plan = {}
+    plan: list[Test] = []
     for preset in presets or ("debug", "release"):
-        planned = set() if presets else names_in(plan)
-        plan[preset] = [test for test in tests_of(preset)
-                        if test.matches(pattern) and test.name not in planned]
-    if not names_in(plan):
+        planned = set() if presets else {test.name for test in plan}
+        plan += [test for test in tests_of(preset)
+                 if test.matches(pattern) and test.name not in planned]
+    if not plan:
         raise Failure(f"no test matches '{pattern}' (see tools/test --list)")
     return plan
 
 
-def print_list(plan: Plan) -> None:
-    labels = {test.name: test.labels for tests in plan.values() for test in tests}
+def print_list(plan: list[Test]) -> None:
+    labels = {test.name: test.labels for test in plan}
     width = max(map(len, labels))
     for name in sorted(labels):
         runs = (run for run in (QUICK, *sorted(PRESETS), FULL) if run in labels[name])
         print(name.ljust(width), *runs)
+
+
+def plan_of(options: argparse.Namespace, costs: Costs) -> list[Test]:
+    if options.sample:
+        return plan_sample(costs)
+    if options.thorough is not None:
+        return plan_thorough(options.thorough, costs)
+    if not (options.pattern or options.preset or options.list):
+        return labelled(tests_of("debug"), QUICK)
+    plan = plan_matching(options.pattern, options.preset)
+    if options.list:
+        print_list(plan)
+    return plan
 
 
 class Build:
@@ -153,17 +106,14 @@ class Build:
 
     def __init__(self, tests: list[Test]) -> None:
         self.tests = tests
-        self.kind = BUILDS
         self.preset = tests[0].preset
-        self.name = " ".join(["build of the", *[QUICK] * (tests == labelled(tests, QUICK)),
-                              "background" if tests[0].is_background else "foreground"])
+        self.name = f"build of the {'background' if tests[0].is_background else 'foreground'}"
 
     def job(self) -> Job:
-        folder = (BUILD / self.preset).resolve()
-        targets = {str(Path(program).resolve().relative_to(folder))
-                   for test in self.tests for program in test.programs}
-        return Job(["ninja", "--quiet", f"-j{CPUS}", *(sorted(targets) or ["build.ninja"])], folder,
-                   BUILD_LIMIT_S, rank=math.inf, slots=CPUS, is_background=True, locks={"ninja"})
+        targets = sorted({target for test in self.tests for target in test.targets})
+        return Job(["ninja", "--quiet", f"-j{CPUS}", *(targets or ["build.ninja"])],
+                   BUILD / self.preset, BUILD_LIMIT_S, rank=math.inf, slots=CPUS,
+                   is_background=True, locks={"ninja"})
 
     def outcome(self, result: Result) -> str:
         return "done" if result.status == 0 else "failed"
@@ -174,54 +124,61 @@ class Build:
         return [known[test.name] for test in self.tests]
 
 
-def builds_of(plan: Plan) -> list[Build]:
+def builds_of(plan: list[Test]) -> list[Build]:
     """Those for the foreground come first, so that all other work can use its idle time."""
-    groups = ([test for test in tests if test.is_background == is_background]
-              for is_background in (False, True) for tests in plan.values())
+    groups = ([test for test in plan if (test.preset, test.is_background) == (preset, background)]
+              for background in (False, True) for preset in PRESETS)
     return [Build(tests) for tests in groups if tests]
 
 
-@functools.cache
-def launcher(preset: str) -> list[str]:
-    """ThreadSanitizer of gcc 12 cannot map its shadow where kernels randomise addresses widely."""
-    setarch = ["setarch", platform.machine(), "-R"]
-    return setarch if preset == "tsan" and subprocess.call([*setarch, "true"]) == 0 else []
+def job_of(test: Test, costs: Costs) -> Job:
+    """The longest test starts first. Without a row, its limit says how long it may be."""
+    row = costs.row_of(test)
+    return test.job(row.wall_s if row else test.properties["TIMEOUT"],
+                    [f"GF_FIRST_SEEDS={row.seeds}"] if row and row.seeds else [])
 
 
-def tell(work: Build | Test, result: Result, report: Report) -> str:
+def tell(work: Build | Test, job: Job, result: Result, report: Report) -> str:
     """Reports the outcome, and returns it."""
     outcome = work.outcome(result)
-    report.add(Row(result.cpu_s, result.wall_s, work.kind, work.preset, work.name), outcome)
-    report.count(f"{work.name} ({work.preset})", outcome)
+    seeds = ",".join(re.findall(r"found by seed (\d+)", result.output))
+    report.add(Row(work.preset, work.name, result.cpu_s, result.wall_s, seeds), outcome)
     if outcome == "failed":
         print(result.output.rstrip())
+        say(f"its command was: {shlex.join(job.command)}")
         say("it was stopped at its time limit" if result.status is None else
             f"its exit status was {result.status}")
     return outcome
 
 
-def carry_out(plan: Plan, queue: Queue, report: Report) -> None:
-    if any(QUICK not in test.labels for tests in plan.values() for test in tests):
-        if subprocess.call([TOOLS / "setup", "--thorough"]) != 0:
-            raise Failure("tools/setup --thorough")
+def carry_out(plan: list[Test], costs: Costs, queue: Queue, report: Report) -> None:
+    if plan != labelled(plan, QUICK) and subprocess.call([ROOT / "tools/setup", "--thorough"]) != 0:
+        raise Failure("tools/setup --thorough")
     works: dict[Job, Build | Test] = {}
 
-    def add(work: Build | Test) -> None:
-        job = work.job()
+    def add(work: Build | Test, job: Job) -> None:
         works[job] = work
         queue.add(job)
 
-    say(f"building and running {sum(map(len, plan.values()))} tests; a first build takes minutes")
+    say(f"building and running {len(plan)} tests; a first build takes minutes")
     for build in builds_of(plan):
-        add(build)
+        add(build, build.job())
     for job, result in queue.results():
         work = works.pop(job)
-        if tell(work, result, report) != "failed" and isinstance(work, Build):
+        if tell(work, job, result, report) != "failed" and isinstance(work, Build):
             for test in work.built_tests():
                 if test.command:
-                    add(test)
+                    add(test, job_of(test, costs))
                 else:
                     report.count(f"{test.name} ({test.preset}) has no program", "failed")
+
+
+def record(costs: Costs) -> None:
+    known = all_tests()
+    tests = [*thorough_of(known), *(test for test in known if test.is_quick)]
+    rows = recorded(tests, costs.rows, read_rows(TIMES))
+    write_rows(COSTS, rows)
+    print_names("without a row", [test for test in tests if (test.preset, test.name) not in rows])
 
 
 def parse_options() -> argparse.Namespace:
@@ -230,13 +187,17 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN")
     parser.add_argument("--preset", action="append", default=[], choices=PRESETS,
                         help="may be repeated")
-    parser.add_argument("--thorough", action="store_true")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--sample", action="store_true")
+    modes.add_argument("--thorough", nargs="?", const="", metavar="PART")
+    modes.add_argument("--record", action="store_true")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--jobs", type=int, default=JOBS,
                         help=f"busy tests at a time; three that wait count as one (default {JOBS})")
     options = parser.parse_args()
-    if options.thorough and (options.pattern or options.preset):
-        parser.error("--thorough takes no pattern and no preset")
+    has_mode = options.sample or options.thorough is not None or options.record
+    if has_mode and (options.pattern or options.preset):
+        parser.error("--sample, --thorough and --record take no pattern and no preset")
     try:
         re.compile(options.pattern)
     except re.error as error:
@@ -246,19 +207,19 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
-    report = Report(BUILD / "test-times.tsv")
+    report = Report(TIMES)
     for number in signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, signal.default_int_handler)
     try:
-        if options.list:
-            print_list(plan_matching(options.pattern, options.preset))
+        costs = Costs(read_rows(COSTS), RULES["builds"])
+        if options.record:
+            record(costs)
             return 0
-        if options.pattern or options.preset:
-            plan = plan_matching(options.pattern, options.preset)
-        else:
-            plan = plan_thorough() if options.thorough else plan_quick()
+        plan = plan_of(options, costs)
+        if options.list:
+            return 0
         with contextlib.closing(Queue(SLOTS_PER_JOB * options.jobs)) as queue:
-            carry_out(plan, queue, report)
+            carry_out(plan, costs, queue, report)
     except KeyboardInterrupt:
         report.count("the run was interrupted", "failed")
     except Failure as failure:

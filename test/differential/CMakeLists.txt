@@ -72,11 +72,13 @@ endforeach()
 
 set(newest $ENV{GF_NEWEST}) # see test/README.md
 seeded_test(differential_valkey 180 differential.py 1 100 401 --reference valkey-server)
-foreach(reference IN LISTS newest)
-  get_filename_component(name ${reference} NAME)
+# Without their reference these tests skip, so that the gate chooses alike on every machine.
+foreach(name redis-server valkey-server)
+  set(reference ${newest})
+  list(FILTER reference INCLUDE REGEX "${name}$")
   foreach(cores 1 2)
     seeded_test(differential_newest_${name} 180 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
-                411 --reference ${reference})
+                411 --reference=${reference})
   endforeach()
 endforeach()
 gf_add_test(command_list BUILDS release LIMIT 60 LABELS differential

@@ -26,6 +26,9 @@ def add_options(parser):
 
 def require_reference(settings):
     """Ends the program as skipped unless Redis is 7.0, whose differences accepted.py knows."""
+    if not settings.reference:
+        print("skipped: GF_NEWEST does not name its reference")
+        sys.exit(SKIPPED)
     if settings.reference != "redis-server" or flavour_of(settings.binary) != "gofish":
         return
     version = subprocess.check_output([settings.reference, "--version"], text=True)

@@ -237,7 +237,10 @@ function(sim_plant file seeds reason)
   get_filename_component(fault ${file} NAME_WE)
   add_executable(sim_${fault} ${file})
   target_link_libraries(sim_${fault} PRIVATE sim_main sim_world)
-  gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim
+  file(STRINGS ${file} originals REGEX "^#include \".*\\.c\"")
+  list(TRANSFORM originals REPLACE ".*\"(.*)\".*" "\\1")
+  gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim plant
+              COVERS ${originals} test/sim/${file} test/sim
               COMMAND ${sim_script} finds $<TARGET_FILE:sim_${fault}> ${seeds} ${reason} ${ARGN})
 endfunction()
 

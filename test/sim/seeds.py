@@ -7,7 +7,9 @@
 For a fault that few seeds find, `finds` also takes FIRST..LAST as COUNT.
 Each ARG goes to the simulator, for example --cold.
 REASON is a regular expression for a part of what the run that fails says.
+GF_FIRST_SEEDS has a seed that `finds` tries first. tools/test sets it.
 """
+import os
 import re
 import subprocess
 import sys
@@ -27,13 +29,15 @@ def failure(played):
 
 
 def finds(sim, count, reason, *arguments):
-    played = play([sim, "--seeds", count if ".." in count else f"1..{count}", *arguments])
+    seeds = [os.environ.get("GF_FIRST_SEEDS"), count if ".." in count else f"1..{count}"]
+    played = play([sim, "--seeds", ",".join(filter(None, seeds)), *arguments])
     said = failure(played)
     if said is None:
         print(played.stdout)
         print("the planted fault was not found")
         return 1
-    print("found:", said)
+    seed = re.search(r"repeat with: .*--seed (\d+)", played.stdout)
+    print(f"found by seed {seed[1]}:" if seed else "found:", said)
     if not re.search(reason, said):
         print(f"but not for the reason that was expected: {reason}")
         return 1

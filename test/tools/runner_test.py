@@ -25,6 +25,14 @@ if(NOT GF_VERIFY)
   gf_add_test(machine BUILDS release LIMIT 60 LABELS e2e COMMAND env $<TARGET_FILE:good>)
 endif()
 """
+RULES = """
+gate_minutes = 1
+part_minutes = 35
+always = "machine"
+lint_cpu_s = 1
+builds = { debug.step = 1, release.step = 1, asan.step = 1, tsan.step = 1 }
+rooms = {}
+"""
 BROKEN = "gf_add_test(unbuilt BUILDS debug LIMIT 60 NEEDS broken COMMAND true)\n"
 
 
@@ -38,6 +46,8 @@ class Runner(unittest.TestCase):
         (cls.folder / "tools/setup").write_text('#!/bin/sh\necho "setup $1"\n')
         (cls.folder / "micromamba").symlink_to(shutil.which("true"))
         os.environ["PATH"] = f"{cls.folder}:{os.environ['PATH']}"
+        (cls.folder / "test").mkdir()
+        (cls.folder / "test/gate.toml").write_text(RULES)
         (cls.folder / "good.c").write_text("int main(void) { return 0; }\n")
         (cls.folder / "broken.c").write_text("#error a mistake\n")
 
@@ -53,7 +63,7 @@ class Runner(unittest.TestCase):
         self.assertEqual(re.findall(r"\((\w+)\) done|setup (\S+)", said),
                          [("", "--test"), ("debug", "")])
 
-    def test_ci_runs_each_test_once_in_its_builds_and_keeps_the_times(self):
+    def test_ci_runs_each_new_test_once_in_its_builds_and_keeps_the_times(self):
         times = self.folder / "build/test-times.tsv"
         times.unlink(missing_ok=True)
         said = self.expect(0, "\n5 passed, 0 failed\n", program=".ci/run")
@@ -61,7 +71,24 @@ class Runner(unittest.TestCase):
         for name, preset in (("strings", "asan"), ("strings", "tsan"), ("core_ring", "debug"),
                              ("plant", "debug"), ("machine", "release")):
             self.assertEqual(said.count(f"{name} ({preset}) passed"), 1, name)
-            self.assertIn(f"\t{preset}\t{name}\n", times.read_text())
+            self.assertIn(f"\n{preset}\t{name}\t", times.read_text())
+
+    def test_recorded_costs_leave_a_test_out_and_seeds_come_back(self):
+        table = self.folder / "test/costs.tsv"
+        self.addCleanup(table.unlink)
+        more = """gf_add_test(search BUILDS debug LIMIT 60
+                              COMMAND sh -c "echo found by seed 7$GF_FIRST_SEEDS")\n"""
+        self.expect(0, "\n2 passed, 0 failed\n", "--thorough", "debug-1", more=more)
+        self.expect(0, "\n", "--record", more=more)
+        table.write_text(re.sub(r"\tplant\t\S+", "\tplant\t999", table.read_text()))
+        said = self.expect(0, " passed, 0 failed\n", "--sample", more=more)
+        self.assertRegex(said, r"(?s)left to --thorough.*debug +plant\n")
+        self.assertNotIn("plant (debug)", said)
+        self.assertRegex((self.folder / "build/test-times.tsv").read_text(), r"search\t.*\t77\n")
+
+    def test_an_unknown_part_is_an_error(self):
+        self.assertIn("release-1, asan-1",
+                      self.expect(1, "\n0 passed, 1 failed\n", "--thorough", "asan-2"))
 
     def test_ci_goes_on_after_a_quick_failure_and_fails(self):
         more = ("gf_add_test(wrong BUILDS quick LIMIT 60 COMMAND cat no_such_file)\n"

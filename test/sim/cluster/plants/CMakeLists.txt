@@ -8,7 +8,7 @@ function(sim_plants program library)
 
   set(here ${CMAKE_CURRENT_FUNCTION_LIST_DIR})
   set(chooser planted.c)
-  set(script ${here}/plants.py --table ${CMAKE_CURRENT_SOURCE_DIR}/plants.toml)
+  set(script ${here}/plants.py --table=${CMAKE_CURRENT_SOURCE_DIR}/plants.toml)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plants.toml)
 
   file(STRINGS plants.toml paths REGEX "^@ ")
@@ -31,15 +31,21 @@ function(sim_plants program library)
 
   # A test ends at the first seed that finds its fault. It may play far more than it should need,
   # because any change to the server changes all runs.
-  file(STRINGS plants.toml lines REGEX "^(\\[.*\\]|one_in = [0-9]+)$")
-  while(lines)
-    list(POP_FRONT lines name one_in)
-    string(REGEX MATCH "[a-z_]+" name ${name})
-    string(REGEX MATCH "[0-9]+" one_in ${one_in})
-    math(EXPR seeds "100 + 30 * ${one_in}")
-    gf_add_test(${program}_finds_${name} BUILDS debug LIMIT 300 LABELS sim
-                COMMAND ${script} find $<TARGET_FILE:${program}_planted> ${name} --seeds 1..${seeds})
-  endwhile()
+  string(REPLACE sim_ test/sim/ simulator ${program})
+  file(STRINGS plants.toml lines REGEX "^(\\[.*\\]|one_in = [0-9]+|@ .*)$")
+  foreach(line IN LISTS lines)
+    if(line MATCHES "^\\[([a-z_]+)")
+      set(name ${CMAKE_MATCH_1})
+    elseif(line MATCHES "^one_in = ([0-9]+)")
+      math(EXPR seeds "100 + 30 * ${CMAKE_MATCH_1}")
+      gf_add_test(${program}_finds_${name} BUILDS debug LIMIT 300 LABELS sim plant
+                  COVERS test/sim test/sim/cluster test/sim/cluster/scenes ${simulator}
+                  COMMAND ${script} find $<TARGET_FILE:${program}_planted> ${name}
+                          --seeds 1..${seeds})
+    elseif(line MATCHES "^@ ([^ ]+)")
+      set_property(TEST ${program}_finds_${name} APPEND PROPERTY LABELS covers:${CMAKE_MATCH_1})
+    endif()
+  endforeach()
 endfunction()
 
 sim_plants(sim_cluster sim_cluster_world)

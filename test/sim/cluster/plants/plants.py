@@ -6,6 +6,7 @@
     plants.py count SIM PLANT --seeds A..B  how many do, and what the others show
 
 `--table FILE` in front of the verb names another table than the one beside this script.
+GF_FIRST_SEEDS has a seed for each episode, which `find` tries first. tools/test sets it.
 """
 import argparse
 import collections
@@ -74,8 +75,8 @@ def episodes(options):
 
 def commands(options, episode):
     first, last = map(int, options.seeds.split(".."))
-    favorite = PLANTS[options.plant].get("first_seed")
-    for seed in sorted(range(first, last + 1), key=lambda seed: seed != favorite):
+    favorites = dict(zip(episodes(options), os.environ.get("GF_FIRST_SEEDS", "").split(",")))
+    for seed in sorted(range(first, last + 1), key=lambda seed: str(seed) != favorites.get(episode)):
         yield [options.sim, "--seed", str(seed), "--episode", *episode.split()]
 
 
@@ -94,7 +95,7 @@ def findings(options, episode):
         if said := failure(command, options.plant):
             fits = re.search(PLANTS[options.plant]["symptom"], said) and not failure(command, "")
             print(f"SIM_PLANT={options.plant}", *command)
-            print("  found:" if fits else "  passed over:", said, flush=True)
+            print(f"  found by seed {command[2]}:" if fits else "  passed over:", said, flush=True)
             if fits:
                 yield command
 
