@@ -5,10 +5,12 @@ import os
 import shutil
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import Cluster                         # noqa: E402
+from relocation import cluster_id, kill                   # noqa: E402
 from spread_copies import held                            # noqa: E402
 from spread_nodes import FOUNDERS, Spread, info           # noqa: E402
 from spread_operating import DEGRADED, Case, fill, tool   # noqa: E402
@@ -44,6 +46,30 @@ class Twins(Case):
     def check_reported(self, node):
         self.wait(lambda: b"twin" in node.call("CLUSTER", "HEALTH").value and hears_twin(node))
         self.wait_status(DEGRADED, "TWO DATABASES", node)
+
+    def check_no_alarm(self, nodes):
+        time.sleep(10 * ELECTION_MS / 1000)   # a node without a lease calls all that it knows
+        for node in nodes:
+            self.assertNotIn("TWO DATABASES", node.log())
+
+    def test_a_copy_with_the_same_names_is_no_twin(self):
+        cluster = self.settled(size=4, copies_count=3, election_ms=ELECTION_MS)
+        kill(cluster[2:])
+        for node in cluster[2:]:
+            node.start("--cluster-copied-from", cluster_id(cluster[0]))
+        for node in cluster:
+            node.wait_log("it belongs to another cluster")
+        self.check_no_alarm(cluster)
+
+    def test_an_old_directory_that_is_sent_to_join_is_no_twin(self):
+        old = self.settled(size=4, copies_count=3, election_ms=ELECTION_MS)
+        cluster = self.settled(copies_count=3, election_ms=ELECTION_MS)
+        kill(old)
+        location = os.path.join(old[3].directory, "location")
+        os.remove(location)   # as 0.3.0 leaves it
+        old[3].start("--peers", "", "--join", cluster[0].name)
+        self.wait(lambda: os.path.exists(location))
+        self.check_no_alarm(cluster)
 
     def test_new_nodes_wait_to_be_formed(self):
         cluster = self.enterContext(Cluster(*WAITS, "--partitions", 8, cores=2, election_ms=ELECTION_MS, start=False))

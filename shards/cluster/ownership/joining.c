@@ -206,12 +206,12 @@ static void call_next(struct gf_joining *joining)
     struct gf_worker *worker = joining->worker;
     struct gf_callee callee = {.purpose = GF_PURPOSE_RELAY};
 
-    if (joining->trust != GF_JOIN_TRUSTED) /* a call without a life would claim a founder */
-        callee.life = worker->peers->identity->life;
     for (uint32_t left = PLACES_COUNT; left > 0 && !joining->call; left--) {
         joining->place = (joining->place + 1) % PLACES_COUNT;
         if (!is_to_call(joining, joining->place))
             continue;
+        if (joining->place == JOIN_PLACE) /* a call without a life would claim a founder */
+            callee.life = worker->peers->identity->life;
         callee.ip = address_of(joining, joining->place);
         callee.port = name_of(worker, joining->place)->port;
         joining->call = gf_peer_call_start(worker->peers, &callee, call_done, joining);

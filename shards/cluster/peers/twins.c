@@ -3,9 +3,11 @@
 
 #include <inttypes.h>
 
+#include "core/hash.h"
 #include "core/log.h"
 #include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/card.h"
+#include "shards/cluster/peers/relocation.h"
 #include "shards/cluster/peers/welcome.h"
 #include "shards/server.h"
 #include "shards/storage/log/fanout.h"
@@ -59,10 +61,27 @@ static bool is_twin(const struct gf_peers *peers, const struct gf_membership *ot
 {
     const struct gf_membership *own = &peers->membership;
 
-    return is_foreign(peers, other->charter.cluster) &&
+    return is_foreign(peers, other->charter.cluster) && !gf_relocation_has_parted(own, other) &&
            gf_peer_list_equal(gf_membership_founders(own), gf_membership_founders(other)) &&
            (gf_card_kinds_match(own, other) || own->is_converted || other->is_converted) &&
            (own->hash_seed != other->hash_seed || peers->seat_rules->can_move);
+}
+
+/* One of the two ids follows from the other by a relocation to these names (relocation.h). */
+static bool ids_are_related(uint64_t a, uint64_t b, const struct gf_peer_list *names)
+{
+    char text[GF_PEER_LIST_TEXT_MAX];
+
+    gf_peer_list_format(names, text);
+    return (gf_hash64(text, strlen(text), a) | 1) == b ||
+           (gf_hash64(text, strlen(text), b) | 1) == a;
+}
+
+/* A greeting tells only the id, and no port at which to ask for more. */
+static bool is_copy_or_original(const struct gf_membership *own, uint64_t cluster)
+{
+    return ids_are_related(own->charter.cluster, cluster, gf_membership_founders(own)) ||
+           ids_are_related(own->charter.cluster, cluster, &own->list);
 }
 
 /* ---- callers --------------------------------------------------------------------------------- */
@@ -168,7 +187,8 @@ static void greeting_hear(struct gf_peers *peers, const struct gf_visit *visit)
     bool is_new;
 
     if (!is_foreign(peers, greeting->cluster) || greeting->to_life != 0 ||
-        (!is_invitation && !peers->worker->layout.has_copies))
+        (!is_invitation && !peers->worker->layout.has_copies) ||
+        is_copy_or_original(&peers->membership, greeting->cluster))
         return;
     is_new = !caller_find(peers->twins, &caller);
     if (is_new && is_invitation) {

@@ -6,7 +6,8 @@
  *   - it belongs to a database, and holds no key.
  * So a single stray node takes no data out of service. All of this ends when the twin is silent.
  *
- * Clusters that CLUSTER RECOVER has split are rivals instead (card.h).
+ * Clusters that CLUSTER RECOVER has split are rivals instead (card.h). A relocated copy and its
+ * original are neither (relocation.h).
  */
 #pragma once
 
