@@ -91,6 +91,19 @@ class Chart(Case):
         self.assertIn("GOFISH_CLUSTER_AUTO_FORM", text)
         self.assertNotIn("kind: Job", text)
 
+    def test_the_job_succeeds_only_if_the_database_forms(self):
+        script = re.search(r"(?s)kind: Job.*?- \|\n(.*?)- form\n", self.render(CHART))[1]
+        folder = self.folder()
+        tool = folder / "gofish-cluster"
+        tool.touch(0o700)
+        # The first status is 2, as from an old release or for a certificate that cannot be read.
+        for action, later, status in ("status", 3, 0), ("form", 3, 3), ("form", 0, 0):
+            tool.write_text(f"""#!/bin/sh
+                [ $1 != --help ] || exec echo '  {action} '
+                mkdir {folder}/{action}{later} && exit 2 || exit {later}""")
+            done = subprocess.run(["sh", "-c", f"PATH={folder}:$PATH\n{script}"], capture_output=True, timeout=100, check=False)
+            self.assertEqual(done.returncode, status)
+
     def test_values_on_disk_get_a_volume_that_an_upgrade_can_add(self):
         pods, claims = self.render(CHART, "cold.size=10Gi,cold.className=ssd").split("volumeClaimTemplates:")
         for part in "--cold-size=9216mb", "--cold-dir=/cold", "mountPath: /cold", "ClassName: ssd", "storage: 10Gi":

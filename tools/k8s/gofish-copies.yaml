@@ -173,7 +173,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: gofish-form-741e383b
+  name: gofish-form-0e617a9a
   labels: {gofish/forms: "gofish"}
 spec:
   podFailurePolicy:
@@ -200,11 +200,10 @@ spec:
             - sh
             - -c
             - |
+              help=$(gofish-cluster --help) || exit 1
+              echo "$help" | grep -q '^  form ' || exit 0 # a release before 0.4 forms by itself
               until gofish-cluster form "$@"; do
-                case $? in
-                2) exit 0 ;; # a release before 0.4, which forms by itself
-                3) exit 3 ;; # there is an earlier database
-                esac
+                [ $? != 3 ] || exit 3 # there is an earlier database
                 sleep 1
               done
             - form

@@ -51,11 +51,10 @@ template:
           - sh
           - -c
           - |
+            help=$(gofish-cluster --help) || exit 1
+            echo "$help" | grep -q '^  form ' || exit 0 # a release before 0.4 forms by itself
             until gofish-cluster form "$@"; do
-              case $? in
-              2) exit 0 ;; # a release before 0.4, which forms by itself
-              3) exit 3 ;; # there is an earlier database
-              esac
+              [ $? != 3 ] || exit 3 # there is an earlier database
               sleep 1
             done
           - form
