@@ -173,12 +173,15 @@ static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes
 /* The line as it is decoded has the same words, and it can be extended. */
 static void assert_synonyms_read(const struct gf_definition *it)
 {
-    struct gf_synonyms_line line = {.setting = it->line, .index = it->words[0]};
+    struct gf_rope *setting = gf_rope_create(GF_ROPE_DEFINITIONS);
+    struct gf_synonyms_line line = {.index = it->words[0]};
     struct gf_synonyms_update update = {.words = it->words + 1, .count = it->words_count / 2};
     struct gf_buf text = {0};
     struct gf_synonyms *synonyms;
     size_t offset;
 
+    gf_rope_assign(&setting, it->line);
+    line.setting = setting;
     gf_synonyms_line_find(&line);
     synonyms = gf_synonyms_line_acquire(NULL, &line);
     gf_synonyms_line_read(synonyms, NULL);
@@ -191,6 +194,7 @@ static void assert_synonyms_read(const struct gf_definition *it)
     gf_buf_deinit(&text);
     gf_synonyms_release(update.group);
     gf_synonyms_release(synonyms);
+    gf_rope_release(setting);
 }
 
 static void assert_definitions_rewritten(struct gf_bytes rest)

@@ -6,21 +6,32 @@
 #include "shards/services/indexes/synonyms_line.h"
 
 static struct gf_buf setting;
+static struct gf_rope *rope;
 static struct gf_synonyms *synonyms;
 
 static void teardown(void)
 {
     gf_buf_deinit(&setting);
     gf_synonyms_release(synonyms);
+    gf_rope_release(rope);
 }
 
 TestSuite(synonyms_line, .fini = teardown);
 
 static struct gf_pace *line_pace;
 
+/* Borrowed until the next call. */
+static const struct gf_rope *rope_of(struct gf_bytes text)
+{
+    if (!rope)
+        rope = gf_rope_create(GF_ROPE_DEFINITIONS);
+    gf_rope_assign(&rope, text);
+    return rope;
+}
+
 static struct gf_synonyms *list_acquire(struct gf_synonyms *old, const char *text)
 {
-    struct gf_synonyms_line line = {.setting = gf_bytes_of(text), .index = GF_BYTES("i")};
+    struct gf_synonyms_line line = {.setting = rope_of(gf_bytes_of(text)), .index = GF_BYTES("i")};
 
     gf_synonyms_line_find(&line);
     return gf_synonyms_line_acquire(old, &line);
@@ -31,7 +42,7 @@ static const char *add(const char *text)
     struct gf_bytes words[8], rest = gf_bytes_of(text), index = gf_text_cut(&rest, ',');
     struct gf_synonyms_update update = {.words = words};
     struct gf_synonyms_line line = {
-        .setting = gf_buf_bytes(&setting), .index = index, .pace = line_pace};
+        .setting = rope_of(gf_buf_bytes(&setting)), .index = index, .pace = line_pace};
     struct gf_buf added = {0}, next = {0};
     const char *error;
     size_t offset;
@@ -41,9 +52,9 @@ static const char *add(const char *text)
     cr_assert(!gf_synonyms_update_step(&update) && !update.error);
     gf_synonyms_line_find(&line);
     error = gf_synonyms_line_add(&line, update.group, &added, &offset);
-    gf_buf_add(&next, gf_text_head(line.setting, offset));
+    gf_buf_add(&next, gf_text_head(gf_buf_bytes(&setting), offset));
     gf_buf_add(&next, gf_buf_bytes(&added));
-    gf_buf_add(&next, gf_text_skip(line.setting, offset));
+    gf_buf_add(&next, gf_text_skip(gf_buf_bytes(&setting), offset));
     gf_buf_deinit(error ? &next : &setting);
     setting = error ? setting : next;
     gf_buf_deinit(&added);

@@ -35,8 +35,9 @@ static bool compresses;
 static uint32_t partitions;       /* 0: as the fixture likes */
 static int64_t bloat_size;        /* bytes that the data takes more after the next start */
 static char line_said[512];       /* the last line of the log */
-static unsigned lines_of_disk;    /* how many have spoken of the disk */
 static const char *line_expected; /* ... when the process ends */
+static unsigned early_warnings;   /* lines about the room that is left */
+static unsigned lines_of_disk;    /* other lines about the disk */
 
 /* The process would end: with the one line that was written last. */
 static void small_end(struct gf_driver *driver, int status)
@@ -51,6 +52,10 @@ static void hear(struct gf_log *log, const char *line, size_t size)
     (void)log;
     if (memmem(line, size, "clock", 5)) /* the system's clock does not follow the test's */
         return;
+    if (memmem(line, size, "running out", 11)) {
+        early_warnings++;
+        return;
+    }
     snprintf(line_said, sizeof(line_said), "%.*s", (int)size, line);
     lines_of_disk += strstr(line_said, "the disk ") != NULL;
 }
@@ -666,6 +671,7 @@ Test(compact, says_when_the_disk_is_full_and_when_not)
     cr_expect(strstr(ask("INFO persistence\r\n"), "aof_last_write_status:ok"));
     cr_expect(strstr(line_said, "the disk has room again"), "%s", line_said);
     cr_expect_eq(lines_of_disk, 2);
+    cr_expect_eq(early_warnings, 1);
     end();
 }
 
