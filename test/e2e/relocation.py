@@ -72,6 +72,14 @@ class Case(unittest.TestCase):
         for node in cluster:
             self.assertEqual(resp.plain(node.call("MGET", *KEYS)), [key.encode() for key in KEYS])
 
+    def wait_answer(self, node):
+        def answers():
+            with contextlib.suppress(OSError, resp.Closed):
+                return node.call("PING") is not None
+            return False
+
+        self.assertTrue(eventually(answers, 30))
+
     def check_refused(self, node, reason, *options):
         before = stored(node)
         node.start(*options)
@@ -107,7 +115,8 @@ class Whole(Case):
         self.forbid_calls(old)
         start(new)
         self.check_keys(new)
-        self.assertNotEqual(cluster_id(new[0]), cluster_id(old[0]))
+        for node in new:
+            self.assertNotEqual(cluster_id(node), cluster_id(old[0]))
 
     def copy_after_a_drain(self, copies_count):
         old, new = self.filled(self.spread(4, copies_count)), self.spread(3, copies_count)
@@ -128,6 +137,9 @@ class Whole(Case):
             self.check_refused(node, " ".join(step))
         self.check_refused(new[0], "needs the new addresses", *step, "--peers", "")
         self.check_refused(new[0], "the id of a cluster", step[0], "yes")
+        new[0].start(*step, "--peers", new.peers.replace(new[1].name, f"127.0.0.2:{new[1].port}"))   # a typo
+        self.wait_answer(new[0])
+        new[0].kill()
         start(new, *step)
         chosen = cluster_id(new[0])
         kill(new)
@@ -187,6 +199,19 @@ class OneDirectory(Case):
                 self.check_refused(other, "another name")
                 self.check_refused(other, "another name", "--join", f"127.0.0.1:{free_port()}")
             self.check_refused(self.lone_copy(cluster[0]), "another name", "--peers", cluster.peers)
+
+    def test_returns_to_its_cluster_after_a_typo_in_all_peers(self):
+        for cluster in self.one_leader(), self.spread(), self.spread(3, 1):
+            node = self.filled(cluster)[2]
+            node.end()
+            before = stored(node)
+            node.start("--peers", cluster.peers.replace("127.0.0.1", "127.0.0.2"))
+            self.wait_answer(node)
+            node.kill()
+            self.assertEqual(stored(node), before)
+            node.start()
+            wait(cluster)
+            kill(cluster)
 
     def test_a_node_of_a_cache_may_get_another_name(self):
         cluster = self.filled(self.spread(4, 1))

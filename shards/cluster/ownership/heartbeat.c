@@ -17,6 +17,7 @@
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/ownership/strays.h"
 #include "shards/cluster/peers/duplicate.h"
+#include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/recall.h"
@@ -76,7 +77,8 @@ static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
     struct gf_cluster_map map = {0};
     uint16_t self;
 
-    if (!gf_cluster_map_parse(&map, bytes, heartbeat->worker->server->router.partitions_count)) {
+    if (!gf_forming_confirm_relocation(worker->peers) ||
+        !gf_cluster_map_parse(&map, bytes, heartbeat->worker->server->router.partitions_count)) {
         heartbeat->next_seat = heartbeat->seat + 1;
         return;
     }

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "shards/cluster/peers/links.h"
+#include "shards/cluster/peers/location.h"
 #include "shards/cluster/peers/version.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -18,6 +19,10 @@ static bool store(struct gf_peers *peers, const struct gf_membership *membership
     if (error != GF_OK)
         gf_incident_log(peers->worker, GF_INCIDENT_PEER, "cluster: cannot write %s/cluster: %s",
                         dir, gf_error_text(error));
+    if (error == GF_OK && peers->identity->is_tentative) {
+        peers->worker->server->identity->is_tentative = false;
+        gf_location_store(peers->identity, &peers->worker->settings, peers->core->driver);
+    }
     return error == GF_OK;
 }
 
@@ -205,4 +210,11 @@ bool gf_forming_store_seats(struct gf_peers *peers)
 
     GF_ASSERT(next.voters_since != 0);
     return store(peers, &next);
+}
+
+bool gf_forming_confirm_relocation(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    return !peers->identity->is_tentative || store(peers, &next);
 }

@@ -1,6 +1,6 @@
 /* The changes of the charter while the server runs, on core 0.
  *
- * A bool says whether the disk has the change. All but the last three then restart the server.
+ * A bool says whether the disk has the change. All but the last four then restart the server.
  */
 #pragma once
 
@@ -28,3 +28,6 @@ bool gf_forming_raise(struct gf_peers *peers, uint8_t version);
 
 /* gf_forming_store_seats - those that the node has taken (seats.h). */
 bool gf_forming_store_seats(struct gf_peers *peers);
+
+/* gf_forming_confirm_relocation - stores one that is tentative (relocation.h). */
+bool gf_forming_confirm_relocation(struct gf_peers *peers);

@@ -39,6 +39,7 @@ struct gf_identity {
     /* The keeper sets these once, in a cluster that is to spread (one_leader/conversion.h): */
     uint64_t spread_founders[GF_SEATS_MAX];
     _Atomic bool is_prepared;
+    bool is_tentative; /* relocated, but only in memory (relocation.h); core 0 clears it */
     bool has_secret;
     bool has_second_secret;
     bool is_tls_optional;

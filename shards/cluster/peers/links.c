@@ -263,6 +263,10 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     struct gf_links *links = peer->links;
 
     GF_ASSERT(peer->wire == NULL);
+    if (!gf_forming_confirm_relocation(links->peers)) {
+        gf_wire_close(wire);
+        return;
+    }
     peer->is_member = card->membership.charter.cluster != 0;
     if (peer->is_member && links->peers->charter->cluster == 0) {
         gf_wire_close(wire);

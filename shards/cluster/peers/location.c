@@ -103,7 +103,8 @@ void gf_location_store(const struct gf_identity *identity, const struct gf_setti
     struct gf_buf text, last_text;
     char path[GF_DATADIR_PATH_MAX];
 
-    if (!gf_seat_rules_of(&identity->membership)->can_move && !now.namespace_name[0])
+    if (identity->is_tentative ||
+        (!gf_seat_rules_of(&identity->membership)->can_move && !now.namespace_name[0]))
         return;
     now.cluster = identity->membership.charter.cluster;
     memcpy(now.name, identity->self.text, sizeof(now.name));

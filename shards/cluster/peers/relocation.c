@@ -168,7 +168,7 @@ static const char *displacement_of(const struct start *start)
     if (has_wrong_name(start))
         return "this process has another name or port";
     if (gf_duplicate_is_marked(&start->own->charter, start->driver, start->settings->dir))
-        return "has met another process with its id (see its file `duplicate`)";
+        return "has met another process with its id (if that was the copy, remove `duplicate`)";
     return NULL;
 }
 
@@ -260,6 +260,7 @@ int gf_relocation_choose(struct gf_identity *identity, const struct gf_settings 
                           .driver = driver,
                           .last = gf_location_read(cluster, driver, settings->dir),
                           .now = gf_location_of_process(&identity->given, settings, driver)};
+    bool has_changed = false;
     const char *why;
 
     GF_ASSERT(cluster != 0);
@@ -279,14 +280,20 @@ int gf_relocation_choose(struct gf_identity *identity, const struct gf_settings 
             return GF_EINVAL;
         }
         relocate(&start);
-        identity->is_stored = false;
+        has_changed = true;
+        identity->is_tentative = start.has_strange_peers && !own->charter.alone;
     } else if ((why = displacement_of(&start))) {
         return displacement_refuse(&start, why, ret_why, why_size);
     }
     identity->join_trust = join_trust_of(&start);
     if (moved != 0 && moved == own->copy_of) {
         own->copy_of = 0;
-        identity->is_stored = false;
+        has_changed = true;
     }
+    if (identity->is_tentative)
+        gf_log_line(GF_LOG_WARNING, "peers: all are unknown. If that is a mistake, start this node "
+                                    "as before; that works until it has met the new cluster");
+    else if (has_changed)
+        identity->is_stored = false;
     return GF_OK;
 }

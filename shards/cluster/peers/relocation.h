@@ -10,13 +10,18 @@
  * It relocates if cluster-moved-from or cluster-copied-from has its cluster's id; afterwards that
  * option names another cluster, and does nothing. While the founders have the seats, a list of
  * entirely other addresses counts as cluster-copied-from.
+ *
+ * Unknown peers may also be a typo, or names that do not resolve yet. So such a relocation is
+ * *tentative*: it is stored only before the node's first link or map. Until then the node cannot
+ * have voted or taken an entry, and the directory is still good for its old cluster.
  */
 #pragma once
 
 #include "shards/cluster/peers/identity.h"
 
 /* gf_relocation_choose - before a member's directory is opened. It may change the membership, and
- * then clears is_stored. Returns GF_OK; or GF_EINVAL and ret_why, if the node must not start. */
+ * then clears is_stored or sets is_tentative. Returns GF_OK; or GF_EINVAL and ret_why, if the node
+ * must not start. */
 int gf_relocation_choose(struct gf_identity *identity, const struct gf_settings *settings,
                          struct gf_driver *driver, char *ret_why, size_t why_size);
 
