@@ -573,13 +573,29 @@ class Majority(Vote):
             node.options += ["--durability-segment-size", "256kb", "--dir", mount(self, node, 4)]
         return cluster
 
-    def test_writes_leave_room_for_the_rewrite_that_a_tie_holds_up(self):
-        self.form(self.on_small_disks(self.with_witness()))
+    def check_room_outlasts_a_tie(self, writer, key):
         self.damage(self.leader)
         self.leader.wait_log("no majority")
         for _ in range(150):   # twice as much as a disk holds
-            self.until(lambda: ask(self.leader, "SET", f"{{{self.key}}}", os.urandom(60000)) == b"OK")
+            self.until(lambda: ask(writer, "SET", f"{{{key}}}", os.urandom(60000)) == b"OK")
+        if isinstance(self.cluster, Spread):   # a sole leader goes up to its last segment
+            self.assertNotIn("the disk is full", writer.log())
         self.check_repaired(self.leader)
+
+    def test_writes_leave_room_for_the_rewrite_that_a_tie_holds_up(self):
+        self.form(self.on_small_disks(self.with_witness()))
+        self.check_room_outlasts_a_tie(self.leader, self.key)
+
+    def test_writes_leave_room_for_the_rewrite_of_an_owner(self):
+        self.form(self.on_small_disks(self.spread()))
+        self.followers[1].end()
+        self.check_room_outlasts_a_tie(self.leader, self.key)
+
+    def test_writes_to_another_owner_leave_that_room_too(self):
+        self.form(self.on_small_disks(self.spread()))
+        key = self.cluster.key_on(self.followers[0])
+        self.followers[1].end()
+        self.check_room_outlasts_a_tie(self.followers[0], key)
 
 
 if __name__ == "__main__":

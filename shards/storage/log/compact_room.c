@@ -15,6 +15,7 @@
 #include "shards/storage/log/compact_reserve.h"
 #include "shards/storage/log/compact_resume.h"
 #include "shards/storage/log/dispute.h"
+#include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/worker.h"
 
@@ -325,6 +326,8 @@ void gf_compact_measure(struct gf_worker *worker)
 
     if (compact->most > compact->largest)
         compact->largest = compact->most;
+    if (compact->asking_ns != 0 && gf_journal_size(worker->durable.journal) < compact->log_size)
+        compact->asking_ns = worker->core->now_ns; /* by the next tick, it may have grown back */
     compact->returned = gf_journal_before(worker->durable.journal, compact->last_mark);
     gf_compact_tell(worker);
     gf_compact_survey(worker);
@@ -593,7 +596,8 @@ bool gf_compact_awaits_leaders(const struct gf_worker *worker)
 /* If clients took the round's room meanwhile, it could not begin after the verdict either. */
 static bool awaits_verdict(const struct gf_worker *worker)
 {
-    return gf_disputes_any_open(worker) &&
+    return (gf_disputes_any_open(worker) ||
+            (worker->layout.mixes_leaders && gf_repair_rebuilds_any(worker))) &&
            gf_compact_room_for_round(worker) >= gf_compact_need_size(worker);
 }
 
@@ -752,6 +756,7 @@ static uint64_t old_size_find(struct gf_worker *worker)
     return size > LOG_SEGMENTS_MIN * segment_size + LOG_PER_DATA * written ? size / GAIN_PART : 0;
 }
 
+/* The time of a dispute does not count against the leaders: a tie alone outlasts their limit. */
 uint64_t gf_compact_old_size(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
@@ -760,7 +765,7 @@ uint64_t gf_compact_old_size(struct gf_worker *worker)
 
     if (old_size == 0)
         compact->asking_ns = 0;
-    else if (compact->asking_ns == 0 || size < compact->log_size)
+    else if (compact->asking_ns == 0 || size < compact->log_size || awaits_verdict(worker))
         compact->asking_ns = worker->core->now_ns;
     compact->log_size = size;
     return old_size;

@@ -206,6 +206,17 @@ bool gf_repair_bars_any(const struct gf_worker *worker)
     return false;
 }
 
+bool gf_repair_rebuilds_any(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; worker->apply.repairs && i < worker->owned_count; i++) {
+        const struct gf_repair *it = &worker->apply.repairs[worker->owned[i]];
+
+        if (it->state == DOUBTED || it->state == REPLAYING || stance_of(it) == GF_STANCE_DISSENTS)
+            return true;
+    }
+    return false;
+}
+
 bool gf_repair_awaits_copy(const struct gf_worker *worker)
 {
     if (worker->apply.is_sound)

@@ -63,5 +63,9 @@ bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition);
 bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition);
 bool gf_repair_bars_any(const struct gf_worker *worker);
 
+/* gf_repair_rebuilds_any - a partition of this core is being rebuilt from its log, or soon will be.
+ * Unlike the wait for a verdict or a copy, that ends without room on any disk. */
+bool gf_repair_rebuilds_any(const struct gf_worker *worker);
+
 /* gf_repair_awaits_copy - of a partition that this core holds, and does not serve. */
 bool gf_repair_awaits_copy(const struct gf_worker *worker);
