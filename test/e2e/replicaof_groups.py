@@ -20,6 +20,7 @@ STREAMS = ("MULTI;SET job# x;INCR jobs;EXEC;PING;INCR jobs;REPLCONF GETACK *",
            "RENAME c# d#;LPUSH todo #;RPOPLPUSH todo done",
            "SELECT 1;INCR jobs;MULTI;INCR jobs;SELECT 0;INCR jobs;EXEC",
            "INCR jobs",
+           "SET gone #;PEXPIREAT gone 9000000000000;DEL gone",
            "SET text #;PUBLISH news #",
            "JSON.SET doc# $ {};JSON.MSET doc# $.a # doc# $.no.parent 1")
 NEW_INCRS = """for i = 1, 100000 do
@@ -62,7 +63,7 @@ class Following(Case):
     def wait_offset(self, name, offset):
         self.assertTrue(eventually(lambda: int(info(self.talker)[name]) == offset, WAIT_S), name)
 
-    def check_shared_commits(self, *nodes, is_cache=False):
+    def check_shared_commits(self, *nodes):
         numbers = [b"%d" % i for i in range(ROUNDS)]
         self.begin(*nodes)
         with nodes[-1].client(WAIT_S) as listener, self.talker.client(WAIT_S) as reader:
@@ -71,8 +72,7 @@ class Following(Case):
                 before = transactions(nodes)
                 self.send_together(b"".join(encode(text.replace("#", str(i))) for i in range(ROUNDS)))
                 self.source.apply()
-                expected = [0] if is_cache and "PUBLISH" in text else range(1, 5)
-                self.assertIn(transactions(nodes) - before, expected, text)
+                self.assertIn(transactions(nodes) - before, range(1, 5), text)
             self.assertEqual([resp.plain(listener.read())[2] for _ in numbers], numbers)
             lines = "MGET jobs d7", "LRANGE done 0 -1", "JSON.GET doc7", "DBSIZE", "SELECT 1", "GET jobs"
             self.assertEqual([resp.plain(reader.call(*line.split())) for line in lines],
@@ -91,6 +91,17 @@ class Following(Case):
             self.source.send(encode(text.replace("#", key)))
             wait_for(self.talker, state="stopped", error="OOM")
             self.assertEqual(resp.plain(call(self.talker, "LRANGE", key, 0, -1)), [b"1", b"2"], text)
+
+    def check_nothing_runs_behind_a_refused_write(self, *nodes):
+        keys = [f"later{number}" for number in range(12)]   # on all cores and nodes
+        for refused, later in zip("abcd", ("PEXPIREAT # 1", "DEL #") * 2):
+            call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
+            self.begin(*nodes)
+            self.source.apply(*(f"SET {key} old" for key in keys))
+            call(nodes[0], "CONFIG", "SET", "maxmemory", 1)
+            self.source.send(encode(";".join([f"SET {refused} x", *(later.replace("#", key) for key in keys)])))
+            wait_for(self.talker, state="stopped", error="OOM")
+            self.assertEqual(resp.plain(call(self.talker, "MGET", *keys)), [b"old"] * len(keys), later)
 
     def check_nothing_runs_behind_an_error(self, *nodes):
         keys = [f"later{number}" for number in range(12)]   # on all cores and nodes
@@ -119,6 +130,10 @@ class OneNode(Following):
 
     def test_nothing_builds_on_a_refused_write(self):
         self.check_nothing_builds_on_a_refused_write(self.server)
+
+    def test_nothing_runs_behind_a_refused_write(self):
+        with start_server(*PATIENT, cores=4) as server:
+            self.check_nothing_runs_behind_a_refused_write(server)
 
     def test_nothing_runs_behind_an_error(self):
         self.check_nothing_runs_behind_an_error(self.server)
@@ -155,6 +170,13 @@ class OneNode(Following):
         self.send_together(encode("RPOPLPUSH a b;RPOPLPUSH b a") * 200)
         self.source.apply()
         self.assertEqual(info(self.server)["source_full_syncs"], "1")
+
+    def test_short_commands_do_not_add_up_beyond_maxmemory(self):
+        call(self.server, "CONFIG", "SET", "maxmemory", "40mb")
+        self.begin(self.server)
+        self.send_together(encode(";".join(f"SETRANGE {number} 1000000 x" for number in range(100))))
+        wait_for(self.server, state="stopped", error="OOM")
+        self.assertLess(call(self.server, "DBSIZE").value, 50)
 
     def test_a_failure_in_a_group_stops_it(self):
         overflow = "BF.RESERVE f 1e-300 1 EXPANSION 1;MULTI;BF.MADD f " + " ".join(map(str, range(1200))) + ";EXEC"
@@ -197,6 +219,7 @@ class Clusters(Following):
             self.check_shared_commits(*cluster)
             self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
+            self.check_nothing_runs_behind_a_refused_write(*cluster)
 
     def test_spread_with_copies(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
@@ -204,13 +227,15 @@ class Clusters(Following):
             self.check_shared_commits(*cluster)
             self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
+            self.check_nothing_runs_behind_a_refused_write(*cluster)
 
     def test_spread_cache(self):
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16) as cluster:
             cluster.wait_settled()
-            self.check_shared_commits(*cluster, is_cache=True)
+            self.check_shared_commits(*cluster)
             self.check_nothing_runs_behind_an_error(*cluster)
             self.check_nothing_builds_on_a_refused_write(*cluster)
+            self.check_nothing_runs_behind_a_refused_write(*cluster)
 
 
 if __name__ == "__main__":

@@ -161,8 +161,7 @@ static void stream_read(struct gf_translator *translator, struct gf_bytes rest)
     struct gf_words words = {0};
 
     for (struct gf_bytes from = rest; request_next(&rest, &words); from = rest) {
-        if (!translator->is_in_group && !translator->is_in_transaction &&
-            gf_source_traits_of(translator, words.items, words.count).may_begin_group)
+        if (!translator->is_in_group && !translator->is_in_transaction)
             group_check(*translator, from);
         (void)gf_translate(translator, words.items, words.count);
     }

@@ -13,8 +13,8 @@ uint64_t gf_source_mode_user(const struct gf_worker *worker);
 enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a);
 
 /* gf_source_mode_note_error - a command has got this error on this core.
- * If it was a write of the source and lacked room, the copy will stop. But more of its batch is on
- * the way, and a pop behind a refused push would make a value that the source never had. So
+ * If it was a write of the source and lacked room, the copy will stop. But a snapshot is pipelined,
+ * and a piece behind a refused one would make a value that the source never had. So
  * gf_source_mode_refusal has the same error for the later writes, until that copy has ended.
  * Otherwise it returns GF_MSG_NONE. */
 void gf_source_mode_note_error(struct gf_worker *worker, const struct gf_command *command,

@@ -60,7 +60,6 @@ struct stream {
     uint64_t offset;       /* of `in` */
     uint64_t whole_offset; /* the last one outside of a transaction or group */
     uint64_t group_end;    /* the offset behind the last group */
-    bool is_batch_closed;  /* no further command or transaction may join the writer's batch */
 };
 
 static bool stream_refuse(struct stream *stream, struct gf_bytes what, const char *why)
@@ -80,22 +79,25 @@ static struct gf_translator *translator_of(struct stream *stream)
     return &stream->translator;
 }
 
-/* A group begins a batch, because the writer can name a failed command only within one. */
-static void group_begin(struct stream *stream, struct gf_bytes rest)
+/* The commands of a batch run side by side on all cores and nodes. So it has only one command,
+ * transaction or group. After a failure, the writer drops the rest. */
+static void batch_begin(struct stream *stream, struct gf_bytes rest)
 {
     const struct gf_worker *worker = stream->link->attempt->worker;
     struct gf_source_group_limits limits = {
         .parser = &worker->parser_limits,
         .reply_size_max = worker->output_limits[GF_OUTPUT_NORMAL].hard_size,
-        .is_cache = worker->layout.splits_keys && !worker->layout.has_copies,
+        .maxmemory = worker->settings.maxmemory,
     };
-    size_t size = gf_source_group_size(translator_of(stream), &limits, rest);
+    size_t size;
 
-    if (size == 0 || !gf_source_writer_flush(stream->writer))
+    if (!gf_source_writer_flush(stream->writer))
+        return;
+    size = gf_source_group_size(translator_of(stream), &limits, rest);
+    if (size == 0)
         return;
     GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("MULTI"));
     stream->translator.is_in_group = true;
-    stream->is_batch_closed = true;
     stream->group_end = stream->offset + size;
 }
 
@@ -105,20 +107,6 @@ static void group_end(struct stream *stream)
     GF_ASSERT(!stream->translator.is_in_transaction);
     GF_SINK_COMMAND(&stream->writer->sink, GF_BYTES("EXEC"));
     stream->translator.is_in_group = false;
-}
-
-/* The commands of a batch run side by side on all cores and nodes. So only those share one that
- * cannot fail, but for a lack of room (requests/source_mode.h). */
-static void batch_choose(struct stream *stream, uint32_t words_count, struct gf_bytes rest)
-{
-    struct gf_source_traits traits =
-        gf_source_traits_of(translator_of(stream), stream->words.items, words_count);
-
-    if (stream->is_batch_closed || traits.needs_own_batch)
-        (void)gf_source_writer_flush(stream->writer); /* after a failure, it drops the rest */
-    stream->is_batch_closed = traits.needs_own_batch;
-    if (traits.may_begin_group)
-        group_begin(stream, rest);
 }
 
 /* Returns whether it has taken a command off `rest`. */
@@ -136,7 +124,7 @@ static bool command_take(struct stream *stream, struct gf_bytes *rest)
     if (result == GF_PARSE_MORE)
         return false;
     if (!stream->translator.is_in_group && !stream->translator.is_in_transaction)
-        batch_choose(stream, parsed.words_count, *rest);
+        batch_begin(stream, *rest);
     if (parsed.words_count > 0)
         why = gf_translate(translator_of(stream), stream->words.items, parsed.words_count);
     if (why)
