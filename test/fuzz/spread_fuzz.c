@@ -28,8 +28,6 @@
 
 /* clang-format off */
 const struct gf_bytes fuzz_seeds[] = {
-    GF_BYTES("\1\7cuser \0\1h\0130 0 0 a on\t\2\7cuser \0\1h\0105 3 1 ff"),
-    GF_BYTES("0 0 11 0 0 0 a on;6 5 0 0 "),
     GF_BYTES("\1\11\5\0\3" NODE("\5", "\0", "a", "\0", PLAIN) NO_NODE
              NODE("\6", "\0", "b", "\0", PLAIN)
              "\4\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
@@ -56,6 +54,8 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES(NODE("\5", "\0", "a", "\0", PLAIN) "\xff\x7f\11\2\10\3\0\1\2\1"
              "\7\0\1\6\0\0\1\1\0" "\1\2\10\7\1" "\0\0" "\3\1\0\4\20\1\1\0\0\0\1\1"),
     /* clang-format on */
+    GF_BYTES("\1\7cuser \0\1h\0130 0 0 a on\t\2\7cuser \0\1h\0105 3 1 ff"),
+    GF_BYTES("0 0 11 0 0 0 a on;6 5 0 0 "),
     GF_BYTES("\2\2cx\6PING\r\n\3\1f\0"),
     GF_BYTES("\1\7\5\6\1"),
     GF_BYTES("\1\0\1k\0\5\4\0\0\1v\0\1\1k\1\2\1k\xff\x7f\5\7\4\0\2\1f\1v"),
