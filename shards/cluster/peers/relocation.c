@@ -36,6 +36,14 @@ bool gf_relocation_is_between(uint64_t earlier_since, uint64_t later_since)
     return (later & RELOCATIONS_MASK) != 0 && later > earlier_since >> RELOCATION_SHIFT;
 }
 
+uint64_t gf_relocation_id(uint64_t former, const struct gf_peer_list *names)
+{
+    char text[GF_PEER_LIST_TEXT_MAX];
+
+    gf_peer_list_format(names, text);
+    return gf_hash64(text, strlen(text), former) | 1;
+}
+
 /* CLUSTER RECOVER also keeps the hash seed. But it keeps the addresses, and not the founders. */
 bool gf_relocation_has_parted(const struct gf_membership *own, const struct gf_membership *other)
 {
@@ -219,7 +227,7 @@ static void relocate(const struct start *start)
     if (gf_seat_rules_of(own)->can_move)
         voters_relocate(start);
     own->list = *start->given;
-    own->charter.cluster = gf_hash64(start->now.peers, strlen(start->now.peers), former) | 1;
+    own->charter.cluster = gf_relocation_id(former, start->given);
     own->copy_of = own->copy_of != 0 ? own->copy_of : former;
     gf_log_line(GF_LOG_WARNING,
                 "cluster: this directory leaves cluster %" PRIu64 " for the new cluster %" PRIu64
@@ -240,9 +248,8 @@ static int displacement_refuse(const struct start *start, const char *displaceme
     uint64_t cluster = start->own->charter.cluster;
 
     snprintf(ret_why, why_size,
-             "dir: it belongs to %.120s of cluster %" PRIu64
-             ", and %s. Start it as before, or empty "
-             "it. Or start all directories with their new --peers, and with --cluster-copied-from "
+             "dir: it belongs to %.120s of cluster %" PRIu64 ", and %s. Start it as before. "
+             "Or start all directories with their new --peers, and with --cluster-copied-from "
              "%" PRIu64 " if they are copies, or else --cluster-moved-from %" PRIu64,
              start->name.port != 0 ? start->name.text : "a node", cluster, displacement, cluster,
              cluster);

@@ -28,5 +28,8 @@ int gf_relocation_choose(struct gf_identity *identity, const struct gf_settings 
 /* gf_relocation_is_between - a relocation lies between these two numbers of lists of seats. */
 bool gf_relocation_is_between(uint64_t earlier_since, uint64_t later_since);
 
+/* gf_relocation_id - the id that a cluster gets by a relocation to these names. */
+uint64_t gf_relocation_id(uint64_t former, const struct gf_peer_list *names);
+
 /* gf_relocation_has_parted - two clusters with different ids come from one by a relocation. */
 bool gf_relocation_has_parted(const struct gf_membership *own, const struct gf_membership *other);

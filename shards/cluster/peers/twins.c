@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "core/hash.h"
 #include "core/log.h"
 #include "shards/cluster/peers/call.h"
 #include "shards/cluster/peers/card.h"
@@ -70,11 +69,7 @@ static bool is_twin(const struct gf_peers *peers, const struct gf_membership *ot
 /* One of the two ids follows from the other by a relocation to these names (relocation.h). */
 static bool ids_are_related(uint64_t a, uint64_t b, const struct gf_peer_list *names)
 {
-    char text[GF_PEER_LIST_TEXT_MAX];
-
-    gf_peer_list_format(names, text);
-    return (gf_hash64(text, strlen(text), a) | 1) == b ||
-           (gf_hash64(text, strlen(text), b) | 1) == a;
+    return gf_relocation_id(a, names) == b || gf_relocation_id(b, names) == a;
 }
 
 /* A greeting tells only the id, and no port at which to ask for more. */
