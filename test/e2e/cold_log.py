@@ -138,6 +138,21 @@ class Single(Case):
         self.check_values(replica)
         self.check_large_writes(replica, redis)
 
+    @unittest.skipUnless(REDIS, "needs redis-server")
+    def test_replicaof_goes_on_while_locked_values_fill_the_memory(self):
+        redis = self.enterContext(following.start_source(REDIS))
+        replica, most = self.node, LIMIT * 7 // 8 // len(value_of(0))
+        send(redis, (("SET", key, value_of(key)) for key in KEYS))
+        following.follow(replica, redis)
+        following.call(redis, "BITOP", "OR", "alone", *KEYS[:most])
+        self.until(lambda: send(replica, [("EXISTS", "alone")]) == [1] or following.info(replica)["source_state"] == "stopped")
+        with redis.client(60) as client:
+            for keys in (KEYS[-most:], KEYS[:most // 4], KEYS[:most]):
+                ask(client, [("BITOP", "OR", "grouped", *keys), *(("APPEND", key, "+") for key in keys)])
+        following.catch_up(replica, redis)
+        reads = [("GET", key) for key in ("alone", "grouped", *KEYS[::50])]
+        self.assertEqual(send(replica, reads), send(redis, reads))
+
     def check_large_writes(self, replica, redis):
         """One may load more than a client's. One that needs more than maxmemory stops the copy, until the next full one."""
         following.call(redis, "BITOP", "OR", "fits", *KEYS[:LIMIT // 3 // len(value_of(0))])
@@ -223,6 +238,21 @@ class Copies(Case):
         cluster.wait_settled()
         self.check_costs(cluster[1])
         self.check_values(cluster[1])
+
+    @unittest.skipUnless(REDIS, "needs redis-server")
+    def test_replicaof_runs_groups_of_cold_keys_over_nodes(self):
+        redis, keys = self.enterContext(following.start_source(REDIS)), KEYS[:1500]
+        cluster = self.enterContext(Spread(*OPTIONS, partitions=4, copies_count=3))
+        cluster.wait_settled()
+        send(redis, (("SET", key, value_of(key) * 5) for key in keys))
+        following.follow(cluster[0], redis)
+        with redis.client(60) as client:
+            for some in (keys[:190], keys[300:500], keys, keys[600:750], keys[900:1300]):
+                appends = [("APPEND", key, "+") for key in (*some, *keys[-len(some):])]
+                ask(client, [("MULTI",), *appends[:len(some)], ("EXEC",), *appends[len(some):]])
+        following.catch_up(cluster[0], redis)
+        for key in keys[::50]:
+            self.assertEqual(cluster[0].call("GET", key), following.call(redis, "GET", key))
 
 
 if __name__ == "__main__":

@@ -378,7 +378,7 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
         release_stamp(worker, p);
     if (p->is_pinned)
         gf_heap_unpin(worker->heap);
-    if (p->offer)
+    if (p->offer || gf_cold_is_held_up(worker))
         gf_cold_search_again(worker);
     p->offer = NULL;
     if (p->has_taken)

@@ -112,7 +112,8 @@ bool gf_cold_room_is_coming(struct gf_worker *worker)
     if (!worker->maxmemory.has_garbage)
         return gf_pressure_may_spill(worker);
     spill = gf_cold_spill(worker);
-    return spill == GF_SPILL_DONE || spill == GF_SPILL_BUSY;
+    /* A search that is held up may wait for the caller's own locks. */
+    return spill == GF_SPILL_DONE || (spill == GF_SPILL_BUSY && worker->maxmemory.may_spill);
 }
 
 uint64_t gf_cold_live_size(const struct gf_worker *worker)

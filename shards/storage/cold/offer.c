@@ -9,6 +9,13 @@ void gf_cold_search_again(struct gf_worker *worker)
     if (worker->cold->credit <= 0)
         worker->cold->credit = 1;
     atomic_store_explicit(&worker->maxmemory.may_spill, true, memory_order_relaxed);
+    if (atomic_exchange(&worker->cold->is_held_up, false) && !worker->cold->is_leaving)
+        gf_cold_poke(worker->cold);
+}
+
+bool gf_cold_is_held_up(const struct gf_worker *worker)
+{
+    return worker->cold && worker->cold->is_held_up;
 }
 
 void gf_cold_offer_open(struct gf_worker *worker, struct gf_cold_offer *offer)

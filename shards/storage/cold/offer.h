@@ -34,3 +34,6 @@ bool gf_cold_offer_step(struct gf_worker *worker, const struct gf_cold_offer *of
 /* gf_cold_search_again - many keys have become free. While they were locked, the search for values
  * may have given up until the next tick, and writes would be refused meanwhile. */
 void gf_cold_search_again(struct gf_worker *worker);
+
+/* gf_cold_is_held_up - the search has met locked values, and writes may wait for them (spill.c). */
+bool gf_cold_is_held_up(const struct gf_worker *worker);

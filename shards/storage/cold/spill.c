@@ -3,12 +3,18 @@
  * A second evictor samples only keys whose values can go. Those may be rare among stubs and small
  * values, so the search lives on credit: each sample costs some, and each byte that goes out earns
  * some. Without credit, nothing can go out until the next tick.
+ *
+ * Locked values can fill the memory, even those of the write that asks for room. A client is then
+ * refused, and can try again. A copy of another server would stop. So there the search is *held
+ * up*: as with a busy disk, this write runs, and the next ones wait.
  */
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/type.h"
 #include "modules/keyspace/uses.h"
+#include "shards/server.h"
+#include "shards/storage/cold/offer.h"
 #include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
@@ -123,9 +129,11 @@ static bool source_is_used(void *context, uint32_t index, uint64_t hash)
 {
     const struct gf_worker *worker = context;
     uint16_t partition = worker->owned[index % worker->owned_count];
+    bool is_used = !gf_cold_key_is_free(worker, partition, hash) &&
+                   !gf_cold_is_second(worker, partition, source_at(context, index));
 
-    return !gf_cold_key_is_free(worker, partition, hash) &&
-           !gf_cold_is_second(worker, partition, source_at(context, index));
+    worker->cold->has_met_locks |= is_used;
+    return is_used;
 }
 
 /* Finds out how many of a partition's keyspaces the search must cover. Returns whether it grew. */
@@ -203,6 +211,7 @@ static void search(struct gf_cold *cold, int64_t size)
     uint32_t first = cold->evictor.fills;
     int64_t sent = 0;
 
+    cold->has_met_locks = false;
     while (sent < size && cold->evictor.fills - first < STEP_SAMPLES &&
            file_state(cold) == GF_SPILL_DONE) {
         struct gf_victim victim;
@@ -215,10 +224,46 @@ static void search(struct gf_cold *cold, int64_t size)
     credit_add(cold, sent - (int64_t)(cold->evictor.fills - first) * SAMPLE_COST);
 }
 
+/* Not during a start or an end, when other cores may have no gf_worker.cold. */
+static bool is_copying(const struct gf_worker *worker)
+{
+    return gf_source_clock_is_on(&worker->source_clock) && !gf_loading_is_on(worker) &&
+           worker->shutdown.since_ms == 0 && !worker->cold->is_leaving &&
+           !worker->memory_hooks->follows(worker);
+}
+
+/* After a search. One may miss a few large values, so those since it last gave up count too. */
+static bool search_is_held_up(const struct gf_cold *cold)
+{
+    const struct gf_worker *worker = cold->worker;
+
+    if (!is_copying(worker) || gf_locks_idle(&worker->locks))
+        return false;
+    if (cold->has_met_locks || (cold->is_held_up && worker->maxmemory.may_spill))
+        return true;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (!gf_locks_let_tidy(&worker->locks, worker->owned[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool node_is_held_up(const struct gf_worker *worker)
+{
+    if (!is_copying(worker))
+        return false;
+    for (uint16_t core = 0; core < worker->server->cores_count; core++) {
+        if (gf_cold_is_held_up(&worker->server->workers[core]))
+            return true;
+    }
+    return false;
+}
+
 enum gf_spill gf_cold_spill(struct gf_worker *worker)
 {
     struct gf_cold *cold = worker->cold;
     enum gf_spill state;
+    bool is_held_up;
 
     if (!cold)
         return GF_SPILL_NONE;
@@ -226,14 +271,20 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker)
         return GF_SPILL_DONE;
     evictor_renew(cold);
     state = cold->credit > 0 ? file_state(cold) : GF_SPILL_NONE;
-    if (state == GF_SPILL_DONE)
+    is_held_up = cold->is_held_up && cold->credit <= 0;
+    if (state == GF_SPILL_DONE) {
         search(cold, STEP_SIZE);
+        is_held_up = search_is_held_up(cold);
+    }
     if (state == GF_SPILL_FULL)
         gf_incident_log(worker, GF_INCIDENT_COLD_FULL,
                         "cold-size is used up: maxmemory-policy applies");
-    cold->is_awaited = state == GF_SPILL_BUSY;
     atomic_store_explicit(&worker->maxmemory.may_spill,
                           state == GF_SPILL_DONE || state == GF_SPILL_BUSY, memory_order_relaxed);
+    cold->is_held_up = is_held_up; /* after may_spill, so that other cores see one of the two */
+    if (state == GF_SPILL_NONE && node_is_held_up(worker))
+        state = GF_SPILL_BUSY;
+    cold->is_awaited = state == GF_SPILL_BUSY;
     return state;
 }
 

@@ -68,7 +68,9 @@ struct gf_cold {
     uint32_t keyspaces_used; /* one more than the highest index of gf_cold_keyspace with keys */
     int64_t credit;          /* bytes that have gone out, less the cost of the search for them */
     double last_use_ms;      /* moving mean of the values that went out */
-    bool is_awaited;         /* memory waits for the file */
+    bool is_awaited;         /* memory waits for the file, or for locks */
+    bool has_met_locks;      /* the present search has passed over a value for its lock */
+    _Atomic bool is_held_up; /* gf_cold_is_held_up; any core reads it */
     struct gf_buf payload;   /* of the value that goes out */
 
     /* Under the file's lock. */

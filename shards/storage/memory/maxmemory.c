@@ -538,7 +538,8 @@ void gf_maxmemory_check(struct gf_worker *worker)
     share_room(worker, room);
     set_waiting(worker, must_wait(worker, room) && !gf_loading_is_on(worker) &&
                             (worker->maxmemory.has_garbage || has_keys(worker) ||
-                             (worker->maxmemory.is_waiting && gf_defrag_brings_room(worker))));
+                             (worker->maxmemory.is_waiting &&
+                              (worker->maxmemory.awaits_disk || gf_defrag_brings_room(worker)))));
     if (room < node_reserve(worker))
         gf_background_poke(worker);
 }
