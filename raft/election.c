@@ -111,6 +111,10 @@ static void leader_tick(struct gf_replica *replica)
     bool is_due = replica->silence % GF_ELECTION_TICKS == 0;
 
     if (is_due) {
+        for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
+            if (gf_quiet_peer_sleeps(replica, seat))
+                gf_election_answered(replica, seat);
+        }
         replica->lacks_quorum = !has_quorum(replica);
         replica->answered = 0;
     }

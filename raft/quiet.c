@@ -206,6 +206,8 @@ static void quiet_end(struct gf_replica *replica, const struct gf_lane *cause)
         if (peer->lane != cause)
             peer_tell(replica, peer->lane, GF_RPC_WAKE);
     }
+    if (!replica->leads)
+        replica->quiet.seats = 0;
     replica->lag_since = replica->log_since = set->tick;
     if (replica->leader == GF_NO_SEAT)
         return;
@@ -213,11 +215,27 @@ static void quiet_end(struct gf_replica *replica, const struct gf_lane *cause)
     gf_election_resume(replica);
 }
 
+static void sleeper_forget(struct gf_replica *replica, const struct gf_lane *lane)
+{
+    GF_ASSERT(!replica->quiet.is_quiet);
+    if (lane && replica->quiet.seats != 0)
+        replica->quiet.seats &= ~(1u << gf_seating_of(replica, lane));
+}
+
+bool gf_quiet_peer_sleeps(const struct gf_replica *replica, uint32_t seat)
+{
+    const struct gf_lane *lane = replica->followers[seat].lane;
+
+    return (replica->quiet.seats >> seat & 1) && lane &&
+           replica->set->tick < lane->beat_tick + SILENT_TICKS;
+}
+
 void gf_quiet_wake_by(struct gf_replica *replica, const struct gf_lane *lane)
 {
     replica->quiet.stirred_tick = replica->set->tick;
     if (replica->quiet.is_quiet)
         quiet_end(replica, lane);
+    sleeper_forget(replica, lane);
 }
 
 void gf_quiet_wake(struct gf_replica *replica)
@@ -268,14 +286,17 @@ static bool is_at_end(const struct gf_replica *replica, const struct gf_rpc *mes
     return message->term == replica->history.term && message->index == replica->history.last_index;
 }
 
+static bool is_led_by(const struct gf_replica *replica, const struct gf_lane *lane)
+{
+    return !replica->leads && replica->leader != GF_NO_SEAT &&
+           replica->followers[replica->leader].lane == lane;
+}
+
 static void quiet_receive(struct gf_replica *replica, struct gf_lane *lane,
                           const struct gf_rpc *message)
 {
-    bool follows = !replica->leads && replica->leader != GF_NO_SEAT &&
-                   replica->followers[replica->leader].lane == lane;
-
     lane->beat_tick = lane->set->tick;
-    if (follows && lane->set->quiet.is_allowed && is_at_end(replica, message) &&
+    if (is_led_by(replica, lane) && lane->set->quiet.is_allowed && is_at_end(replica, message) &&
         gf_quiet_is_idle(replica))
         quiet_begin(replica, 1u << replica->leader);
     else
@@ -288,8 +309,15 @@ bool gf_quiet_receive(struct gf_replica *replica, struct gf_lane *lane,
     /* The answers to the last heartbeats come when the leader is quiet already. */
     if (message->type == GF_RPC_ACK && is_at_end(replica, message))
         return replica->quiet.is_quiet;
-    /* A leader tells the sender, too: its QUIET may have crossed this message. */
-    gf_quiet_wake_by(replica, message->type == GF_RPC_WAKE && !replica->leads ? lane : NULL);
+    if (message->type == GF_RPC_WAKE && replica->quiet.is_quiet && is_led_by(replica, lane)) {
+        gf_quiet_wake_by(replica, lane);
+        gf_replica_send(replica, replica->leader,
+                        (struct gf_rpc){.type = GF_RPC_ACK, .term = replica->history.term});
+        return true;
+    }
+    /* The sender is told, too: a leader's QUIET may have crossed this message. */
+    gf_quiet_wake(replica);
+    sleeper_forget(replica, lane);
     if (message->type == GF_RPC_QUIET)
         quiet_receive(replica, lane, message);
     return message->type == GF_RPC_QUIET || message->type == GF_RPC_WAKE;

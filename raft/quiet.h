@@ -43,7 +43,7 @@ struct gf_rpc;
 
 struct gf_quiet_group {
     bool is_quiet;
-    uint32_t seats;        /* while quiet: a bit for each peer that must hear when it wakes */
+    uint32_t seats;        /* a bit for each peer that is quiet, as far as this node knows */
     uint64_t commit_index; /* while quiet */
     uint64_t stirred_tick; /* when it last had something to do */
 };
@@ -83,6 +83,10 @@ void gf_quiet_lane_tick(struct gf_lane *lane);
  * the group is awake. */
 bool gf_quiet_receive(struct gf_replica *replica, struct gf_lane *lane,
                       const struct gf_rpc *message);
+
+/* gf_quiet_peer_sleeps - the peer has not answered WAKE, which may be queued behind a large entry,
+ * and the lane's heartbeat still speaks for it. */
+bool gf_quiet_peer_sleeps(const struct gf_replica *replica, uint32_t seat);
 
 /* gf_quiet_is_idle - a tick would do nothing but send or await a heartbeat. This holds for as long
  * as the group is quiet. */

@@ -88,7 +88,7 @@ gf_add_test(sim_cluster_outvote_witness BUILDS debug LIMIT 900 LABELS sim
 gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
 gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
-            COMMAND sim_cluster --seeds 1..4 --tls --episode large-entry)
+            COMMAND sim_cluster --seeds 1..10 --tls --episode large-entry)
 gf_add_test(sim_cluster_troubles BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..24,1001..1012 --episode troubles)
 gf_add_test(sim_cluster_witness_troubles BUILDS debug LIMIT 900 LABELS sim
