@@ -46,12 +46,13 @@ class Case(unittest.TestCase):
 
 
 class Counted(Server):
-    """With one core, these functions do all the work of a change. What the server does on a timer is left out."""
-    FUNCTIONS = "gf_acl_setuser", "gf_acl_deluser", "ft_create", "ft_alter", "ft_alias*", "ft_dropindex"
+    """With one core, these functions do all the work of a change. What the server does on a timer is left out.
+    The linker may add a suffix to their names."""
+    FUNCTIONS = "gf_acl_setuser", "gf_acl_deluser", "ft_create", "ft_alter", "ft_alias", "ft_dropindex"
 
     def _arguments(self, cores):
-        return ["valgrind", "-q", "--tool=callgrind", "--callgrind-out-file=counts", "--dump-before=config_resetstat",
-                *(f"--toggle-collect={name}" for name in self.FUNCTIONS), *super()._arguments(cores),
+        return ["valgrind", "-q", "--tool=callgrind", "--callgrind-out-file=counts", "--dump-before=config_resetstat*",
+                *(f"--toggle-collect={name}*" for name in self.FUNCTIONS), *super()._arguments(cores),
                 "--io-driver", "epoll", "--partitions", "1", "--pin-cores", "no"]
 
 
