@@ -48,8 +48,11 @@ def plan_sample(costs: Costs) -> list[Test]:
     history = read_history(ROOT)
     if history.base:
         os.environ["GF_CHANGED_SINCE"] = history.base   # for the linters
+        say(f"{len(history.changed)} files have changed since {history.base}")
+    else:
+        say("warning: this clone lacks its history: no test is chosen by change, the rings do not "
+            "turn, and the linters may exceed the budget")
     sample = Sample(all_tests(), costs, RULES, history)
-    say(f"{len(history.changed)} files have changed since {history.base or 'the start'}")
     for reason, tests in sample.chosen.items():
         print_names(f"{reason}, about {minutes(sample.spent_s[reason]).strip()}", tests)
     print_names("left to --thorough", sample.left_out())

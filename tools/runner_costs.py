@@ -3,6 +3,7 @@
 A *cost* is in seconds of a whole machine with two CPUs, whichever machine computes it.
 """
 import functools
+import zlib
 from pathlib import Path
 from typing import NamedTuple
 
@@ -117,13 +118,15 @@ class Bill:
 
 
 def parts_of(tests: list[Test], costs: Costs, limit_s: float) -> dict[str, list[Test]]:
-    """Deals the tests of each build into as few parts as keep to the limit."""
+    """Deals the tests of each build into as few parts as keep to the limit. A hash of the name
+    decides, so that a new test or a new time moves no other test."""
     parts: dict[str, list[Test]] = {}
     for preset in PRESETS:
-        own = sorted((test for test in tests if test.preset == preset), key=costs.of_test)
+        own = [test for test in tests if test.preset == preset]
         hands: list[list[Test]] = []
         for count in range(1, len(own) + 1):
-            hands = [own[first::count] for first in range(count)]
+            hands = [[test for test in own if zlib.crc32(test.name.encode()) % count == number]
+                     for number in range(count)]
             if all(costs.of_run(hand) <= limit_s for hand in hands):
                 break
         parts |= {f"{preset}-{number}": hand for number, hand in enumerate(hands, 1)}

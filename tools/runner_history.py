@@ -11,7 +11,7 @@ RECENT_COMMITS = 20
 
 class History(NamedTuple):
     turn: int            # the number of commits
-    base: str            # the last commit that is not recent; empty without a history
+    base: str            # the last commit that is not recent; empty without the whole history
     changed: list[str]   # since then, with what is not committed; the latest change first
 
 
@@ -21,7 +21,7 @@ def read_history(root: Path) -> History:
                               check=False).stdout.splitlines()
 
     commits = [line.split() for line in git("rev-list", "--first-parent", "--timestamp", "HEAD")]
-    if not commits:
+    if not commits or git("rev-parse", "--is-shallow-repository") == ["true"]:
         return History(0, "", [])
     start_s = int(commits[0][0]) - RECENT_S
     base = next((name for time_s, name in commits[RECENT_COMMITS:] if int(time_s) < start_s),

@@ -96,7 +96,11 @@ class Choice(unittest.TestCase):
         tests = thorough_of(self.known)
         parts = parts_of(tests, self.costs, 540)
         self.assertCountEqual([test for part in parts.values() for test in part], tests)
-        self.assertEqual([len(part) for part in parts.values()], [34, 33, 33] * 4)
+        self.assertEqual(len(parts), 3 * len(PRESETS))
+        self.assertLess(max(map(len, parts.values())), 50)
+        self.add("debug_0", "debug", cpu_s=1)
+        for name, part in parts_of(thorough_of(self.known), self.costs, 540).items():
+            self.assertLessEqual(set(parts[name]), set(part))
 
     def test_recording_keeps_a_row_through_noise_and_drops_a_lost_test(self):
         def rows(*times):
@@ -137,6 +141,8 @@ class Tree(unittest.TestCase):
         (folder / "new").touch()
         (folder / "0").write_text("edited")
         self.assertEqual(read_history(folder).changed, ["new", "0", *map(str, range(26, 6, -1))])
+        subprocess.check_call(["git", "clone", "-q", "--depth=1", folder.as_uri(), folder / "flat"])
+        self.assertEqual(read_history(folder / "flat").base, "")
 
 
 if __name__ == "__main__":

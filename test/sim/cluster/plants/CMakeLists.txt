@@ -8,7 +8,7 @@ function(sim_plants program library)
 
   set(here ${CMAKE_CURRENT_FUNCTION_LIST_DIR})
   set(chooser planted.c)
-  set(script ${here}/plants.py --table=${CMAKE_CURRENT_SOURCE_DIR}/plants.toml)
+  set(script ${here}/plants.py --table ${CMAKE_CURRENT_SOURCE_DIR}/plants.toml)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plants.toml)
 
   file(STRINGS plants.toml paths REGEX "^@ ")
