@@ -38,6 +38,7 @@ Test(pressure, a_core_that_has_nothing_to_evict_says_so)
         node_client_format(&client, "SET %s %0500u\r\n", key, i);
         node_client_expect(&client, "+OK\r\n");
     }
+    node_stop_clock(&node); /* a tick would forget the answer */
     for (uint16_t core = 0; core < 2; core++) {
         worker = node_enter(&node, core);
         worker->settings.maxmemory = 1;
