@@ -169,7 +169,7 @@ gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
 gf_add_test(sim_spread_troubles BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..24,1001..1012 --episode troubles)
 gf_add_test(sim_spread_copies_troubles BUILDS release LIMIT 900 LABELS sim
-            COMMAND sim_spread --seeds 1..25,33,1001..1012 --copies --episode troubles)
+            COMMAND sim_spread --seeds 1..25,33,1001..1013 --copies --episode troubles)
 gf_add_test(sim_spread_census BUILDS full LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 foreach(episode newcomer skew outvote pin fill lag wait convert deadlines update turns reads stragglers remind)

@@ -37,9 +37,10 @@ void gf_probation_begin(struct gf_registrar *registrar, const struct gf_map_node
                     (double)gf_flaps_wait_ns(&it->flaps, timeout_ns) / 1e9);
 }
 
-/* All other nodes are well, and can serve every partition. */
-static bool is_dispensable(const struct gf_cluster_map *map, uint16_t number)
+/* All other nodes are well, mean to stay, and can serve every partition. */
+static bool is_dispensable(const struct gf_registrar *registrar, uint16_t number)
 {
+    const struct gf_cluster_map *map = &registrar->next;
     bool has_taker = false;
 
     for (uint16_t i = 0; i < map->nodes_count; i++) {
@@ -47,8 +48,8 @@ static bool is_dispensable(const struct gf_cluster_map *map, uint16_t number)
 
         if (i == number || !gf_map_node_exists(other))
             continue;
-        if (!gf_map_node_stays(other) || other->is_broken || other->has_full_disk ||
-            other->has_full_memory)
+        if (!gf_map_node_stays(other) || registrar->asks_to_stop[i] || other->is_broken ||
+            other->has_full_disk || other->has_full_memory)
             return false;
         has_taker |= gf_map_node_takes(other);
     }
@@ -88,7 +89,7 @@ bool gf_probation_keeps_out(struct gf_registrar *registrar, const struct gf_map_
     it->beat_ns = now_ns;
     number = gf_cluster_map_find(map, node->name);
     if (gf_flaps_must_wait(&it->flaps, now_ns, timeout_ns) && node->life != map->leader_life &&
-        is_dispensable(map, number) && cut_off(registrar, number, node))
+        is_dispensable(registrar, number) && cut_off(registrar, number, node))
         return true;
     gf_flaps_return(&it->flaps, now_ns);
     return false;

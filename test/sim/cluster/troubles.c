@@ -520,19 +520,26 @@ static void relapses_watch(const struct path *path)
     }
 }
 
-/* After one more relapse the node would wait for 40 timeouts, but then another one dies. */
+/* After one more relapse the node would wait for 40 timeouts, but then another one dies. Or that
+ * one gets SIGTERM, and waits until the majority can spare it. */
 static void need_watch(const struct path *path)
 {
     struct sim_cluster *cluster = ward.cluster;
+    struct sim_member *other = &cluster->members[(ward.healthy->seat + 1) % cluster->founders];
+    bool dies = cluster->world->seed / (2 * GF_COUNT(paths)) % 2 == 1;
 
     path_set(path);
     await(is_put_aside, "a connection without progress is not noticed");
     path_set(&(struct path){.name = "none"});
-    sim_member_crash(&cluster->members[(ward.healthy->seat + 1) % cluster->founders], true,
-                     LASTING_NS);
+    if (dies)
+        sim_member_crash(other, true, LASTING_NS);
+    else
+        atomic_store(&other->node.server.is_leaving, true);
     SIM_RUN_UNTIL(cluster, NOTICE_TIMEOUTS / 2, is_taken_back());
     if (is_put_aside())
         sim_cluster_fail(cluster, "a node that flaps waits, though it is needed");
+    if (!dies)
+        sim_member_stop(other, 1);
 }
 
 static void path_play(const struct path *path)
