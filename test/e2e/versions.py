@@ -57,9 +57,10 @@ class Hold(Case):
         with tempfile.TemporaryDirectory() as folder:
             path = pathlib.Path(folder, "gofish.conf")
             path.write_text("timeout 9\n")
-            with start_server("--config", path, *HOLD) as server, server.client() as client:
-                self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
-            self.assertNotIn("hold-version", path.read_text())
+            for new in (("--cluster-auto-form", "no", "--cluster-moved-from", 1), ("--cluster-copied-from", 1)):
+                with start_server("--config", path, *HOLD, *new) as server, server.client() as client:
+                    self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
+                self.assertNotIn("cluster-", path.read_text())
 
 
 class LaterFormats(Case):
@@ -67,7 +68,7 @@ class LaterFormats(Case):
         alone = Node(free_port(PORTS_PER_NODE), ("--durability", "sync", "--durability-segment-size", "256kb"))
         self.addCleanup(alone.discard)
         for node in alone, self.enterContext(Spread(start=False))[0]:
-            for name in "access", "access-changes", "access-baseline", "shared", "scripts":
+            for name in "access", "access-changes", "access-baseline", "shared", "scripts", "location", "duplicate":
                 path = pathlib.Path(node.directory, name)
                 path.write_text("gofish-format 9\nnews")
                 node.start()

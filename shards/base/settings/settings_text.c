@@ -117,10 +117,15 @@ static const struct gf_option *line_option(struct gf_bytes line, bool has_users)
     return !row || gf_bytes_is(line, "save") || gf_word_list_item_words(row) > 0 ? NULL : row;
 }
 
-/* The release to which a hold keeps the way open may refuse a file with that line. */
-static bool is_hold(const struct gf_option *row)
+/* A hold keeps the way back to the last release, which refuses a file with options that it lacks.
+ * None of these can change at runtime, so their flag or variable is still there. */
+static bool bars_way_back(const struct gf_settings *settings, const struct gf_option *row)
 {
-    return row->offset == offsetof(struct gf_settings, cluster_hold_version);
+    return settings->cluster_hold_version != 0 &&
+           (row->offset == offsetof(struct gf_settings, cluster_hold_version) ||
+            row->offset == offsetof(struct gf_settings, cluster_auto_form) ||
+            row->offset == offsetof(struct gf_settings, cluster_moved_from) ||
+            row->offset == offsetof(struct gf_settings, cluster_copied_from));
 }
 
 /* What the file does not say, or takes back further down or in a file that it includes. */
@@ -140,7 +145,7 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
             append_items(buf, settings, &said, &rows[i]);
         else if (gf_settings_differ(settings, &said, &rows[i]) &&
                  !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]) &&
-                 !gf_settings_is_destinations(&rows[i]) && !is_hold(&rows[i]))
+                 !gf_settings_is_destinations(&rows[i]) && !bars_way_back(settings, &rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);

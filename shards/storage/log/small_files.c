@@ -14,7 +14,8 @@ static const struct small_file {
     const char *name;
     uint64_t format; /* the latest that this release reads */
 } files[] = {
-    {"access", 1}, {"access-changes", 1}, {"access-baseline", 1}, {"shared", 1}, {"scripts", 1},
+    {"access", 1},  {"access-changes", 1}, {"access-baseline", 1}, {"shared", 1},
+    {"scripts", 1}, {"location", 1},       {"duplicate", 1},
 };
 
 static uint64_t format_read(struct gf_driver *driver, const char *path)
