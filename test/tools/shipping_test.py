@@ -122,6 +122,14 @@ class Chart(Case):
                      "mountPath: /identity", "serviceAccountToken: {path: token"):
             self.assertEqual(text.count(part), 2, part)
 
+    def test_a_copy_does_not_inherit_the_place_of_the_backups(self):
+        values = "backup.to=s3://a,backup.roleArn=r,options.cluster-"
+        with self.assertRaises(subprocess.CalledProcessError) as failure:
+            self.render(CHART, values + "copied-from=17")
+        self.assertIn("backup.ofCopy", failure.exception.stderr)
+        for rest in "copied-from=17,backup.ofCopy=true", "moved-from=17":
+            self.assertIn("kind: CronJob", self.render(CHART, values + rest))
+
     def test_a_live_restore_is_a_job_beside_the_usual_pods(self):
         values = "spread=true,copies=3,replicas=9,clusterSecret=s,password=p,backup.archive=true,backup.secretName=s3"
         text = self.render(CHART, values + ",restore.from=s3://b,restore.live=true,restore.time=1700000000")

@@ -66,6 +66,7 @@ serviceMonitor:
 # docs/backup.md has the steps.
 backup:
   to: "" # s3://BUCKET/PREFIX, or /backups; empty = no backups
+  ofCopy: false # needed with `options.cluster-copied-from`: true says that `to` is not the original's place
   secretName: "" # for S3: of a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION ...
   roleArn: "" # for S3 without keys: the role that the service account RELEASE-backup may assume
   serviceAccountName: "" # your own account, in place of that one

@@ -3,6 +3,9 @@
 {{- if not (ternary (or $backup.secretName $backup.roleArn $backup.serviceAccountName) (and (hasPrefix "/backups" $backup.to) $backup.claimName) (hasPrefix "s3://" $backup.to)) }}
   {{- fail "backup.to must be s3://... with backup.secretName, roleArn or serviceAccountName, or /backups with backup.claimName" }}
 {{- end }}
+{{- if and (get (.Values.options | default dict) "cluster-copied-from") (not $backup.ofCopy) }}
+  {{- fail "a copy would put its backups among the original's, and remove those: empty backup.to, or name a new place and set backup.ofCopy=true" }}
+{{- end }}
 {{- if $backup.archive }}
 apiVersion: apps/v1
 kind: Deployment
