@@ -347,6 +347,11 @@ class OneLeader(Case):
         self.until(lambda: ask(self.cluster[0], "EXISTS", "{a}list", *OTHERS) == len(OTHERS) + 1)
         self.assertEqual(ask(self.cluster[0], "EXISTS", "{b}quiet"), 0)
 
+    def test_a_leader_warns_if_no_other_copy_can_check_its_data(self):
+        self.form()
+        self.send(self.cluster[0], "FAULT.REPLAY bad ERROR")
+        self.until(lambda: self.logged("counts unchecked") == 1)
+
     def test_one_element_of_any_type_is_found(self):
         self.form("--partitions", 16)
         node, tags = self.cluster[0], {}

@@ -165,6 +165,22 @@ static void dispute_open(const struct gf_worker *worker, struct dispute *it)
     it->step_ns = worker->core->now_ns;
 }
 
+/* Copies that have failed at an entry have no digests. Perhaps the replay is wrong, and the leader
+ * alone has what its clients were promised. Or the command succeeded only on damaged data. */
+static void unchecked_warn(uint16_t partition, const struct gf_refresh_hearing *hearing)
+{
+    uint32_t count = 0;
+
+    for (uint32_t seat = 0; seat < GF_COUNT(hearing->opinions); seat++)
+        count += ((hearing->voters & hearing->complainers) >> seat & 1) &&
+                 gf_opinion_unpack(hearing->opinions[seat]).stance == GF_STANCE_ABSTAINS;
+    if (is_majority(hearing, count))
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u has no other copy to compare with, so this leader's "
+                    "data counts unchecked. Keep the last backup, and check this node's memory",
+                    partition);
+}
+
 /* The verdict is repeated, because a dissenter that was reading its log has not acted on it. */
 static void dispute_look(struct gf_worker *worker, uint16_t partition)
 {
@@ -181,6 +197,8 @@ static void dispute_look(struct gf_worker *worker, uint16_t partition)
     if (it->state < DOUBTED) {
         it->winner = tally.winner;
         state_enter(worker, partition, state_next(worker, it, &hearing, &tally));
+        if (it->state == UPHELD)
+            unchecked_warn(partition, &hearing);
     }
     if ((it->state == UPHELD || it->state == OUTVOTED) && tally.has_dissent &&
         (it->told_ns == 0 || is_past(worker, it->told_ns, 1)) &&
