@@ -2,7 +2,7 @@
 add_library(tools_client STATIC about.c client.c client_tls.c progress.c server_facts.c)
 target_include_directories(tools_client PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(tools_client PUBLIC gf_protocol PRIVATE OpenSSL::SSL)
-add_executable(rdb_import rdb_import.c)
+add_executable(rdb_import rdb_import.c rdb_mark.c)
 add_executable(rdb_export rdb_export.c rdb_file.c rdb_losses.c old_dump.c)
 target_link_libraries(rdb_export PRIVATE gf_modules)
 foreach(direction import export)

@@ -30,6 +30,7 @@
 #include "tools/about.h"
 #include "tools/client.h"
 #include "tools/progress.h"
+#include "tools/rdb_mark.h"
 
 #define STATUS_NOTHING CLIENT_FAILED  /* nothing was changed */
 #define STATUS_PART 3                 /* some keys are there, some are not */
@@ -683,7 +684,11 @@ int main(int argc, char **argv)
         import->requests.reply.discard = false;
         targets_check(import);
         import->is_gofish = is_gofish(import);
+        if (import->is_gofish)
+            rdb_mark_set(&import->client, import->file.size);
         file_load(import);
+        if (import->is_gofish)
+            rdb_mark_clear(&import->client, import->file.size);
         client_close(&import->client);
         gf_rdb_requests_deinit(&import->requests);
         summary_show(import, progress_now_ms() - started);

@@ -13,9 +13,10 @@ from backup_running import CLAIM, MAY_LEAK, MB, Tripwire   # noqa: E402
 from cluster_nodes import Cluster                          # noqa: E402
 from spread_nodes import Spread, info                      # noqa: E402
 from spread_operating import DEGRADED, tool                # noqa: E402
+from support import following                              # noqa: E402
 from support.fixture import binary, run, shell             # noqa: E402
 from support.resp import OK, plain                         # noqa: E402
-from support.server import PATIENCE                        # noqa: E402
+from support.server import PATIENCE, free_port             # noqa: E402
 
 
 class EarlierRelease(Tripwire):
@@ -61,6 +62,59 @@ class Partial(backup_running.Case):
         self.assertEqual(target.call("HEALTH"), OK)
         self.assertEqual(self.digest(target), self.digest(source))
         self.take(target)
+
+    def large_source(self):
+        source = self.enterContext(following.start_source("redis-server"))
+        with source.client() as client:
+            for number in range(60):
+                client.call("SETRANGE", number, MB // 2, "x")
+        return source
+
+    def check_partial(self, *nodes):
+        self.wait_partial(*nodes)
+        self.check_refused(tool_line("take", self.folder, "--port", nodes[0].port))
+
+    def test_an_import_that_has_stopped(self):
+        source, target, path = self.large_source(), self.single(), os.path.join(self.scratch, "all.rdb")
+        line = [os.path.join(os.path.dirname(binary()), "tools", "rdb-import"), path, "--port", str(target.port)]
+        self.assertEqual(shell(["redis-cli", "-p", source.port, "--rdb", path], 60)[0], 0)
+        self.must(target, "CONFIG", "SET", "maxmemory", "24mb")
+        self.assertEqual(shell(line, 60, environment=MAY_LEAK)[0], 3)
+        self.check_partial(target)
+        self.must(target, "CONFIG", "SET", "maxmemory", 0)
+        self.assertEqual(shell([*line, "--replace"], 60)[0], 0)
+        self.take(target)
+        self.assertEqual(plain(target.call("DBSIZE")), 60)
+        # Beside other keys, a failure stops no backup.
+        self.must(target, "CONFIG", "SET", "maxmemory", "48mb")
+        self.assertEqual(shell([*line, "--db-map", "0:1"], 60, environment=MAY_LEAK)[0], 3)
+        self.take(target)
+
+    def test_a_load_by_replicaof_that_has_stopped(self):
+        source, target = self.large_source(), self.single("--durability", "sync", "--maxmemory", "24mb")
+        following.order(target, "127.0.0.1", source.port)
+        following.wait_for(target, state="stopped", error="OOM")
+        self.check_partial(target)
+        target.kill()
+        target.start()
+        self.check_partial(target)
+        self.must(target, "CONFIG", "SET", "maxmemory", 0)
+        following.order(target, "127.0.0.1", source.port)
+        following.wait_for(target, state="following")
+        self.assertEqual(target.call("HEALTH"), OK)
+        # Data that is only out of date may be the last that is left of its source.
+        following.order(target, "127.0.0.1", free_port())
+        self.take(target)
+
+    def test_a_cluster_may_accept_a_part_of_its_source(self):
+        source = self.large_source()
+        cluster = self.enterContext(Spread(*OPTIONS, "--maxmemory", "24mb", partitions=8, copies_count=3))
+        cluster.wait_settled()
+        following.order(cluster[0], "127.0.0.1", source.port)
+        following.wait_for(cluster[0], state="stopped")
+        self.check_partial(*cluster)
+        following.order(cluster[0], "NO", "WAIT")
+        self.wait(lambda: all(info(node, "persistence")["restore_unfinished"] == "0" for node in cluster))
 
     def check_cluster(self, cluster, has_log=True):
         self.must(cluster[0], "SET", CLAIM, "1 1")

@@ -477,7 +477,7 @@ class Files(unittest.TestCase):
                 loaded = client.pipeline([("AUTH", "secret"), ("DBSIZE",)])[1].value
             self.assertLessEqual(int(re.search(r"(\d+) of 3000 keys are loaded", said)[1]), loaded)
             self.assertIn("3000 keys", self.tool("rdb-import", server, "--check"))
-            self.tool("rdb-export", server, "--password", "secret")   # a full server can be left
+            self.tool("rdb-export", server, "--password", "secret", "--accept", "partial")   # a full server can be left
             self.assertNotIn("3000 keys", self.tool("rdb-import", server, "--check"))
         self.assertIn("no server", self.tool("rdb-import", server, status=1))
 

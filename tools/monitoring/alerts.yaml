@@ -93,7 +93,7 @@ groups:
         expr: gofish_restore_unfinished == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has only a part of a backup. Finish the restore."}
+        annotations: {summary: "{{ $labels.instance }} has only a part of its data. Finish the restore, the import or the load by REPLICAOF."}
 
       # The second line is for a disk that others fill, beside a small log.
       - alert: GofishDiskNearlyFull

@@ -172,7 +172,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {instance: ill, severity: warning}
-            exp_annotations: {summary: "ill has only a part of a backup. Finish the restore."}
+            exp_annotations: {summary: "ill has only a part of its data. Finish the restore, the import or the load by REPLICAOF."}
 
   - interval: 1m
     input_series:

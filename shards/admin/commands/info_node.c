@@ -15,6 +15,7 @@
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/server.h"
+#include "shards/storage/log/partial.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
@@ -216,7 +217,7 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
         gf_info_number(text, "disk_room", atomic_load(&server->disk_room.size));
         gf_info_number(text, "disk_full_perc", atomic_load(&server->disk_room.full_percent));
     }
-    gf_info_number(text, "restore_unfinished", atomic_load(&server->is_partial));
+    gf_info_number(text, "restore_unfinished", gf_partial_is_known(report->worker));
     info_backup(report->worker, text);
     /* The server never forks to save. */
     GF_INFO_ZEROS(text, "current_cow_peak", "current_cow_size", "current_cow_size_age",

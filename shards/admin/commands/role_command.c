@@ -474,7 +474,7 @@ static void health(struct gf_exec *x)
                  module);
         why = text;
     }
-    if (atomic_load(&gf_session_of(x)->worker->server->is_partial))
+    if (gf_partial_is_known(gf_session_of(x)->worker))
         partial_answer(x->reply, why);
     else if (why)
         gf_reply_error_explain(x->reply, GF_MSG_NOT_READY, why, "");

@@ -68,6 +68,8 @@ struct gf_source_status gf_source_status_parse(const char *text)
             status.state = (enum gf_source_state)i;
     }
     status.has_replaced = gf_bytes_is(gf_text_cut(&rest, ' '), "replaced");
+    status.is_partial = gf_text_take(&rest, "(partial)") || status.state == GF_SOURCE_LOADING;
+    (void)gf_text_take(&rest, " ");
     snprintf(status.why, sizeof(status.why), "%.*s", (int)rest.size, rest.data);
     return status;
 }
@@ -75,7 +77,8 @@ struct gf_source_status gf_source_status_parse(const char *text)
 void gf_source_status_format(const struct gf_source_status *status,
                              char ret_text[GF_SOURCE_STATUS_MAX])
 {
-    snprintf(ret_text, GF_SOURCE_STATUS_MAX, "%s%s %s%s%s", status->needs_tls ? "tls " : "",
+    snprintf(ret_text, GF_SOURCE_STATUS_MAX, "%s%s %s%s%s%s", status->needs_tls ? "tls " : "",
              state_names[status->state], status->has_replaced ? "replaced" : "kept",
+             status->is_partial && status->state != GF_SOURCE_LOADING ? " (partial)" : "",
              status->why[0] ? " " : "", status->why);
 }

@@ -10,7 +10,7 @@ struct gf_option;
 
 #define GF_SOURCE_HOST_MAX 256
 #define GF_SOURCE_WHY_MAX 320
-#define GF_SOURCE_STATUS_MAX (GF_SOURCE_WHY_MAX + 32)
+#define GF_SOURCE_STATUS_MAX (GF_SOURCE_WHY_MAX + 40)
 
 struct gf_source_address {
     char host[GF_SOURCE_HOST_MAX]; /* empty: none */
@@ -30,6 +30,7 @@ enum gf_source_state {
 struct gf_source_status {
     enum gf_source_state state;
     bool has_replaced;           /* the data from before REPLICAOF is gone */
+    bool is_partial;             /* ... and the snapshot in its place is not loaded to its end */
     bool needs_tls;              /* tls-replication, which is not stored, has been on */
     char why[GF_SOURCE_WHY_MAX]; /* what is wrong; or empty */
 };
@@ -45,7 +46,8 @@ bool gf_source_address_equal(const struct gf_source_address *a, const struct gf_
 
 const char *gf_source_state_name(enum gf_source_state state);
 
-/* The text is "tls" if so, the state's name, "kept" or "replaced", and the reason.
+/* The text is "tls" if so, the state's name, "kept" or "replaced", "(partial)" if so and
+ * not loading, and the reason. Release 0.3.0 takes that word for a part of the reason.
  * Any text can be parsed. */
 struct gf_source_status gf_source_status_parse(const char *text);
 void gf_source_status_format(const struct gf_source_status *status,

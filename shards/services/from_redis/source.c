@@ -72,6 +72,11 @@ static uint64_t now_ns(const struct gf_source *source)
 
 /* ---- the state ------------------------------------------------------------------------------- */
 
+static bool is_whole(enum gf_source_state state)
+{
+    return state == GF_SOURCE_FOLLOWING || state == GF_SOURCE_RECONNECTING;
+}
+
 static void state_enter(struct gf_source *source, enum gf_source_state state, const char *why)
 {
     struct gf_source_status *status = &source->status;
@@ -80,6 +85,7 @@ static void state_enter(struct gf_source *source, enum gf_source_state state, co
         return;
     status->state = state;
     status->has_replaced |= state == GF_SOURCE_LOADING;
+    status->is_partial = state == GF_SOURCE_LOADING || (status->is_partial && !is_whole(state));
     snprintf(status->why, sizeof(status->why), "%s", why);
     source->is_published = false;
     gf_log_line(why[0] ? GF_LOG_WARNING : GF_LOG_NOTICE, "replicaof %s:%u: %s%s%s",
@@ -153,6 +159,7 @@ static void copy_ended(struct gf_source *source)
     const struct gf_attempt *attempt = &source->copy->attempt;
     enum gf_source_state reached = gf_source_copy_state(source->copy);
 
+    source->status.is_partial &= !is_whole(reached);
     if (attempt->outcome == GF_ATTEMPT_STOP) {
         state_enter(source, GF_SOURCE_STOPPED, attempt->why);
     } else if (attempt->outcome == GF_ATTEMPT_DONE) {
@@ -243,6 +250,7 @@ static const char *follow(struct gf_source *source, const struct gf_source_addre
         source->address = *address;
         source->status =
             (struct gf_source_status){.has_replaced = source->status.has_replaced,
+                                      .is_partial = source->status.is_partial,
                                       .needs_tls = is_same && source->status.needs_tls};
         source->is_published = false;
         source->next_ns = 0;
@@ -251,17 +259,11 @@ static const char *follow(struct gf_source *source, const struct gf_source_addre
     return state_publish(source) ? NULL : IN_DOUBT;
 }
 
-static bool has_whole_copy(const struct gf_source *source)
-{
-    return source->status.state == GF_SOURCE_FOLLOWING ||
-           source->status.state == GF_SOURCE_RECONNECTING;
-}
-
 static const char *cut_over(struct gf_source *source)
 {
     const struct gf_source_status *status = &source->status;
 
-    source->copy->cuts_over = has_whole_copy(source);
+    source->copy->cuts_over = is_whole(status->state);
     while (source->copy->cuts_over) {
         if (!source_step(source))
             return IN_DOUBT;
@@ -270,7 +272,7 @@ static const char *cut_over(struct gf_source *source)
         return NULL;
     if (status->state == GF_SOURCE_STOPPED)
         return "Following has stopped, so data is missing: see INFO replication.";
-    if (has_whole_copy(source) && source->copy->refusal)
+    if (is_whole(status->state) && source->copy->refusal)
         return source->copy->refusal;
     return "The copy is not complete. Wait for source_state:following in INFO.";
 }
@@ -375,7 +377,11 @@ struct gf_source_progress gf_source_progress(const struct gf_worker *worker)
     };
 
     if (progress.is_here) {
+        bool is_early = progress.status.is_partial && is_whole(source->status.state);
+
         progress.status = source->status;
+        if (is_early) /* HEALTH and backups go by the stored state */
+            progress.status.state = GF_SOURCE_LOADING;
         progress.full_count = source->full_count;
         gf_source_copy_measure(source->copy, &progress);
     } else if (source && is_in_charge(worker) && progress.status.state < GF_SOURCE_STOPPED) {

@@ -4,6 +4,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/stub.h"
 #include "shards/base/placement/local_map.h"
+#include "shards/base/settings/replicaof.h"
 #include "shards/server.h"
 #include "shards/storage/log/serving.h"
 #include "shards/storage/log/upkeep.h"
@@ -68,8 +69,17 @@ void gf_partial_tick(struct gf_worker *worker)
                                : "no restore is unfinished any more");
 }
 
+bool gf_partial_is_known(const struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+
+    return atomic_load(&worker->server->is_partial) ||
+           (settings->replicaof[0] &&
+            gf_source_status_parse(settings->replicaof_status).is_partial);
+}
+
 bool gf_partial_is_here(struct gf_worker *worker)
 {
     gf_partial_tick(worker);
-    return serves(worker) && atomic_load(&worker->server->is_partial);
+    return serves(worker) && gf_partial_is_known(worker);
 }
