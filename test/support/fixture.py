@@ -6,12 +6,12 @@
 `program.py --server PATH [--cores N] [unittest's arguments]`; every class gets a server of its own.
 """
 
+import itertools
 import os
 import subprocess
 import sys
 import time
 import unittest
-import zlib
 
 from support import resp
 from support.server import PATIENCE, SANITIZED, Server, binary_from, flavour_of, free_port
@@ -20,15 +20,14 @@ _chosen = {"binary": None, "cores": 1}
 
 
 class Third(unittest.TestLoader):
-    """Loads a third of the tests. A hash of the name decides, so a new test changes nothing for the others."""
+    """Loads every third test of a program, so no third is empty."""
 
     def __init__(self, index):
         super().__init__()
-        self.index = index
+        self.turns = itertools.cycle(number == index for number in range(3))
 
     def getTestCaseNames(self, case):
-        return [name for name in super().getTestCaseNames(case)
-                if zlib.crc32((case.__name__ + name).encode()) % 3 == self.index]
+        return [name for name in super().getTestCaseNames(case) if next(self.turns)]
 
 
 def run():
