@@ -15,7 +15,6 @@
 #define PATIENCE_MS 60000u
 #define RETRY_MS 200u
 #define COPY_WAIT_MS 5000u
-#define HEALTH_TRIES_MAX 25u
 #define COPIES_DEFAULT 3u
 #define BULK_SIZE_DEFAULT (512u << 20)
 #define REQUEST_OVERHEAD 65536u /* bytes of a RESTORE beside its value */
@@ -347,21 +346,11 @@ static void end_step(void *context)
     writes_await(claim);
 }
 
-/* The nodes notice the end within a tick or a beat. Whoever asks them after the tool has ended
- * should not be told that the restore is unfinished. */
 static void health_step(void *context)
 {
     struct backup_claim *claim = context;
-    bool is_partial = true;
 
-    for (uint32_t tries = 0; is_partial && tries < HEALTH_TRIES_MAX; tries++) {
-        struct client_element answer;
-
-        backup_link_add(&claim->link, "HEALTH");
-        answer = backup_link_read_any(&claim->link);
-        is_partial = answer.type == '-' && gf_text_take(&answer.text, GF_PARTIAL_CODE);
-        progress_rest(RETRY_MS);
-    }
+    server_await_whole(backup_link_connect(&claim->link));
 }
 
 void backup_claim_end(struct backup_claim *claim)

@@ -6,17 +6,20 @@
 
 #include "protocol/rdb/requests.h"
 #include "shards/storage/log/partial.h"
+#include "tools/server_facts.h"
 
 #define VALUE_SIZE 48
 
-/* `value` may be NULL. */
+/* Both words may be NULL. */
 static struct client_element ask(struct client *client, const char *command, const char *argument,
                                  const char *value)
 {
     struct gf_rdb_requests requests;
 
     gf_rdb_requests_init(&requests, NULL);
-    gf_rdb_request_begin(&requests, command, gf_bytes_of(argument));
+    gf_rdb_request_begin_alone(&requests, command);
+    if (argument)
+        gf_rdb_request_add_text(&requests, argument);
     if (value)
         gf_rdb_request_add_text(&requests, value);
     gf_rdb_request_end(&requests);
@@ -31,13 +34,31 @@ static const char *value_of(uint64_t file_size, char text[VALUE_SIZE])
     return text;
 }
 
-void rdb_mark_set(struct client *client, uint64_t file_size)
+/* INFO counts only the keys of one node, and on a core's port DBSIZE only those of that core. */
+static bool is_known_empty(struct client *client)
 {
-    struct client_element info = ask(client, "INFO", "keyspace", NULL);
+    struct client_element answer = ask(client, "INFO", "server", NULL);
     char text[VALUE_SIZE];
 
-    if (info.type == '$' && !gf_bytes_match(GF_BYTES("*:keys=*"), info.text, false) &&
-        ask(client, "SELECT", "0", NULL).type == '+')
+    if (answer.type != '$' || gf_bytes_match(GF_BYTES("*port_of_core:*"), answer.text, false))
+        return false;
+    for (uint32_t db = 0; db < SERVER_DATABASES_MAX; db++) {
+        snprintf(text, sizeof(text), "%" PRIu32, db);
+        answer = ask(client, "SELECT", text, NULL);
+        if (answer.type == '-')
+            return gf_bytes_is(answer.text, "ERR DB index is out of range");
+        answer = ask(client, "DBSIZE", NULL, NULL);
+        if (answer.type != ':' || answer.number > 0)
+            return false;
+    }
+    return true;
+}
+
+void rdb_mark_set(struct client *client, uint64_t file_size)
+{
+    char text[VALUE_SIZE];
+
+    if (is_known_empty(client) && ask(client, "SELECT", "0", NULL).type == '+')
         (void)ask(client, "SET", GF_PARTIAL_KEY, value_of(file_size, text));
 }
 
@@ -55,4 +76,5 @@ void rdb_mark_clear(struct client *client, uint64_t file_size)
     if (answer.type == '-')
         client_fail(client->failure, "all keys are loaded, but %s stays: %.*s", GF_PARTIAL_KEY,
                     (int)answer.text.size, answer.text.data);
+    server_await_whole(client);
 }

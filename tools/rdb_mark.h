@@ -6,7 +6,7 @@
 
 #include "tools/client.h"
 
-/* Both select database 0. A user who lacks the right to the key imports without it.
+/* Both select other databases. A user who may not see all of them, or write the key, does without.
  *
  * file_size  tells this import from that of another file, and from a restore
  */

@@ -2,6 +2,11 @@
 #include "tools/server_facts.h"
 
 #include "core/text.h"
+#include "shards/storage/log/partial.h"
+#include "tools/progress.h"
+
+#define HEALTH_TRIES_MAX 25u
+#define HEALTH_REST_MS 200u
 
 static void line_take(struct server_facts *facts, struct gf_bytes line)
 {
@@ -44,4 +49,20 @@ struct server_facts server_facts_ask(struct client *client)
         line_take(&facts, gf_text_cut(&info.text, '\n'));
     facts.is_redis_cluster &= !facts.is_gofish;
     return facts;
+}
+
+void server_await_whole(struct client *client)
+{
+    bool is_partial = true;
+
+    for (uint32_t tries = 0; is_partial && tries < HEALTH_TRIES_MAX; tries++) {
+        struct gf_chain request = {0};
+        struct client_element answer;
+
+        gf_chain_append(&request, GF_BYTES("*1\r\n$6\r\nHEALTH\r\n"));
+        client_send(client, &request);
+        answer = client_read(client);
+        is_partial = answer.type == '-' && gf_text_take(&answer.text, GF_PARTIAL_CODE);
+        progress_rest(HEALTH_REST_MS);
+    }
 }

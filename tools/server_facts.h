@@ -16,3 +16,7 @@ struct server_facts {
 
 /* server_facts_ask - it ends the program if INFO is refused, or if the port is that of one core. */
 struct server_facts server_facts_ask(struct client *client);
+
+/* server_await_whole - after the key of a restore was deleted. The nodes notice that within a tick
+ * or a beat, and whoever asks them after the tool has ended should not be told PARTIAL. */
+void server_await_whole(struct client *client);

@@ -66,7 +66,7 @@ class Partial(backup_running.Case):
     def large_source(self):
         source = self.enterContext(following.start_source("redis-server"))
         with source.client() as client:
-            for number in range(60):
+            for number in range(120):
                 client.call("SETRANGE", number, MB // 2, "x")
         return source
 
@@ -74,21 +74,29 @@ class Partial(backup_running.Case):
         self.wait_partial(*nodes)
         self.check_refused(tool_line("take", self.folder, "--port", nodes[0].port))
 
+    def import_line(self, target):
+        path = os.path.join(self.scratch, "all.rdb")
+        self.assertEqual(shell(["redis-cli", "-p", self.large_source().port, "--rdb", path], 60)[0], 0)
+        return [os.path.join(os.path.dirname(binary()), "tools", "rdb-import"), path, "--port", target.port]
+
     def test_an_import_that_has_stopped(self):
-        source, target, path = self.large_source(), self.single(), os.path.join(self.scratch, "all.rdb")
-        line = [os.path.join(os.path.dirname(binary()), "tools", "rdb-import"), path, "--port", str(target.port)]
-        self.assertEqual(shell(["redis-cli", "-p", source.port, "--rdb", path], 60)[0], 0)
+        target = self.single()
+        line = self.import_line(target)
         self.must(target, "CONFIG", "SET", "maxmemory", "24mb")
         self.assertEqual(shell(line, 60, environment=MAY_LEAK)[0], 3)
         self.check_partial(target)
         self.must(target, "CONFIG", "SET", "maxmemory", 0)
         self.assertEqual(shell([*line, "--replace"], 60)[0], 0)
+        self.assertEqual(target.call("HEALTH"), OK)
         self.take(target)
-        self.assertEqual(plain(target.call("DBSIZE")), 60)
-        # Beside other keys, a failure stops no backup.
-        self.must(target, "CONFIG", "SET", "maxmemory", "48mb")
-        self.assertEqual(shell([*line, "--db-map", "0:1"], 60, environment=MAY_LEAK)[0], 3)
-        self.take(target)
+        self.assertEqual(plain(target.call("DBSIZE")), 120)
+
+    def test_an_import_beside_the_keys_of_another_node_leaves_those_whole(self):
+        cluster = self.enterContext(Spread("--maxmemory", "20mb", partitions=4, copies_count=1, election_ms=2000))
+        cluster.wait_settled()
+        self.must(cluster[0], "SET", cluster.key_on(cluster[1]), 1)
+        self.assertEqual(shell([*self.import_line(cluster[0]), "--db-map", "0:1"], 60, environment=MAY_LEAK)[0], 3)
+        self.assertEqual(plain(cluster[0].call("EXISTS", CLAIM)), 0)
 
     def test_a_load_by_replicaof_that_has_stopped(self):
         source, target = self.large_source(), self.single("--durability", "sync", "--maxmemory", "24mb")
