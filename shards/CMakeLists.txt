@@ -455,6 +455,7 @@ gf_library(shards
   storage/log/archive.c
   storage/log/archive_format.c
   storage/log/cut.c
+  storage/log/quarantine.c
   storage/log/read_ahead.c
   storage/log/record.c
   storage/log/record_epoch.c

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/log.h"
 #include "shards/server.h"
+#include "shards/storage/log/quarantine.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/storage/log/replay_pieces.h"
@@ -259,6 +260,7 @@ void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
 void gf_replay_deinit(struct gf_replay *replay)
 {
     gf_salvage_stop(replay);
+    gf_quarantine_stop(replay);
     gf_replay_joints_deinit(replay);
     for (uint32_t i = 0; i < replay->logs_count; i++) {
         held_free(replay, &replay->logs[i]);

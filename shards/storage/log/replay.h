@@ -28,7 +28,16 @@
 #include "shards/storage/log/read_ahead.h"
 
 struct gf_partition;
+struct gf_partition_space;
 struct gf_worker;
+
+/* Does gf_replay.step. false: it has failed. */
+typedef bool gf_replay_run(struct gf_worker *worker, struct gf_partition_space *space,
+                           enum gf_entry_result what);
+
+/* Gives gf_replay.step to `run`, or passes over it (quarantine.h). false: the replay ends. */
+typedef bool gf_replay_guard(struct gf_worker *worker, struct gf_partition_space *space,
+                             gf_replay_run *run);
 
 /* What is known of a partition, of which the beginning of the log is gone. */
 enum gf_replay_state {
@@ -89,7 +98,10 @@ struct gf_replay {
     char refused[192];               /* why an entry could not run                     */
     char culprit[384];               /* ... and which step of it (replay_fault.h)      */
     struct gf_replay_step *step;     /* that runs; NULL while anything else does       */
-    struct gf_salvage *salvage;      /* owned; NULL: a step that fails ends the replay */
+
+    gf_replay_guard *guard;            /* NULL: a step that fails ends the replay */
+    struct gf_quarantine *quarantines; /* by partition, with a guard; owned */
+    struct gf_salvage *salvage;        /* owned; or NULL */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);

@@ -138,8 +138,8 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
         step.what = gf_entry_next(&replay->inner);
         if (step.what == GF_ENTRY_END)
             break;
-        ran = replay->salvage ? gf_salvage_step(worker, &space, step_run)
-                              : step_run(worker, &space, step.what);
+        ran = replay->guard ? replay->guard(worker, &space, step_run)
+                            : step_run(worker, &space, step.what);
         gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
         if (GF_UNLIKELY(worker->cold != NULL))
             gf_replay_await_room(worker);

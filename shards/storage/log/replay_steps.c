@@ -6,6 +6,7 @@
 #include "modules/keyspace/expired.h"
 #include "shards/base/settings/destinations.h"
 #include "shards/storage/log/compact_room.h"
+#include "shards/storage/log/quarantine.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_command.h"
 #include "shards/storage/log/replay_fault.h"
@@ -27,6 +28,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
     if (log->state == GF_REPLAY_WHOLE)
         return;
+    gf_quarantine_forget(&worker->replay, partition);
     gf_salvage_forget(&worker->replay, partition);
     log->state = state;
     log->walk = (struct gf_entry_walk){0};
@@ -195,8 +197,8 @@ static enum gf_replay_result steps_run(struct gf_worker *worker, struct gf_parti
             return GF_REPLAY_HELD;
         }
         if (step->number >= *steps &&
-            !(GF_UNLIKELY(replay->salvage != NULL) ? gf_salvage_step(worker, space, step_run)
-                                                   : step_run(worker, space, step->what))) {
+            !(GF_UNLIKELY(replay->guard != NULL) ? replay->guard(worker, space, step_run)
+                                                 : step_run(worker, space, step->what))) {
             gf_replay_blame(worker);
             return GF_REPLAY_DAMAGED;
         }

@@ -1,42 +1,25 @@
-/* Which keys are set aside, and which steps are passed over. See salvage.h. */
+/* Which steps are passed over, and what becomes of their keys. See salvage.h. */
 #include "shards/storage/log/salvage.h"
-
-#include <string.h>
 
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/text.h"
 #include "modules/keyspace/disposal.h"
-#include "modules/keyspace/stub.h"
-#include "modules/registry.h"
-#include "modules/row.h"
 #include "raft/refresh.h"
 #include "shards/base/partitions/hidden.h"
-#include "shards/base/partitions/keys.h"
-#include "shards/base/partitions/name_table.h"
 #include "shards/server.h"
+#include "shards/storage/log/quarantine.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_joint.h"
-#include "shards/storage/log/replay_pieces.h"
 #include "shards/storage/log/salvage_folder.h"
 #include "shards/worker.h"
 
 #define ALL_STEPS UINT32_MAX /* a crash that no single step of its entry is to blame for */
 #define LOGGED_MAX 1000u     /* lines of one core, about steps and again about keys */
 
-/* A key that is set aside. */
-struct lost_key {
-    struct gf_named named; /* first */
-    struct gf_link link;
-    uint64_t db;
-    struct gf_bytes key; /* lies behind this struct */
-};
-
 struct salvage_partition {
-    struct gf_name_table by_hash;
-    struct gf_list keys; /* lost_key.link; owned */
     struct gf_buf lines; /* for the folder */
     uint64_t leak_index; /* of the last entry that may need a leak; 0: not known yet */
 };
@@ -49,35 +32,7 @@ struct gf_salvage {
     struct salvage_partition partitions[];
 };
 
-/* ---- the keys -------------------------------------------------------------------------------- */
-
-static struct salvage_partition *current_of(const struct gf_worker *worker)
-{
-    return &worker->replay.salvage->partitions[worker->replay.partition];
-}
-
-static struct lost_key *lost_find(const struct gf_worker *worker, uint64_t db, struct gf_bytes key)
-{
-    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
-
-    for (struct gf_named *at = gf_name_table_find(&current_of(worker)->by_hash, hash); at;
-         at = gf_name_table_next(at)) {
-        struct lost_key *lost = gf_container(at, struct lost_key, named);
-
-        if (lost->db == db && gf_bytes_equal(lost->key, key))
-            return lost;
-    }
-    return NULL;
-}
-
-static void lost_free(struct salvage_partition *partition, struct lost_key *lost)
-{
-    if (!lost)
-        return;
-    gf_name_table_remove(&partition->by_hash, &lost->named);
-    gf_list_remove(&lost->link);
-    gf_free(GF_MEMORY_OTHER, lost);
-}
+/* ---- steps ----------------------------------------------------------------------------------- */
 
 static struct gf_salvage_crash crash_of(struct gf_replay_step *step, uint32_t number)
 {
@@ -95,172 +50,6 @@ static bool has_crashed(const struct gf_worker *worker)
            gf_salvage_folder_has_crash(folder, crash_of(step, ALL_STEPS));
 }
 
-static void key_remove(struct gf_worker *worker, const struct lost_key *lost)
-{
-    const struct gf_partition *partition = worker->replay.partitions[worker->replay.partition];
-    struct gf_keyspace *keyspace =
-        lost->db < partition->databases_count ? partition->databases[lost->db] : NULL;
-    struct gf_object *object =
-        keyspace ? gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0) : NULL;
-
-    if (object)
-        gf_keyspace_remove(keyspace, lost->named.hash, object);
-}
-
-/* Returns false if it is no key of this partition. */
-static bool key_set_aside(struct gf_worker *worker, uint64_t db, struct gf_bytes key)
-{
-    struct lost_key *lost = lost_find(worker, db, key);
-
-    if (gf_router_partition(&worker->server->router, key) != worker->replay.partition)
-        return false;
-    if (!lost) {
-        lost = gf_alloc(GF_MEMORY_OTHER, sizeof(*lost) + key.size);
-        *lost = (struct lost_key){.db = db, .key = {(const char *)(lost + 1), key.size}};
-        memcpy(lost + 1, key.data, key.size);
-        gf_name_table_add(&current_of(worker)->by_hash, &lost->named,
-                          gf_keyspace_hash(worker->server->hash_seed, key));
-        gf_list_push_back(&current_of(worker)->keys, &lost->link);
-    }
-    key_remove(worker, lost);
-    return true;
-}
-
-/* ---- commands -------------------------------------------------------------------------------- */
-
-/* The command of the current step. */
-struct call {
-    const struct gf_command *command; /* NULL: it is not known here, and has no `keys` */
-    const struct gf_bytes *words;
-    uint32_t count;
-    uint64_t db;
-    uint64_t target_db; /* of its last key: MOVE and COPY can name another */
-    struct gf_keys keys;
-};
-
-/* Gives the number that a client's database has in memory. */
-static bool db_parse(const struct gf_worker *worker, struct gf_bytes word, uint64_t *ret_db)
-{
-    uint64_t db;
-
-    if (!gf_bytes_parse_u64(word, &db))
-        return false;
-    *ret_db = gf_hidden_exchange(worker->settings.databases, (uint32_t)db);
-    return true;
-}
-
-static void call_init(const struct gf_worker *worker, struct call *call)
-{
-    const struct gf_entry_reader *reader = worker->replay.step->reader;
-    const struct gf_command *container;
-    const struct gf_command *command = gf_registry_find_words(
-        worker->plugins->registry, reader->words, reader->words_count, &container);
-
-    *call = (struct call){.words = reader->words,
-                          .count = reader->words_count,
-                          .db = reader->seen.db,
-                          .target_db = reader->seen.db,
-                          .keys.indexes = call->keys.inside};
-    if (!command || !gf_command_arity_ok(command, call->count))
-        return;
-    call->command = command;
-    gf_keys_init(&call->keys, command, call->words, call->count);
-    if (!gf_bytes_is(call->words[0], "MOVE") && !gf_bytes_is(call->words[0], "COPY"))
-        return;
-    for (uint32_t i = 1 + call->keys.count; i < call->count; i++) {
-        uint64_t db;
-
-        if (db_parse(worker, call->words[i], &db))
-            call->target_db = db;
-    }
-}
-
-static struct gf_bytes call_key(const struct call *call, uint32_t i)
-{
-    return call->words[call->keys.indexes[i]];
-}
-
-static uint32_t call_key_flags(const struct call *call, uint32_t i)
-{
-    return gf_command_key_flags(call->command, call->words, call->count, call->keys.indexes[i]);
-}
-
-/* It gets a value that is made of other keys, as by RENAME or SUNIONSTORE. */
-static bool call_key_is_target(const struct call *call, uint32_t i)
-{
-    return call->command->key_specs_count > 1 && (call_key_flags(call, i) & GF_KEY_OW);
-}
-
-/* What its keys hold afterwards does not depend on what they held before. A command is logged only
- * if it has changed something, so NX has held. */
-static bool call_replaces(const struct call *call)
-{
-    static const char *const names[] = {"DEL",    "UNLINK", "GETDEL", "MSET",   "SETEX",
-                                        "PSETEX", "SETNX",  "GETSET", "RESTORE"};
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (gf_bytes_is(call->words[0], names[i]))
-            return true;
-    }
-    for (uint32_t i = 3; i < call->count; i++) {
-        struct gf_bytes word = call->words[i];
-
-        if (gf_bytes_is(word, "XX") || gf_bytes_is(word, "KEEPTTL") || gf_text_take(&word, "IF"))
-            return false;
-    }
-    return gf_bytes_is(call->words[0], "SET");
-}
-
-static bool call_needs_lost_key(const struct gf_worker *worker, const struct call *call)
-{
-    for (uint32_t i = 0; i < call->keys.count; i++) {
-        if (lost_find(worker, i == 0 ? call->db : call->target_db, call_key(call, i)) &&
-            !call_key_is_target(call, i))
-            return !call_replaces(call);
-    }
-    return false;
-}
-
-/* Returns whether it has found a key. That of an unknown command is taken to come first. */
-static bool call_set_aside(struct gf_worker *worker, const struct call *call)
-{
-    bool has_key = false;
-
-    if (!call->command)
-        return call->count > 1 && key_set_aside(worker, call->db, call->words[1]);
-    for (uint32_t i = 0; i < call->keys.count; i++) {
-        if (call_key_flags(call, i) & GF_KEY_RO)
-            continue;
-        has_key |= key_set_aside(worker, call->target_db, call_key(call, i));
-        if (i == 0)
-            (void)key_set_aside(worker, call->db, call_key(call, i));
-    }
-    return has_key;
-}
-
-/* FLUSHDB and SWAPDB also act on the keys that are set aside. */
-static void databases_follow(const struct gf_worker *worker, const struct call *call)
-{
-    struct salvage_partition *partition = current_of(worker);
-    bool flushes = gf_bytes_is(call->words[0], "FLUSHDB");
-    uint64_t a = 0, b = 0;
-
-    if (!flushes && !(call->command && gf_bytes_is(call->words[0], "SWAPDB") &&
-                      db_parse(worker, call->words[1], &a) && db_parse(worker, call->words[2], &b)))
-        return;
-    for (struct gf_link *link = gf_list_peek_front(&partition->keys), *next; link; link = next) {
-        struct lost_key *lost = gf_container(link, struct lost_key, link);
-
-        next = gf_list_next(&partition->keys, link);
-        if (flushes && lost->db == call->db)
-            lost_free(partition, lost);
-        else if (lost->db == a || lost->db == b)
-            lost->db = a + b - lost->db;
-    }
-}
-
-/* ---- steps ----------------------------------------------------------------------------------- */
-
 /* The others hold the log together. */
 static bool can_pass_over(enum gf_entry_result what)
 {
@@ -268,73 +57,46 @@ static bool can_pass_over(enum gf_entry_result what)
            what == GF_ENTRY_EXPIRED || what == GF_ENTRY_USED || what == GF_ENTRY_DIGEST;
 }
 
-/* The keys that the step has written are good again. */
-static void step_succeed(struct gf_worker *worker, const struct call *call)
-{
-    const struct gf_entry_reader *reader = worker->replay.step->reader;
-    struct salvage_partition *partition = current_of(worker);
-
-    if (worker->replay.step->what == GF_ENTRY_RAN) {
-        for (uint32_t i = 0; i < call->keys.count; i++) {
-            if (!(call_key_flags(call, i) & GF_KEY_RO))
-                lost_free(partition, lost_find(worker, call->target_db, call_key(call, i)));
-        }
-        databases_follow(worker, call);
-    } else if (worker->replay.step->what == GF_ENTRY_VALUE) {
-        const struct gf_partition *data = worker->replay.partitions[worker->replay.partition];
-        struct lost_key *lost = lost_find(worker, reader->seen.db, reader->value.key);
-        const struct gf_keyspace *keyspace = lost ? data->databases[lost->db] : NULL;
-
-        if (keyspace && gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0))
-            lost_free(partition, lost);
-    }
-}
-
-/* A draft has no key yet. Its STORE will fail. */
-static void step_give_up(struct gf_worker *worker, const struct call *call, const char *why)
+static void step_give_up(struct gf_worker *worker, const char *why)
 {
     struct gf_replay *replay = &worker->replay;
-    const struct gf_entry_reader *reader = replay->step->reader;
     enum gf_entry_result what = replay->step->what;
 
     gf_replay_blame(worker);
     if (replay->salvage->steps_logged++ < LOGGED_MAX)
         gf_log_line(GF_LOG_WARNING, "salvage: partition %u passes over %s: %s", replay->partition,
                     replay->culprit, why);
-    if ((what == GF_ENTRY_VALUE || what == GF_ENTRY_DRAFT) &&
-        (reader->value.is_piece || reader->value.draft != 0))
-        gf_replay_drop_draft(worker, replay->partition, reader->value.draft);
-    if (what == GF_ENTRY_DAMAGED || (what == GF_ENTRY_RAN && !call_set_aside(worker, call)) ||
-        (what == GF_ENTRY_VALUE && !key_set_aside(worker, reader->seen.db, reader->value.key)))
+    if (!gf_quarantine_add_step(worker) &&
+        (what == GF_ENTRY_DAMAGED || what == GF_ENTRY_RAN || what == GF_ENTRY_VALUE))
         gf_salvage_note_loss(worker, replay->partition, replay->culprit);
     if (worker->durable.replicas)
         gf_repair_suspect(worker, replay->partition, replay->logs[replay->partition].index);
     replay->culprit[0] = replay->refused[0] = '\0';
 }
 
-bool gf_salvage_step(struct gf_worker *worker, struct gf_partition_space *space,
-                     bool (*run)(struct gf_worker *worker, struct gf_partition_space *space,
-                                 enum gf_entry_result what))
+/* A lack of memory is no reason to give a key up. */
+static bool step_guard(struct gf_worker *worker, struct gf_partition_space *space,
+                       gf_replay_run *run)
 {
-    enum gf_entry_result what = worker->replay.step->what;
     const char *refused = worker->replay.refused;
-    struct call call = {.keys.indexes = call.keys.inside};
-    bool has_memory = true;
 
-    if (what == GF_ENTRY_RAN)
-        call_init(worker, &call);
-    if (can_pass_over(what) && has_crashed(worker))
-        step_give_up(worker, &call, "it has crashed the server");
-    else if (call_needs_lost_key(worker, &call))
-        step_give_up(worker, &call, "it uses a key that is set aside");
-    else if (run(worker, space, what))
-        step_succeed(worker, &call);
-    else if (gf_replay_lacks_memory(worker))
-        has_memory = false;
-    else
-        step_give_up(worker, &call, refused[0] ? refused : "it is damaged");
-    gf_keys_deinit(&call.keys);
-    return has_memory;
+    if (can_pass_over(worker->replay.step->what) && has_crashed(worker)) {
+        step_give_up(worker, "it has crashed the server");
+        return true;
+    }
+    switch (gf_quarantine_try(worker, space, run)) {
+    case GF_QUARANTINE_RAN:
+        break;
+    case GF_QUARANTINE_DEPENDS:
+        step_give_up(worker, "it uses a key that is set aside");
+        break;
+    case GF_QUARANTINE_FAILED:
+        if (gf_replay_lacks_memory(worker))
+            return false;
+        step_give_up(worker, refused[0] ? refused : "it is damaged");
+        break;
+    }
+    return true;
 }
 
 void gf_salvage_note_loss(struct gf_worker *worker, uint16_t partition, const char *what)
@@ -358,7 +120,8 @@ bool gf_salvage_note_crash(struct gf_worker *worker)
 /* ---- the result ------------------------------------------------------------------------------ */
 
 /* The DEL ends the key's time aside for all who replay this log with a salvage. */
-static void key_give_up(struct gf_worker *worker, const struct lost_key *lost, struct gf_buf *lines)
+static void key_give_up(struct gf_worker *worker, const struct gf_quarantined *lost,
+                        struct gf_buf *lines)
 {
     char *quoted = gf_alloc(GF_MEMORY_OTHER, GF_QUOTED_SIZE(lost->key.size));
     uint32_t db = gf_hidden_exchange(worker->settings.databases, (uint32_t)lost->db);
@@ -374,14 +137,14 @@ static void key_give_up(struct gf_worker *worker, const struct lost_key *lost, s
 void gf_salvage_conclude_partition(struct gf_worker *worker, uint16_t partition)
 {
     const struct gf_replicas *replicas = worker->durable.replicas;
+    const struct gf_quarantined *key = NULL;
     struct salvage_partition *it;
 
     if (!worker->replay.salvage)
         return;
     it = &worker->replay.salvage->partitions[partition];
-    for (struct gf_link *link = gf_list_peek_front(&it->keys); link;
-         link = gf_list_next(&it->keys, link))
-        key_give_up(worker, gf_container(link, struct lost_key, link), &it->lines);
+    while ((key = gf_quarantine_next(&worker->replay, partition, key)))
+        key_give_up(worker, key, &it->lines);
     if (it->lines.size == 0)
         return;
     if (gf_salvage_folder_add_keys(worker->server->salvage, worker->core->driver, worker->core->id,
@@ -389,7 +152,8 @@ void gf_salvage_conclude_partition(struct gf_worker *worker, uint16_t partition)
         gf_durable_give_up(worker, "salvage: the list of keys cannot be written to its folder");
     if (replicas)
         gf_repair_suspect(worker, partition, gf_refresh_status(replicas, partition).last_index + 1);
-    gf_salvage_forget(&worker->replay, partition);
+    gf_quarantine_forget(&worker->replay, partition);
+    it->lines.size = 0;
 }
 
 void gf_salvage_conclude(struct gf_worker *worker)
@@ -400,15 +164,8 @@ void gf_salvage_conclude(struct gf_worker *worker)
 
 void gf_salvage_forget(struct gf_replay *replay, uint16_t partition)
 {
-    struct salvage_partition *it;
-    struct gf_link *link;
-
-    if (!replay->salvage)
-        return;
-    it = &replay->salvage->partitions[partition];
-    while ((link = gf_list_peek_front(&it->keys)))
-        lost_free(it, gf_container(link, struct lost_key, link));
-    it->lines.size = 0;
+    if (replay->salvage)
+        replay->salvage->partitions[partition].lines.size = 0;
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */
@@ -475,17 +232,16 @@ void gf_salvage_start(struct gf_worker *worker)
     replay->salvage =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(struct gf_salvage) +
                                            replay->logs_count * sizeof(struct salvage_partition));
-    for (uint32_t i = 0; i < replay->logs_count; i++)
-        gf_list_init(&replay->salvage->partitions[i].keys);
+    gf_quarantine_start(replay, step_guard);
 }
 
 void gf_salvage_stop(struct gf_replay *replay)
 {
-    for (uint32_t i = 0; replay->salvage && i < replay->logs_count; i++) {
-        gf_salvage_forget(replay, (uint16_t)i);
-        gf_name_table_deinit(&replay->salvage->partitions[i].by_hash);
+    if (!replay->salvage)
+        return;
+    gf_quarantine_stop(replay);
+    for (uint32_t i = 0; i < replay->logs_count; i++)
         gf_buf_deinit(&replay->salvage->partitions[i].lines);
-    }
     gf_free(GF_MEMORY_OTHER, replay->salvage);
     replay->salvage = NULL;
 }

@@ -1,8 +1,5 @@
-/* A replay that goes on behind the steps that fail (--salvage).
- *
- * The keys of such a step are set aside: they are removed, and later commands that use them are
- * passed over. What those would have written is set aside, too. A key comes back when the log
- * replaces or deletes all of it.
+/* A replay that goes on behind the steps that fail (--salvage). Their keys are set aside
+ * (quarantine.h).
  *
  * A step that crashes is written down (salvage_folder.h), and the process starts again. From then
  * on that step counts as failed. After a crash in the freeing of a value, its type is leaked.
@@ -16,9 +13,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/storage/log/entry.h"
-
-struct gf_partition_space;
 struct gf_replay;
 struct gf_worker;
 
@@ -30,12 +24,6 @@ void gf_salvage_stop(struct gf_replay *replay);
 
 /* gf_salvage_tick - in a cluster: ends the salvage when all partitions are sound. */
 void gf_salvage_tick(struct gf_worker *worker);
-
-/* gf_salvage_step - gives gf_replay.step to `run`, or passes over it. false: it has failed for
- * lack of memory, which is no reason to give a key up. */
-bool gf_salvage_step(struct gf_worker *worker, struct gf_partition_space *space,
-                     bool (*run)(struct gf_worker *worker, struct gf_partition_space *space,
-                                 enum gf_entry_result what));
 
 /* gf_salvage_note_loss - something is lost that has no key, or whose keys are not known. */
 void gf_salvage_note_loss(struct gf_worker *worker, uint16_t partition, const char *what);
