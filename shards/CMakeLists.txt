@@ -479,6 +479,7 @@ gf_library(shards
   storage/log/scrub.c
   storage/log/serving.c
   storage/log/small_files.c
+  storage/log/supply.c
   storage/log/upkeep.c
   storage/log/verdicts.c
 

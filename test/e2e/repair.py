@@ -349,7 +349,7 @@ class OneLeader(Case):
 
     def test_a_leader_warns_if_no_other_copy_can_check_its_data(self):
         self.form()
-        self.send(self.cluster[0], "FAULT.REPLAY bad ERROR")
+        self.send(self.cluster[0], "FAULT.REPLAY bad OOM")
         self.until(lambda: self.logged("counts unchecked") == 1)
 
     def test_one_element_of_any_type_is_found(self):
@@ -601,6 +601,71 @@ class Majority(Vote):
         key = self.cluster.key_on(self.followers[0])
         self.followers[1].end()
         self.check_room_outlasts_a_tie(self.followers[0], key)
+
+
+class FailedEntry(Vote):
+    """The leader loses a key, and no follower can apply its next entry, which is about other keys."""
+
+    def strike(self, *lines):
+        self.bad = f"{{{self.key}}}bad"
+        self.send(self.leader, *(it.replace("BAD", self.bad) for it in lines))
+        self.send(self.leader, "MULTI", ("FAULT.FORGET", self.key, self.leader.process.pid),
+                  ("FAULT.REPLAY", self.bad, "ERROR"), "EXEC")
+
+    def check_small(self):
+        self.strike("RPUSH BAD a")
+        self.send(self.leader, ("RPUSH", self.bad, "b"))
+        self.check_repaired(self.leader)
+        self.assertEqual(ask(self.leader, "LRANGE", self.bad, 0, -1), [b"a", b"b"])
+        self.assertFalse(any("counts unchecked" in it.log() for it in self.cluster))
+
+    def test_the_followers_still_outvote_their_leader(self):
+        self.form(self.one_leader(cores=2))
+        self.check_small()
+
+    def test_they_outvote_an_owner(self):
+        self.form(self.spread())
+        self.check_small()
+
+    def test_with_a_node_down_the_logs_decide(self):
+        self.form(self.spread())
+        self.followers[1].end()
+        self.check_small()
+
+    def test_a_recent_comparison_does_not_count(self):
+        self.form(self.one_leader())
+        self.send(self.leader, "CLUSTER COMPARE")
+        self.until(lambda: all(int(info(it, "stats")["copy_comparisons"]) >= PARTITIONS for it in self.followers))
+        self.check_small()
+
+    def test_the_key_of_the_entry_need_not_exist(self):
+        self.form(self.one_leader())
+        self.strike("DEL BAD")
+        self.check_repaired(self.leader)
+        self.assertEqual(ask(self.leader, "EXISTS", self.bad), 0)
+
+    def test_a_large_value_comes_while_it_changes(self):
+        self.form(self.one_leader())
+        self.strike(*(f"RPUSH BAD {' '.join(['w' * 100] * 1000)}" for _ in range(40)))
+        least = most = 40000
+        while "is outvoted" not in self.leader.log() and most < 100000:
+            least += isinstance(ask(self.leader, "RPUSH", self.bad, "x"), int)
+            most += 1
+        self.check_repaired(self.leader)
+        self.assertTrue(least <= ask(self.leader, "LLEN", self.bad) <= most)
+
+    def test_what_is_made_of_that_key_comes_too(self):
+        self.form(self.one_leader())
+        self.strike("SADD BAD a")
+        self.send(self.leader, *(("COPY", self.bad, f"{self.bad}{number}") for number in range(20)))
+        self.check_repaired(self.leader)
+        self.assertEqual(ask(self.leader, "SINTER", *(f"{self.bad}{number}" for number in range(20))), [b"a"])
+
+    def test_the_good_copies_outlast_a_rewrite_of_the_damage(self):
+        self.form(self.one_leader())
+        self.send(self.leader, ("FAULT.FORGET", self.key, self.leader.process.pid), "BGREWRITEAOF")
+        self.until(lambda: info(self.leader, "persistence")["aof_rewrite_in_progress"] == "0")
+        self.check_small()
 
 
 if __name__ == "__main__":

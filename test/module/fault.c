@@ -13,7 +13,7 @@ static bool is_replay(const struct gf_exec *x)
     return x->reply->discard;
 }
 
-/* FAULT.REPLAY key ERROR|ABORT|TRAP */
+/* FAULT.REPLAY key ERROR|OOM|ABORT|TRAP */
 static void replay_fail(struct gf_exec *x)
 {
     if (!is_replay(x)) {
@@ -25,7 +25,8 @@ static void replay_fail(struct gf_exec *x)
         *(volatile char *)(uintptr_t)x->command->name =
             '\0'; /* NOLINT(performance-no-int-to-ptr) */
     } else {
-        gf_reply_error(x->reply, GF_MSG_NO_KEY);
+        gf_reply_error(x->reply,
+                       gf_bytes_is(x->args->words[2], "OOM") ? GF_MSG_OOM : GF_MSG_NO_KEY);
     }
 }
 

@@ -122,7 +122,7 @@ static void staged_confirm(struct gf_worker *worker, const struct gf_participant
         if (!gf_record_is_replicated(&worker->record))
             gf_record_done(worker, entry->partition, joint->number);
         if (entry->swapped) /* only now: a rewrite begins with the libraries, staged ones too */
-            gf_compact_swapped(worker, entry->partition);
+            gf_compact_restart(worker, entry->partition);
     }
 }
 

@@ -12,9 +12,10 @@
  * In a spread cluster no request sees the keys that it changes (serving.h). So it neither locks nor
  * hides anything there.
  *
- * Failure: the partition stays locked until all cores refuse reads. Then the log is played again.
- * After a second failure the partition's entries are discarded until its leader has sent a fresh
- * copy (repair.h). The node still acknowledges and votes.
+ * Failure: the partition stays locked until all cores refuse reads. If the keys of the failed step
+ * could be set aside (repair.h), the loop goes on. Otherwise the log is played again, and after a
+ * second failure the partition's entries are discarded until its leader has sent a fresh copy. The
+ * node still acknowledges and votes.
  *
  * On close: finishes the entry that has begun, and its round over the cores.
  */
@@ -29,6 +30,7 @@
 #include "shards/server.h"
 #include "shards/storage/log/dispute.h"
 #include "shards/storage/log/fanout.h"
+#include "shards/storage/log/quarantine.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_steps.h"
@@ -73,6 +75,7 @@ struct gf_applier {
     struct gf_timer look; /* ... and it looks whether that can end */
 
     bool has_failed;       /* the last entry; nothing has been done about it yet */
+    bool is_passed_over;   /* ... but its keys are set aside */
     uint64_t probation_ns; /* a failure before this time is a second one */
 };
 
@@ -162,6 +165,11 @@ static void pace_pause(struct gf_pace *pace)
     gf_heap_unpin(worker->heap);
 }
 
+static bool has_readers(const struct gf_applier *applier)
+{
+    return applier->worker->layout.reads_on_followers;
+}
+
 static void play_run(struct gf_applier *applier)
 {
     struct gf_worker *worker = applier->worker;
@@ -182,6 +190,9 @@ static void play_run(struct gf_applier *applier)
     if (play->entry.size > 0)
         applier->has_failed =
             gf_replay_steps(worker, play->group, play->entry, &steps) != GF_REPLAY_DONE;
+    if (GF_UNLIKELY(gf_repair_lacks_keys(worker, play->group)) && !applier->has_failed &&
+        !applier->is_hidden && has_readers(applier))
+        applier->has_failed = applier->is_passed_over = true;
 }
 
 static bool play_pull(struct gf_applier *applier)
@@ -191,11 +202,6 @@ static bool play_pull(struct gf_applier *applier)
         applier->is_dry = !applier->has_play;
     }
     return applier->has_play;
-}
-
-static bool has_readers(const struct gf_applier *applier)
-{
-    return applier->worker->layout.reads_on_followers;
 }
 
 static bool play_needs_hiding(const struct gf_applier *applier)
@@ -347,6 +353,14 @@ static void failure_handle(struct gf_applier *applier)
         set_hidden(applier, true);
         return;
     }
+    if (applier->is_passed_over) {
+        if (applier->has_left)
+            applier->probation_ns = UINT64_MAX; /* it is not hidden, so it must not go on */
+        applier->has_failed = applier->is_passed_over = false;
+        lock_drop(applier);
+        applier_wake(applier);
+        return;
+    }
     is_repeated = gf_core_clock_ns(worker->core) < applier->probation_ns;
     gf_log_line(GF_LOG_WARNING, "cluster: an entry of partition %u cannot be applied: %s (%s)",
                 applier->play.group, why[0] ? why : "it is damaged", worker->replay.culprit);
@@ -374,7 +388,8 @@ static bool rebuild_is_done(const struct gf_applier *applier)
     if (applier->has_play && applier->play.kind != GF_PLAY_ENTRY)
         return false;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (worker->replay.logs[worker->owned[i]].state != GF_REPLAY_WHOLE)
+        if (worker->replay.logs[worker->owned[i]].state != GF_REPLAY_WHOLE ||
+            gf_repair_lacks_keys(worker, worker->owned[i]))
             return false;
     }
     return !gf_replicas_standing(worker->durable.replicas).is_loading;
@@ -499,6 +514,8 @@ void gf_apply_start(struct gf_worker *worker)
     worker->replay.safe = UINT64_MAX; /* what is committed counts, whatever its epoch */
     worker->replay.compares = !worker->settings.cluster_witness;
     gf_salvage_start(worker);
+    if (!worker->replay.salvage)
+        gf_quarantine_start(&worker->replay, gf_repair_guard);
     gf_repair_start(worker);
     gf_disputes_start(worker);
     gf_scrub_start(worker);

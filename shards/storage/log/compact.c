@@ -404,7 +404,7 @@ static void compact_epoch_look(struct gf_timer *timer)
     compact_settled(gf_container(compact, struct gf_worker, compact), &compact->settle);
 }
 
-void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
+void gf_compact_restart(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_compact *compact = &worker->compact;
     uint64_t start;

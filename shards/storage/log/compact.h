@@ -135,8 +135,9 @@ void gf_compact_now(struct gf_worker *worker);
  * because only its end frees the disk space that it has taken. */
 bool gf_compact_cancel(struct gf_worker *worker);
 
-/* gf_compact_swapped - two databases of a partition have changed places: it begins again. */
-void gf_compact_swapped(struct gf_worker *worker, uint16_t partition);
+/* gf_compact_restart - a rewrite of that partition begins again: its walk no longer says which
+ * keys are in the log, as after SWAPDB. */
+void gf_compact_restart(struct gf_worker *worker, uint16_t partition);
 
 /* gf_compact_leave_partition - the core serves it no more, so its rewrite is given up. */
 void gf_compact_leave_partition(struct gf_worker *worker, uint16_t partition);

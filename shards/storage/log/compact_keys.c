@@ -50,14 +50,19 @@ static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_objec
            gf_draft_is_large(worker, &value, memory);
 }
 
+static size_t memory_estimate(const struct gf_worker *worker, const struct gf_object *object)
+{
+    const struct gf_type *type =
+        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
+
+    return gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
+}
+
 /* Samples miss one huge element, or take all others to be as large. Its pieces show that. */
 static size_t object_memory(const struct visit *visit, const struct gf_object *object)
 {
     const struct gf_worker *worker = visit->worker;
-    const struct gf_type *type =
-        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
-    size_t size =
-        gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
+    size_t size = memory_estimate(worker, object);
     uint64_t least = worker->compact.pieces_data;
     uint64_t most = (least + worker->settings.log_piece_size) * MEMORY_PER_BYTE;
 
@@ -113,16 +118,28 @@ uint64_t gf_compact_keys_stop(struct gf_worker *worker)
     return gf_cursor_of(compact->claimed);
 }
 
-/* Each time that the same key begins again, it may have twice the patches. So it ends some time. */
+bool gf_compact_keys_need_pieces(const struct gf_worker *worker, const struct gf_object *object)
+{
+    return !gf_object_is_stub(object) &&
+           goes_in_pieces(worker, object, memory_estimate(worker, object));
+}
+
+void gf_compact_keys_tap(const struct gf_worker *worker, struct gf_keyspace *keyspace,
+                         const struct gf_object *object, uint32_t restarts)
+{
+    gf_tap_attach(keyspace, object,
+                  gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
+                  worker->settings.log_piece_size * GF_PATCH_PIECES
+                      << (restarts < RESTARTS_MAX ? restarts : RESTARTS_MAX));
+}
+
 static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
                          const struct gf_object *object, bool is_again)
 {
     struct gf_compact *compact = &worker->compact;
 
     compact->restarts = is_again ? compact->restarts + (compact->restarts < RESTARTS_MAX) : 0;
-    gf_tap_attach(keyspace, object,
-                  gf_registry_pieces(worker->plugins->registry, gf_object_type(object)),
-                  worker->settings.log_piece_size * GF_PATCH_PIECES << compact->restarts);
+    gf_compact_keys_tap(worker, keyspace, object, compact->restarts);
 }
 
 static void ahead_end(const struct gf_worker *worker)

@@ -15,6 +15,8 @@
 #define RECENT_TIMEOUTS 10u   /* in which a complaint may be about that pass */
 #define REBUILD_TIMEOUTS 300u /* for a dissenter to read its log; all logs grow meanwhile */
 
+#define SUPPLIES_MAX 8u /* passes for copies that lack keys: new entries may keep failing */
+
 enum state {
     CALM,     /* nobody complains */
     VOTING,   /* opinions are missing */
@@ -34,6 +36,10 @@ struct dispute {
     uint32_t winner;  /* a deviation */
     uint64_t step_ns; /* of the last step of the pass, or the dispute's beginning */
     uint64_t told_ns; /* when the verdict was last logged; or 0 */
+
+    uint64_t wish;           /* of all copies together; or 0 */
+    uint64_t supplied;       /* ... when the pass began */
+    uint32_t supplies_count; /* passes that began with a wish */
 };
 
 /* Of one core. */
@@ -98,6 +104,8 @@ static void tally_add(struct tally *tally, const struct dispute *it,
         tally->has_dissent = true;
         tally->lacks_opinion |= !has_voted || !complains;
         tally->awaits_rebuild |= complains && opinion.stance == GF_STANCE_DISSENTS;
+    } else if (opinion.wish != 0 && complains) {
+        tally->lacks_opinion = true;
     } else if (!has_voted && !complains) {
         tally->lacks_opinion |= (hearing->connected & hearing->voters) >> seat & 1;
     } else if (hearing->opinions[seat] == 0) { /* it may run release 0.3.0 */
@@ -165,8 +173,36 @@ static void dispute_open(const struct gf_worker *worker, struct dispute *it)
     it->step_ns = worker->core->now_ns;
 }
 
-/* Copies that have failed at an entry have no digests. Perhaps the replay is wrong, and the leader
- * alone has what its clients were promised. Or the command succeeded only on damaged data. */
+/* An earlier pass says nothing of the failed entry, even if a majority has agreed with it. */
+static bool needs_supply(const struct gf_worker *worker, const struct dispute *it)
+{
+    if (it->wish == 0 || !it->is_complete || it->state >= DOUBTED ||
+        it->supplies_count == SUPPLIES_MAX)
+        return false;
+    if (it->state == UPHELD)
+        return it->supplies_count == 0;
+    return !gf_wish_covers(it->supplied, it->wish) || is_past(worker, it->step_ns, VOTING_TIMEOUTS);
+}
+
+static void wishes_hear(const struct gf_worker *worker, struct dispute *it,
+                        const struct gf_refresh_hearing *hearing)
+{
+    it->wish = 0;
+    for (uint32_t seat = 0; seat < GF_COUNT(hearing->opinions); seat++) {
+        uint64_t wish = gf_opinion_unpack(hearing->opinions[seat]).wish;
+
+        if (wish != 0 && (hearing->complainers >> seat & 1))
+            it->wish = it->wish != 0 ? it->wish & wish : wish;
+    }
+    if (!needs_supply(worker, it))
+        return;
+    it->state = VOTING;
+    it->pass = 0;
+    it->is_complete = false;
+    it->step_ns = worker->core->now_ns;
+}
+
+/* Most copies cannot hold the data at all, as without a module. So the leader's is the only one. */
 static void unchecked_warn(uint16_t partition, const struct gf_refresh_hearing *hearing)
 {
     uint32_t count = 0;
@@ -192,6 +228,7 @@ static void dispute_look(struct gf_worker *worker, uint16_t partition)
         return;
     if (it->state == CALM)
         dispute_open(worker, it);
+    wishes_hear(worker, it, &hearing);
     for (uint32_t seat = 0; seat < GF_COUNT(hearing.opinions); seat++)
         tally_add(&tally, it, &hearing, seat);
     if (it->state < DOUBTED) {
@@ -240,6 +277,8 @@ static void pass_begin(struct gf_worker *worker, uint16_t partition, uint32_t pa
 
     it->pass = pass;
     it->told_ns = 0;
+    it->supplied = it->wish;
+    it->supplies_count += it->wish != 0 && it->supplies_count < SUPPLIES_MAX;
     it->is_rebuilt &= complainers != 0 && it->state != UPHELD;
     if (it->state == UPHELD) {
         it->state = VOTING;
@@ -274,6 +313,13 @@ uint32_t gf_disputes_next_pass(const struct gf_worker *worker)
             return id;
     }
     return GF_NO_PARTITION;
+}
+
+uint64_t gf_dispute_wish(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct dispute *it = &worker->apply.disputes->partitions[partition];
+
+    return it->state == VOTING || it->state == TIED ? it->wish : 0;
 }
 
 /* A request for a copy comes right behind its complaint, so this cannot wait for a tick. */

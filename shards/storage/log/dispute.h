@@ -10,6 +10,9 @@
  *     no majority                         the dissenters are rebuilt from their own logs. If one
  *                                         still differs, so is the leader, and then it is UPHELD
  *
+ * A copy that has failed at an entry wishes for its keys first (supply.h), and the pass is repeated
+ * until it can vote.
+ *
  * A majority counts even against a log: an earlier rewrite may have put the damage there.
  *
  * The verdict is a step in the log, so that a follower finds it behind the digests that it is
@@ -37,6 +40,9 @@ void gf_dispute_note_rebuild(struct gf_worker *worker, uint16_t partition);
 
 /* gf_disputes_next_pass - a partition whose dispute needs a pass; or GF_NO_PARTITION. */
 uint32_t gf_disputes_next_pass(const struct gf_worker *worker);
+
+/* gf_dispute_wish - the keys that a pass over this served partition is to supply; or 0. */
+uint64_t gf_dispute_wish(const struct gf_worker *worker, uint16_t partition);
 
 /* gf_dispute_is_open - of a served partition: its data is in doubt, and must not be rewritten.
  * gf_disputes_any_open - of this core's. Both are false without copies. */

@@ -152,7 +152,7 @@ void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *st
         GF_ASSERT(!staged_entry->next);
     gf_record_part(worker, staged_entry, joint);
     if (staged_entry->swapped && joint->number == 0) /* else once the joint is decided */
-        gf_compact_swapped(worker, staged_entry->partition);
+        gf_compact_restart(worker, staged_entry->partition);
 }
 
 void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_entry_result what,
@@ -385,7 +385,7 @@ static void record_swapped(struct gf_event_sink *sink, struct gf_partition *part
     if (worker_of(sink)->record.staged)
         staged_of(worker_of(sink)->record.staged, partition->id)->swapped = true;
     else
-        gf_compact_swapped(worker_of(sink), partition->id);
+        gf_compact_restart(worker_of(sink), partition->id);
 }
 
 /* ---- commands ------------------------------------------------------------------------------ */

@@ -11,8 +11,11 @@
 #include "raft/replicas.h"
 #include "shards/server.h"
 #include "shards/storage/log/dispute.h"
+#include "shards/storage/log/quarantine.h"
+#include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/storage/log/salvage.h"
+#include "shards/storage/log/supply.h"
 #include "shards/worker.h"
 
 /* In election timeouts: */
@@ -23,11 +26,14 @@
 #define DELAY_TIMEOUTS 4u     /* before the second request; four times as many before each next */
 #define DELAY_TIMEOUTS_MAX 1024u
 
+#define ASIDE_KEYS_MAX 4096u /* each step of a pass looks at all of them */
+
 enum state {
     SOUND,
     DISSENTING, /* it differs from its leader, and waits to hear which of them is right */
     DOUBTED,    /* it is still served, and is to be rebuilt */
     REPLAYING,  /* it is being rebuilt from its own log, and compared with the digests there */
+    INCOMPLETE, /* it has set keys aside, and asks for them or for a copy, until it can vote */
     SUSPECT,    /* it asks for a copy, and applies its entries meanwhile */
     KEPT,       /* it leads, and no copy is better: it is served, and rewritten for the others */
     FAILED,     /* it asks for a copy, and discards its entries */
@@ -45,6 +51,7 @@ struct gf_repair {
     bool is_marked;          /* it has a file (repair.h) */
     uint32_t delay_timeouts; /* before it asks, the next time that it goes wrong */
     uint64_t index;          /* of the last bad entry */
+    uint64_t failed_index;   /* of the last entry that has failed, while a start would play it */
     uint64_t ask_ns;         /* when it asks next */
     uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
     bool has_better;         /* it leads, and another copy may be good */
@@ -54,7 +61,7 @@ struct gf_repair {
     enum cause cause;
     bool differs;        /* by the digests and verdicts since it was last empty */
     bool has_voted;      /* DISSENTING: a pass has ended since */
-    bool is_rebuilt;     /* DISSENTING: its log gives it this data */
+    bool is_rebuilt;     /* DISSENTING, INCOMPLETE: its log gives it this data */
     uint64_t rebuild_ns; /* DISSENTING, DOUBTED: when it waits no longer */
 };
 
@@ -79,6 +86,7 @@ static void leader_tell(struct gf_worker *worker, uint16_t partition)
     struct gf_repair *it = &worker->apply.repairs[partition];
 
     it->opinion.stance = stance_of(it);
+    it->opinion.wish = it->state == INCOMPLETE ? gf_supply_wish(&worker->replay, partition) : 0;
     gf_refresh_tell(worker->durable.replicas, partition, gf_opinion_pack(it->opinion));
     gf_refresh_set_unsound(worker->durable.replicas, partition,
                            it->opinion.stance != GF_STANCE_CONTENT);
@@ -89,7 +97,7 @@ static void state_set(struct gf_worker *worker, uint16_t partition, enum state s
     struct gf_repair *it = &worker->apply.repairs[partition];
 
     it->state = state;
-    it->is_broken &= state != SOUND && state != KEPT && state != REPLAYING;
+    it->is_broken &= state != SOUND && state != KEPT && state != REPLAYING && state != DISSENTING;
     it->differs &= state != SOUND;
     worker->apply.is_sound = false;
     if (worker->durable.replicas)
@@ -101,7 +109,7 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    if (it->state == SUSPECT || it->state == KEPT) {
+    if (it->state == SUSPECT || it->state == KEPT || it->state == INCOMPLETE) {
         it->index = index > it->index ? index : it->index;
         return;
     }
@@ -113,6 +121,23 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
     it->ask_ns = now_ns + timeouts_ns(worker, it->delay_timeouts);
     if (it->delay_timeouts < DELAY_TIMEOUTS_MAX)
         it->delay_timeouts = it->delay_timeouts > 0 ? 4 * it->delay_timeouts : DELAY_TIMEOUTS;
+}
+
+static void copy_ask(struct gf_worker *worker, uint16_t partition, uint64_t index)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    if (worker->core->now_ns < it->ask_ns)
+        return;
+    it->ask_ns = worker->core->now_ns + timeouts_ns(worker, 1);
+    gf_refresh_ask(worker->durable.replicas, partition, index);
+}
+
+static void repair_end(struct gf_worker *worker, uint16_t partition)
+{
+    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
+    worker->counters.copy_repairs++;
+    state_set(worker, partition, SOUND);
 }
 
 static void broken_set(struct gf_worker *worker, uint16_t partition)
@@ -188,11 +213,17 @@ bool gf_repair_is_sound(const struct gf_worker *worker, uint16_t partition)
     return worker->apply.repairs[partition].state == SOUND;
 }
 
+bool gf_repair_lacks_keys(const struct gf_worker *worker, uint16_t partition)
+{
+    return !worker->replay.salvage && gf_quarantine_count(&worker->replay, partition) > 0;
+}
+
 bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition)
 {
     enum state state = worker->apply.repairs[partition].state;
 
-    return state == DISSENTING || state == DOUBTED || state == REPLAYING || state == SUSPECT;
+    return state == DISSENTING || state == DOUBTED || state == REPLAYING || state == SUSPECT ||
+           state == INCOMPLETE || gf_repair_lacks_keys(worker, partition);
 }
 
 bool gf_repair_bars_any(const struct gf_worker *worker)
@@ -272,13 +303,86 @@ static void mark_read(struct gf_worker *worker, uint16_t partition)
 static void mark_look(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_refresh_status status = gf_refresh_status(worker->durable.replicas, partition);
+    struct gf_repair *it = &worker->apply.repairs[partition];
     struct gf_driver *driver = worker->core->driver;
     char path[GF_DATADIR_PATH_MAX];
 
+    if (status.copy_index < it->failed_index && it->failed_index <= status.last_index) {
+        copy_ask(worker, partition, it->failed_index);
+        return;
+    }
     if (!status.has_caught_up || status.has_old_base || gf_apply_is_at(worker, partition))
         return;
-    worker->apply.repairs[partition].is_marked = false;
+    it->is_marked = false;
+    it->failed_index = 0;
     (void)driver->ops->file_remove(driver, mark_path(worker, partition, path)); /* it is harmless */
+}
+
+/* ---- entries that fail ----------------------------------------------------------------------- */
+
+static void incomplete_begin(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    it->is_rebuilt = gf_refresh_status(worker->durable.replicas, partition).is_loading;
+    it->hope_ns = worker->core->now_ns;
+    it->opinion = (struct gf_opinion){0};
+    state_set(worker, partition, INCOMPLETE);
+}
+
+/* A copy that is known to be wrong has no vote. One that is kept has had it. */
+static void failure_note(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+
+    GF_ASSERT(it->state != FAILED && it->state != REWOUND);
+    it->failed_index = worker->replay.logs[partition].index;
+    copy_want(worker, partition, it->failed_index);
+    if (it->state == INCOMPLETE || it->state == SUSPECT || it->state == KEPT)
+        return;
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: an entry of partition %u cannot be applied: %s (%s); this node asks its "
+                "leader for those keys, and compares all others",
+                partition, worker->replay.refused, worker->replay.culprit);
+    worker->counters.copy_differences++;
+    mark_write(worker, partition);
+    incomplete_begin(worker, partition);
+}
+
+/* The leader's keys are no help without room or a module, or if its values do not load. */
+static bool may_be_supplied(const struct gf_worker *worker)
+{
+    const struct gf_replay *replay = &worker->replay;
+    const struct gf_entry_reader *reader = replay->step->reader;
+    const struct gf_command *container;
+
+    if (gf_replay_lacks_memory(worker) || replay->has_strayed)
+        return false;
+    if (replay->step->what != GF_ENTRY_RAN)
+        return replay->step->what == GF_ENTRY_VALUE && !reader->value.anew;
+    return gf_registry_find_words(worker->plugins->registry, reader->words, reader->words_count,
+                                  &container) != NULL;
+}
+
+/* Without a pace, the step is one of a partition that this core serves. */
+bool gf_repair_guard(struct gf_worker *worker, struct gf_partition_space *space, gf_replay_run *run)
+{
+    struct gf_replay *replay = &worker->replay;
+    enum gf_quarantine_result result = gf_quarantine_try(worker, space, run);
+
+    if (result == GF_QUARANTINE_RAN)
+        return true;
+    if (!worker->durable.replicas || !gf_replay_is_sliced(replay) ||
+        gf_quarantine_count(replay, replay->partition) >= ASIDE_KEYS_MAX ||
+        (result == GF_QUARANTINE_FAILED && !may_be_supplied(worker)) ||
+        !gf_quarantine_add_step(worker))
+        return false;
+    if (result == GF_QUARANTINE_FAILED) {
+        gf_replay_blame(worker);
+        failure_note(worker, replay->partition);
+        replay->culprit[0] = replay->refused[0] = '\0';
+    }
+    return true;
 }
 
 /* ---- digests and verdicts -------------------------------------------------------------------- */
@@ -291,7 +395,7 @@ bool gf_repair_may_compare(const struct gf_worker *worker, uint16_t partition)
     if (worker->replay.logs[partition].state != GF_REPLAY_WHOLE)
         return false;
     if (it->state != SOUND)
-        return it->state == DISSENTING || it->state == REPLAYING;
+        return it->state == DISSENTING || it->state == REPLAYING || it->state == INCOMPLETE;
     return it->is_marked || !gf_refresh_status(worker->durable.replicas, partition).is_loading;
 }
 
@@ -304,14 +408,15 @@ static void dissent_begin(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
 
-    GF_ASSERT(it->state == SOUND || it->state == REPLAYING);
+    GF_ASSERT(it->state == SOUND || it->state == REPLAYING || it->state == INCOMPLETE);
     mark_write(worker, partition);
     worker->counters.copy_differences += it->state == SOUND;
     it->index = worker->replay.logs[partition].index;
     it->cause = CAUSE_DISSENT;
     it->has_voted = false;
-    it->is_rebuilt =
-        it->state == REPLAYING || gf_refresh_status(worker->durable.replicas, partition).is_loading;
+    if (it->state != INCOMPLETE)
+        it->is_rebuilt = it->state == REPLAYING ||
+                         gf_refresh_status(worker->durable.replicas, partition).is_loading;
     it->steady_ns = worker->core->now_ns;
     state_set(worker, partition, DISSENTING);
 }
@@ -319,6 +424,10 @@ static void dissent_begin(struct gf_worker *worker, uint16_t partition)
 static void dissent_end(struct gf_worker *worker, uint16_t partition)
 {
     GF_ASSERT(worker->apply.repairs[partition].state == DISSENTING);
+    if (worker->apply.repairs[partition].failed_index != 0) {
+        repair_end(worker, partition);
+        return;
+    }
     gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is good on this node", partition);
     state_set(worker, partition, SOUND);
 }
@@ -335,9 +444,14 @@ void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t 
                     "cluster: partition %u differs from its leader's at entry %" PRIu64
                     ", in database %u; the majority of the copies decides",
                     partition, it->index, db);
-    } else if (it->state == DISSENTING && agrees) {
-        dissent_end(worker, partition);
+    } else if (it->state == INCOMPLETE) {
+        it->hope_ns = worker->core->now_ns;
+        if (gf_opinion_covers(it->opinion, it->opinion.pass) &&
+            !gf_repair_lacks_keys(worker, partition))
+            dissent_begin(worker, partition);
     }
+    if (it->state == DISSENTING && agrees)
+        dissent_end(worker, partition);
     if (!it->has_voted)
         it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, VERDICT_TIMEOUTS);
     if (!it->opinion.is_complete || it->state == REPLAYING)
@@ -370,13 +484,6 @@ void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32
 }
 
 /* ---- each tick ------------------------------------------------------------------------------- */
-
-static void repair_end(struct gf_worker *worker, uint16_t partition)
-{
-    gf_log_line(GF_LOG_NOTICE, "cluster: partition %u is repaired", partition);
-    worker->counters.copy_repairs++;
-    state_set(worker, partition, SOUND);
-}
 
 /* A replay mends what has gone wrong only in memory. A salvage has just made one. */
 static void copy_keep(struct gf_worker *worker, uint16_t partition)
@@ -421,6 +528,22 @@ static void suspect_look(struct gf_worker *worker, uint16_t partition, bool lead
         copy_keep(worker, partition);
 }
 
+/* No leader helps. The entry may have failed only on this node's memory, which its log mends. */
+static void hope_end(struct gf_worker *worker, uint16_t partition, bool leads)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool lacks_keys = gf_repair_lacks_keys(worker, partition);
+
+    if (it->state == INCOMPLETE && lacks_keys && !it->is_rebuilt && leads) {
+        it->is_rebuilt = true;
+        gf_replicas_rewind_group(worker->durable.replicas, partition);
+    } else if (it->state == INCOMPLETE && !lacks_keys && leads) {
+        dissent_begin(worker, partition);
+    } else {
+        broken_set(worker, partition);
+    }
+}
+
 static void copy_await(struct gf_worker *worker, uint16_t partition,
                        const struct gf_refresh_status *status)
 {
@@ -430,15 +553,14 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
     leader_tell(worker, partition);
     if (it->state == SUSPECT)
         suspect_look(worker, partition, status->leads);
-    if (now_ns >= it->ask_ns) {
-        it->ask_ns = now_ns + timeouts_ns(worker, 1);
-        gf_refresh_ask(worker->durable.replicas, partition, it->index);
-    }
+    copy_ask(worker, partition, it->index);
     if (status->follows && status->begun_index >= it->index)
         it->hope_ns = now_ns;
-    if (it->state == FAILED &&
-        (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
-        broken_set(worker, partition);
+    if (it->state == INCOMPLETE && status->is_loading)
+        it->hope_ns = now_ns; /* the keys may come further on */
+    else if ((it->state == FAILED || it->state == INCOMPLETE) &&
+             (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
+        hope_end(worker, partition, status->leads);
 }
 
 /* It asks for no copy, because a leader of release 0.3.0 would send one without a vote. */
@@ -501,6 +623,8 @@ static void repair_look(struct gf_worker *worker, uint16_t partition)
 
     if (it->state == KEPT && !status.leads && !status.serves)
         state_set(worker, partition, SUSPECT);
+    if (it->state == KEPT && is_loaded && gf_repair_lacks_keys(worker, partition))
+        incomplete_begin(worker, partition);
     if (it->state == DISSENTING) {
         dissent_look(worker, partition, &status);
     } else if (it->state == DOUBTED) {

@@ -4,11 +4,12 @@
  *     SOUND --> DOUBTED -----> REPLAYING --> SOUND     a leader has not won a dispute (dispute.h)
  *       |                      ^  |
  *       +-----> DISSENTING ----'<-'                    a digest differs, and no verdict comes
- *       |         |    '-------------------> SOUND     it wins, or a later pass agrees
- *       |         v
- *       +-----> SUSPECT --+--> REWOUND --> LOADING --> SOUND
- *       '-----> FAILED ---'
- *                  the leader has rewritten the partition behind the bad entry (raft/refresh.h)
+ *       |         ^  |  '------------------> SOUND     it wins, or a later pass agrees
+ *       +--> INCOMPLETE |                              an entry fails; it gets those keys (supply.h)
+ *       |         |     v
+ *       +---------|-> SUSPECT --+--> REWOUND --> LOADING --> SOUND
+ *       |         '-------------+    the leader has rewritten the partition behind the bad entry
+ *       '-----------> FAILED ---'    (raft/refresh.h)
  *
  * A DISSENTING or SUSPECT partition can be elected, because its log may be the longest. But it is
  * not served. If all connected copies are wrong too, it becomes KEPT, and SOUND once it has
@@ -24,6 +25,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "shards/storage/log/replay.h"
 
 struct gf_opinion;
 struct gf_play;
@@ -51,7 +54,12 @@ void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t 
 void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
                             uint32_t deviation);
 
-/* gf_repair_fail - that entry cannot be applied. Empties the partition, which nobody reads. */
+/* gf_repair_guard - sets the keys of a failed step aside, if the leader can supply them.
+ * gf_repair_lacks_keys - some are still aside. */
+gf_replay_guard gf_repair_guard;
+bool gf_repair_lacks_keys(const struct gf_worker *worker, uint16_t partition);
+
+/* gf_repair_fail - that entry cannot even be passed over. Empties the partition, which nobody reads. */
 void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
 /* gf_repair_admits - called once for all that is played. false: it is to be discarded. */

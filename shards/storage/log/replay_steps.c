@@ -196,9 +196,8 @@ static enum gf_replay_result steps_run(struct gf_worker *worker, struct gf_parti
             *steps = step->number;
             return GF_REPLAY_HELD;
         }
-        if (step->number >= *steps &&
-            !(GF_UNLIKELY(replay->guard != NULL) ? replay->guard(worker, space, step_run)
-                                                 : step_run(worker, space, step->what))) {
+        if (step->number >= *steps && !(replay->guard ? replay->guard(worker, space, step_run)
+                                                      : step_run(worker, space, step->what))) {
             gf_replay_blame(worker);
             return GF_REPLAY_DAMAGED;
         }

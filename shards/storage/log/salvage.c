@@ -219,6 +219,7 @@ void gf_salvage_tick(struct gf_worker *worker)
             return;
     }
     gf_salvage_stop(&worker->replay);
+    gf_quarantine_start(&worker->replay, gf_repair_guard);
     if (atomic_fetch_add(&folder->done_count, 1) + 1 == worker->server->cores_count)
         (void)gf_salvage_folder_finish(folder, worker->core->driver);
 }

@@ -14,6 +14,7 @@
 #include "shards/storage/log/record_page.h"
 #include "shards/storage/log/repair.h"
 #include "shards/storage/log/replay_cold.h"
+#include "shards/storage/log/supply.h"
 #include "shards/worker.h"
 
 #define END_CURSOR (UINT64_C(1) << (64 - GF_CURSOR_SHIFT))
@@ -39,6 +40,12 @@ union step {
         uint64_t pass;
         uint64_t deviation;
     } verdict;
+    struct {
+        uint64_t zeros[6];
+        uint64_t wish; /* 0 in a verdict */
+        uint64_t from;
+        uint64_t to;
+    } supplied;
     uint64_t numbers[9];
 };
 
@@ -64,6 +71,7 @@ struct gf_scrub {
     struct gf_entry_walk walk;
     struct gf_digest_part part; /* the next one of the large value at `walk` ... */
     uint64_t parts_left;        /* ... which may grow faster than it is read; 0: there is none */
+    uint32_t attempts;          /* to supply that value */
 };
 
 /* ---- on both sides --------------------------------------------------------------------------- */
@@ -131,6 +139,7 @@ static void step_compare(struct gf_worker *worker, uint16_t partition, const uni
 {
     struct gf_keyspace *keyspace = worker->replay.partitions[partition]->databases[seen->db];
     struct gf_opinion *opinion = gf_repair_opinion(worker, partition);
+    const struct gf_supply_range range = {partition, seen->db, step->from, step->to, GF_WISH_ALL};
     uint64_t found[2] = {htole64(step->from)};
 
     if (worker->cold && keyspace)
@@ -138,6 +147,8 @@ static void step_compare(struct gf_worker *worker, uint16_t partition, const uni
     found[1] = htole64(sum_of(keyspace, step, seen->now_ms, worker->replay.pace).total);
     if (is_first(step, seen->db))
         *opinion = (struct gf_opinion){.pass = gf_opinion_pass_of(seen->now_ms)};
+    if (gf_supply_is_due(&worker->replay, &range))
+        opinion->pass = 0;
     if (found[1] != htole64(step->digest))
         opinion->deviation =
             (uint32_t)gf_hash64(found, sizeof(found), opinion->deviation + seen->db) | 1;
@@ -179,7 +190,11 @@ bool gf_scrub_replay(struct gf_worker *worker, uint16_t partition,
         step.numbers[i] = le64toh(step.numbers[i]);
     if (!worker->replay.compares || !worker->durable.replicas)
         return true;
-    if (!gf_repair_may_compare(worker, partition) || reader->seen.db >= data->databases_count)
+    if (step.to == 0 && step.supplied.wish != 0)
+        gf_supply_take(&worker->replay,
+                       &(struct gf_supply_range){partition, reader->seen.db, step.supplied.from,
+                                                 step.supplied.to, step.supplied.wish});
+    else if (!gf_repair_may_compare(worker, partition) || reader->seen.db >= data->databases_count)
         gf_repair_opinion(worker, partition)->pass = 0;
     else if (step.to == 0)
         verdict_play(worker, partition, &step);
@@ -271,6 +286,26 @@ static struct gf_digest_part step_log(const struct gf_scrub *scrub,
     return sum.next;
 }
 
+/* Of the keys from the walk up to `to`. `large`, if any, is the only one. false: it goes on. */
+static bool supply_log(struct gf_scrub *scrub, uint16_t partition, uint64_t to,
+                       const struct gf_object *large)
+{
+    struct gf_worker *worker = scrub->worker;
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core),
+                                       .db = scrub->walk.db};
+    const struct gf_supply_range range = {partition, seen.db, scrub->walk.cursor, to,
+                                          gf_dispute_wish(worker, partition)};
+
+    if (range.wish == 0)
+        return true;
+    if (large && !gf_supply_large(worker, &range, large, &scrub->attempts))
+        return false;
+    if (large || gf_supply_values(worker, &range))
+        step_append(worker, partition, &seen,
+                    (union step){.supplied = {.wish = range.wish, .from = range.from, .to = to}});
+    return true;
+}
+
 static bool has_work(const struct gf_scrub *scrub)
 {
     return scrub->left > 0 || scrub->disputed != GF_NO_PARTITION;
@@ -291,7 +326,7 @@ static void walk_begin(struct gf_scrub *scrub)
 {
     gf_fetch_end(&scrub->fetch);
     scrub->walk = (struct gf_entry_walk){0};
-    scrub->parts_left = 0;
+    scrub->parts_left = scrub->attempts = 0;
     scrub->disputed = gf_disputes_next_pass(scrub->worker);
 }
 
@@ -314,7 +349,7 @@ static void partition_end(struct gf_scrub *scrub)
 static void walk_move(struct gf_scrub *scrub, uint64_t cursor)
 {
     scrub->waits = 0;
-    scrub->parts_left = 0;
+    scrub->parts_left = scrub->attempts = 0;
     scrub->walk.cursor = cursor % END_CURSOR;
     if (cursor == END_CURSOR && ++scrub->walk.db == scrub->worker->settings.databases)
         partition_end(scrub);
@@ -327,6 +362,8 @@ static bool part_log(struct gf_scrub *scrub, const struct gf_partition *partitio
     uint64_t from = scrub->walk.cursor;
 
     if (scrub->parts_left == 0) {
+        if (!supply_log(scrub, partition->id, from + 1, object))
+            return true;
         scrub->part = gf_digest_first_part(object);
         scrub->parts_left = gf_digest_parts_max(&partition->context, object);
     } else if (!gf_digest_part_fits(&scrub->part, object)) {
@@ -384,6 +421,7 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
         return GF_DIGEST_COST_MAX;
     plan = plan_make(scrub, partition);
     if (plan.to > from) {
+        (void)supply_log(scrub, id, plan.to, NULL); /* only a large value goes on */
         (void)step_log(scrub, partition, (union step){.from = from, .to = plan.to});
         walk_move(scrub, plan.to);
         return plan.cost;

@@ -152,7 +152,7 @@ Test(compact_walk, keeps_a_library_that_waits_for_the_disk_when_it_begins)
         node_turn_all(&node, 1);
     cr_assert(gf_list_empty(&catalog->libraries.entries), "nobody sees it before the disk has it");
     cr_assert(node_worker(&node, 0)->compact.active);
-    gf_compact_swapped(node_enter(&node, 0), GF_LIBRARIES_PARTITION); /* it begins again */
+    gf_compact_restart(node_enter(&node, 0), GF_LIBRARIES_PARTITION); /* it begins again */
     node_client_expect(&client, "$1\r\na\r\n");
     rewrite_rest();
     stop();

@@ -46,15 +46,17 @@ static void memory_damage(struct sim_member *member, uint16_t partition)
 
 /* The leader loses a partition's keys from memory, and is asked for a rewrite while the copies
  * vote. A follower may be damaged alike, or be down. The leader may crash, or have rewritten its
- * loss into all logs. */
+ * loss into all logs. Its loss may show in an entry that no good copy can apply. */
 void sim_scene_outvote(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
     struct sim_member *other = sim_stage_follower(leader, 1);
     struct sim_key key = sim_stage_key(leader);
     uint64_t twist = sim_stage_has_heir(leader, 2) ? sim_below(cluster->world, 5) : 0;
+    bool fails_entry = twist != 3 && sim_below(cluster->world, 2) == 0;
 
     sim_ask(cluster, "SET %s 1", key.name);
+    sim_ask(cluster, "SET %slist 1", key.name);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_data(cluster));
     sim_stage_rewrite(leader, key.partition); /* so that none falls due by chance */
     sim_cluster_run(cluster, 4 * cluster->timeout_ns);
@@ -68,7 +70,10 @@ void sim_scene_outvote(struct sim_member *leader)
         sim_stage_rewrite(leader, key.partition);
         sim_cluster_run(cluster, 4 * cluster->timeout_ns);
     }
-    gf_scrub_now(sim_stage_enter(leader, key.partition));
+    if (fails_entry)
+        sim_ask(cluster, "RPUSH %slist 1", key.name);
+    else
+        gf_scrub_now(sim_stage_enter(leader, key.partition));
     gf_core_enter(NULL);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE,
                   gf_dispute_is_open(sim_stage_owner(leader, key.partition), key.partition));
@@ -83,6 +88,8 @@ void sim_scene_outvote(struct sim_member *leader)
     sim_stage_restart_followers(leader);
     if (sim_ask(cluster, "EXISTS %s", key.name) != 1)
         sim_cluster_fail(cluster, "damage has spread to the logs");
+    if (fails_entry && sim_ask(cluster, "LLEN %slist", key.name) != 1)
+        sim_cluster_fail(cluster, "the write of a failed entry is lost");
 }
 
 /* A follower hears of a PERSIST only after the key would have expired. */
