@@ -53,7 +53,7 @@ void sim_scene_outvote(struct sim_member *leader)
     struct sim_member *other = sim_stage_follower(leader, 1);
     struct sim_key key = sim_stage_key(leader);
     uint64_t twist = sim_stage_has_heir(leader, 2) ? sim_below(cluster->world, 5) : 0;
-    bool fails_entry = twist != 3 && sim_below(cluster->world, 2) == 0;
+    bool fails_entry = twist < 3 && sim_below(cluster->world, 2) == 0;
 
     sim_ask(cluster, "SET %s 1", key.name);
     sim_ask(cluster, "SET %slist 1", key.name);
