@@ -109,7 +109,8 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    if (it->state == SUSPECT || it->state == KEPT || it->state == INCOMPLETE) {
+    if (it->state == SUSPECT || it->state == KEPT || it->state == INCOMPLETE ||
+        (it->state == DISSENTING && it->failed_index != 0)) { /* it has asked already */
         it->index = index > it->index ? index : it->index;
         return;
     }

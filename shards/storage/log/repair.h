@@ -5,7 +5,7 @@
  *       |                      ^  |
  *       +-----> DISSENTING ----'<-'                    a digest differs, and no verdict comes
  *       |         ^  |  '------------------> SOUND     it wins, or a later pass agrees
- *       +--> INCOMPLETE |                              an entry fails; it gets those keys (supply.h)
+ *       +--> INCOMPLETE |                              an entry fails: see supply.h
  *       |         |     v
  *       +---------|-> SUSPECT --+--> REWOUND --> LOADING --> SOUND
  *       |         '-------------+    the leader has rewritten the partition behind the bad entry
@@ -54,12 +54,13 @@ void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t 
 void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32_t pass,
                             uint32_t deviation);
 
-/* gf_repair_guard - sets the keys of a failed step aside, if the leader can supply them.
- * gf_repair_lacks_keys - some are still aside. */
-gf_replay_guard gf_repair_guard;
+/* gf_repair_guard - a gf_replay_guard: sets the keys of a failed step aside, if the leader can
+ * supply them. gf_repair_lacks_keys - some are still aside. */
+bool gf_repair_guard(struct gf_worker *worker, struct gf_partition_space *space,
+                     gf_replay_run *run);
 bool gf_repair_lacks_keys(const struct gf_worker *worker, uint16_t partition);
 
-/* gf_repair_fail - that entry cannot even be passed over. Empties the partition, which nobody reads. */
+/* gf_repair_fail - that entry cannot be passed over. Empties the partition, which nobody reads. */
 void gf_repair_fail(struct gf_worker *worker, uint16_t partition, uint64_t index);
 
 /* gf_repair_admits - called once for all that is played. false: it is to be discarded. */

@@ -8,33 +8,35 @@
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
 
-/* All followers lose a key from memory, so that a command fails on them. They must rebuild. If
- * copies are compared, no command has to show it; then it is one follower, or they would win. */
+/* A follower loses a key from memory, so that a command fails on it, and the leader may crash then.
+ * If copies are compared, no command has to show it. A majority of such followers would win. */
 void sim_scene_diverge(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *follower = sim_stage_follower(leader, 1);
     struct sim_key key = sim_stage_key(leader);
 
     sim_ask(cluster, "RPUSH %s 1", key.name);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_data(cluster));
-    for (uint32_t i = 1; i < (cluster->compares ? 2 : cluster->size); i++) {
-        struct gf_worker *worker = sim_stage_enter(sim_stage_follower(leader, i), key.partition);
-
-        gf_partition_clear(worker->partitions[key.partition], 0);
-    }
+    gf_partition_clear(sim_stage_enter(follower, key.partition)->partitions[key.partition], 0);
     gf_core_enter(NULL);
     cluster->may_fail_entries = true;
     if (cluster->compares)
         sim_cluster_run(cluster, 2000 * SIM_MS);
     else
         sim_ask(cluster, "LSET %s 0 2", key.name);
+    if (!cluster->compares && sim_below(cluster->world, 2) == 0) {
+        sim_cluster_run(cluster, cluster->timeout_ns / 10);
+        sim_member_crash(leader, false, sim_cluster_span(cluster, 30));
+    }
     for (uint32_t waited = 0; sim_health_of_data(cluster); waited++) {
         if (waited == SIM_STAGE_PATIENCE)
             sim_cluster_fail(cluster, "a follower does not recover from a failed entry");
         sim_cluster_run(cluster, cluster->timeout_ns);
     }
     cluster->may_fail_entries = false;
-    sim_stage_restart_followers(leader); /* that ends their probation */
+    if (sim_ask(cluster, "LLEN %s", key.name) != 1)
+        sim_cluster_fail(cluster, "a follower's damage has spread");
 }
 
 static void memory_damage(struct sim_member *member, uint16_t partition)
