@@ -355,7 +355,8 @@ static void failure_handle(struct gf_applier *applier)
     }
     if (applier->is_passed_over) {
         if (applier->has_left)
-            applier->probation_ns = UINT64_MAX; /* it is not hidden, so it must not go on */
+            applier->probation_ns =
+                UINT64_MAX; /* for gf_apply_may_go_on: readers are not refused */
         applier->has_failed = applier->is_passed_over = false;
         lock_drop(applier);
         applier_wake(applier);

@@ -173,7 +173,8 @@ static void dispute_open(const struct gf_worker *worker, struct dispute *it)
     it->step_ns = worker->core->now_ns;
 }
 
-/* An earlier pass says nothing of the failed entry, even if a majority has agreed with it. */
+/* Whether a new pass begins for the wish. A majority for the leader ends that, unless it is from a
+ * pass before the wish. Otherwise the last pass has missed keys, or has not helped in time. */
 static bool needs_supply(const struct gf_worker *worker, const struct dispute *it)
 {
     if (it->wish == 0 || !it->is_complete || it->state >= DOUBTED ||
@@ -231,6 +232,10 @@ static void dispute_look(struct gf_worker *worker, uint16_t partition)
     wishes_hear(worker, it, &hearing);
     for (uint32_t seat = 0; seat < GF_COUNT(hearing.opinions); seat++)
         tally_add(&tally, it, &hearing, seat);
+    if (it->state == OUTVOTED && it->wish != 0 && tally.winner == 0) {
+        it->state = VOTING; /* the winners have failed at a later entry, and need this leader */
+        gf_repair_take_back_doubt(worker, partition);
+    }
     if (it->state < DOUBTED) {
         it->winner = tally.winner;
         state_enter(worker, partition, state_next(worker, it, &hearing, &tally));

@@ -51,17 +51,19 @@ struct gf_repair {
     bool is_marked;          /* it has a file (repair.h) */
     uint32_t delay_timeouts; /* before it asks, the next time that it goes wrong */
     uint64_t index;          /* of the last bad entry */
-    uint64_t failed_index;   /* of the last entry that has failed, while a start would play it */
-    uint64_t ask_ns;         /* when it asks next */
-    uint64_t hope_ns;        /* when it failed, or last saw a copy under way */
-    bool has_better;         /* it leads, and another copy may be good */
-    uint64_t steady_ns;      /* since when it leads, and that has not changed */
+    uint64_t flaw_index; /* the log needs a rewrite behind this entry, even if the data is good */
+    bool has_failed;     /* at an entry, which a start would still play */
+    uint64_t ask_ns;     /* when it asks next */
+    uint64_t hope_ns;    /* when it failed, or last saw a copy under way */
+    bool has_better;     /* it leads, and another copy may be good */
+    uint64_t steady_ns;  /* since when it leads, and that has not changed */
 
     struct gf_opinion opinion;
     enum cause cause;
     bool differs;        /* by the digests and verdicts since it was last empty */
     bool has_voted;      /* DISSENTING: a pass has ended since */
     bool is_rebuilt;     /* DISSENTING, INCOMPLETE: its log gives it this data */
+    bool has_heir;       /* DOUBTED: it has played an entry of a later leader */
     uint64_t rebuild_ns; /* DISSENTING, DOUBTED: when it waits no longer */
 };
 
@@ -109,8 +111,8 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
     struct gf_repair *it = &worker->apply.repairs[partition];
     uint64_t now_ns = worker->core->now_ns;
 
-    if (it->state == SUSPECT || it->state == KEPT || it->state == INCOMPLETE ||
-        (it->state == DISSENTING && it->failed_index != 0)) { /* it has asked already */
+    if (it->state == SUSPECT || it->state == KEPT ||
+        (it->state == DISSENTING && it->has_failed)) { /* it has asked already */
         it->index = index > it->index ? index : it->index;
         return;
     }
@@ -182,9 +184,17 @@ void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvo
     struct gf_repair *it = &worker->apply.repairs[partition];
 
     worker->counters.copy_differences += is_outvoted;
+    it->has_heir = false;
+    it->steady_ns = worker->core->now_ns;
     it->cause = is_outvoted ? CAUSE_OUTVOTED : CAUSE_TIE;
     it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, is_outvoted ? HEIR_TIMEOUTS : 0);
     state_set(worker, partition, DOUBTED);
+}
+
+void gf_repair_take_back_doubt(struct gf_worker *worker, uint16_t partition)
+{
+    if (worker->apply.repairs[partition].state == DOUBTED)
+        state_set(worker, partition, SOUND);
 }
 
 /* It is emptied, for whatever reason, and its log is played again. */
@@ -206,6 +216,8 @@ bool gf_repair_admits(struct gf_worker *worker, const struct gf_play *play)
 
     if (GF_UNLIKELY(play->kind != GF_PLAY_ENTRY))
         replay_begin(worker, play->group);
+    else if (GF_UNLIKELY(it->state == DOUBTED))
+        it->has_heir |= play->entry.size > 0;
     return it->state != FAILED && it->state != REWOUND;
 }
 
@@ -308,14 +320,15 @@ static void mark_look(struct gf_worker *worker, uint16_t partition)
     struct gf_driver *driver = worker->core->driver;
     char path[GF_DATADIR_PATH_MAX];
 
-    if (status.copy_index < it->failed_index && it->failed_index <= status.last_index) {
-        copy_ask(worker, partition, it->failed_index);
+    if (status.copy_index < it->flaw_index && it->flaw_index <= status.last_index) {
+        copy_ask(worker, partition, it->flaw_index);
         return;
     }
     if (!status.has_caught_up || status.has_old_base || gf_apply_is_at(worker, partition))
         return;
     it->is_marked = false;
-    it->failed_index = 0;
+    it->has_failed = false;
+    it->flaw_index = 0;
     (void)driver->ops->file_remove(driver, mark_path(worker, partition, path)); /* it is harmless */
 }
 
@@ -331,15 +344,19 @@ static void incomplete_begin(struct gf_worker *worker, uint16_t partition)
     state_set(worker, partition, INCOMPLETE);
 }
 
-/* A copy that is known to be wrong has no vote. One that is kept has had it. */
+/* SUSPECT and KEPT have been judged, and keep their state. An INCOMPLETE partition takes the first
+ * copy behind its first failure, or it would ask for ever. */
 static void failure_note(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
 
-    GF_ASSERT(it->state != FAILED && it->state != REWOUND);
-    it->failed_index = worker->replay.logs[partition].index;
-    copy_want(worker, partition, it->failed_index);
-    if (it->state == INCOMPLETE || it->state == SUSPECT || it->state == KEPT)
+    GF_ASSERT(it->state != FAILED);
+    it->has_failed = true;
+    it->flaw_index = worker->replay.logs[partition].index;
+    if (it->state == INCOMPLETE || it->state == REWOUND)
+        return;
+    copy_want(worker, partition, it->flaw_index);
+    if (it->state == SUSPECT || it->state == KEPT)
         return;
     gf_log_line(GF_LOG_WARNING,
                 "cluster: an entry of partition %u cannot be applied: %s (%s); this node asks its "
@@ -350,14 +367,16 @@ static void failure_note(struct gf_worker *worker, uint16_t partition)
     incomplete_begin(worker, partition);
 }
 
-/* The leader's keys are no help without room or a module, or if its values do not load. */
+/* The leader's keys are no help without room or a module, or if its values do not load. No pass
+ * goes over the hidden databases. */
 static bool may_be_supplied(const struct gf_worker *worker)
 {
     const struct gf_replay *replay = &worker->replay;
     const struct gf_entry_reader *reader = replay->step->reader;
     const struct gf_command *container;
 
-    if (gf_replay_lacks_memory(worker) || replay->has_strayed)
+    if (gf_replay_lacks_memory(worker) || replay->has_strayed ||
+        reader->seen.db >= worker->settings.databases)
         return false;
     if (replay->step->what != GF_ENTRY_RAN)
         return replay->step->what == GF_ENTRY_VALUE && !reader->value.anew;
@@ -365,7 +384,7 @@ static bool may_be_supplied(const struct gf_worker *worker)
                                   &container) != NULL;
 }
 
-/* Without a pace, the step is one of a partition that this core serves. */
+/* A replay that is not sliced is that of gf_replay_joint_done_served, on a leader. */
 bool gf_repair_guard(struct gf_worker *worker, struct gf_partition_space *space, gf_replay_run *run)
 {
     struct gf_replay *replay = &worker->replay;
@@ -425,7 +444,7 @@ static void dissent_begin(struct gf_worker *worker, uint16_t partition)
 static void dissent_end(struct gf_worker *worker, uint16_t partition)
 {
     GF_ASSERT(worker->apply.repairs[partition].state == DISSENTING);
-    if (worker->apply.repairs[partition].failed_index != 0) {
+    if (worker->apply.repairs[partition].has_failed) {
         repair_end(worker, partition);
         return;
     }
@@ -475,6 +494,8 @@ void gf_repair_note_verdict(struct gf_worker *worker, uint16_t partition, uint32
     if (it->state != DISSENTING)
         return;
     if (!it->differs) {
+        if (deviation != 0) /* an earlier rewrite may have put the leader's damage into the log */
+            it->flaw_index = worker->replay.logs[partition].index;
         dissent_end(worker, partition);
         return;
     }
@@ -506,8 +527,8 @@ static bool has_better_copy(const struct gf_worker *worker, uint16_t partition)
     return (gf_refresh_sound_seats(worker->durable.replicas, partition) & ~witnesses) != 0;
 }
 
-/* In either kind of cluster, a broken node hands over what it leads. */
-static void suspect_look(struct gf_worker *worker, uint16_t partition, bool leads)
+/* It leads, and what the other copies say of themselves has been steady. Sets `has_better`. */
+static bool hearing_is_over(struct gf_worker *worker, uint16_t partition, bool leads)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
     bool has_better = leads && has_better_copy(worker, partition);
@@ -515,12 +536,20 @@ static void suspect_look(struct gf_worker *worker, uint16_t partition, bool lead
     if (!leads || has_better != it->has_better)
         it->steady_ns = worker->core->now_ns;
     it->has_better = has_better;
-    it->is_broken &= has_better;
-    if (it->is_broken ||
-        worker->core->now_ns < it->steady_ns + timeouts_ns(worker, HEARING_TIMEOUTS))
+    return worker->core->now_ns >= it->steady_ns + timeouts_ns(worker, HEARING_TIMEOUTS);
+}
+
+/* In either kind of cluster, a broken node hands over what it leads. */
+static void suspect_look(struct gf_worker *worker, uint16_t partition, bool leads)
+{
+    struct gf_repair *it = &worker->apply.repairs[partition];
+    bool has_heard = hearing_is_over(worker, partition, leads);
+
+    it->is_broken &= it->has_better;
+    if (it->is_broken || !has_heard)
         return;
-    it->is_broken = has_better;
-    if (has_better)
+    it->is_broken = it->has_better;
+    if (it->has_better)
         gf_log_line(GF_LOG_WARNING,
                     "cluster: partition %u waits for a node with a better copy. If none takes "
                     "over, remove the file differs-%u and restart this node",
@@ -529,16 +558,17 @@ static void suspect_look(struct gf_worker *worker, uint16_t partition, bool lead
         copy_keep(worker, partition);
 }
 
-/* No leader helps. The entry may have failed only on this node's memory, which its log mends. */
-static void hope_end(struct gf_worker *worker, uint16_t partition, bool leads)
+/* No leader has helped. The entry may have failed only on this node's memory, so its log comes
+ * next. With all keys and without a leader, it is a dissenter like any other. */
+static void hope_end(struct gf_worker *worker, uint16_t partition, bool follows)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
     bool lacks_keys = gf_repair_lacks_keys(worker, partition);
 
-    if (it->state == INCOMPLETE && lacks_keys && !it->is_rebuilt && leads) {
+    if (it->state == INCOMPLETE && lacks_keys && !it->is_rebuilt) {
         it->is_rebuilt = true;
         gf_replicas_rewind_group(worker->durable.replicas, partition);
-    } else if (it->state == INCOMPLETE && !lacks_keys && leads) {
+    } else if (it->state == INCOMPLETE && !lacks_keys && !follows) {
         dissent_begin(worker, partition);
     } else {
         broken_set(worker, partition);
@@ -561,7 +591,7 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
         it->hope_ns = now_ns; /* the keys may come further on */
     else if ((it->state == FAILED || it->state == INCOMPLETE) &&
              (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
-        hope_end(worker, partition, status->leads);
+        hope_end(worker, partition, status->follows);
 }
 
 /* It asks for no copy, because a leader of release 0.3.0 would send one without a vote. */
@@ -579,15 +609,23 @@ static void dissent_look(struct gf_worker *worker, uint16_t partition,
         suspect_look(worker, partition, status->leads);
 }
 
-static void doubt_look(struct gf_worker *worker, uint16_t partition, bool serves)
+/* The winners may fail at its last entries, and need its keys. So an outvoted leader keeps its data
+ * until one of them serves. If it is elected again and all of them complain, it serves again. */
+static void doubt_look(struct gf_worker *worker, uint16_t partition,
+                       const struct gf_refresh_status *status)
 {
     struct gf_repair *it = &worker->apply.repairs[partition];
     bool is_due = worker->core->now_ns >= it->rebuild_ns;
+    bool has_heard = hearing_is_over(worker, partition, status->leads && !status->serves);
 
-    it->is_broken = serves && !is_due;
-    worker->apply.must_resign |= serves && is_due;
-    if (!serves)
+    it->is_broken = status->serves && !is_due;
+    worker->apply.must_resign |= status->serves && is_due;
+    if (status->serves)
+        return;
+    if (it->cause != CAUSE_OUTVOTED || it->has_heir || (has_heard && it->has_better))
         gf_replicas_rewind_group(worker->durable.replicas, partition);
+    else if (has_heard)
+        state_set(worker, partition, SOUND);
 }
 
 /* After a tie, a leader's log has no verdict, and the digests there are of its former data. */
@@ -629,7 +667,7 @@ static void repair_look(struct gf_worker *worker, uint16_t partition)
     if (it->state == DISSENTING) {
         dissent_look(worker, partition, &status);
     } else if (it->state == DOUBTED) {
-        doubt_look(worker, partition, status.serves);
+        doubt_look(worker, partition, &status);
     } else if (it->state == REPLAYING) {
         replay_look(worker, partition, is_loaded);
     } else if (it->state == LOADING) {

@@ -43,6 +43,7 @@ void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t in
 /* gf_repair_doubt - this node serves the partition, and is to rebuild it. If it is outvoted, it
  * first tries to hand over. Otherwise it is deposed (gf_apply.must_resign). */
 void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvoted);
+void gf_repair_take_back_doubt(struct gf_worker *worker, uint16_t partition);
 
 /* For the replay of a DIGEST (scrub.h), which keeps the opinion, apart from its stance.
  *

@@ -286,24 +286,34 @@ static struct gf_digest_part step_log(const struct gf_scrub *scrub,
     return sum.next;
 }
 
-/* Of the keys from the walk up to `to`. `large`, if any, is the only one. false: it goes on. */
-static bool supply_log(struct gf_scrub *scrub, uint16_t partition, uint64_t to,
-                       const struct gf_object *large)
+static struct gf_supply_range range_of(const struct gf_scrub *scrub, uint16_t partition,
+                                       uint64_t to)
 {
-    struct gf_worker *worker = scrub->worker;
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core),
-                                       .db = scrub->walk.db};
-    const struct gf_supply_range range = {partition, seen.db, scrub->walk.cursor, to,
-                                          gf_dispute_wish(worker, partition)};
+    return (struct gf_supply_range){partition, scrub->walk.db, scrub->walk.cursor, to,
+                                    gf_dispute_wish(scrub->worker, partition)};
+}
 
-    if (range.wish == 0)
-        return true;
-    if (large && !gf_supply_large(worker, &range, large, &scrub->attempts))
-        return false;
-    if (large || gf_supply_values(worker, &range))
-        step_append(worker, partition, &seen,
+static void range_supply(const struct gf_scrub *scrub, uint16_t partition, uint64_t to)
+{
+    const struct gf_supply_range range = range_of(scrub, partition, to);
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(scrub->worker->core),
+                                       .db = range.db};
+
+    if (range.wish != 0 && gf_supply_values(scrub->worker, &range))
+        step_append(scrub->worker, partition, &seen,
                     (union step){.supplied = {.wish = range.wish, .from = range.from, .to = to}});
-    return true;
+}
+
+/* Returns false while pieces are left. No SUPPLIED follows: a copy that sets the key aside between
+ * two pieces has not got it. */
+static bool large_supply(struct gf_scrub *scrub, uint16_t partition, const struct gf_object *object)
+{
+    const struct gf_supply_range range = range_of(scrub, partition, scrub->walk.cursor + 1);
+
+    if (range.wish == 0 || gf_supply_large(scrub->worker, &range, object, &scrub->attempts))
+        return true;
+    gf_dispute_note_step(scrub->worker, partition, 0, false, false);
+    return false;
 }
 
 static bool has_work(const struct gf_scrub *scrub)
@@ -362,7 +372,7 @@ static bool part_log(struct gf_scrub *scrub, const struct gf_partition *partitio
     uint64_t from = scrub->walk.cursor;
 
     if (scrub->parts_left == 0) {
-        if (!supply_log(scrub, partition->id, from + 1, object))
+        if (!large_supply(scrub, partition->id, object))
             return true;
         scrub->part = gf_digest_first_part(object);
         scrub->parts_left = gf_digest_parts_max(&partition->context, object);
@@ -417,11 +427,12 @@ static uint64_t scrub_step(struct gf_scrub *scrub)
         partition_end(scrub); /* a new pass would void the opinions on the last one */
         return 1;
     }
-    if (gf_locks_is_away(&worker->locks, id))
+    if (gf_locks_is_away(&worker->locks, id) ||
+        (gf_dispute_wish(worker, id) != 0 && gf_supply_must_wait(worker, id)))
         return GF_DIGEST_COST_MAX;
     plan = plan_make(scrub, partition);
     if (plan.to > from) {
-        (void)supply_log(scrub, id, plan.to, NULL); /* only a large value goes on */
+        range_supply(scrub, id, plan.to);
         (void)step_log(scrub, partition, (union step){.from = from, .to = plan.to});
         walk_move(scrub, plan.to);
         return plan.cost;

@@ -34,15 +34,21 @@ static uint64_t hash_of(const struct gf_worker *worker, const struct gf_object *
     return gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object));
 }
 
-/* Whoever begins to read at a rewrite that is held up would take the value, but miss its later
- * commands. */
+/* A rewrite that is held up must begin again. Otherwise a replay from its beginning would take a
+ * value that the walk has not reached, and pass over the commands on it. */
 static void values_end(struct gf_worker *worker, uint16_t partition)
 {
     gf_compact_restart(worker, partition);
     gf_journal_end_if_long(worker->durable.journal, partition);
 }
 
-/* The pass has read all cold values of the range, but for those that are about to expire. */
+/* A rewrite that begins again logs the libraries, so none may be staged. */
+bool gf_supply_must_wait(const struct gf_worker *worker, uint16_t partition)
+{
+    return partition == GF_LIBRARIES_PARTITION && (worker->attention & GF_ATTENTION_LIBRARIES);
+}
+
+/* The pass has not read cold values that are about to expire. Their range waits for the next. */
 static bool value_visit(void *context, struct gf_object *object)
 {
     struct visit *visit = context;

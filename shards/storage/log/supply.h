@@ -9,7 +9,8 @@
  *     leader     in its next pass (scrub.h), for each range of keys:  values  SUPPLIED  DIGEST
  *     follower   takes the values that it lacks. What is still aside at SUPPLIED does not exist
  *
- * The values are steps of a rewrite, which a copy passes over if it has their key.
+ * The values are steps of a rewrite, which a copy passes over if it has their key. SUPPLIED is a
+ * DIGEST of no keys, with the wish and the range.
  */
 #pragma once
 
@@ -30,6 +31,9 @@ struct gf_supply_range {
 };
 
 /* ---- on a leader ----------------------------------------------------------------------------- */
+
+/* gf_supply_must_wait - no value of that partition may be logged now. */
+bool gf_supply_must_wait(const struct gf_worker *worker, uint16_t partition);
 
 /* gf_supply_values - logs the values of the range, whole. false: one is missing. */
 bool gf_supply_values(struct gf_worker *worker, const struct gf_supply_range *range);

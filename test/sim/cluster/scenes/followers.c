@@ -1,6 +1,7 @@
 /* Scenes with followers that differ from their leader, or have missed something. */
 #include "shards/base/partitions/partition.h"
 #include "shards/storage/log/dispute.h"
+#include "shards/storage/log/repair.h"
 #include "shards/storage/log/scrub.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
@@ -46,6 +47,19 @@ static void memory_damage(struct sim_member *member, uint16_t partition)
     gf_core_enter(NULL);
 }
 
+/* The winners fail at one more entry, while the outvoted leader is about to hand over. */
+static void push_after_verdict(struct sim_member *leader, const struct sim_key *key)
+{
+    struct sim_probe probe;
+
+    sim_probe_open(&probe, leader);
+    SIM_RUN_UNTIL(leader->cluster, SIM_STAGE_PATIENCE,
+                  !gf_repair_is_sound(sim_stage_owner(leader, key->partition), key->partition));
+    sim_probe_send(&probe, "RPUSH %slate 1", key->name);
+    (void)sim_probe_wait(&probe, SIM_STAGE_PATIENCE); /* an heir would refuse it */
+    sim_probe_close(&probe);
+}
+
 /* The leader loses a partition's keys from memory, and is asked for a rewrite while the copies
  * vote. A follower may be damaged alike, or be down. The leader may crash, or have rewritten its
  * loss into all logs. Its loss may show in an entry that no good copy can apply. */
@@ -58,7 +72,7 @@ void sim_scene_outvote(struct sim_member *leader)
     bool fails_entry = twist < 3 && sim_below(cluster->world, 2) == 0;
 
     sim_ask(cluster, "SET %s 1", key.name);
-    sim_ask(cluster, "SET %slist 1", key.name);
+    sim_ask(cluster, "MSET %slist 1 %slate 1", key.name, key.name);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_data(cluster));
     sim_stage_rewrite(leader, key.partition); /* so that none falls due by chance */
     sim_cluster_run(cluster, 4 * cluster->timeout_ns);
@@ -79,6 +93,8 @@ void sim_scene_outvote(struct sim_member *leader)
     gf_core_enter(NULL);
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE,
                   gf_dispute_is_open(sim_stage_owner(leader, key.partition), key.partition));
+    if (fails_entry && twist == 0 && cluster->witnesses == 0)
+        push_after_verdict(leader, &key);
     sim_stage_rewrite(leader, key.partition);
     sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
     if (twist == 3)
