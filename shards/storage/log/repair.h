@@ -1,15 +1,15 @@
 /* Replaces a partition whose data is wrong on this node: from its log, or by a copy from its
  * leader.
  *
- *     SOUND --> DOUBTED -----> REPLAYING --> SOUND     a leader has not won a dispute (dispute.h)
+ *     SOUND <-> DOUBTED -----> REPLAYING --> SOUND     a leader has not won a dispute (dispute.h)
  *       |                      ^  |
  *       +-----> DISSENTING ----'<-'                    a digest differs, and no verdict comes
- *       |         ^  |  '------------------> SOUND     it wins, or a later pass agrees
- *       +--> INCOMPLETE |                              an entry fails: see supply.h
- *       |         |     v
- *       +---------|-> SUSPECT --+--> REWOUND --> LOADING --> SOUND
- *       |         '-------------+    the leader has rewritten the partition behind the bad entry
- *       '-----------> FAILED ---'    (raft/refresh.h)
+ *       |        ^    |  '-----------------> SOUND     it wins, or a later pass agrees
+ *       +-> INCOMPLETE|                                an entry fails, until it can vote (supply.h)
+ *       |        |    v
+ *       +--------|-> SUSPECT --+--> REWOUND --> LOADING --> SOUND
+ *       |        '-------------+     the leader has rewritten the partition behind the bad entry
+ *       '----------> FAILED ---'     (raft/refresh.h)
  *
  * A DISSENTING or SUSPECT partition can be elected, because its log may be the longest. But it is
  * not served. If all connected copies are wrong too, it becomes KEPT, and SOUND once it has
@@ -43,6 +43,8 @@ void gf_repair_suspect(struct gf_worker *worker, uint16_t partition, uint64_t in
 /* gf_repair_doubt - this node serves the partition, and is to rebuild it. If it is outvoted, it
  * first tries to hand over. Otherwise it is deposed (gf_apply.must_resign). */
 void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvoted);
+
+/* gf_repair_take_back_doubt - it still serves, and the others need its keys. */
 void gf_repair_take_back_doubt(struct gf_worker *worker, uint16_t partition);
 
 /* For the replay of a DIGEST (scrub.h), which keeps the opinion, apart from its stance.
@@ -74,7 +76,7 @@ bool gf_repair_bars_serving(const struct gf_worker *worker, uint16_t partition);
 bool gf_repair_bars_any(const struct gf_worker *worker);
 
 /* gf_repair_rebuilds_any - a partition of this core is being rebuilt from its log, or soon will be.
- * Unlike the wait for a verdict or a copy, that ends without room on any disk. */
+ * Unlike the wait for a verdict or a copy, that needs no room for a rewrite. */
 bool gf_repair_rebuilds_any(const struct gf_worker *worker);
 
 /* gf_repair_awaits_copy - of a partition that this core holds, and does not serve. */
