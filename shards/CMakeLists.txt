@@ -607,6 +607,7 @@ gf_library(shards
   base/partitions/scan_space.c
   base/partitions/slot.c
   base/partitions/source_clock.c
+  base/partitions/untouched.c
 
   base/settings/command_names.c
   base/settings/slot_metrics.c

@@ -313,6 +313,7 @@ static void worker_take_partitions(struct gf_worker *worker)
     worker->space.given = worker->owned;
     worker->space.given_count = worker->owned_count;
     worker->space.events = &worker->events;
+    worker->space.untouched = &worker->slicing.untouched;
     worker->events.hidden_first = (uint32_t)worker->settings.databases;
 }
 

@@ -1,4 +1,4 @@
-/* One run of a command on its partitions. requests/ fills it in, and log/ records it. */
+/* One run of a command on its partitions. requests/execute.h makes it, and log/ records it. */
 #pragma once
 
 #include <stdbool.h>
@@ -6,6 +6,7 @@
 
 #include "core/random.h"
 #include "modules/module.h"
+#include "shards/base/partitions/caller.h"
 
 struct gf_slice;
 struct gf_staged_entry;
@@ -14,23 +15,19 @@ struct gf_staged_entry;
 
 /* What one run of a command needs, wherever it runs. */
 struct gf_run {
+    struct gf_caller caller;
     const struct gf_command *command;
     const struct gf_bytes *words;
     uint32_t words_count;
-    uint32_t db;
     uint32_t partition;     /* of the first key; GF_NO_PARTITION without */
     uint64_t key_hash;      /* of the first key; ignored without keys   */
     struct gf_space *space; /* where it finds its keys                  */
     struct gf_reply *reply;
-    uint64_t client;           /* CLIENT ID of who asked for it            */
     uint64_t now_ms;           /* of its transaction; 0: the core's. A slice has its own */
     bool in_script;            /* only with a slice */
-    bool no_touch;             /* CLIENT NO-TOUCH: keys' access times and counts stay */
-    bool imports;              /* CLIENT IMPORT-SOURCE */
-    uint32_t tracker;          /* 1 + core of a client that caches what it reads; 0 = not     */
-    bool one_core;             /* a walk over all keys goes through this core's only          */
     bool admitted;             /* of a transaction: memory was checked for               */
     bool part;                 /* of a split command: its coordinator checked memory and counts */
+    bool is_probe;             /* it looks ahead or again: no use, hit, miss or error counts */
     bool is_untimed;           /* a part that is not worth two readings of the clock */
     struct gf_worker *visitor; /* that has taken this core, and counts the command; or NULL */
     struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not                 */

@@ -130,6 +130,8 @@ static struct gf_keyspace *space_find(struct gf_space *base, uint32_t db, struct
     uint32_t id = gf_router_partition(space->router, key);
 
     GF_ASSERT(space->partitions[id]->owner == space->core);
+    if (GF_UNLIKELY(space->untouched && space->untouched->marks))
+        gf_untouched_add(space->untouched, &space->partitions[id]->context);
     return gf_partition_keyspace(space->partitions[id], db);
 }
 

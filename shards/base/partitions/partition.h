@@ -15,6 +15,7 @@
 #include "modules/module.h"
 #include "modules/strict.h"
 #include "shards/base/partitions/key_table.h"
+#include "shards/base/partitions/untouched.h"
 #include "shards/base/settings/destinations.h"
 
 struct gf_event_bus;
@@ -93,9 +94,10 @@ struct gf_partition_space {
     struct gf_partition *const *partitions; /* all of the node by id; borrowed           */
     const uint16_t *given;                  /* ids it may walk with `at`, ascending      */
     uint32_t given_count;
-    uint16_t core;               /* core the command runs on                  */
-    bool one_core;               /* `walk` goes through that core's only      */
-    struct gf_event_bus *events; /* told of whole databases; NULL: nobody is  */
+    uint16_t core;                        /* core the command runs on                  */
+    bool one_core;                        /* `walk` goes through that core's only      */
+    struct gf_event_bus *events;          /* told of whole databases; NULL: nobody is  */
+    const struct gf_untouched *untouched; /* that core's; borrowed; or NULL */
 };
 
 /* gf_partition_space_init - a space on `core` that finds any key whose partition `core` owns.

@@ -50,7 +50,7 @@ void gf_stats_count_error(struct gf_worker *worker, enum gf_message_id failure)
         gf_obstacle_note_error(worker, gf_bytes_of(gf_message_text(failure)));
 }
 
-void gf_stats_count_script_error(struct gf_worker *worker, struct gf_bytes text)
+void gf_stats_count_error_text(struct gf_worker *worker, struct gf_bytes text)
 {
     struct gf_stats *stats = &worker->stats;
 

@@ -85,6 +85,9 @@ struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
 /* gf_stats_count_error - a client was answered this error; GF_MSG_NONE: it is not known which. */
 void gf_stats_count_error(struct gf_worker *worker, enum gf_message_id failure);
 
+/* gf_stats_count_error_text - the same for one that begins with `text`, as a script's. */
+void gf_stats_count_error_text(struct gf_worker *worker, struct gf_bytes text);
+
 /* gf_stats_sample - at every tick of a core: feeds its rates and stopwatches. */
 void gf_stats_sample(struct gf_worker *worker);
 
@@ -96,6 +99,3 @@ void gf_stats_saved(struct gf_worker *worker);
 
 /* gf_stats_reset - CONFIG RESETSTAT, on this core. */
 void gf_stats_reset(struct gf_worker *worker);
-
-/* gf_stats_count_script_error - a script has ended with an error that begins with `text`. */
-void gf_stats_count_script_error(struct gf_worker *worker, struct gf_bytes text);

@@ -182,7 +182,7 @@ void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
         gf_call_reply_with(call, reply);
         return;
     }
-    gf_reply_init(&to, call->reply, call->resp);
+    gf_reply_init(&to, call->reply, call->caller.resp);
     if (refusals[result].why)
         gf_reply_error_explain(&to, GF_MSG_OFFICE_FAILED, call->command->name,
                                refusals[result].why);

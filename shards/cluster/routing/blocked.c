@@ -88,8 +88,6 @@ static struct gf_request *request_add(struct gf_conn *conn, const struct gf_comm
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
     request->command = command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     request->owner = conn->worker->core->id;
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
@@ -240,7 +238,7 @@ static void time_out(const struct gf_call *call)
 {
     struct gf_reply reply;
 
-    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_init(&reply, call->reply, call->caller.resp);
     gf_reply_null_array(&reply);
 }
 
@@ -366,7 +364,7 @@ static void attempt_start(struct gf_blocked *blocked)
     blocked->is_woken = false;
     blocked->plug = request_add(conn, blocked->command);
     gf_request_retire(conn->worker, blocked->plug);
-    request->tracks = blocked->terms.flags & GF_CIRCUIT_TRACKS;
+    request->caller.tracks = blocked->terms.flags & GF_CIRCUIT_TRACKS;
     gf_request_retire(conn->worker, request);
     gf_request_start(conn->worker, request);
 }
@@ -567,7 +565,7 @@ bool gf_blocked_send_away(struct gf_waiter *waiter)
     blocked->since_us = blocked->terms.waited_since_us = waiter->since_us;
     blocked->discard = request->discard;
     conn->upstream_state = GF_STATE_BLOCKED;
-    blocked->terms.flags |= request->tracks ? GF_CIRCUIT_TRACKS : 0;
+    blocked->terms.flags |= request->caller.tracks ? GF_CIRCUIT_TRACKS : 0;
     rest(blocked, 0);
     return true;
 }

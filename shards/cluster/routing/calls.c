@@ -98,7 +98,7 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
     }
     for (uint32_t i = 0; i < keys_count; i++)
         places[round->count + i] = places[key_parties[i]->index];
-    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    gf_caller_reply(&call->caller, &reply, call->reply);
     if (is_whole && input.replies_count > 0)
         gf_merge(&reply, &input);
     for (uint32_t i = 0; i < round->count; i++)
@@ -219,10 +219,13 @@ static bool needs_all_keys(const struct gf_call *call)
     return (call->command->flags & GF_ALL_KEYS) || has_cursor(call);
 }
 
-/* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. */
+/* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. A read on a
+ * core's port runs on that core's node. */
 static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
 {
     struct gf_worker *worker = c->batch->hold.worker;
+    bool is_own = gf_caller_walks_one_core(&call->caller, call->command);
+    bool has_one_stop = is_own || has_cursor(call);
     uint32_t partition = 0;
     struct gf_party *scanner = NULL;
 
@@ -238,15 +241,16 @@ static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
         uint16_t node = party == c->own ? worker->directory->self : party->node;
 
         party->is_asked = party == c->own || (party->has_begun && !party->is_token);
-        if (party->is_asked && node == worker->directory->map.partitions[partition].owner)
+        if (party->is_asked &&
+            node == (is_own ? worker->directory->self
+                            : worker->directory->map.partitions[partition].owner))
             scanner = party;
-        if (party->is_asked && !has_cursor(call))
+        if (party->is_asked && !has_one_stop)
             gf_coordinator_send(c, party, call, call->words, call->words_count);
     }
-    if (has_cursor(call) && scanner)
+    if (has_one_stop && scanner)
         run_on_party(c, scanner, call);
-    else if (has_cursor(call) || !gf_coordinator_await(c) ||
-             !gf_calls_merge(&c->round, call, NULL, 0))
+    else if (has_one_stop || !gf_coordinator_await(c) || !gf_calls_merge(&c->round, call, NULL, 0))
         (void)gf_coordinator_fail(c, GF_TXN_LOST);
 }
 

@@ -68,6 +68,14 @@ struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_
     return found ? c->round.parties[found->declared_by] : NULL;
 }
 
+static uint32_t mode_of(const struct gf_worker *worker, const struct gf_call *call)
+{
+    bool is_probe = call->is_probe && gf_view_has_version(&worker->view, GF_CALL_PROBE_VERSION);
+
+    return call->caller.resp | (is_probe ? GF_CALL_PROBE : 0u) |
+           (gf_caller_walks_one_core(&call->caller, call->command) ? GF_CALL_ONE_CORE : 0u);
+}
+
 struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_party *party,
                                           const struct gf_call *call, uint32_t words_count)
 {
@@ -80,8 +88,8 @@ struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_pa
     out = gf_party_request(party);
     gf_resp_put_header(out, '*', 3 + words_count);
     gf_resp_put_word(out, call->in_script ? GF_BYTES("@script-call") : GF_BYTES("@call"));
-    gf_resp_put_number(out, call->db);
-    gf_resp_put_number(out, call->resp);
+    gf_resp_put_number(out, call->caller.db);
+    gf_resp_put_number(out, mode_of(c->batch->hold.worker, call));
     c->has_written |= (call->command->flags & GF_WRITE) != 0;
     c->is_admitted |=
         (call->command->flags & GF_WRITE) && !gf_command_is_strict_read(call->command);
@@ -150,6 +158,15 @@ struct gf_bytes gf_coordinator_call(struct gf_coordinator *c, struct gf_bytes ke
     gf_coordinator_send(c, party, call, words, count);
     (void)gf_coordinator_await(c);
     return gf_coordinator_reply(c, party);
+}
+
+struct gf_bytes gf_coordinator_probe(struct gf_coordinator *c, const struct gf_call *call,
+                                     const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_call probe = *call;
+
+    probe.is_probe = true;
+    return gf_coordinator_call(c, words[1], &probe, words, count);
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */
@@ -581,7 +598,7 @@ static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job
 {
     struct gf_reply reply;
 
-    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    gf_reply_init(&reply, &job->request->reply, job->request->caller.resp);
     c->needs_room = job->transaction->flags & GF_GROWS;
     if (!gf_watches_lock(c, job))
         return c->failure == GF_TXN_NO_MEMORY ? exec_refuse_for_room(c, &reply) : c->failure;

@@ -84,5 +84,9 @@ struct gf_bytes gf_coordinator_call(struct gf_coordinator *c, struct gf_bytes ke
                                     const struct gf_call *call, const struct gf_bytes *words,
                                     uint32_t count);
 
+/* gf_coordinator_probe - the same for a look at the key `words[1]`, which is no use of it. */
+struct gf_bytes gf_coordinator_probe(struct gf_coordinator *c, const struct gf_call *call,
+                                     const struct gf_bytes *words, uint32_t count);
+
 /* gf_coordinator_release - ends all participants but the token's, and undoes their writes. */
 void gf_coordinator_release(struct gf_coordinator *c);

@@ -6,13 +6,14 @@
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/stats/stats.h"
 #include "shards/cluster/ownership/parcel.h"
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/steps.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/execution/requests/execute.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
-#include "shards/storage/hints/linked_key.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
@@ -37,10 +38,13 @@ struct copies {
     struct gf_events events;
     struct gf_coordinator *c;
     const struct gf_call *call;
-    bool fetches;      /* otherwise all keys are missing */
-    bool has_values;   /* some key has not been missing */
-    uint64_t now_ms;   /* of the command */
-    struct gf_exec *x; /* while the command runs; or NULL */
+    bool fetches;    /* otherwise all keys are missing */
+    bool has_values; /* some key has not been missing */
+    uint64_t now_ms; /* of the command */
+    struct gf_apart apart;
+    struct gf_run run;
+    struct gf_reply reply;
+    struct gf_reply_budget answer; /* the bytes of `reply` */
     struct gf_keyspace_context context;
     struct gf_keyspace **databases; /* owned */
     struct gf_key_table table;
@@ -97,9 +101,9 @@ static void reader_note(struct copies *copies, uint32_t db, struct gf_bytes key)
     struct gf_call call = *copies->call;
     struct gf_bytes words[] = {GF_BYTES("TYPE"), key};
 
-    call.db = db;
-    if (copies->c->batch->job->request->tracks && (call.command->flags & GF_READ))
-        (void)gf_coordinator_call(copies->c, key, &call, words, GF_COUNT(words));
+    call.caller.db = db;
+    if (call.caller.tracks && (call.command->flags & GF_READ))
+        (void)gf_coordinator_probe(copies->c, &call, words, GF_COUNT(words));
 }
 
 static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key, bool is_piece)
@@ -131,8 +135,7 @@ static void clock_follow(struct copies *copies, uint64_t owner_ms)
         return;
     copies->has_values = true;
     copies->now_ms = owner_ms;
-    if (copies->x)
-        copies->x->now_ms = owner_ms;
+    copies->apart.x.now_ms = owner_ms;
 }
 
 /* Without values on disk, the memory of their nodes bounds the copies. */
@@ -251,11 +254,11 @@ static void copies_fetch_named(struct copies *copies, const struct gf_keys *keys
         bool is_new;
 
         wanted[count] = call->words[keys->indexes[i]];
-        (void)copy_find(copies, call->db, wanted[count], &is_new);
+        (void)copy_find(copies, call->caller.db, wanted[count], &is_new);
         count += is_new;
         if (count < FETCHES_MAX && i + 1 < keys->count)
             continue;
-        copies_fetch(copies, call->db, wanted, count);
+        copies_fetch(copies, call->caller.db, wanted, count);
         count = 0;
     }
 }
@@ -351,6 +354,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
         .context = {.types = gf_registry_types(worker->plugins->registry),
                     .hash_seed = worker->server->hash_seed,
                     .lfu = real->lfu,
+                    .untouched = true, /* @get has counted the use */
                     .hits = real->hits,
                     .lfu_log_factor = real->lfu_log_factor,
                     .lfu_decay_min = real->lfu_decay_min},
@@ -379,95 +383,97 @@ static void copies_deinit(struct copies *copies)
     }
     gf_free(GF_MEMORY_OTHER, (void *)copies->databases);
     gf_buf_deinit(&copies->error);
+    gf_chain_clear(&copies->answer.chain);
     if (limit != 0 && copies->size > (int64_t)(limit / PURGE_PART))
         gf_memory_purge();
     copies_book(copies, -copies->size);
 }
 
 /* The command's pace is its hold's, so that it pauses like one on real keys. */
-struct paced_exec {
-    struct gf_exec x;
-    struct gf_hold *hold;
-};
-
 static void exec_pause(struct gf_pace *pace)
 {
-    struct gf_hold *hold = gf_container(pace, struct paced_exec, x.pace)->hold;
+    struct gf_hold *hold = &gf_container(pace, struct copies, apart.x.pace)->c->batch->hold;
 
     if (gf_slice_is_over(&hold->slice))
         gf_hold_yield(hold, 0);
     gf_slice_wind(hold->worker, pace);
 }
 
-static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_chain *chain)
+/* The reply is built beside the call's, because a node may still refuse a key. */
+static bool answer_may_grow(struct gf_reply_budget *answer, size_t size)
+{
+    const struct copies *copies = gf_container(answer, struct copies, answer);
+    const struct gf_call *call = copies->call;
+    struct gf_reply_budget *outer;
+
+    size += gf_chain_size(call->reply);
+    if (call->caller.budget != GF_BUDGET_CHAIN)
+        return gf_conn_may_buffer(copies->c->batch->hold.worker->core, call->caller.budget, size);
+    outer = gf_container(call->reply, struct gf_reply_budget, chain);
+    return outer->allows(outer, size);
+}
+
+static void command_run(struct copies *copies, struct gf_wait *wait)
 {
     const struct gf_call *call = copies->call;
-    struct gf_hold *hold = &copies->c->batch->hold;
-    struct gf_worker *worker = hold->worker;
-    struct gf_bytes key = GF_BYTES("");
-    struct gf_reply reply;
-    struct gf_args args;
-    uint32_t first;
-    struct paced_exec paced = {
-        .x = {.args = &args,
-              .reply = &reply,
-              .now_ms = copies->now_ms,
-              .seed = gf_worker_seed(worker),
-              .db = call->db,
-              .space = &copies->space,
-              .command = call->command,
-              .limits = &worker->limits,
-              .registry = worker->plugins->registry,
-              .events = &copies->events,
-              .wait = wait,
-              .in_script = call->in_script,
-              .pace.pause = exec_pause,
-              .at_once = UINT32_MAX},
-        .hold = hold,
-    };
+    struct gf_worker *worker = copies->c->batch->hold.worker;
+    struct gf_run *run = &copies->run;
 
-    copies->x = &paced.x;
-    if (gf_command_keys(call->command, call->words, call->words_count, &first, 1) > 0)
-        key = call->words[first];
-    paced.x.keyspace = space_find(&copies->space, call->db, key);
-    paced.x.key_hash = gf_keyspace_hash(copies->context.hash_seed, key);
-    gf_args_init(&args, call->words, call->words_count);
-    gf_reply_init(&reply, chain, call->resp);
-    gf_slice_wind(worker, &paced.x.pace);
-    if (!gf_linked_key_refuses(worker, &paced.x, false))
-        call->command->run(&paced.x);
-    copies->x = NULL;
+    *run = gf_run_of(worker, &call->caller, call->command, call->words, call->words_count,
+                     &copies->reply);
+    run->caller.budget = GF_BUDGET_CHAIN;
+    run->space = &copies->space;
+    run->now_ms = copies->now_ms;
+    run->in_script = call->in_script;
+    run->wait = wait;
+    copies->answer.allows = answer_may_grow;
+    copies->apart = (struct gf_apart){.events = &copies->events, .pause = exec_pause};
+    gf_caller_reply(&run->caller, &copies->reply, &copies->answer.chain);
+    gf_run_apart(worker, run, &copies->apart);
 }
 
 void gf_copies_rehearse(struct gf_coordinator *c, const struct gf_call *call, struct gf_wait *wait,
                         struct gf_buf *ret_reply)
 {
-    struct gf_chain chain = {0};
     struct copies copies;
 
     copies_init(&copies, c, call);
-    command_run(&copies, wait, &chain);
-    gf_buf_take_chain(ret_reply, &chain);
+    command_run(&copies, wait);
+    if (copies.reply.failed)
+        gf_run_count(c->batch->hold.worker, &copies.run, &copies.apart);
+    gf_buf_take_chain(ret_reply, &copies.answer.chain);
     copies_deinit(&copies);
+}
+
+static void answer_count(const struct copies *copies)
+{
+    struct gf_worker *worker = copies->c->batch->hold.worker;
+
+    if (copies->error.size == 0) {
+        gf_run_count(worker, &copies->run, &copies->apart);
+        return;
+    }
+    gf_timing_book(worker, copies->call->command, 0);
+    gf_worker_stats_of(worker, copies->call->command)->failed++;
+    gf_stats_count_error_text(worker, gf_resp_error_text(gf_buf_bytes(&copies->error)));
 }
 
 void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const struct gf_keys *keys)
 {
-    struct gf_chain chain = {0};
     struct copies copies;
 
     copies_init(&copies, c, call);
     copies.fetches = true;
     copies_fetch_named(&copies, keys);
     if (copies.error.size == 0 && c->failure == GF_TXN_GO)
-        command_run(&copies, c->wait, &chain);
+        command_run(&copies, c->wait);
     if (copies.error.size == 0)
         copies_put(&copies);
     if (copies.error.size > 0)
         gf_call_reply_with(call, gf_buf_bytes(&copies.error));
     else
-        gf_chain_splice(call->reply, &chain);
-    gf_chain_clear(&chain);
-    gf_timing_book(c->batch->hold.worker, call->command, 0);
+        gf_chain_splice(call->reply, &copies.answer.chain);
+    if (c->failure == GF_TXN_GO)
+        answer_count(&copies);
     copies_deinit(&copies);
 }

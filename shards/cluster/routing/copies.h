@@ -12,7 +12,8 @@
 void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call,
                    const struct gf_keys *keys);
 
-/* gf_copies_rehearse - runs the command as if no key existed, which checks its words.
+/* gf_copies_rehearse - runs the command as if no key existed, which checks its words. An error
+ * enters the statistics.
  *
  * wait       as gf_exec.wait; or NULL
  * ret_reply  gets its reply, unless it waits

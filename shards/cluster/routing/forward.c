@@ -167,8 +167,6 @@ struct gf_request *gf_forward_enqueue(struct gf_conn *conn, const struct gf_comm
 {
     struct gf_request *request = request_create(conn, command, words, count);
 
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     gf_request_retire(conn->worker, request);
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
@@ -225,7 +223,7 @@ static void bounced_send(struct gf_remote *remote)
         if (request->answered || request->generation != 0 || request->state != GF_REQUEST_WAITING)
             continue;
         if (!leg) {
-            terms.flags |= request->tracks ? GF_CIRCUIT_TRACKS : 0;
+            terms.flags |= request->caller.tracks ? GF_CIRCUIT_TRACKS : 0;
             leg = leg_create(remote, gf_relay_to_self(conn->worker), &terms, GF_NO_NODE);
         }
         leg_send(leg, request);

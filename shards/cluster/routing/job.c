@@ -14,8 +14,6 @@ static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *
     struct gf_job *job;
 
     request->command = command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     request->owner = conn->worker->core->id;
     job = gf_job_create(request, 0);
     job->run = run;
@@ -35,8 +33,8 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
 
     if (!gf_spread_job_runs_here(command))
         request->passed_ns = conn->worker->core->now_ns;
-    if (command->flags & GF_NO_TOUCH)
-        request->no_touch = true; /* the copies that it fetches from other nodes are no uses */
+    if (command->flags & GF_NO_TOUCH) /* the copies that it fetches from other nodes are no uses */
+        request->caller.no_touch = true;
     gf_request_keep_words(request, words, count);
     gf_request_retire(conn->worker, request);
     gf_list_push_back(&conn->requests, &request->link);
@@ -69,6 +67,6 @@ void gf_call_reply_with(const struct gf_call *call, struct gf_bytes reply)
 {
     struct gf_reply to;
 
-    gf_reply_init_budgeted(&to, call->reply, call->resp, call->budget);
+    gf_caller_reply(&call->caller, &to, call->reply);
     gf_reply_raw(&to, reply, 1);
 }

@@ -383,7 +383,10 @@ static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)
     if (c->own && !gf_directory_lets_use_all(worker, c->batch->job->request->generation))
         return BOUNCED;
     for (uint16_t node = 0; node < map->nodes_count; node++) {
-        if (gf_cluster_map_owned(map, node) > 0 && !(c->own && node == worker->directory->self))
+        bool is_self = node == worker->directory->self;
+        bool answers_core_port = is_self && c->batch->job->request->caller.one_core;
+
+        if ((gf_cluster_map_owned(map, node) > 0 || answers_core_port) && !(c->own && is_self))
             lock_send(c, party_of_node(c, node), mode);
     }
     for (uint32_t id = 0; id < map->partitions_count && mode == GF_LOCK_ALL; id++) {

@@ -279,7 +279,7 @@ static bool prepare_step(struct gf_node_participant *p)
 static struct gf_bytes commit_answer(const struct gf_node_participant *p)
 {
     struct gf_server *server = p->batch->hold.worker->server;
-    uint64_t client = p->batch->job->request->client;
+    uint64_t client = p->batch->job->request->caller.client;
 
     if (p->words_count < 3)
         gf_bulk_set(server, client, GF_BULK_FORCED);

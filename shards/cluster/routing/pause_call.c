@@ -116,7 +116,7 @@ void gf_pause_call_share(struct gf_batch *batch, const struct gf_call *call,
         error = GF_MSG_NOT_SHARED;
     else if (!ends && !batch->job->transaction) /* see gf_pause_call_delay_exec */
         error = writes_await(batch);
-    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    gf_caller_reply(&call->caller, &reply, call->reply);
     if (error == GF_MSG_NONE)
         gf_reply_ok(&reply);
     else

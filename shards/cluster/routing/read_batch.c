@@ -202,22 +202,17 @@ static bool reply_may_grow(struct gf_reply_budget *budget, size_t size)
 static bool part_run(struct reading *r, const struct part *part, struct gf_reply_budget *budget)
 {
     struct gf_reply reply;
-    struct gf_run run = {
-        .command = part->command,
-        .words = r->words + part->first - 1,
-        .words_count = part->keys_count + 1,
-        .db = part->db,
-        .partition = r->partitions[part->first],
-        .key_hash = r->hashes[part->first],
-        .space = &r->worker->space.space,
-        .reply = &reply,
-        .no_touch = part->flags & GF_READ_NO_TOUCH,
-        .part = part->flags & GF_READ_REPEATED,      /* it is no further call ... */
-        .postponed = part->flags & GF_READ_REPEATED, /* ... and has no further hits or misses */
-    };
+    const struct gf_caller caller = {.db = part->db,
+                                     .resp = part->flags & GF_READ_RESP3 ? 3 : 2,
+                                     .budget = GF_BUDGET_CHAIN,
+                                     .no_touch = part->flags & GF_READ_NO_TOUCH};
+    struct gf_run run = gf_run_of(r->worker, &caller, part->command, r->words + part->first - 1,
+                                  part->keys_count + 1, &reply);
 
-    gf_reply_init_budgeted(&reply, &budget->chain, part->flags & GF_READ_RESP3 ? 3 : 2,
-                           GF_BUDGET_CHAIN);
+    run.partition = r->partitions[part->first];
+    run.key_hash = r->hashes[part->first];
+    run.part = run.is_probe = part->flags & GF_READ_REPEATED;
+    gf_caller_reply(&caller, &reply, &budget->chain);
     gf_run_command(r->worker, &run);
     gf_request_wait_for(r->request, run.position);
     return run.failure == GF_MSG_NONE && !gf_chain_is_cut(&budget->chain);

@@ -130,7 +130,7 @@ static void part_begin(const struct gf_read_part *part)
     const struct gf_read *read = part->read;
     struct gf_saver saver = {.chain = &part->trip->bytes};
 
-    gf_save_u64(&saver, read->request->db);
+    gf_save_u64(&saver, read->request->caller.db);
     gf_save_u64(&saver, read->flags | (part->is_counted ? GF_READ_REPEATED : 0));
     gf_save_u64(&saver, read->lock_us);
     gf_save_u64(&saver, part->keys_count + 1);
@@ -363,7 +363,7 @@ bool gf_read_merge(struct gf_read *read)
         part->at += size;
         sum += number;
     }
-    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &request->reply);
     if (is_sum) {
         gf_reply_int(&reply, (int64_t)sum);
         return true;

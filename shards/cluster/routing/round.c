@@ -242,17 +242,17 @@ void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
 
     /* GF_BULK_OPEN would let such a connection acknowledge an earlier bulk write. */
     if (batch->job->conn && batch->job->conn->session.is_circuit)
-        gf_bulk_set(batch->hold.worker->server, request->client, GF_BULK_FORCED);
+        gf_bulk_set(batch->hold.worker->server, request->caller.client, GF_BULK_FORCED);
     *round = (struct gf_round_of_nodes){
         .hold = &batch->hold,
-        .terms = {.client = request->client,
+        .terms = {.client = request->caller.client,
                   .user =
                       GF_USER_IS_SOURCE(batch->job->user) ? batch->job->user : GF_USER_UNCHECKED,
-                  .db = request->db,
-                  .flags = (request->resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
-                           (request->no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |
-                           (request->imports ? GF_CIRCUIT_IMPORTS : 0) |
-                           (request->tracks ? GF_CIRCUIT_TRACKS : 0)},
+                  .db = request->caller.db,
+                  .flags = (request->caller.resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
+                           (request->caller.no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |
+                           (request->caller.imports ? GF_CIRCUIT_IMPORTS : 0) |
+                           (request->caller.tracks ? GF_CIRCUIT_TRACKS : 0)},
         .patience.fired = patience_fired,
         .probe.fired = probe_fired,
     };

@@ -4,8 +4,10 @@
 #include "core/alloc.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/base/stats/stats.h"
 #include "shards/cluster/routing/calls.h"
 #include "shards/cluster/routing/copies.h"
+#include "shards/cluster/routing/steps.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
@@ -26,6 +28,19 @@ static struct gf_bytes ask(const struct sequence *s, const char *name, struct gf
     return gf_coordinator_call(s->c, key, s->call, words, element ? 3 : 2);
 }
 
+/* Its error is the sequence's answer. */
+static struct gf_bytes probe(const struct sequence *s, const char *name, struct gf_bytes key,
+                             const struct gf_bytes *element)
+{
+    struct gf_bytes words[] = {gf_bytes_of(name), key, element ? *element : key};
+    struct gf_bytes reply = gf_coordinator_probe(s->c, s->call, words, element ? 3 : 2);
+    struct gf_worker *worker = s->c->batch->hold.worker;
+
+    if (gf_resp_is(reply, '-') && gf_view_has_version(&worker->view, GF_CALL_PROBE_VERSION))
+        gf_stats_count_error_text(worker, gf_resp_error_text(reply));
+    return reply;
+}
+
 /* Returns whether the reply ends the sequence: it is an error, or the transaction has failed. */
 static bool ends(const struct sequence *s, struct gf_bytes reply)
 {
@@ -40,7 +55,7 @@ static bool ends(const struct sequence *s, struct gf_bytes reply)
 static bool linked_list_move(const struct sequence *s, bool from_left, bool to_left)
 {
     struct gf_bytes index = gf_bytes_of(from_left ? "0" : "-1");
-    struct gf_bytes reply = ask(s, "LINDEX", s->words[1], &index);
+    struct gf_bytes reply = probe(s, "LINDEX", s->words[1], &index);
     struct gf_bytes element;
 
     if (ends(s, reply))
@@ -61,7 +76,7 @@ static bool list_move(const struct sequence *s)
     bool has_sides = s->call->words_count >= 5;
     bool from_left = has_sides && gf_bytes_is(s->words[3], "LEFT");
     bool to_left = !has_sides || gf_bytes_is(s->words[4], "LEFT");
-    struct gf_bytes reply = ask(s, "LLEN", s->words[1], NULL);
+    struct gf_bytes reply = probe(s, "LLEN", s->words[1], NULL);
     struct gf_bytes element;
 
     if (ends(s, reply))
@@ -70,7 +85,7 @@ static bool list_move(const struct sequence *s)
         return false;
     if (gf_hints_site_of(s->c->batch->hold.worker, s->words[2]))
         return linked_list_move(s, from_left, to_left);
-    if (ends(s, ask(s, "LLEN", s->words[2], NULL)))
+    if (ends(s, probe(s, "LLEN", s->words[2], NULL)))
         return true;
     reply = ask(s, from_left ? "LPOP" : "RPOP", s->words[1], NULL);
     if (ends(s, reply))
@@ -84,13 +99,13 @@ static bool list_move(const struct sequence *s)
 
 static bool set_move(const struct sequence *s)
 {
-    struct gf_bytes reply = ask(s, "SCARD", s->words[1], NULL);
+    struct gf_bytes reply = probe(s, "SCARD", s->words[1], NULL);
 
     if (ends(s, reply))
         return true;
     if (gf_resp_number(reply) == 0)
         return false;
-    if (ends(s, ask(s, "SCARD", s->words[2], NULL)))
+    if (ends(s, probe(s, "SCARD", s->words[2], NULL)))
         return true;
     if (gf_resp_number(ask(s, "SREM", s->words[1], &s->words[3])) == 0)
         return false;
@@ -104,11 +119,13 @@ static bool set_move(const struct sequence *s)
 static bool *keys_exist(const struct sequence *s)
 {
     bool *exists = gf_alloc(GF_MEMORY_OTHER, s->keys->count * sizeof(*exists));
+    struct gf_call call = *s->call;
 
+    call.is_probe = true;
     for (uint32_t i = 0; i < s->keys->count; i++) {
         struct gf_bytes words[] = {GF_BYTES("EXISTS"), s->words[s->keys->indexes[i]]};
 
-        gf_coordinator_send(s->c, gf_coordinator_party(s->c, words[1]), s->call, words, 2);
+        gf_coordinator_send(s->c, gf_coordinator_party(s->c, words[1]), &call, words, 2);
     }
     (void)gf_coordinator_await(s->c);
     for (uint32_t i = 0; i < s->keys->count; i++) {
@@ -156,8 +173,9 @@ static int64_t split_as(const struct sequence *s, const char *name, struct gf_by
     call.command = gf_registry_find(s->c->batch->hold.worker->plugins->registry, words[0]);
     call.words = words;
     call.words_count = count;
+    call.is_probe = !(call.command->flags & GF_WRITE);
     call.reply = &chain;
-    call.budget = GF_BUDGET_CLIENT;
+    call.caller.budget = GF_BUDGET_CLIENT;
     gf_calls_split(s->c, &call, 1);
     gf_buf_take_chain(&reply, &chain);
     if (gf_resp_is(gf_buf_bytes(&reply), '-'))

@@ -36,7 +36,7 @@ struct span {
 
 static void nodes_send(struct span *span, struct gf_bytes request, bool with_self)
 {
-    span->round.terms.flags = span->call->resp == 3 ? GF_CIRCUIT_RESP3 : 0;
+    span->round.terms.flags = span->call->caller.resp == 3 ? GF_CIRCUIT_RESP3 : 0;
     gf_round_add_all(&span->round, with_self);
     for (uint32_t i = 0; i < span->round.count; i++)
         gf_chain_append(gf_party_request(span->round.parties[i]), request);
@@ -262,7 +262,7 @@ static void refuse(const struct gf_call *call, enum gf_message_id error)
 {
     struct gf_reply reply;
 
-    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_init(&reply, call->reply, call->caller.resp);
     gf_reply_error(&reply, error);
 }
 
@@ -519,7 +519,7 @@ static void span_run(struct span *span, const struct row *row)
     bool discard = conn->reply.discard;
 
     here.reply = &chain;
-    here.budget = GF_BUDGET_CLIENT;
+    here.caller.budget = GF_BUDGET_CLIENT;
     conn->reply.discard = false;
     GF_ASSERT(!conn->proposal);
     conn->proposal = &span->proposal;

@@ -87,18 +87,20 @@ static bool call_step(const struct step *step)
     struct gf_call call = {.words = step->words + CALL_HEAD,
                            .words_count = step->count - CALL_HEAD,
                            .in_script = gf_bytes_is(step->words[0], "@script-call"),
-                           .budget = GF_BUDGET_CLIENT,
                            .reply = step->answer};
     const struct gf_command *container;
-    uint64_t db, resp;
+    uint64_t db, mode;
     bool writes;
 
     if (step->count <= CALL_HEAD ||
         !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
-        !number_of(step->words[2], 3, &resp) || resp < 2)
+        !number_of(step->words[2], GF_CALL_RESP_MASK | GF_CALL_PROBE | GF_CALL_ONE_CORE, &mode) ||
+        (mode & GF_CALL_RESP_MASK) < 2)
         return false;
-    call.db = (uint32_t)db;
-    call.resp = (uint8_t)resp;
+    call.caller =
+        gf_call_caller(step->batch, (uint32_t)db, mode & GF_CALL_RESP_MASK, GF_BUDGET_CLIENT);
+    call.caller.one_core = mode & GF_CALL_ONE_CORE;
+    call.is_probe = mode & GF_CALL_PROBE;
     call.command = gf_registry_find_words(step->worker->plugins->registry, call.words,
                                           call.words_count, &container);
     if (!call.command || !gf_command_arity_ok(call.command, call.words_count) ||
@@ -162,7 +164,7 @@ static bool get_step(const struct step *step)
     late_key_treat(step, step->words[2], false, gf_late_keys_before);
     place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
     place.pace = gf_hold_pace_init(&pace, &step->batch->hold);
-    if (!step->batch->job->request->no_touch)
+    if (!step->batch->job->request->caller.no_touch)
         (void)gf_keyspace_find_key(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
                                    place.key, place.now_ms); /* for eviction, it is in use */
     object = gf_parcel_find(&place);
@@ -247,7 +249,7 @@ static void events_emit(const struct step *step, const struct gf_parcel *parcel,
     struct gf_loader loader = gf_loader_of(step->words[2]);
     struct gf_events *events = x->events;
 
-    step->worker->events.client = step->batch->job->request->client;
+    step->worker->events.client = step->batch->job->request->caller.client;
     while (gf_loader_left(&loader) > 0) {
         uint32_t classes = (uint32_t)gf_load_up_to(&loader, UINT32_MAX);
         struct gf_bytes text = gf_load_bytes(&loader);

@@ -2,8 +2,8 @@
  *
  *   @lock mode id version flags keys   ":0" with the locks, another enum gf_txn_verdict without
  *   @time time_ms sent_ms              nothing; the time of all its further steps (time.h)
- *   @call db resp words...             the command's reply
- *   @script-call db resp words...      the same for a redis.call
+ *   @call db mode words...             the command's reply
+ *   @script-call db mode words...      the same for a redis.call
  *   @get db key                        its parcel (ownership/parcel.h) and the time; or an error
  *   @get db key 1                      the same, but ":0" for a large value; since version 3
  *   @piece db key                      the same as the first, with the next piece of such a value
@@ -37,6 +37,15 @@ struct gf_batch;
 struct gf_undo;
 
 #define GF_COPY_SIZE_MAX (64u << 20) /* bytes of memory of a value that @get copies */
+
+/* The mode of a @call is its protocol, 2 or 3, and these. */
+enum gf_call_flag {
+    GF_CALL_PROBE = 4,    /* since version 4 */
+    GF_CALL_ONE_CORE = 8, /* only to the coordinator's own node */
+};
+
+#define GF_CALL_RESP_MASK 3u
+#define GF_CALL_PROBE_VERSION 4
 
 enum gf_lock_mode {
     GF_LOCK_TRY,

@@ -81,8 +81,7 @@ static bool groups_check(const struct read *read)
     for (uint32_t i = 0; i < read->count && read->has_group; i++) {
         struct gf_bytes words[] = {GF_BYTES("XPENDING"), key_of(read, i), read->group,
                                    GF_BYTES("-"),        GF_BYTES("+"),   GF_BYTES("0")};
-        struct gf_bytes reply =
-            gf_coordinator_call(read->c, words[1], read->call, words, GF_COUNT(words));
+        struct gf_bytes reply = gf_coordinator_probe(read->c, read->call, words, GF_COUNT(words));
 
         if (!gf_resp_is(reply, '-') && id_is_valid(id_of(read, i)))
             continue;
@@ -112,7 +111,7 @@ static void wait_begin(const struct read *read, uint64_t timeout_ms)
         if (!gf_bytes_is(id_of(read, i), "$"))
             continue;
         entry = gf_resp_body(
-            gf_resp_body(gf_coordinator_call(read->c, last[1], read->call, last, GF_COUNT(last))));
+            gf_resp_body(gf_coordinator_probe(read->c, read->call, last, GF_COUNT(last))));
         id = gf_resp_next_text(&entry);
         id = id.size > 0 && id.size <= ID_SIZE_MAX ? id : GF_BYTES("0-0");
         words[read->first + read->count + i] =
@@ -138,7 +137,7 @@ static void streams_read(const struct read *read, int64_t timeout_ms)
         }
     }
     if (found_count > 0 && !gf_resp_is(reply, '-')) {
-        gf_resp_put_header(call->reply, call->resp == 3 ? '%' : '*', found_count);
+        gf_resp_put_header(call->reply, call->caller.resp == 3 ? '%' : '*', found_count);
         gf_chain_splice(call->reply, &found);
     } else if (gf_resp_is_null(reply) && read->c->wait && timeout_ms >= 0) {
         wait_begin(read, (uint64_t)timeout_ms);

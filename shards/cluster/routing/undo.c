@@ -272,7 +272,7 @@ static bool may_write_db(const struct gf_call *call, uint32_t db)
         if (gf_bytes_equal(call->words[i], number))
             return true;
     }
-    return db == call->db;
+    return db == call->caller.db;
 }
 
 static bool may_lose_keys(const struct gf_undo *undo, const struct gf_call *call)
@@ -281,17 +281,18 @@ static bool may_lose_keys(const struct gf_undo *undo, const struct gf_call *call
 
     return !worker->layout.has_copies && worker->settings.maxmemory != 0 &&
            worker->maxmemory.evictor.policy != GF_NOEVICTION && gf_command_is_sum(call->command) &&
-           (call->command->key_flags & GF_KEY_RM) && !gf_eviction_spares(worker, call->db);
+           (call->command->key_flags & GF_KEY_RM) && !gf_eviction_spares(worker, call->caller.db);
 }
 
 void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call)
 {
     bool has_two = (call->command->flags & GF_TWO_DATABASES) || gf_bytes_is(call->words[0], "COPY");
-    uint32_t end = has_two ? (uint32_t)undo->batch->hold.worker->settings.databases : call->db + 1;
+    uint32_t end =
+        has_two ? (uint32_t)undo->batch->hold.worker->settings.databases : call->caller.db + 1;
     struct gf_keys keys;
 
     gf_keys_init(&keys, call->command, call->words, call->words_count);
-    for (uint32_t db = has_two ? 0 : call->db; db < end; db++) {
+    for (uint32_t db = has_two ? 0 : call->caller.db; db < end; db++) {
         for (uint32_t i = 0; i < keys.count && (!has_two || may_write_db(call, db)); i++)
             key_keep(undo, db, call->words[keys.indexes[i]], may_lose_keys(undo, call));
     }
@@ -323,8 +324,7 @@ static void command_run(struct gf_undo *undo, uint32_t db, const struct gf_bytes
         .command = gf_registry_find(undo->batch->hold.worker->plugins->registry, words[0]),
         .words = words,
         .words_count = count,
-        .db = db,
-        .resp = 2,
+        .caller = gf_call_caller(undo->batch, db, 2, GF_BUDGET_NONE),
         .reply = &reply,
     };
 

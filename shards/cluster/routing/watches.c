@@ -102,7 +102,8 @@ static enum gf_txn_verdict node_watch(struct gf_batch *batch, struct gf_conn *co
                                       const struct gf_call *call)
 {
     struct gf_worker *worker = batch->hold.worker;
-    struct watch_set *set = set_take(conn, worker->directory->map.nodes[node].life, call->db);
+    struct watch_set *set =
+        set_take(conn, worker->directory->map.nodes[node].life, call->caller.db);
     enum gf_txn_verdict verdict = GF_TXN_GO;
     struct gf_round_of_nodes round;
     struct gf_party *party;

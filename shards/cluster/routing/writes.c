@@ -267,7 +267,7 @@ static void group_start(struct gf_writes *writes, struct gf_list *due)
             has_grown |= group_take(group, own);
     }
     job = gf_spread_job_aside(member_next(group, NULL)->conn, group_run, group_ended, group);
-    job->request->hasty = false;
+    job->request->caller.hasty = false;
     gf_request_retire(worker, job->request);
     gf_request_start(worker, job->request);
 }

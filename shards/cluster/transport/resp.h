@@ -58,3 +58,9 @@ void gf_resp_put_number(struct gf_chain *out, uint64_t number);
 /* gf_resp_put_chain - a word; the chain is empty afterwards. */
 void gf_resp_put_chain(struct gf_chain *out, struct gf_chain *word);
 void gf_resp_put_request(struct gf_chain *out, const struct gf_bytes *words, uint32_t count);
+
+/* gf_resp_error_text - of a whole error reply: its line, without the sign. */
+static inline struct gf_bytes gf_resp_error_text(struct gf_bytes reply)
+{
+    return (struct gf_bytes){reply.data + 1, reply.size - 3};
+}

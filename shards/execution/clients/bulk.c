@@ -45,16 +45,16 @@ static bool is_swap(const struct gf_command *command)
 
 void gf_bulk_weigh(struct gf_bulk *bulk, const struct gf_run *run)
 {
-    struct gf_bulk_tally *tally = &bulk->tallies[place_of(run->client)];
+    struct gf_bulk_tally *tally = &bulk->tallies[place_of(run->caller.client)];
     uint64_t now_ms = run->slice ? run->slice->now_ms : run->now_ms;
 
     if (!run->admitted && gf_command_has_one_key(run->command))
         return;
-    if (!run->admitted || tally->client != run->client || tally->now_ms != now_ms)
-        *tally = (struct gf_bulk_tally){.client = run->client, .now_ms = now_ms};
+    if (!run->admitted || tally->client != run->caller.client || tally->now_ms != now_ms)
+        *tally = (struct gf_bulk_tally){.client = run->caller.client, .now_ms = now_ms};
     for (uint32_t i = 0; i < run->words_count && tally->size <= BULK_SIZE; i++)
         tally->size += WORD_SIZE + run->words[i].size;
-    bulk->client = tally->size > BULK_SIZE || is_swap(run->command) ? run->client : 0;
+    bulk->client = tally->size > BULK_SIZE || is_swap(run->command) ? run->caller.client : 0;
 }
 
 bool gf_bulk_join(struct gf_server *server, uint64_t client, uint64_t *slots)

@@ -34,7 +34,7 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
 {
     struct gf_reply reply;
 
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init(&reply, &request->reply, request->caller.resp);
     gf_reply_int(&reply, (int64_t)receivers);
     gf_reply_end(&reply);
     request->state = GF_REQUEST_DONE;
@@ -328,8 +328,6 @@ static struct gf_publication *request_create(struct gf_conn *conn, const struct 
         publication_create(worker, kind_of(command), fenced ? GF_EVERY_CORE : worker->core->id, 0);
 
     request->command = command;
-    request->resp = conn->session.resp;
-    request->db = conn->session.db;
     request->owner = worker->core->id;
     gf_request_set_words(request, words, 3);
     gf_list_push_back(&conn->requests, &request->link);

@@ -67,7 +67,7 @@ static inline struct gf_core_batch *gf_batch_of(struct gf_batching *batching, ui
 
 /* Appends a command without its words, and makes room for them. */
 static inline __attribute__((always_inline)) struct gf_batched *
-gf_batched_begin(struct gf_core_batch *batch, const struct gf_conn *conn,
+gf_batched_begin(struct gf_core_batch *batch, const struct gf_caller *caller,
                  const struct gf_command *command, const struct gf_parsed *parsed,
                  union gf_batch_slot *ret_slot)
 {
@@ -79,10 +79,7 @@ gf_batched_begin(struct gf_core_batch *batch, const struct gf_conn *conn,
                                       .index = (uint16_t)batch->count++,
                                       .offset = (uint32_t)batch->commands.size};
     batched->command = command;
-    batched->client = conn->session.id;
-    batched->db = conn->session.db;
-    batched->resp = conn->session.resp;
-    batched->hasty = conn->session.hasty;
+    batched->caller = *caller;
     return batched;
 }
 

@@ -1,5 +1,4 @@
 /* Makes one reply of the parts of a split command, or runs a read again. See batching.h. */
-#include "protocol/reply_budget.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/merge.h"
@@ -79,7 +78,7 @@ static void merge_plain(struct split *split, struct gf_chain *out)
         gf_batch_append_reply(out, results[0]);
         return;
     }
-    gf_reply_init(&reply, out, part_of(split, 0)->resp);
+    gf_reply_init(&reply, out, part_of(split, 0)->caller.resp);
     if (part_of(split, 0)->command->merge == GF_MERGE_SUM) {
         for (uint32_t i = 0; i < split->parts_count; i++) {
             struct gf_bytes digits = {.data = results[i].data + 1, .size = results[i].size - 3};
@@ -120,8 +119,7 @@ static struct gf_request *request_make(const struct split *split, struct gf_requ
     for (uint32_t i = 0; i < split->keys_count * step; i++)
         words[1 + i] = gf_batch_word_next(&next[split->key_parts[i / step]]);
     request->command = part_of(split, 0)->command;
-    request->db = part_of(split, 0)->db;
-    request->resp = part_of(split, 0)->resp;
+    request->caller = part_of(split, 0)->caller;
     request->owner = request->message.home;
     gf_request_set_words(request, words, 1 + split->keys_count * step);
     gf_batch_insert(place, request);
@@ -157,7 +155,7 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
             gf_chain_append(replies[i], split->results[i]);
         }
     }
-    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &request->reply);
     gf_merge(&reply, &input);
     gf_reply_end(&reply);
     for (uint32_t i = 0; i < split->parts_count; i++)

@@ -96,11 +96,7 @@ static void chunk_renew(struct runner *runner)
 static struct gf_request *request_make(struct runner *runner, const struct gf_batched *batched)
 {
     struct gf_worker *worker = runner->worker;
-    struct gf_caller caller = {.client = batched->client,
-                               .db = batched->db,
-                               .resp = batched->resp,
-                               .hasty = batched->hasty};
-    struct gf_request *request = gf_request_acquire_for(worker, &caller);
+    struct gf_request *request = gf_request_acquire_for(worker, &batched->caller);
     size_t earlier_size = runner->chunk_size;
 
     chunk_save(runner);
@@ -158,7 +154,7 @@ static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_byte
 static bool part_may_run(const struct runner *runner, const struct gf_batched *batched)
 {
     for (uint32_t i = 1; i < batched->words_count; i += (uint32_t)batched->command->key_step) {
-        if (!may_read(runner->worker, batched->db, runner->run.words[i]))
+        if (!may_read(runner->worker, batched->caller.db, runner->run.words[i]))
             return false;
     }
     return !runner->is_late;
@@ -173,7 +169,7 @@ static void part_prepare(const struct runner *runner, const struct gf_batched *b
     GF_ASSERT(gf_locks_idle(&worker->locks) || worker->locks.is_suspended);
     for (uint32_t i = 1; i < batched->words_count && !gf_list_empty(&worker->locks.waiting);
          i += (uint32_t)batched->command->key_step)
-        gf_requests_hurry(worker, batched->client,
+        gf_requests_hurry(worker, batched->caller.client,
                           gf_keyspace_hash(worker->server->hash_seed, runner->run.words[i]));
 }
 
@@ -209,7 +205,7 @@ static inline void part_locate(struct gf_worker *worker, const struct gf_batched
         struct gf_partition *partition = worker->partitions[part->partitions[i]];
 
         GF_ASSERT(partition->owner == worker->space.core);
-        keys[i].keyspace = gf_partition_keyspace(partition, part->db);
+        keys[i].keyspace = gf_partition_keyspace(partition, part->caller.db);
     }
 }
 
@@ -229,23 +225,23 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->is_late) &&
         leave_if_hindered(runner, batched))
         return;
-    if (run->client != batched->client || runner->chunk_size > chunk->capacity / 4)
+    if (run->caller.client != batched->caller.client || runner->chunk_size > chunk->capacity / 4)
         chunk_renew(runner);
     if (keys)
         part_locate(worker, batched, keys);
     run->located = keys;
     run->command = batched->command;
-    run->db = batched->db;
     run->partition = batched->partitions[0];
     run->key_hash = batched->key_hash;
-    run->client = batched->client;
+    run->caller = batched->caller;
     run->part = batched->is_part;
     run->is_untimed = batched->is_part && batched->words_count <= UNTIMED_WORDS_MAX;
     run->may_postpone = gf_command_may_postpone(batched->command);
     run->may_fetch = !batched->is_part || !batched->is_latched;
     run->postponed = false;
     run->position = 0;
-    runner->reply.resp = batched->resp;
+    runner->reply.resp = batched->caller.resp;
+    runner->reply.budgeted = (uint8_t)batched->caller.budget;
     gf_run_command(worker, run);
     if (batched->is_part && !run->is_untimed)
         gf_worker_stats_of(worker, batched->command)->duration_ns += run->duration_ns;
@@ -263,7 +259,7 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
         result_add(runner, GF_BATCH_REPLY, size);
         runner->chunk_size += size;
     }
-    if (run->position > worker->durable.settled && !batched->hasty && !run->postponed)
+    if (run->position > worker->durable.settled && !batched->caller.hasty && !run->postponed)
         result_await(runner, run->position);
     gf_waiters_after(worker);
 }
@@ -280,7 +276,7 @@ static void window_add_keys(struct window *window, const struct gf_worker *worke
 
         keys[i].hash = i == 0 ? part->key_hash
                               : gf_keyspace_hash(worker->server->hash_seed, words[1 + i * step]);
-        keys[i].keyspace = gf_prefetch_keyspace(worker, partition, part->db);
+        keys[i].keyspace = gf_prefetch_keyspace(worker, partition, part->caller.db);
         if (!keys[i].keyspace)
             continue;
         gf_keyspace_prefetch_bucket(keys[i].keyspace, keys[i].hash);
@@ -319,7 +315,7 @@ static size_t window_fill(struct window *window, const struct gf_worker *worker,
         if (batched->is_part)
             window_add_keys(window, worker, batched, &window->words[ahead->parsed.words_first]);
         else
-            ahead->keyspace = gf_prefetch_keyspace(worker, ahead->partition, batched->db);
+            ahead->keyspace = gf_prefetch_keyspace(worker, ahead->partition, batched->caller.db);
         offset = gf_batch_align((size_t)(at - commands.data));
     }
     window->count = count;
@@ -377,7 +373,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     runner.index = 0;
     runner.position = 0;
     runner.results = (struct gf_buf){0};
-    runner.run = (struct gf_run){.space = &worker->space.space, .reply = &runner.reply};
+    runner.run = gf_run_of(worker, &(struct gf_caller){0}, NULL, NULL, 0, &runner.reply);
     if (gf_buf_reserve(&runner.results, table_size + part->weight * REPLY_SIZE_LIKELY) != GF_OK)
         gf_reserve_give_up(table_size);
     runner.results.size = table_size;

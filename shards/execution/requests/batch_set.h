@@ -14,6 +14,7 @@
 #include "core/buf.h"
 #include "core/mesh.h"
 #include "core/multicast.h"
+#include "shards/base/partitions/caller.h"
 #include "shards/storage/log/durable.h"
 
 struct gf_command;
@@ -28,12 +29,9 @@ struct gf_worker;
 struct gf_batched {
     const struct gf_command *command;
     uint64_t key_hash; /* of its first key */
-    uint64_t client;
-    uint32_t db;
+    struct gf_caller caller;
     uint16_t keys_count;
     uint16_t words_count;
-    uint8_t resp;
-    bool hasty;            /* as in struct gf_request */
     bool is_part;          /* of a split command ... */
     bool is_latched;       /* ... which runs in any case (latch.h) */
     uint16_t partitions[]; /* of each key; the words follow */

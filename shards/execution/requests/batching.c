@@ -3,6 +3,7 @@
 
 #include "modules/registry.h"
 #include "shards/execution/requests/batch_fill.h"
+#include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/handover.h"
 #include "shards/execution/requests/order.h"
 #include "shards/server.h"
@@ -167,6 +168,7 @@ static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahea
 
 static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
+    const struct gf_caller caller = gf_conn_caller(conn);
     struct gf_worker *worker = conn->worker;
     struct gf_batching *batching = worker->batching;
     uint16_t first_core = worker->homes[ahead->partition], home = worker->core->id;
@@ -181,7 +183,7 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         uint16_t core = worker->homes[ahead->partition];
         struct gf_core_batch *batch = gf_batch_of(batching, core);
         struct gf_batched *batched =
-            gf_batched_begin(batch, conn, ahead->command, &ahead->parsed, &slots[i]);
+            gf_batched_begin(batch, &caller, ahead->command, &ahead->parsed, &slots[i]);
         char *at;
 
         batched->key_hash = ahead->key_hash;

@@ -25,9 +25,11 @@
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/words.h"
+#include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/command.h"
 #include "shards/storage/hints/capture.h"
+#include "shards/storage/hints/linked_key.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
@@ -102,7 +104,7 @@ static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const st
     if (GF_LIKELY(!(worker->attention & (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD |
                                          GF_ATTENTION_SOURCE | GF_ATTENTION_IMPORT))))
         return GF_MSG_NONE;
-    gf_source_clock_set(worker, run->imports, x);
+    gf_source_clock_set(worker, run->caller.imports, x);
     if (worker->attention & GF_ATTENTION_REBUILD)
         return gf_command_has_keys(run->command) ? GF_MSG_LOADING : GF_MSG_NONE;
     if ((worker->attention & GF_ATTENTION_DISK) && !run->part && !run->admitted &&
@@ -113,16 +115,20 @@ static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const st
     return GF_MSG_NONE;
 }
 
+static void failure_count(struct gf_worker *worker, const struct gf_run *run)
+{
+    gf_worker_stats_of(worker, run->command)->failed++;
+    gf_stats_count_error(worker, run->failure);
+    gf_source_mode_note_error(worker, run->command, run->failure);
+}
+
 /* It answered an error. */
 static void run_failed(struct gf_worker *worker, struct gf_run *run)
 {
     run->failure = run->reply->failure;
     run->reply->failed = false;
-    if (run->part)
-        return;
-    gf_worker_stats_of(worker, run->command)->failed++;
-    gf_stats_count_error(worker, run->failure);
-    gf_source_mode_note_error(worker, run->command, run->failure);
+    if (!run->part && !run->is_probe)
+        failure_count(worker, run);
 }
 
 static inline struct gf_worker *timer_of(struct gf_worker *worker, const struct gf_run *run)
@@ -181,35 +187,25 @@ static inline void run_timed(struct gf_worker *worker, struct gf_run *run, struc
         gf_timing_ran(timer_of(worker, run), run->command);
 }
 
-/* Accesses of the keyspaces that the command may use leave traces, or do not. What other cores have
- * lent to this one is the coordinator's care (multi.c). */
-void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bool untouched)
-{
-    if (run->partition != GF_NO_PARTITION && gf_command_has_one_key(run->command)) {
-        worker->partitions[run->partition]->context.untouched = untouched;
-        return;
-    }
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_partition *partition = worker->partitions[worker->owned[i]];
-
-        if (partition->owner == worker->core->id)
-            partition->context.untouched = untouched;
-    }
-}
-
 /* CLIENT NO-TOUCH; the command TOUCH means what it says all the same. */
 static void run_no_touch(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
-    bool untouched = !(run->command->traits & GF_TOUCHES);
+    struct gf_untouched *untouched = &worker->slicing.untouched;
+    struct gf_untouched_marks marks = {0};
+    bool touches = (run->command->traits & GF_TOUCHES) && !run->is_probe;
 
-    gf_run_set_untouched(worker, run, untouched);
+    x->is_located = false; /* the space marks what it finds */
+    gf_untouched_begin(untouched, touches ? NULL : &marks);
+    if (untouched->marks && run->partition != GF_NO_PARTITION)
+        gf_untouched_add(untouched, &worker->partitions[run->partition]->context);
     run_timed(worker, run, x);
-    gf_run_set_untouched(worker, run, false);
+    (void)gf_untouched_end(untouched);
+    gf_buf_deinit(&marks.others);
 }
 
 static inline void run_touching(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
-    if (GF_UNLIKELY(run->no_touch))
+    if (GF_UNLIKELY(run->caller.no_touch || run->is_probe))
         run_no_touch(worker, run, x);
     else
         run_timed(worker, run, x);
@@ -287,7 +283,7 @@ static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struc
 
     if (run->slice) {
         x->now_ms = run->slice->now_ms;
-        gf_source_clock_set(worker, run->imports, x);
+        gf_source_clock_set(worker, run->caller.imports, x);
     }
     if (!run->part && gf_linked_key_refuses(worker, x, true))
         return;
@@ -315,7 +311,7 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     gf_args_init(args, run->words, run->words_count);
     x->keyspace = NULL;
     if (GF_LIKELY(run->partition != GF_NO_PARTITION))
-        x->keyspace = gf_partition_keyspace(worker->partitions[run->partition], run->db);
+        x->keyspace = gf_partition_keyspace(worker->partitions[run->partition], run->caller.db);
     x->args = args;
     x->reply = run->reply;
     x->now_ms = GF_UNLIKELY(run->now_ms != 0) ? run->now_ms : gf_core_now_ms(worker->core);
@@ -323,12 +319,12 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     if (!takes_chances(run->command))
         x->seed = 0;
     x->key_hash = run->key_hash;
-    x->db = run->db;
+    x->db = run->caller.db;
     x->space = run->space;
     x->command = run->command;
     x->limits = &worker->limits;
     x->registry = worker->plugins->registry;
-    x->lookups = run->postponed ? NULL : &worker->key_counts.lookups; /* they were counted */
+    x->lookups = run->postponed || run->is_probe ? NULL : &worker->key_counts.lookups;
     x->trip = run->trip;
     x->is_located = run->located != NULL;
     if (x->is_located)
@@ -353,14 +349,16 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
     gf_background_poke(worker);
     if (is_flush && run->failure == GF_MSG_NONE && (!run->part || worker->core->id == 0))
         gf_incident_log(worker, GF_INCIDENT_FLUSH, "client id=%llu db=%u ran %s",
-                        (unsigned long long)run->client, run->db, run->command->name);
+                        (unsigned long long)run->caller.client, run->caller.db, run->command->name);
 }
 
 static __attribute__((noinline)) bool
 run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_keyspace *keyspace)
 {
-    const struct gf_cold_command command = {
-        .row = run->command, .words = run->words, .words_count = run->words_count, .db = run->db};
+    const struct gf_cold_command command = {.row = run->command,
+                                            .words = run->words,
+                                            .words_count = run->words_count,
+                                            .db = run->caller.db};
     const struct gf_object *object;
 
     if (!keyspace)
@@ -378,6 +376,21 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
     return gf_cold_command_would_block(worker, command);
 }
 
+/* A transaction has the partitions of all cores, but a read on a core's port sees only that core's.
+ * This changes `run->space`, which is a copy for the one command. */
+static __attribute__((noinline)) void space_limit(const struct gf_worker *worker,
+                                                  const struct gf_run *run)
+{
+    struct gf_partition_space *space = gf_container(run->space, struct gf_partition_space, space);
+
+    GF_ASSERT(space != &worker->space);
+    space->one_core = true;
+    if (run->command->flags & GF_CURSOR)
+        return;
+    space->given = worker->owned;
+    space->given_count = worker->owned_count;
+}
+
 /* Always inlined: in gf_execute, most fields of `run` are constants. */
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
@@ -392,7 +405,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     run->duration_ns = 0;
     run->postponed = false;
     run->failure = GF_MSG_NONE;
-    worker->events.client = run->client;
+    worker->events.client = run->caller.client;
     if (GF_UNLIKELY(run_lacks_room(worker, run))) {
         run_refuse(worker, run, GF_MSG_OOM);
         return;
@@ -408,11 +421,13 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     }
     if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {
         gf_worker_space_from(worker, run->partition, &rest);
-        rest.one_core = run->one_core;
-        if (!run->one_core)
+        rest.one_core = run->caller.one_core;
+        if (!run->caller.one_core)
             gf_local_limit_scan(worker, &rest);
         x.space = &rest.space;
     }
+    if (GF_UNLIKELY(run->admitted && gf_caller_walks_one_core(&run->caller, run->command)))
+        space_limit(worker, run);
     if (GF_UNLIKELY(run_needs_hints(worker, run, may_pause)))
         run_hinted(worker, run, &x);
     else
@@ -422,7 +437,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         return;
     }
     worker->key_counts.changes += x.changed;
-    if (GF_UNLIKELY(run->tracker != 0))
+    if (GF_UNLIKELY(run->caller.tracks))
         gf_readers_add(worker, run);
     if (GF_UNLIKELY(run->wait != NULL && run->wait->waits))
         return; /* nothing was answered */
@@ -443,49 +458,56 @@ void gf_run_command(struct gf_worker *worker, struct gf_run *run)
     worker->embargo.cause = NULL;
 }
 
-static inline __attribute__((always_inline)) void execute(struct gf_conn *conn,
-                                                          struct gf_worker *worker,
-                                                          const struct gf_ahead *ahead,
-                                                          const struct gf_bytes *words)
+void gf_run_apart(struct gf_worker *worker, struct gf_run *run, struct gf_apart *apart)
 {
-    struct gf_run run = {
-        .command = ahead->command,
-        .words = words,
-        .words_count = ahead->parsed.words_count,
-        .db = conn->session.db,
-        .partition = ahead->located ? ahead->partition : GF_NO_PARTITION,
-        .key_hash = ahead->key_hash,
-        .space = &worker->space.space,
-        .reply = &conn->reply,
-        .client = conn->session.id,
-        .no_touch = conn->session.no_touch,
-        .imports = conn->session.imports,
-        .tracker = conn->tracks ? worker->core->id + 1u : 0,
-        .one_core = gf_conn_sees_one_core(conn),
-        .may_postpone = gf_command_may_postpone(ahead->command),
-        .may_fetch = true,
-        .visitor = conn->worker,
-        /* All others, too: with one missing, gcc clears the whole of it first. */
-        .now_ms = 0,
-        .in_script = false,
-        .admitted = false,
-        .part = false,
-        .is_untimed = false,
-        .wait = NULL,
-        .trip = NULL,
-        .located = NULL,
-        .staged = NULL,
-        .own_log = false,
-        .position = 0,
-        .slice = NULL,
-        .postponed = false,
-        .duration_ns = 0,
-        .failure = GF_MSG_NONE,
-    };
+    struct gf_exec *x = &apart->x;
+    struct gf_bytes key = GF_BYTES("");
+    struct gf_args args;
+    uint32_t first;
+
+    GF_ASSERT(run->partition == GF_NO_PARTITION);
+    exec_init(worker, run, &args, x);
+    x->events = apart->events;
+    x->lookups = &apart->lookups;
+    x->in_script = run->in_script;
+    x->at_once = UINT32_MAX;
+    x->pace.pause = apart->pause;
+    if (apart->pause)
+        gf_slice_wind(worker, &x->pace);
+    if (gf_command_keys(run->command, run->words, run->words_count, &first, 1) > 0)
+        key = run->words[first];
+    x->keyspace = run->space->find(run->space, x->db, key);
+    x->key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    if (!gf_linked_key_refuses(worker, x, false))
+        run->command->run(x);
+    run->failure = run->reply->failed ? run->reply->failure : GF_MSG_NONE;
+}
+
+void gf_run_count(struct gf_worker *worker, const struct gf_run *run, const struct gf_apart *apart)
+{
+    gf_timing_book(worker, run->command, run->duration_ns);
+    worker->key_counts.lookups.hits += apart->lookups.hits;
+    worker->key_counts.lookups.misses += apart->lookups.misses;
+    if (run->reply->failed)
+        failure_count(worker, run);
+}
+
+static inline __attribute__((always_inline)) void
+execute(struct gf_conn *conn, const struct gf_caller *caller, struct gf_worker *worker,
+        const struct gf_ahead *ahead, const struct gf_bytes *words)
+{
+    struct gf_run run =
+        gf_run_of(worker, caller, ahead->command, words, ahead->parsed.words_count, &conn->reply);
     struct gf_request *request = NULL;
     struct gf_reply parked;
     size_t size;
 
+    if (ahead->located)
+        run.partition = ahead->partition;
+    run.key_hash = ahead->key_hash;
+    run.may_postpone = gf_command_may_postpone(ahead->command);
+    run.may_fetch = true;
+    run.visitor = conn->worker;
     if (GF_UNLIKELY(conn->requests_count > 0)) {
         request = gf_answer_park(conn, &parked);
         run.reply = &parked;
@@ -503,7 +525,7 @@ static inline __attribute__((always_inline)) void execute(struct gf_conn *conn,
             gf_answer_parked(conn, request);
     }
     if (GF_UNLIKELY(run.position > conn->position) &&
-        (!conn->session.hasty || gf_command_is_strict(run.command)))
+        (!caller->hasty || gf_command_is_strict(run.command)))
         conn->position = run.position;
     if (GF_UNLIKELY(run.postponed))
         gf_route_to_slices(conn, worker, ahead, words);
@@ -554,6 +576,7 @@ uint32_t gf_execute(struct gf_conn *conn, struct gf_worker *owner, const struct 
 {
     struct gf_worker *worker = conn->worker;
     const bool has_taken = worker->borrowing.taken_count > 0;
+    const struct gf_caller caller = gf_conn_caller(conn); /* no plain command changes it */
     uint32_t ran = 0, remote_count = 0;
 
     GF_VERIFY(owner == worker || conn->requests_count == 0);
@@ -565,7 +588,7 @@ uint32_t gf_execute(struct gf_conn *conn, struct gf_worker *owner, const struct 
             owner->core->wall_us = worker->core->wall_us; /* a later take may have raised it */
             gf_core_enter(owner->core);
         }
-        execute(conn, owner, ahead, words);
+        execute(conn, &caller, owner, ahead, words);
         if (GF_UNLIKELY(conn->out.last != last) && owner != worker)
             reply_rebook(worker, buffers_size(owner) - buffers_before);
         remote_count += owner != worker;

@@ -1,24 +1,93 @@
-/* Running one command on this core: check memory and disk, fill in gf_exec, call the command,
- * record its changes for the log, and count it. */
+/* The door through which every client's command runs: check memory and disk, fill in gf_exec, call
+ * the command, record its changes for the log, and count it.
+ *
+ *     gf_conn_caller --> ... any way to the keys ... --> gf_run_of --> gf_run_command
+ */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "modules/lookups.h"
 #include "modules/module.h"
 #include "shards/base/partitions/command_run.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/worker.h"
 
 struct gf_ahead;
-struct gf_conn;
-struct gf_worker;
+
+/* gf_conn_caller - of the connection's next command. */
+static inline struct gf_caller gf_conn_caller(const struct gf_conn *conn)
+{
+    return (struct gf_caller){
+        .client = conn->session.id,
+        .db = conn->session.db,
+        .core = conn->worker->core->id,
+        .resp = conn->session.resp,
+        .budget = gf_conn_budget(conn),
+        .no_touch = conn->session.no_touch,
+        .imports = conn->session.imports,
+        .hasty = conn->session.hasty,
+        .tracks = conn->tracks,
+        .one_core = gf_conn_sees_one_core(conn),
+    };
+}
+
+/* gf_run_of - a plain run on this core, without a first key. A way sets only what is its own. */
+static inline struct gf_run gf_run_of(struct gf_worker *worker, const struct gf_caller *caller,
+                                      const struct gf_command *command,
+                                      const struct gf_bytes *words, uint32_t count,
+                                      struct gf_reply *reply)
+{
+    return (struct gf_run){
+        .caller = *caller,
+        .command = command,
+        .words = words,
+        .words_count = count,
+        .partition = GF_NO_PARTITION,
+        .space = &worker->space.space,
+        .reply = reply,
+        /* All others, too: with one missing, gcc clears the whole of it first. */
+        .key_hash = 0,
+        .now_ms = 0,
+        .in_script = false,
+        .admitted = false,
+        .part = false,
+        .is_probe = false,
+        .is_untimed = false,
+        .visitor = NULL,
+        .wait = NULL,
+        .trip = NULL,
+        .located = NULL,
+        .staged = NULL,
+        .own_log = false,
+        .position = 0,
+        .slice = NULL,
+        .may_postpone = false,
+        .may_fetch = false,
+        .postponed = false,
+        .duration_ns = 0,
+        .failure = GF_MSG_NONE,
+    };
+}
 
 /* gf_run_command - run the command now. Its partitions are free and belong to this core, or are
  * lent to it. The command is refused if memory or disk has no room for it. */
 void gf_run_command(struct gf_worker *worker, struct gf_run *run);
 
-/* gf_run_set_untouched - while `untouched` is set, the keys that `run` may use keep their access
- * times and counts (CLIENT NO-TOUCH). */
-void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bool untouched);
+/* A run on keyspaces that are no partition's: on copies of keys, or on none. Nothing is logged. */
+struct gf_apart {
+    struct gf_events *events;
+    void (*pause)(struct gf_pace *pace); /* or NULL */
+    struct gf_exec x;                    /* set */
+    struct gf_lookups lookups;           /* set */
+};
+
+/* gf_run_apart - runs the command in `run->space`, and counts nothing. */
+void gf_run_apart(struct gf_worker *worker, struct gf_run *run, struct gf_apart *apart);
+
+/* gf_run_count - enters such a run in the statistics, once it is known to be the answer. */
+void gf_run_count(struct gf_worker *worker, const struct gf_run *run, const struct gf_apart *apart);
 
 /* gf_execute - runs an admitted request at once, and answers in order. The plain commands behind it
  * follow, as long as their keys are free and at hand.

@@ -16,45 +16,16 @@ static struct gf_multi *multi_of(struct gf_txn *txn)
 
 /* ---- lent partitions ------------------------------------------------------------------------- */
 
-/* CLIENT NO-TOUCH for what other cores have lent to this one. */
-static void lent_set_untouched(const struct gf_txn *txn, bool untouched)
-{
-    for (uint32_t i = 0; i < txn->count; i++) {
-        const struct gf_participant *participant = &txn->participants[i];
-
-        for (uint32_t p = 0; p < participant->partitions_count; p++) {
-            struct gf_partition *partition = txn->worker->partitions[participant->partitions[p]];
-
-            gf_core_assert_here(partition->owner);
-            partition->context.untouched = untouched;
-        }
-    }
-}
-
-static void lent_begin(struct gf_worker *worker, const struct gf_multi *multi)
-{
-    if (multi->first.request->no_touch)
-        lent_set_untouched(&multi->txn, true);
-    gf_events_lend(&worker->events);
-}
-
-static void lent_end(struct gf_worker *worker, const struct gf_multi *multi)
-{
-    gf_events_return(&worker->events);
-    if (multi->first.request->no_touch)
-        lent_set_untouched(&multi->txn, false);
-}
-
 static void lent_run(struct gf_worker *worker, struct gf_multi *multi)
 {
-    lent_begin(worker, multi);
+    gf_events_lend(&worker->events);
     if (gf_request_run(worker, multi->first.request)) /* or else it calls this later */
         gf_multi_ran(worker, multi);
 }
 
 void gf_multi_ran(struct gf_worker *worker, struct gf_multi *multi)
 {
-    lent_end(worker, multi);
+    gf_events_return(&worker->events);
     gf_multi_commit(worker, multi);
 }
 
@@ -71,14 +42,14 @@ static void paused(struct gf_txn *txn)
 void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_sliced *slice)
 {
     GF_ASSERT(multi->txn.terms.lends);
-    lent_end(worker, multi);
+    gf_events_return(&worker->events);
     multi->slice = slice;
     gf_txn_pause(&multi->txn, paused);
 }
 
 static void resumed(struct gf_txn *txn)
 {
-    lent_begin(txn->worker, multi_of(txn));
+    gf_events_lend(&txn->worker->events);
     gf_slice_go(txn->worker, multi_of(txn)->slice);
 }
 
@@ -117,9 +88,9 @@ static void page_in_step(struct gf_txn *txn)
     struct gf_multi *multi = multi_of(txn);
     bool is_done;
 
-    lent_begin(txn->worker, multi); /* a value that is lost is an event */
+    gf_events_lend(&txn->worker->events); /* a value that is lost is an event */
     is_done = gf_page_in_step(&multi->page_in);
-    lent_end(txn->worker, multi);
+    gf_events_return(&txn->worker->events);
     if (is_done) {
         lent_run(txn->worker, multi);
         return;
@@ -133,9 +104,9 @@ static void page_in_start(struct gf_worker *worker, struct gf_multi *multi)
     bool fits;
 
     multi->page_in = (struct gf_page_in){.worker = worker, .fetch.done = page_in_fetched};
-    lent_begin(worker, multi);
+    gf_events_lend(&worker->events);
     fits = gf_request_find_cold(multi->first.request, &multi->page_in);
-    lent_end(worker, multi);
+    gf_events_return(&worker->events);
     if (fits)
         page_in_step(&multi->txn);
     else

@@ -1,7 +1,6 @@
 /* The end of a command over several cores, on its home core: commit, merge the answers, and
  * deliver them. See multi.h. */
 #include "core/core.h"
-#include "protocol/reply_budget.h"
 #include "shards/base/stats/stats.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/clients/conn.h"
@@ -34,14 +33,15 @@ static void member_merge(struct gf_worker *worker, const struct gf_member *membe
 
         replies[i] = &member->parts[i].reply;
         if (GF_UNLIKELY(part->changed.size > 0))
-            worker->request_hooks->broadcast(worker, &member->parts[i].changed, request->client);
+            worker->request_hooks->broadcast(worker, &member->parts[i].changed,
+                                             request->caller.client);
         if (failure == GF_MSG_NONE)
             failure = part->failure;
         /* The slowest part: that is how long its client waited. */
         if (part->duration_ns > request->duration_ns)
             request->duration_ns = part->duration_ns;
     }
-    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &request->reply);
     gf_merge(&reply, &input);
     gf_reply_end(&reply);
     request->state = GF_REQUEST_DONE;

@@ -1,7 +1,6 @@
 /* The parts of split commands, on the core that has their keys. See multi.h. */
 #include "core/alloc.h"
 #include "core/core.h"
-#include "protocol/reply_budget.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/loan.h"
 #include "shards/execution/requests/multi.h"
@@ -35,28 +34,20 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
 {
     const struct gf_request *request = part->request;
     struct gf_reply reply;
-    struct gf_run run = {
-        .command = request->command,
-        .words = part->words,
-        .words_count = part->words_count,
-        .db = request->db,
-        .space = &worker->space.space,
-        .reply = &reply,
-        .client = request->client,
-        .now_ms = time_of(participant),
-        .no_touch = request->no_touch || part->has_run,
-        .imports = request->imports,
-        .tracker = request->tracks ? participant->outgoing.message.home + 1u : 0,
-        .part = true,
-        .postponed = part->has_run, /* its hits and misses have been counted */
-        .staged = participant->terms->is_logged ? &participant->staged : NULL,
-        .partition = part->keys_count > 0 ? part->key_partitions[0] : GF_NO_PARTITION,
-        .key_hash = part->keys_count > 0 ? part->key_hashes[0] : 0,
-    };
+    struct gf_run run = gf_run_of(worker, &request->caller, request->command, part->words,
+                                  part->words_count, &reply);
 
+    run.is_probe = part->has_run;
+    run.now_ms = time_of(participant);
+    run.part = true;
+    run.staged = participant->terms->is_logged ? &participant->staged : NULL;
+    if (part->keys_count > 0) {
+        run.partition = part->key_partitions[0];
+        run.key_hash = part->key_hashes[0];
+    }
     gf_chain_init_inside(&part->reply, (struct gf_chunk *)(void *)part->reply_inside,
                          GF_PART_REPLY);
-    gf_reply_init_budgeted(&reply, &part->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &part->reply);
     if (GF_UNLIKELY(part->is_too_large)) {
         part->failure = GF_MSG_OOM;
         gf_reply_error(&reply, part->failure);
@@ -80,10 +71,10 @@ static void part_find_cold(struct gf_part *part, struct gf_page_in *in, uint32_t
     const struct gf_cold_command command = {.row = part->request->command,
                                             .words = part->words,
                                             .words_count = part->words_count,
-                                            .db = part->request->db};
+                                            .db = part->request->caller.db};
     uint64_t size = in->size;
 
-    in->no_touch = part->request->no_touch || part->has_run;
+    in->no_touch = part->request->caller.no_touch || part->has_run;
     gf_cold_command_page_in(command, in);
     if (!(command.row->flags & GF_WRITE) && !gf_page_in_fits(in, in->size * (cores_count - 1)))
         part->is_too_large = gf_page_in_trim(in, size);

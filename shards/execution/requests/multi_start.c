@@ -199,7 +199,7 @@ void gf_multi_enlist(struct gf_multi *multi)
 
     terms->is_whole = multi->keys_count == 0;
     terms->names = !terms->lends && gf_command_sees_names(request->command);
-    terms->waits = terms->is_logged || !request->hasty;
+    terms->waits = terms->is_logged || !request->caller.hasty;
     terms->is_patient = request->waiter != NULL;
     terms->reads = true;
     terms->changes = false;

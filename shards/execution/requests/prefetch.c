@@ -166,7 +166,7 @@ void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages
             continue;
         commands[found] = (struct gf_ahead){
             .command = request->command,
-            .keyspace = gf_prefetch_keyspace(worker, request->partition, request->db),
+            .keyspace = gf_prefetch_keyspace(worker, request->partition, request->caller.db),
             .key_hash = request->key_hash,
             .partition = request->partition,
         };

@@ -120,7 +120,7 @@ static void remember_key(struct gf_worker *worker, struct gf_bytes key, struct g
 
 void gf_readers_add(struct gf_worker *worker, const struct gf_run *run)
 {
-    struct gf_reader reader = {.client = run->client, .core = (uint16_t)(run->tracker - 1)};
+    struct gf_reader reader = {.client = run->caller.client, .core = run->caller.core};
     uint32_t few[KEYS_INLINE];
     uint32_t *indexes = few;
     uint32_t count;

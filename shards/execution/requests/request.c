@@ -22,35 +22,19 @@
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
-static uint16_t client_core(const struct gf_request *request)
-{
-    return request->waiter ? request->waiter->caller.core : request->message.home;
-}
-
 void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
                          struct gf_reply *reply, struct gf_run *ret_run)
 {
     struct gf_scan_trip *trip = request->relay ? &request->relay->scan : NULL;
 
-    *ret_run = (struct gf_run){
-        .command = request->command,
-        .words = request->words,
-        .words_count = request->words_count,
-        .db = request->db,
-        .partition = request->partition,
-        .key_hash = request->key_hash,
-        .space = &worker->space.space,
-        .reply = reply,
-        .client = request->client,
-        .no_touch = request->no_touch,
-        .imports = request->imports,
-        .tracker = request->tracks ? client_core(request) + 1u : 0,
-        .one_core = request->one_core,
-        .part = trip && trip->begun, /* counted at its first stop */
-        .staged = request->multi ? gf_multi_staged(request->multi) : NULL,
-        .trip = trip,
-    };
-    gf_reply_init_budgeted(reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    *ret_run = gf_run_of(worker, &request->caller, request->command, request->words,
+                         request->words_count, reply);
+    ret_run->partition = request->partition;
+    ret_run->key_hash = request->key_hash;
+    ret_run->part = trip && trip->begun; /* counted at its first stop */
+    ret_run->staged = request->multi ? gf_multi_staged(request->multi) : NULL;
+    ret_run->trip = trip;
+    gf_caller_reply(&request->caller, reply, &request->reply);
 }
 
 static bool request_do_errand(struct gf_worker *worker, struct gf_request *request)
@@ -151,7 +135,7 @@ void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
 bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request)
 {
     return (request->command->flags & GF_SLICED) && !gf_command_may_postpone(request->command) &&
-           gf_slice_is_worth(worker, request->command, request->db, request->words,
+           gf_slice_is_worth(worker, request->command, request->caller.db, request->words,
                              request->words_count);
 }
 
@@ -213,11 +197,11 @@ __attribute__((noinline)) void gf_request_limit_burst(struct gf_worker *worker,
     struct gf_burst *burst = &worker->burst;
     uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
     bool reads_hints = request->command && (request->command->more_flags & GF_EDITS_HINTS);
-    uint8_t budget = reads_hints ? GF_BUDGET_SERVER : GF_BUDGET_CLIENT;
+    uint8_t budget = reads_hints ? GF_BUDGET_SERVER : request->caller.budget;
     bool is_first;
 
-    if (burst->client != request->client || burst->turn != turn)
-        *burst = (struct gf_burst){.client = request->client, .turn = turn};
+    if (burst->client != request->caller.client || burst->turn != turn)
+        *burst = (struct gf_burst){.client = request->caller.client, .turn = turn};
     is_first = burst->size == 0; /* its own budget has allowed it */
     burst->size += gf_chain_size(&request->reply);
     if (!is_first && !gf_conn_may_buffer(worker->core, budget, burst->size))
@@ -276,7 +260,7 @@ static bool is_of_client(const struct gf_claim *claim, uint64_t client)
         claim->granted != fetch_granted)
         return false;
     request = gf_container(claim, struct gf_request, claim);
-    return request->client == client && !request->waiter;
+    return request->caller.client == client && !request->waiter;
 }
 
 static void request_hurried(struct gf_claim *claim)
@@ -309,7 +293,7 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
 {
     struct gf_reply reply;
 
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init(&reply, &request->reply, request->caller.resp);
     if (gf_transaction_is_exec(request->command))
         gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(error), "");
     else
@@ -373,7 +357,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
     };
     if (sliced && gf_locks_idle(&worker->locks) &&
         (gf_command_may_postpone(request->command) ||
-         !gf_slice_is_worth(worker, request->command, request->db, request->words,
+         !gf_slice_is_worth(worker, request->command, request->caller.db, request->words,
                             request->words_count)))
         return true;
     request->holds = sliced;

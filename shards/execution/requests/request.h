@@ -29,6 +29,7 @@
 #include "core/buf.h"
 #include "core/mesh.h"
 #include "modules/strict.h"
+#include "shards/base/partitions/caller.h"
 #include "shards/base/partitions/lock.h"
 #include "shards/base/partitions/message.h"
 #include "shards/execution/requests/request_pool.h"
@@ -81,14 +82,8 @@ struct gf_request {
     _Alignas(GF_CACHE_LINE) struct gf_message message; /* first                            */
     uint16_t owner;     /* core that runs it                                  */
     uint16_t partition; /* of the first key                                   */
-    uint32_t db;
-    uint8_t resp;  /* of the connection: 2 or 3                          */
-    bool no_touch; /* CLIENT NO-TOUCH                                    */
-    bool imports;  /* CLIENT IMPORT-SOURCE */
-    bool hasty;    /* CLIENT DURABILITY: its answer does not wait        */
-    bool tracks;   /* its client caches what it reads                    */
-    bool one_core; /* of a client that sees one core's keys              */
-    bool discard;  /* CLIENT REPLY OFF: nobody wants the answer          */
+    bool discard;       /* CLIENT REPLY OFF: nobody wants the answer          */
+    struct gf_caller caller;
     const struct gf_command *command;
     uint64_t key_hash; /* of the first key                                   */
     uint32_t words_count;
@@ -97,8 +92,7 @@ struct gf_request {
     const uint16_t *partitions;  /* of all keys: &partition, or partitions_block       */
     const uint64_t *hashes;      /* of the keys in them; NULL: of all keys             */
     struct gf_scan_relay *relay; /* SCAN over several cores (scan_relay.h); owned            */
-    _Alignas(GF_CACHE_LINE) uint64_t client; /* CLIENT ID                                  */
-    struct gf_errand *errand;       /* what to do instead; or NULL                        */
+    _Alignas(GF_CACHE_LINE) struct gf_errand *errand; /* what to do instead; or NULL */
     char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
 
     /* The home core's alone. */
@@ -196,7 +190,7 @@ static inline bool gf_request_writes(const struct gf_request *request)
 static inline void gf_request_wait_for(struct gf_request *request, uint64_t position)
 {
     if (GF_UNLIKELY(position > request->position) &&
-        (!request->hasty || (request->command && gf_command_is_strict(request->command))))
+        (!request->caller.hasty || (request->command && gf_command_is_strict(request->command))))
         request->position = position;
 }
 

@@ -32,11 +32,11 @@ static void keys_add(const struct gf_request *request, struct gf_page_in *in)
     const struct gf_cold_command command = {.row = request->command,
                                             .words = request->words,
                                             .words_count = request->words_count,
-                                            .db = request->db};
+                                            .db = request->caller.db};
 
-    in->no_touch = request->no_touch;
+    in->no_touch = request->caller.no_touch;
     if (request->errand && gf_transaction_is_exec(request->command))
-        gf_transaction_find_cold(gf_transaction_of(request->errand), request->db, in);
+        gf_transaction_find_cold(gf_transaction_of(request->errand), request->caller.db, in);
     else if (!request->errand && (!request->waiter || request->wait_step == GF_WAIT_RUN))
         gf_cold_command_page_in(command, in);
 }
@@ -131,7 +131,7 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
 
     if (!slice)
         return true;
-    in.no_touch = slice->inner->no_touch;
+    in.no_touch = slice->inner->caller.no_touch;
     in.must_run = slice->must_run || gf_cold_is_copying(worker, x->command->flags);
     while (keys->next(keys, &key)) {
         gf_page_in_add_key(&in, x->db, key);

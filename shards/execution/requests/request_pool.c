@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/waiter.h"
@@ -72,13 +73,8 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
 {
     struct gf_request *request = pool_acquire(worker);
 
-    request->no_touch = conn->session.no_touch;
-    request->imports = conn->session.imports;
-    request->hasty = conn->session.hasty;
-    request->tracks = conn->tracks;
-    request->one_core = gf_conn_sees_one_core(conn);
+    request->caller = gf_conn_caller(conn);
     request->discard = conn->reply.discard;
-    request->client = conn->session.id;
     request->conn = conn;
     return request;
 }
@@ -88,15 +84,8 @@ struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct
     struct gf_request *request = pool_acquire(worker);
 
     request->owner = worker->core->id;
-    request->db = caller->db;
-    request->resp = caller->resp;
-    request->no_touch = caller->no_touch;
-    request->imports = caller->imports;
-    request->hasty = caller->hasty;
-    request->tracks = caller->tracks;
-    request->one_core = false;
+    request->caller = *caller;
     request->discard = false;
-    request->client = caller->client;
     return request;
 }
 

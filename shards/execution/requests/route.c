@@ -30,8 +30,6 @@ struct gf_request *gf_route_request(struct gf_conn *conn, const struct gf_ahead 
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
     request->command = ahead->command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     request->owner = conn->worker->core->id;
     gf_request_keep_words(request, words, ahead->parsed.words_count);
     gf_list_push_back(&conn->requests, &request->link);
@@ -113,11 +111,13 @@ void gf_route_run(struct gf_conn *conn, struct gf_worker *owner, const struct gf
     located.partition = plan->first_partition;
     located.key_hash = plan->first_hash;
     located.located = true;
-    if (GF_UNLIKELY(owner->settings.search_indexes[0]) && (ahead->command->flags & GF_WRITE))
-        gf_bulk_weigh(&owner->bulk, &(struct gf_run){.command = ahead->command,
-                                                     .words = words,
-                                                     .words_count = ahead->parsed.words_count,
-                                                     .client = conn->session.id});
+    if (GF_UNLIKELY(owner->settings.search_indexes[0]) && (ahead->command->flags & GF_WRITE)) {
+        const struct gf_caller caller = gf_conn_caller(conn);
+        const struct gf_run run =
+            gf_run_of(owner, &caller, ahead->command, words, ahead->parsed.words_count, NULL);
+
+        gf_bulk_weigh(&owner->bulk, &run);
+    }
     (void)gf_execute(conn, owner, &located, words, 1);
     owner->bulk.client = 0;
 }

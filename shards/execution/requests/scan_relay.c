@@ -73,7 +73,7 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
         gf_chain_is_cut(&request->reply) ||
         relay->stops >= worker->server->router.runs_count + STOPS_MORE)
         return false;
-    if (!request->one_core && worker->homes[next_partition(worker, relay)] == GF_NOT_HERE)
+    if (!request->caller.one_core && worker->homes[next_partition(worker, relay)] == GF_NOT_HERE)
         return false;
     owner = worker->server->router.owners[next_partition(worker, relay)];
     return owner == worker->core->id || gf_outbox_room_for_request(worker, owner);

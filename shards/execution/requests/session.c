@@ -56,10 +56,20 @@ void gf_session_end_reply(struct gf_conn *conn, const struct gf_command *command
     }
 }
 
+/* Another node has answered its client's MULTI, and passes the whole transaction on. */
+static bool is_counted_elsewhere(const struct gf_admission *a)
+{
+    const struct gf_conn *conn = a->conn;
+
+    return (conn->session.is_circuit || (gf_conn_is_tunnel(conn) && conn->reply.discard)) &&
+           strcmp(a->command->name, "MULTI") == 0;
+}
+
 /* The command has run: it enters the statistics, and the slow log if it was slow. */
 static void book(const struct gf_admission *a, uint64_t duration_ns)
 {
-    gf_timing_book(a->worker, a->command, duration_ns);
+    if (!is_counted_elsewhere(a))
+        gf_timing_book(a->worker, a->command, duration_ns);
     if (GF_UNLIKELY(duration_ns >= a->worker->notable_ns))
         gf_slow_event_add(a->conn, a->command, a->words, a->words_count, duration_ns);
 }

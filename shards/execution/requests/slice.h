@@ -35,6 +35,7 @@
 #include "core/fiber.h"
 #include "core/list.h"
 #include "modules/exec.h"
+#include "shards/base/partitions/untouched.h"
 #include "shards/base/stats/timing.h"
 #include "shards/storage/log/draft.h"
 
@@ -65,10 +66,11 @@ struct gf_slice {
 /* One core's commands in slices. */
 struct gf_slicing {
     struct gf_fibers fibers;
-    struct gf_list waiting;   /* gf_sliced.link, whose turn is next first; owned */
-    uint32_t resting_count;   /* that join them when a timer fires              */
-    struct gf_slice *running; /* on the fiber that is entered; or NULL          */
-    struct gf_op op;          /* deferred while anybody waits                   */
+    struct gf_list waiting;        /* gf_sliced.link, whose turn is next first; owned */
+    uint32_t resting_count;        /* that join them when a timer fires              */
+    struct gf_slice *running;      /* on the fiber that is entered; or NULL          */
+    struct gf_untouched untouched; /* of the command that runs, on a fiber or not */
+    struct gf_op op;               /* deferred while anybody waits                   */
 };
 
 void gf_slicing_init(struct gf_worker *worker);

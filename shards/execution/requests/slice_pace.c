@@ -3,7 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/execution/requests/execute.h"
+#include "shards/base/partitions/command_run.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/worker.h"
 
@@ -36,17 +36,15 @@ void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns)
 {
     struct gf_worker *worker = slice->worker;
     uint64_t bulk_client = worker->bulk.client;
+    struct gf_untouched_marks *marks = gf_untouched_end(&worker->slicing.untouched);
 
-    if (slice->inner->no_touch)
-        gf_run_set_untouched(worker, slice->inner, false);
     worker->embargo.cause = NULL;
     worker->bulk.client = 0;
     slice->yield(slice, rest_ns);
+    gf_untouched_begin(&worker->slicing.untouched, marks);
     worker->bulk.client = bulk_client;
     worker->embargo.cause = cause_of(slice->inner);
-    if (slice->inner->no_touch)
-        gf_run_set_untouched(worker, slice->inner, true);
-    worker->events.client = slice->inner->client;
+    worker->events.client = slice->inner->caller.client;
 }
 
 /* Without clients, a pause would only delay the stop. But a stop gives up on a script. */
@@ -66,7 +64,7 @@ void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, stru
     run->slice->inner = run;
     worker->embargo.cause = cause_of(run);
     x->now_ms = run->slice->now_ms;
-    gf_source_clock_set(worker, run->imports, x);
+    gf_source_clock_set(worker, run->caller.imports, x);
     x->pace.pause = pace_pause;
     gf_slice_wind(worker, &x->pace);
 }
@@ -96,6 +94,7 @@ void gf_slice_end(struct gf_slice *slice)
     struct gf_worker *worker = slice->worker;
 
     slice->duration_ns += gf_timing_measure(worker, &slice->span);
+    GF_VERIFY(!worker->slicing.untouched.marks); /* a command pauses only by gf_slice_pause */
     worker->slicing.running = NULL;
 }
 

@@ -73,9 +73,7 @@ struct gf_transaction {
     struct gf_list watches;        /* gf_watch.link: were the connection's                   */
     uint32_t next;                 /* command that runs next                                 */
     bool begun;
-    bool is_borrowed; /* it runs on the partitions of sleeping cores (borrow.h) */
-    uint32_t db;      /* as selected by the commands so far                     */
-    uint8_t resp;
+    bool is_borrowed;               /* it runs on the partitions of sleeping cores (borrow.h) */
     struct gf_staged_entry *staged; /* without a multi: go to the logs in the end; owned */
     uint16_t *all;                  /* every partition, for commands over all; or NULL; owned */
     struct gf_op resume;            /* goes on after a command that asked other cores         */

@@ -4,7 +4,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/trait.h"
-#include "protocol/reply_budget.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/slow_event.h"
@@ -29,12 +28,10 @@ static void space_of(struct gf_worker *worker, const struct gf_request *request,
     const struct gf_transaction *transaction = gf_transaction_of(request->errand);
 
     *ret_space = worker->space;
-    ret_space->one_core = request->one_core;
     if (command->flags & GF_CURSOR) {
         ret_space->given = partition;
         ret_space->given_count = 1;
-    } else if ((command->flags & GF_ALL_KEYS) && transaction->all &&
-               !(request->one_core && (command->flags & GF_READ))) {
+    } else if ((command->flags & GF_ALL_KEYS) && transaction->all) {
         ret_space->given = transaction->all;
         ret_space->given_count = worker->server->router.partitions_count;
     }
@@ -92,28 +89,17 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     struct gf_partition_space space;
     struct gf_reply reply;
     struct gf_plan plan;
-    struct gf_run run = {
-        .command = queued->command,
-        .words = queued->words,
-        .words_count = queued->words_count,
-        .db = transaction->db,
-        .partition = GF_NO_PARTITION,
-        .space = &space.space,
-        .reply = &reply,
-        .client = request->client,
-        .now_ms = transaction->now_ms,
-        .no_touch = request->no_touch,
-        .imports = request->imports,
-        .tracker = request->tracks ? request->message.home + 1u : 0,
-        .one_core = request->one_core,
-        .staged = staged_of(worker, request),
-        .own_log = !request->multi && !transaction->is_borrowed,
-        .slice = worker->slicing.running,
-        .admitted = true,
-    };
+    struct gf_run run = gf_run_of(worker, &request->caller, queued->command, queued->words,
+                                  queued->words_count, &reply);
 
+    run.space = &space.space;
+    run.now_ms = transaction->now_ms;
+    run.staged = staged_of(worker, request);
+    run.own_log = !request->multi && !transaction->is_borrowed;
+    run.slice = worker->slicing.running;
+    run.admitted = true;
     gf_plan_init(&plan, worker, queued->command);
-    plan.one_core = request->one_core;
+    plan.one_core = request->caller.one_core;
     if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
         run.partition = plan.first_partition;
         run.key_hash = plan.first_hash;
@@ -121,7 +107,7 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
             GF_ASSERT(request->multi || run.partition == request->partition);
     }
     space_of(worker, request, queued->command, &plan.first_partition, &space);
-    gf_reply_init_budgeted(&reply, &request->reply, transaction->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &request->reply);
     gf_run_command(worker, &run);
     gf_request_wait_for(request, run.position);
     if (request->message.home == worker->core->id)
@@ -134,16 +120,21 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     gf_plan_deinit(&plan);
 }
 
-/* The connection's command has run: it may have changed what holds for those behind it. */
+void gf_transaction_follow_conn(struct gf_request *request, struct gf_conn *conn)
+{
+    request->caller.db = conn->session.db;
+    request->caller.resp = conn->session.resp;
+    request->caller.budget = gf_conn_budget(conn);
+    request->caller.tracks = gf_readers_end_queued(conn);
+}
+
 static void conn_returned(struct gf_request *request)
 {
     struct gf_transaction *transaction = gf_transaction_of(request->errand);
     struct gf_conn *conn = transaction->conn;
 
     conn->reply.chain = &conn->out;
-    transaction->db = conn->session.db;
-    transaction->resp = conn->session.resp;
-    request->tracks = gf_readers_end_queued(conn);
+    gf_transaction_follow_conn(request, conn);
 }
 
 bool gf_transaction_skips(const struct gf_conn *conn, const struct gf_command *command)
@@ -165,7 +156,7 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
     GF_ASSERT(conn->held);
     conn->held = false;
     conn->reply.chain = &request->reply;
-    gf_readers_begin_queued(conn, request->tracks);
+    gf_readers_begin_queued(conn, request->caller.tracks);
     conn->worker->embargo.cause = staged_of(conn->worker, request);
     gf_session_run_queued(conn, queued->command, queued->words, queued->words_count);
     conn->worker->embargo.cause = NULL;
@@ -185,7 +176,7 @@ bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transac
     bool holds = gf_watch_holds(worker, &transaction->watches);
     struct gf_reply reply;
 
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init(&reply, &request->reply, request->caller.resp);
     if (holds)
         gf_reply_array(&reply, transaction->commands_count);
     else
@@ -311,7 +302,7 @@ static bool transaction_is_long(struct gf_worker *worker, const struct gf_reques
     const struct gf_transaction *transaction = gf_transaction_of(request->errand);
 
     return gf_request_has_keys(request) &&
-           gf_transaction_is_long(worker, transaction, transaction->db);
+           gf_transaction_is_long(worker, transaction, request->caller.db);
 }
 
 static void resume_done(struct gf_op *op, int result)

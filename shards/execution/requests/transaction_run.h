@@ -37,5 +37,9 @@ void gf_transaction_find_cold(const struct gf_transaction *transaction, uint32_t
 bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transaction *transaction,
                                struct gf_request *request);
 
+/* gf_transaction_follow_conn - a session command of this EXEC has run. It may have changed what
+ * holds for the commands behind it. */
+void gf_transaction_follow_conn(struct gf_request *request, struct gf_conn *conn);
+
 /* gf_transaction_skips - the client has gone, and this session command matters to nobody else. */
 bool gf_transaction_skips(const struct gf_conn *conn, const struct gf_command *command);

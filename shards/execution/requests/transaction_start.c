@@ -127,8 +127,6 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_com
     struct gf_bytes word = GF_BYTES("EXEC");
 
     request->command = exec;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     request->owner = conn->worker->core->id;
     request->errand = &transaction->errand;
     gf_request_set_words(request, &word, 1);
@@ -138,8 +136,6 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_com
     transaction->conn = conn;
     transaction->request = request;
     transaction->exec = exec;
-    transaction->db = request->db;
-    transaction->resp = request->resp;
     gf_conn_pin(conn);
     return request;
 }
@@ -314,7 +310,6 @@ static bool may_meet_cold(const struct gf_worker *worker, const struct gf_transa
     return false;
 }
 
-/* A job would show the client of a core's port the keys of all cores. */
 static bool walks_cold(const struct gf_conn *conn)
 {
     const struct gf_transaction *transaction = conn->transaction;
@@ -322,7 +317,7 @@ static bool walks_cold(const struct gf_conn *conn)
     for (uint32_t i = 0; (transaction->flags & GF_ALL_KEYS) && i < transaction->commands_count;
          i++) {
         if (gf_cold_is_walked_by(conn->worker, transaction->commands[i].command))
-            return !gf_conn_sees_one_core(conn);
+            return true;
     }
     return false;
 }

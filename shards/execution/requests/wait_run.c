@@ -442,7 +442,7 @@ static void await_missing(struct gf_worker *worker, struct gf_request *request,
                           const struct gf_wait_place *place, bool spans)
 {
     bool is_last = gf_wait_place_index(place) + 1 == place->waiter->places_count;
-    bool is_sync = worker->durable.sync && !request->hasty;
+    bool is_sync = worker->durable.sync && !request->caller.hasty;
     uint64_t position = 0;
 
     if (gf_record_is_replicated(&worker->record) && (is_sync || (spans && !is_last)))

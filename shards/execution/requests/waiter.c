@@ -63,16 +63,7 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
     waiter->command = request->command;
     waiter->words = gf_words_copy(request->words, request->words_count);
     waiter->words_count = request->words_count;
-    waiter->caller = (struct gf_caller){
-        .client = request->client,
-        .db = request->db,
-        .core = request->message.home,
-        .resp = request->resp,
-        .no_touch = request->no_touch,
-        .imports = request->imports,
-        .hasty = request->hasty,
-        .tracks = request->tracks,
-    };
+    waiter->caller = request->caller;
     waiter->handle = conn->handle;
     if (conn->session.is_stream)
         waiter->relay = gf_inputs_watch(conn->worker->core, conn->handle);

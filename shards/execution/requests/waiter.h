@@ -52,18 +52,6 @@ enum gf_wait_step {
     GF_WAIT_RELEASED,  /* home: the ticket that was TAKEN while it became ENDING is free  */
 };
 
-/* What a run needs to know of the client. The fields are those of its request. */
-struct gf_caller {
-    uint64_t client;
-    uint32_t db;
-    uint16_t core; /* of the connection */
-    uint8_t resp;
-    bool no_touch;
-    bool imports; /* CLIENT IMPORT-SOURCE */
-    bool hasty;
-    bool tracks;
-};
-
 /* One key of the command, and the waiter's place in the line there. */
 struct gf_wait_place {
     /* Set once. */

@@ -14,7 +14,6 @@
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/waiter.h"
-#include "shards/storage/hints/linked_key.h"
 #include "shards/worker.h"
 
 #define NS_PER_MS 1000000u
@@ -75,7 +74,7 @@ void gf_waiter_released(struct gf_waiter *waiter)
     }
     atomic_fetch_or(&waiter->ticket, GF_TICKET_CLOSED);
     gf_wait_step_everywhere(waiter->home, waiter, GF_WAIT_LEAVE, waiter->places_count);
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init(&reply, &request->reply, request->caller.resp);
     if (waiter->end == GF_WAIT_AWAY) {
         waiter->goes_on_elsewhere = waiter->home->request_hooks->send_away(waiter);
         gf_waiter_answered(waiter);
@@ -307,26 +306,13 @@ static bool pop_read_timeout(struct gf_waiter *waiter)
     struct gf_events nobody = {0};
     struct gf_wait wait = {0};
     struct gf_reply reply;
-    struct gf_args args;
-    struct gf_exec x = {
-        .keyspace = worker->waiting.none,
-        .key_hash = waiter->places[0].hash,
-        .args = &args,
-        .reply = &reply,
-        .now_ms = gf_core_now_ms(worker->core),
-        .db = waiter->request->conn->session.db,
-        .space = &space,
-        .command = waiter->command,
-        .limits = &worker->limits,
-        .registry = worker->plugins->registry,
-        .events = &nobody,
-        .wait = &wait,
-    };
+    struct gf_run run = gf_run_of(worker, &waiter->caller, waiter->command, waiter->words,
+                                  waiter->words_count, &reply);
 
-    gf_args_init(&args, waiter->words, waiter->words_count);
-    gf_reply_init(&reply, &waiter->request->reply, waiter->request->resp);
-    if (!gf_linked_key_refuses(worker, &x, false))
-        waiter->command->run(&x);
+    run.space = &space;
+    run.wait = &wait;
+    gf_caller_reply(&waiter->caller, &reply, &waiter->request->reply);
+    gf_run_apart(worker, &run, &(struct gf_apart){.events = &nobody});
     if (!wait.waits)
         gf_request_drop_reply(waiter->request);
     waiter->timeout_ms = wait.timeout_ms;

@@ -171,7 +171,7 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
 {
     const struct gf_worker *worker = batch->hold.worker;
     const struct gf_job *job = batch->job;
-    bool is_of_source = job && (GF_USER_IS_SOURCE(job->user) || job->request->imports);
+    bool is_of_source = job && (GF_USER_IS_SOURCE(job->user) || job->request->caller.imports);
 
     return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
 }
@@ -254,7 +254,7 @@ static void jobs_finish(struct gf_hold *hold)
 
     gf_batch_stop_collecting(batch);
     while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
-        job->request->hasty &= !job->is_strict;
+        job->request->caller.hasty &= !job->is_strict;
         if (job->is_strict || hold->worker->durable.sync)
             gf_request_wait_for(job->request, batch->position);
         gf_job_finish(hold->worker, job, batch->position);

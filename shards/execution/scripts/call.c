@@ -25,6 +25,17 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8_t resp,
+                                enum gf_reply_limit budget)
+{
+    struct gf_caller caller = batch->job->request->caller;
+
+    caller.db = db;
+    caller.resp = resp;
+    caller.budget = budget;
+    return caller;
+}
+
 /* ---- on keys ------------------------------------------------------------------------------- */
 
 /* A hot command or a SORT is checked for room again, because it can still be refused whole.
@@ -35,29 +46,22 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
                         const struct gf_hold_key *first, struct gf_space *space)
 {
     struct gf_worker *worker = batch->hold.worker;
-    const struct gf_request *request = batch->job->request;
     bool late = gf_late_keys_possible(&batch->hold);
     struct gf_reply reply;
-    struct gf_run run = {
-        .command = call->command,
-        .words = call->words,
-        .words_count = call->words_count,
-        .db = call->db,
-        .partition = first ? first->partition : GF_NO_PARTITION,
-        .key_hash = first ? first->hash : 0,
-        .space = space,
-        .reply = &reply,
-        .client = request->client,
-        .in_script = call->in_script,
-        .no_touch = request->no_touch,
-        .imports = request->imports,
-        .tracker = request->tracks ? request->message.home + 1u : 0,
-        .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
-        .slice = &batch->hold.slice,
-        .admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction,
-    };
+    struct gf_run run =
+        gf_run_of(worker, &call->caller, call->command, call->words, call->words_count, &reply);
 
-    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    if (first) {
+        run.partition = first->partition;
+        run.key_hash = first->hash;
+    }
+    run.space = space;
+    run.in_script = call->in_script;
+    run.is_probe = call->is_probe;
+    run.staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL;
+    run.slice = &batch->hold.slice;
+    run.admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction;
+    gf_caller_reply(&call->caller, &reply, call->reply);
     if ((batch->run && (call->command->flags & GF_WRITE) &&
          !gf_headroom_admits(worker, call->words, call->words_count, 0)) ||
         (GF_UNLIKELY(worker->cold != NULL) && first && !gf_call_page_in(batch, call))) {
@@ -145,7 +149,7 @@ static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *ca
     gf_late_view_open(&view, hold, call);
     view.space.given = router->order + place;
     view.space.given_count = router->partitions_count - place;
-    if (call->command->flags & GF_CURSOR)
+    if ((call->command->flags & GF_CURSOR) && !call->caller.one_core)
         gf_local_limit_scan(hold->worker, &view.space);
     command_run(batch, call, &first, &view.space.space);
     gf_late_view_close(&view);
@@ -165,6 +169,7 @@ enum gf_txn_verdict gf_call_on_keys_here(struct gf_batch *batch, struct gf_call 
         return run_on(batch, call, &key, 1);
     }
     gf_plan_init(&plan, batch->hold.worker, command);
+    plan.one_core = call->caller.one_core;
     if (!gf_plan_keys(&plan, call->words, call->words_count))
         verdict = run_on(batch, call, NULL, 0);
     else if (plan.keys_count > 0)
@@ -209,7 +214,7 @@ static enum gf_txn_verdict run_flush(struct gf_batch *batch, struct gf_call *cal
     call->reply = &reply;
     verdict = run_anywhere(batch, call);
     if (verdict == GF_TXN_GO && gf_chain_size(&reply) == strlen("+OK\r\n") &&
-        (call->db == 0 || (call->command->traits & GF_ALL_DATABASES)) &&
+        (call->caller.db == 0 || (call->command->traits & GF_ALL_DATABASES)) &&
         !GF_USER_IS_SOURCE(batch->job->user))
         indexes_drop(batch, call);
     call->reply = out;
@@ -272,7 +277,7 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     batch->call_conn = conn;
     batch->job->has_published |= (call->command->traits & GF_PUBLISHES) != 0;
     conn->reply.chain = call->reply;
-    conn->reply.budgeted = (uint8_t)call->budget;
+    conn->reply.budgeted = (uint8_t)call->caller.budget;
     batch->hold.in_session = true;
     gf_hold_await(&batch->hold, session_run);
     batch->hold.in_session = false;
@@ -365,11 +370,11 @@ struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call)
         gf_list_init(&conn->requests);
         gf_list_init(&conn->watches);
     }
-    conn->session.id = batch->job->request->client;
+    conn->session.id = call->caller.client;
     conn->session.user = batch->job->user;
-    conn->session.db = call->db;
-    conn->session.resp = call->resp;
-    gf_reply_init(&conn->reply, &conn->out, call->resp);
+    conn->session.db = call->caller.db;
+    conn->session.resp = call->caller.resp;
+    gf_reply_init(&conn->reply, &conn->out, call->caller.resp);
     return conn;
 }
 

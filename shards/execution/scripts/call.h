@@ -1,7 +1,7 @@
 /* One command within a batch, on its fiber: a redis.call, a command of an EXEC, or a hot job. */
 #pragma once
 
-#include "protocol/reply_budget.h"
+#include "shards/base/partitions/caller.h"
 #include "shards/execution/scripts/batch.h"
 
 struct gf_conn;
@@ -11,14 +11,17 @@ struct gf_call {
     const struct gf_command *command;
     const struct gf_bytes *words;
     uint32_t words_count;
-    uint32_t db;
-    uint8_t resp;
+    struct gf_caller caller; /* its budget is that of `reply` */
     bool in_script;
-    bool in_compound;           /* compound.h */
-    enum gf_reply_limit budget; /* of `reply` */
+    bool is_probe;    /* as in struct gf_run */
+    bool in_compound; /* compound.h */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */
 };
+
+/* gf_call_caller - that of the job, for a call whose reply goes elsewhere. */
+struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8_t resp,
+                                enum gf_reply_limit budget);
 
 /* gf_call_on_keys - a command without GF_HOME: get its keys, and run it. Unless it returns GO, it
  * has not run. */

@@ -26,7 +26,7 @@ static void wait_fetched(struct gf_fetch *fetch)
 static struct wait wait_of(struct gf_batch *batch)
 {
     return (struct wait){.in = {.worker = batch->hold.worker,
-                                .no_touch = batch->job->request->no_touch,
+                                .no_touch = batch->job->request->caller.no_touch,
                                 .fetch.done = wait_fetched},
                          .batch = batch};
 }
@@ -36,7 +36,7 @@ static void wait_add_call(struct wait *wait, const struct gf_call *call)
     const struct gf_cold_command command = {.row = call->command,
                                             .words = call->words,
                                             .words_count = call->words_count,
-                                            .db = call->db};
+                                            .db = call->caller.db};
 
     gf_cold_command_page_in(command, &wait->in);
 }
@@ -106,12 +106,12 @@ bool gf_job_page_in(struct gf_batch *batch)
     if (job->is_over_nodes) /* its participants have the keys */
         return true;
     if (job->transaction) {
-        gf_transaction_find_cold(job->transaction, call.db, &wait.in);
+        gf_transaction_find_cold(job->transaction, call.caller.db, &wait.in);
     } else if (job->is_hot || job->is_sort) {
         wait_add_call(&wait, &call);
     } else {
         for (uint32_t i = 0; i < job->keys_count; i++)
-            gf_page_in_add(&wait.in, call.db, job->keys[i].partition, job->keys[i].hash);
+            gf_page_in_add(&wait.in, call.caller.db, job->keys[i].partition, job->keys[i].hash);
     }
     wait.in.must_run = false;
     if (!wait_fits(&wait)) /* if it must run, each of its calls reads for itself */
@@ -143,7 +143,7 @@ bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
     batch->kept_size += wait.in.size;
     if (command->finds_more && command->finds_more(call->words, call->words_count))
         batch->kept_size = KEPT_SIZE_MAX; /* it will read for itself */
-    wait_add_held(&wait, call->db);
+    wait_add_held(&wait, call->caller.db);
     wait_run(&wait);
     return true;
 }

@@ -36,10 +36,8 @@ struct gf_bytes gf_compound_call(struct gf_compound *compound, const struct gf_b
         .command = gf_registry_find(hold->worker->plugins->registry, words[0]),
         .words = words,
         .words_count = count,
-        .db = compound->call->db,
-        .resp = 2,
+        .caller = gf_call_caller(compound->batch, compound->call->caller.db, 2, GF_BUDGET_CLIENT),
         .in_compound = true,
-        .budget = GF_BUDGET_CLIENT,
         .reply = &chain,
     };
 
@@ -83,7 +81,7 @@ enum gf_txn_verdict gf_compound_run(struct gf_batch *batch, const struct gf_call
     };
 
     gf_args_init(&args, call->words, call->words_count);
-    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    gf_caller_reply(&call->caller, &reply, call->reply);
     call->command->run(&compound.exec);
     gf_buf_deinit(&compound.result);
     if (compound.verdict != GF_TXN_GO)
@@ -117,8 +115,6 @@ void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
     struct gf_job *job;
 
     request->command = command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     request->owner = worker->core->id;
     gf_keys_init(&keys, command, words, count);
     job = gf_job_create(request, keys.count);

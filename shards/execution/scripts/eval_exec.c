@@ -45,7 +45,7 @@ static void script_run(struct gf_batch *batch, struct gf_job *job, const struct 
     struct gf_reply reply;
 
     script.admitted = admitted;
-    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    gf_reply_init(&reply, &job->request->reply, job->request->caller.resp);
     if (!gf_eval_open(job->conn, &script, &reply)) {
         gf_eval_book(worker, &script, &reply, 0);
         return;
@@ -69,9 +69,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         .command = queued->command,
         .words = queued->words,
         .words_count = queued->words_count,
-        .db = request->db,
-        .resp = request->resp,
-        .budget = GF_BUDGET_CLIENT,
+        .caller = request->caller,
         .reply = reply,
     };
     enum gf_txn_verdict verdict = GF_TXN_GO;
@@ -80,11 +78,9 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         verdict = gf_call_on_keys(batch, &call);
         gf_call_report(&call, conn);
     } else if (!gf_transaction_skips(conn, call.command)) {
-        gf_readers_begin_queued(conn, request->tracks);
+        gf_readers_begin_queued(conn, request->caller.tracks);
         verdict = gf_call_on_conn(batch, &call, conn);
-        request->tracks = gf_readers_end_queued(conn);
-        request->db = conn->session.db;
-        request->resp = conn->session.resp;
+        gf_transaction_follow_conn(request, conn);
     }
     GF_ASSERT(verdict == GF_TXN_GO); /* it has the keys, or the token */
 }

@@ -137,13 +137,13 @@ static bool call_admit(struct gf_eval_run *run, const struct gf_call *call)
         .reply = &reply,
         .script.limits = run->limits,
         .script.refusal = &refusal,
-        .script.db = call->db,
+        .script.db = call->caller.db,
         .script.read_only = script->read_only,
         .script.has_begun = run->wrote || script->admitted,
         .script.lacks_memory = !run->had_memory && (script->program->flags & GF_SCRIPT_LEGACY),
     };
 
-    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_init(&reply, call->reply, call->caller.resp);
     refusal.denial.reason = GF_DENIED_NOTHING;
     if (gf_admit_call(&a))
         return true;
@@ -231,13 +231,12 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
         .command = command_find(worker, words, count),
         .words = words,
         .words_count = count,
-        .db = run->db,
-        .resp = resp,
-        .budget = GF_BUDGET_CHAIN,
+        .caller = gf_call_caller(run->batch, run->db, resp, GF_BUDGET_CHAIN),
         .reply = &run->call_reply->budget.chain,
     };
     struct gf_bytes reply;
 
+    call.caller.one_core = false; /* a script may run on any core, and sees the keys of all */
     gf_call_reply_clear(run->call_reply);
     if (call_admit(run, &call))
         run_abort_unless_go(run, call_run(run, &call));
@@ -352,7 +351,7 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
         .batch = batch,
         .script = script,
         .number = ++worker->scripts->runs,
-        .db = request->db,
+        .db = request->caller.db,
         .limits = gf_permit_limits_of(worker, batch->job->user),
         .had_memory = script->read_only || batch->job->is_over_nodes ||
                       gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),
@@ -364,7 +363,7 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
         run.limits->refs++;
     run_declare_keys(&run);
     gf_slice_wind(worker, &run.host.pace);
-    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
+    gf_caller_reply(&request->caller, &reply, &request->reply);
     gf_call_reply_init(&call_reply, gf_catalog_lua(worker));
     batch->run = &run;
     hold->waited_ns = 0;
@@ -382,7 +381,7 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
     run_learn(&run, reply.failed);
     *ret_duration_ns = gf_slice_duration_ns(worker, &hold->slice) - before_ns;
     if (run.host.has_error && !run.host.error_of_call)
-        gf_stats_count_script_error(worker, gf_bytes_of(run.host.error_head));
+        gf_stats_count_error_text(worker, gf_bytes_of(run.host.error_head));
     if (run.host.has_error)
         reply.failure = GF_MSG_NONE; /* errorstats has it already */
     gf_eval_book(worker, script, &reply, *ret_duration_ns);

@@ -11,7 +11,7 @@ static bool is_long(const struct gf_worker *worker, const struct gf_job *job)
     const struct gf_request *request = job->request;
 
     if (job->transaction)
-        return gf_transaction_is_long(worker, job->transaction, request->db);
+        return gf_transaction_is_long(worker, job->transaction, request->caller.db);
     return gf_request_is_worth_slices(worker, request);
 }
 

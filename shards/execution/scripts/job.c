@@ -83,9 +83,7 @@ struct gf_call gf_job_call(const struct gf_job *job)
         .command = request->command,
         .words = request->words,
         .words_count = request->words_count,
-        .db = request->db,
-        .resp = request->resp,
-        .budget = GF_BUDGET_CLIENT,
+        .caller = request->caller,
         .reply = &request->reply,
     };
 }
@@ -240,8 +238,6 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     bool spread = false;
 
     request->command = script->command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
     gf_request_keep_words(request, script->words, script->words_count);
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;

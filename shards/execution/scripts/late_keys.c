@@ -262,7 +262,7 @@ static void view_set_clock(const struct gf_late_view *view, const struct gf_walk
     if (view->hold->all_since_ms == 0)
         return; /* a SORT, which has only some partitions */
     for (uint32_t id = 0; id < worker->server->router.partitions_count; id++) {
-        struct gf_keyspace *keyspace = worker->partitions[id]->databases[view->call->db];
+        struct gf_keyspace *keyspace = worker->partitions[id]->databases[view->call->caller.db];
 
         if (keyspace)
             gf_keyspace_set_walk_clock(keyspace, clock);

@@ -50,7 +50,8 @@ static void exec_pause(struct gf_pace *pace)
 static bool keys_lock(struct wanted *wanted, const struct gf_call *call, struct gf_hold_key first)
 {
     struct gf_worker *worker = wanted->hold->worker;
-    const struct gf_keyspace *keyspace = worker->partitions[first.partition]->databases[call->db];
+    const struct gf_keyspace *keyspace =
+        worker->partitions[first.partition]->databases[call->caller.db];
     struct gf_chain nowhere = {0};
     struct gf_reply reply;
     struct gf_args args;
@@ -62,7 +63,7 @@ static bool keys_lock(struct wanted *wanted, const struct gf_call *call, struct 
     if (!keyspace)
         return true;
     gf_args_init(&args, call->words, call->words_count);
-    gf_reply_init(&reply, &nowhere, call->resp);
+    gf_reply_init(&reply, &nowhere, call->caller.resp);
     reply.discard = true;
     gf_slice_wind(worker, &paced.x.pace);
     return gf_sort_keys_visit(&paced.x, gf_keyspace_peek(keyspace, first.hash, call->words[1], 0),
@@ -106,7 +107,7 @@ enum gf_txn_verdict gf_sort_want_keys(struct gf_batch *batch, const struct gf_ca
     struct wanted wanted = {.hold = hold, .verdict = GF_TXN_GO, .count_max = keys_max(batch)};
 
     if (hold->touched.count <= GF_HOLD_KEYS_MAX && named_lock(&wanted, call) &&
-        gf_batch_page_in(batch, call->db, call->words[1]) &&
+        gf_batch_page_in(batch, call->caller.db, call->words[1]) &&
         keys_lock(&wanted, call, gf_hold_key_of(hold->worker, call->words[1])))
         return GF_TXN_GO;
     return wanted.verdict == GF_TXN_GO ? gf_hold_want_all(hold) : wanted.verdict;

@@ -20,7 +20,7 @@ static void edit_with(struct gf_exec *x, void (*run)(struct gf_exec *x, struct g
     struct gf_key_edit edit;
 
     if (budget == GF_BUDGET_CLIENT && (x->command->flags & GF_ADMIN))
-        x->reply->budgeted = GF_BUDGET_SERVER; /* a request does not know that it is a courier's */
+        x->reply->budgeted = GF_BUDGET_SERVER; /* a courier may be on another node */
     x->args->index = (uint32_t)x->command->key_first + 1;
     gf_key_edit_init_strict(&edit, x);
     run(x, &edit);

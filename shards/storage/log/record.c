@@ -478,7 +478,7 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
     const struct gf_entry_seen seen = {
         .now_ms = x->now_ms,
         .seed = x->seed,
-        .db = run->db,
+        .db = run->caller.db,
     };
     struct gf_page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
 
@@ -563,7 +563,7 @@ inline void gf_record_begin(struct gf_worker *worker, const struct gf_run *run,
 static void record_key_alone(struct gf_worker *worker, const struct gf_run *run,
                              const struct gf_exec *x, uint32_t index)
 {
-    const struct gf_entry_seen seen = {.now_ms = x->now_ms, .seed = x->seed, .db = run->db};
+    const struct gf_entry_seen seen = {.now_ms = x->now_ms, .seed = x->seed, .db = run->caller.db};
     uint32_t first = (uint32_t)run->command->key_first;
     uint32_t step = (uint32_t)run->command->key_step;
     uint32_t partition = gf_router_partition(&worker->server->router, run->words[index]);
@@ -588,7 +588,7 @@ static void record_keys(struct gf_worker *worker, const struct gf_run *run, cons
 
     for (uint32_t i = (uint32_t)command->key_first; i <= last; i += (uint32_t)command->key_step) {
         if (values)
-            add_key(worker, run->db, run->words[i], x->now_ms, true);
+            add_key(worker, run->caller.db, run->words[i], x->now_ms, true);
         else
             record_key_alone(worker, run, x, i);
     }
