@@ -5,6 +5,8 @@ target_link_libraries(bench_flood PUBLIC gf_core m)
 
 add_executable(flood flood.c)
 target_link_libraries(flood PRIVATE bench_flood)
+gf_add_test(bench_flood BUILDS debug LIMIT 120
+            COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/bench/flood_test.py $<TARGET_FILE:flood>)
 
 add_executable(feed feed.c feeder.c)
 target_link_libraries(feed PRIVATE bench_flood gf_shards ${CMAKE_DL_LIBS})

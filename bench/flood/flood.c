@@ -121,7 +121,13 @@ int main(int argc, char **argv)
     flood.flights = gf_alloc_zero(GF_MEMORY_OTHER, flood.count * sizeof(*flood.flights));
     for (uint32_t i = 0; i < flood.count; i++)
         flood.sockets[i].fd = socket_open(options.port);
-    conn_begin(&flood, 0, &flood.pipelines.fill);
+    for (uint32_t i = 0; options.first && i < flood.count; i++) {
+        conn_begin(&flood, i, &flood.pipelines.first);
+        flood.tally = (struct gf_flood_tally){0}; /* so that the next pipeline is sampled too */
+    }
+    flood_run(&flood, 0);
+    if (options.fill)
+        conn_begin(&flood, 0, &flood.pipelines.fill);
     flood_run(&flood, 0);
 
     flood.tally = (struct gf_flood_tally){0};

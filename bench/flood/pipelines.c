@@ -78,6 +78,24 @@ static void prepared_add_key(struct gf_prepared *prepared, enum verb verb, uint6
     prepared->keys_count++;
 }
 
+/* The replies so far become the elements of EXEC's. */
+static void prepared_wrap_in_multi(struct gf_prepared *prepared)
+{
+    struct gf_prepared inner = *prepared;
+
+    prepared->requests = prepared->replies = (struct gf_buf){0};
+    gf_buf_add_text(&prepared->requests, "*1\r\n$5\r\nMULTI\r\n");
+    gf_buf_add(&prepared->requests, gf_buf_bytes(&inner.requests));
+    gf_buf_add_text(&prepared->requests, "*1\r\n$4\r\nEXEC\r\n");
+    gf_buf_add_text(&prepared->replies, "+OK\r\n");
+    for (uint32_t i = 0; i < inner.commands_count; i++)
+        gf_buf_add_text(&prepared->replies, "+QUEUED\r\n");
+    add_number(&prepared->replies, "*", inner.commands_count);
+    gf_buf_add(&prepared->replies, gf_buf_bytes(&inner.replies));
+    gf_buf_deinit(&inner.requests);
+    gf_buf_deinit(&inner.replies);
+}
+
 static void prepared_deinit(struct gf_prepared *prepared)
 {
     gf_buf_deinit(&prepared->requests);
@@ -91,7 +109,45 @@ struct source {
     const char *next; /* in options->commands */
     struct gf_key_source keys;
     struct gf_dice dice;
+    uint32_t *numbers; /* of the keys, by what `keys` draws; owned */
 };
+
+/* Returns how many numbers the file has. */
+static uint32_t source_read_numbers(struct source *source)
+{
+    const struct gf_flood_options *options = source->options;
+    FILE *file = fopen(options->key_file, "r");
+    char line[GF_I64_TEXT_MAX + 2];
+    uint32_t count = 0;
+
+    if (!file)
+        err(EXIT_FAILURE, "--key-file %s", options->key_file);
+    while (fgets(line, sizeof(line), file)) {
+        int64_t number;
+
+        if (!gf_bytes_parse_i64((struct gf_bytes){line, strcspn(line, "\n")}, &number) ||
+            number < 0 || number >= options->keys || count == options->keys)
+            errx(EXIT_FAILURE, "--key-file wants at most --keys numbers, each below --keys");
+        source->numbers[count++] = (uint32_t)number;
+    }
+    fclose(file);
+    if (count == 0)
+        errx(EXIT_FAILURE, "--key-file has no numbers");
+    return count;
+}
+
+static void source_init(struct source *source, const struct gf_flood_options *options)
+{
+    uint32_t count = options->keys;
+
+    *source = (struct source){.options = options, .next = options->commands, .dice = {1}};
+    source->numbers = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*source->numbers));
+    for (uint32_t i = 0; i < count; i++)
+        source->numbers[i] = i;
+    if (options->key_file)
+        count = source_read_numbers(source);
+    gf_key_source_init(&source->keys, count, options->zipf_percent / 100.0);
+}
 
 /* Parses "name" or "name:keys", up to a comma. */
 static struct command command_parse(const char *text)
@@ -121,21 +177,26 @@ static void prepared_draw_command(struct gf_prepared *prepared, struct source *s
         command.verb = command.verb == VERB_GET ? VERB_SET : VERB_MSET;
     prepared_add_command(prepared, command);
     for (uint32_t i = 0; i < command.keys_count; i++)
-        prepared_add_key(prepared, command.verb, gf_key_source_next(&source->keys, &source->dice));
+        prepared_add_key(prepared, command.verb,
+                         source->numbers[gf_key_source_next(&source->keys, &source->dice)]);
 }
 
 void gf_pipelines_init(struct gf_pipelines *pipelines, const struct gf_flood_options *options)
 {
-    struct source source = {.options = options, .next = options->commands, .dice = {1}};
+    struct source source;
     size_t draws = (size_t)DRAWS_PER_KEY * options->keys;
     size_t count_max = draws / options->depth + 1;
 
     *pipelines = (struct gf_pipelines){0};
+    if (options->first) {
+        gf_text_format(&pipelines->first.requests, "%s\r\n", options->first);
+        gf_buf_add_text(&pipelines->first.replies, "+OK\r\n");
+    }
     for (uint32_t key = 0; key < options->keys; key++) {
         prepared_add_command(&pipelines->fill, (struct command){VERB_SET, 1});
         prepared_add_key(&pipelines->fill, VERB_SET, key);
     }
-    gf_key_source_init(&source.keys, options->keys, options->zipf_percent / 100.0);
+    source_init(&source, options);
     pipelines->items = gf_alloc_zero(GF_MEMORY_OTHER, count_max * sizeof(*pipelines->items));
     for (size_t drawn = 0; drawn < draws; pipelines->count++) {
         struct gf_prepared *prepared = &pipelines->items[pipelines->count];
@@ -143,12 +204,16 @@ void gf_pipelines_init(struct gf_pipelines *pipelines, const struct gf_flood_opt
         GF_ASSERT(pipelines->count < count_max);
         while (prepared->commands_count < options->depth)
             prepared_draw_command(prepared, &source);
+        if (options->multi)
+            prepared_wrap_in_multi(prepared);
         drawn += prepared->keys_count;
     }
+    gf_free(GF_MEMORY_OTHER, source.numbers);
 }
 
 void gf_pipelines_deinit(struct gf_pipelines *pipelines)
 {
+    prepared_deinit(&pipelines->first);
     prepared_deinit(&pipelines->fill);
     for (uint32_t i = 0; i < pipelines->count; i++)
         prepared_deinit(&pipelines->items[i]);

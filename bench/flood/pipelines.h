@@ -20,12 +20,13 @@ struct gf_prepared {
 
 /* Threads may share it: nothing changes it during a run. */
 struct gf_pipelines {
+    struct gf_prepared first;  /* options->first, or empty */
     struct gf_prepared fill;   /* sets every key */
     struct gf_prepared *items; /* owned */
     uint32_t count;
 };
 
-/* gf_pipelines_init - ends the process if options->commands is wrong. */
+/* gf_pipelines_init - ends the process if options->commands or the key file is wrong. */
 void gf_pipelines_init(struct gf_pipelines *pipelines, const struct gf_flood_options *options);
 void gf_pipelines_deinit(struct gf_pipelines *pipelines);
 

@@ -23,7 +23,9 @@ def free_port():
         return probe.getsockname()[1]
 
 
-class LoadTest(unittest.TestCase):
+class RedisTest(unittest.TestCase):
+    """Each test has a fresh redis-server."""
+
     def setUp(self):
         self.port = free_port()
         self.folder = tempfile.mkdtemp(prefix="gofish-load-")
@@ -44,16 +46,18 @@ class LoadTest(unittest.TestCase):
         self.server.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
+    def ask(self, line):
+        with socket.create_connection(("127.0.0.1", self.port), timeout=10) as connection:
+            connection.sendall(line.encode() + b"\r\n")
+            return connection.makefile().readline().strip()
+
+
+class LoadTest(RedisTest):
     def load(self, *arguments, code=0):
         run = subprocess.run([LOAD, "--port", str(self.port), "--short", "--json", *arguments],
                              capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(run.returncode, code, run.stderr)
         return json.loads(run.stdout) if run.stdout else run.stderr
-
-    def ask(self, line):
-        with socket.create_connection(("127.0.0.1", self.port), timeout=10) as connection:
-            connection.sendall(line.encode() + b"\r\n")
-            return connection.makefile().readline().strip()
 
     def test_every_request_is_made_and_answered(self):
         result = self.load()
