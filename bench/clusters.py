@@ -1,4 +1,4 @@
-"""Spread clusters on this machine, with one core a node; also Redis Cluster, and single nodes.
+"""Spread clusters on this machine, by default with one core a node; also Redis Cluster, and single nodes.
 
 The options name the programs (gofish, redis), and give copies, durability and election_timeout_ms,
 where 0 is the default.
@@ -6,33 +6,38 @@ where 0 is the default.
 import argparse
 import contextlib
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from servers import Server, extract, free_ports, until
 
 CPUS = sorted(os.sched_getaffinity(0))
 PARTITIONS = 256
-PORTS_PER_NODE = 2  # its own; and that of its core, or of Redis's cluster bus
 
 Options = argparse.Namespace
 Nodes = list[Server]
 
 
-def start_node(system: str, first: int, number: int, options: Options) -> Server:
+def ports_per_node(cores: int) -> int:
+    """Its own; and those of its cores, or that of Redis's cluster bus."""
+    return 1 + cores
+
+
+def start_node(system: str, first: int, number: int, options: Options, cores: int = 1,
+               settings: Sequence[str] = ()) -> Server:
     place = ["--port", "{port}", "--bind", "127.0.0.1", "--dir", "{dir}"]
-    command = [options.gofish, *place, "--cores", "1", "--durability", options.durability,
-               "--partitions", str(PARTITIONS)]
+    command = [options.gofish, *place, "--cores", str(cores), "--durability", options.durability,
+               "--partitions", str(PARTITIONS), *settings]
     if system == "spread":
         command += ["--cluster-leaders", "spread", "--cluster-copies", str(options.copies),
                     "--cluster-enabled", "yes", "--core-port-base", "{core_port}",
                     "--node-name", "127.0.0.1:{port}", "--peers",
-                    ",".join(f"127.0.0.1:{first + PORTS_PER_NODE * i}" for i in range(3))]
+                    ",".join(f"127.0.0.1:{first + ports_per_node(cores) * i}" for i in range(3))]
         if options.election_timeout_ms:
             command += ["--cluster-election-timeout", str(options.election_timeout_ms)]
     elif system == "redis":
         command = [options.redis, *place, "--save", "", "--cluster-enabled", "yes",
                    "--cluster-port", "{core_port}"]
-    node = Server(system, command, CPUS, first + PORTS_PER_NODE * number)
+    node = Server(system, command, CPUS, first + ports_per_node(cores) * number)
     node.wait()
     return node
 
@@ -56,12 +61,13 @@ def redis_meet(node: Server, other: Server) -> None:
 
 
 @contextlib.contextmanager
-def running(system: str, count: int, options: Options, spares: int = 1) -> Iterator[Nodes]:
-    """Ports for further nodes follow those of the others."""
-    first = free_ports(PORTS_PER_NODE * (count + spares))
+def running(system: str, count: int, options: Options, spares: int = 1, cores: int = 1,
+            settings: Sequence[str] = ()) -> Iterator[Nodes]:
+    """Ports for further nodes follow those of the others. `settings` are further options of gofish."""
+    first = free_ports(ports_per_node(cores) * (count + spares))
     nodes: Nodes = []
     try:
-        nodes.extend(start_node(system, first, number, options) for number in range(count))
+        nodes.extend(start_node(system, first, number, options, cores, settings) for number in range(count))
         for number, node in enumerate(nodes if system == "redis" else ()):
             node.ask("CLUSTER", "ADDSLOTSRANGE", str(16384 * number // count),
                      str(16384 * (number + 1) // count - 1))
