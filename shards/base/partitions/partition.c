@@ -124,15 +124,22 @@ static struct gf_partition_space *space_of(struct gf_space *space)
     return gf_container(space, struct gf_partition_space, space);
 }
 
+static __attribute__((noinline)) struct gf_keyspace *
+untouched_find(const struct gf_untouched *untouched, struct gf_partition *partition, uint32_t db)
+{
+    gf_untouched_add(untouched, &partition->context);
+    return gf_partition_keyspace(partition, db);
+}
+
 static struct gf_keyspace *space_find(struct gf_space *base, uint32_t db, struct gf_bytes key)
 {
     struct gf_partition_space *space = space_of(base);
-    uint32_t id = gf_router_partition(space->router, key);
+    struct gf_partition *partition = space->partitions[gf_router_partition(space->router, key)];
 
-    GF_ASSERT(space->partitions[id]->owner == space->core);
-    if (GF_UNLIKELY(space->untouched && space->untouched->marks))
-        gf_untouched_add(space->untouched, &space->partitions[id]->context);
-    return gf_partition_keyspace(space->partitions[id], db);
+    GF_ASSERT(partition->owner == space->core);
+    if (GF_UNLIKELY(space->untouched->marks != NULL))
+        return untouched_find(space->untouched, partition, db);
+    return gf_partition_keyspace(partition, db);
 }
 
 static struct gf_keyspace *space_at(struct gf_space *base, uint32_t db, uint32_t index)
@@ -193,6 +200,8 @@ static void space_swap(struct gf_space *base, uint32_t a, uint32_t b)
 void gf_partition_space_init(struct gf_partition_space *space, const struct gf_router *router,
                              struct gf_partition *const *partitions, uint16_t core)
 {
+    static const struct gf_untouched never;
+
     *space = (struct gf_partition_space){
         .space =
             {
@@ -207,5 +216,6 @@ void gf_partition_space_init(struct gf_partition_space *space, const struct gf_r
         .router = router,
         .partitions = partitions,
         .core = core,
+        .untouched = &never,
     };
 }

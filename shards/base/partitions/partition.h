@@ -97,7 +97,7 @@ struct gf_partition_space {
     uint16_t core;                        /* core the command runs on                  */
     bool one_core;                        /* `walk` goes through that core's only      */
     struct gf_event_bus *events;          /* told of whole databases; NULL: nobody is  */
-    const struct gf_untouched *untouched; /* that core's; borrowed; or NULL */
+    const struct gf_untouched *untouched; /* that core's; borrowed */
 };
 
 /* gf_partition_space_init - a space on `core` that finds any key whose partition `core` owns.

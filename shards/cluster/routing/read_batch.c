@@ -211,7 +211,9 @@ static bool part_run(struct reading *r, const struct part *part, struct gf_reply
 
     run.partition = r->partitions[part->first];
     run.key_hash = r->hashes[part->first];
-    run.part = run.is_probe = part->flags & GF_READ_REPEATED;
+    run.part = part->flags & GF_READ_REPEATED; /* it is no further call */
+    if (run.part)
+        gf_run_make_probe(&run);
     gf_caller_reply(&caller, &reply, &budget->chain);
     gf_run_command(r->worker, &run);
     gf_request_wait_for(r->request, run.position);

@@ -205,7 +205,7 @@ static void run_no_touch(struct gf_worker *worker, struct gf_run *run, struct gf
 
 static inline void run_touching(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
-    if (GF_UNLIKELY(run->caller.no_touch || run->is_probe))
+    if (GF_UNLIKELY(run->caller.no_touch))
         run_no_touch(worker, run, x);
     else
         run_timed(worker, run, x);
@@ -324,7 +324,7 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     x->command = run->command;
     x->limits = &worker->limits;
     x->registry = worker->plugins->registry;
-    x->lookups = run->postponed || run->is_probe ? NULL : &worker->key_counts.lookups;
+    x->lookups = run->postponed ? NULL : &worker->key_counts.lookups; /* they were counted */
     x->trip = run->trip;
     x->is_located = run->located != NULL;
     if (x->is_located)
@@ -376,19 +376,30 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
     return gf_cold_command_would_block(worker, command);
 }
 
-/* A transaction has the partitions of all cores, but a read on a core's port sees only that core's.
- * This changes `run->space`, which is a copy for the one command. */
-static __attribute__((noinline)) void space_limit(const struct gf_worker *worker,
-                                                  const struct gf_run *run)
+/* What a command over all keys, or with a cursor, may walk. A transaction has the partitions of all
+ * cores, in a space that is a copy for the one command. But a core's port shows only that core. */
+static __attribute__((noinline)) void space_limit(struct gf_worker *worker,
+                                                  const struct gf_run *run,
+                                                  struct gf_partition_space *rest,
+                                                  struct gf_exec *x)
 {
-    struct gf_partition_space *space = gf_container(run->space, struct gf_partition_space, space);
+    struct gf_partition_space *given = gf_container(run->space, struct gf_partition_space, space);
+    bool has_cursor = run->command->flags & GF_CURSOR;
 
-    GF_ASSERT(space != &worker->space);
-    space->one_core = true;
-    if (run->command->flags & GF_CURSOR)
-        return;
-    space->given = worker->owned;
-    space->given_count = worker->owned_count;
+    if (has_cursor && !run->admitted) {
+        gf_worker_space_from(worker, run->partition, rest);
+        rest->one_core = run->caller.one_core;
+        if (!rest->one_core)
+            gf_local_limit_scan(worker, rest);
+        x->space = &rest->space;
+    } else if (run->admitted && gf_caller_walks_one_core(&run->caller, run->command)) {
+        GF_ASSERT(given != &worker->space);
+        given->one_core = true;
+        if (!has_cursor) {
+            given->given = worker->owned;
+            given->given_count = worker->owned_count;
+        }
+    }
 }
 
 /* Always inlined: in gf_execute, most fields of `run` are constants. */
@@ -419,15 +430,8 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run->postponed = true;
         return;
     }
-    if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {
-        gf_worker_space_from(worker, run->partition, &rest);
-        rest.one_core = run->caller.one_core;
-        if (!run->caller.one_core)
-            gf_local_limit_scan(worker, &rest);
-        x.space = &rest.space;
-    }
-    if (GF_UNLIKELY(run->admitted && gf_caller_walks_one_core(&run->caller, run->command)))
-        space_limit(worker, run);
+    if (GF_UNLIKELY(run->command->flags & (GF_CURSOR | GF_ALL_KEYS)))
+        space_limit(worker, run, &rest, &x);
     if (GF_UNLIKELY(run_needs_hints(worker, run, may_pause)))
         run_hinted(worker, run, &x);
     else

@@ -71,6 +71,13 @@ static inline struct gf_run gf_run_of(struct gf_worker *worker, const struct gf_
     };
 }
 
+/* gf_run_make_probe - see gf_run.is_probe. The door then has no further tests to make. */
+static inline void gf_run_make_probe(struct gf_run *run)
+{
+    run->is_probe = run->postponed = true;
+    run->caller.no_touch = true;
+}
+
 /* gf_run_command - run the command now. Its partitions are free and belong to this core, or are
  * lent to it. The command is refused if memory or disk has no room for it. */
 void gf_run_command(struct gf_worker *worker, struct gf_run *run);

@@ -37,7 +37,8 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
     struct gf_run run = gf_run_of(worker, &request->caller, request->command, part->words,
                                   part->words_count, &reply);
 
-    run.is_probe = part->has_run;
+    if (part->has_run)
+        gf_run_make_probe(&run);
     run.now_ms = time_of(participant);
     run.part = true;
     run.staged = participant->terms->is_logged ? &participant->staged : NULL;

@@ -57,7 +57,8 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     }
     run.space = space;
     run.in_script = call->in_script;
-    run.is_probe = call->is_probe;
+    if (call->is_probe)
+        gf_run_make_probe(&run);
     run.staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL;
     run.slice = &batch->hold.slice;
     run.admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction;
