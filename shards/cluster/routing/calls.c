@@ -219,8 +219,8 @@ static bool needs_all_keys(const struct gf_call *call)
     return (call->command->flags & GF_ALL_KEYS) || has_cursor(call);
 }
 
-/* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. A read on a
- * core's port runs on that core's node. */
+/* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. A read on
+ * a core's port runs on that core's node. */
 static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
 {
     struct gf_worker *worker = c->batch->hold.worker;

@@ -419,10 +419,9 @@ static void command_run(struct copies *copies, struct gf_wait *wait)
     struct gf_worker *worker = copies->c->batch->hold.worker;
     struct gf_run *run = &copies->run;
 
-    *run = gf_run_of(worker, &call->caller, call->command, call->words, call->words_count,
+    *run = gf_run_of(&copies->space, &call->caller, call->command, call->words, call->words_count,
                      &copies->reply);
     run->caller.budget = GF_BUDGET_CHAIN;
-    run->space = &copies->space;
     run->now_ms = copies->now_ms;
     run->in_script = call->in_script;
     run->wait = wait;

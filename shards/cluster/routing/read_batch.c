@@ -206,8 +206,8 @@ static bool part_run(struct reading *r, const struct part *part, struct gf_reply
                                      .resp = part->flags & GF_READ_RESP3 ? 3 : 2,
                                      .budget = GF_BUDGET_CHAIN,
                                      .no_touch = part->flags & GF_READ_NO_TOUCH};
-    struct gf_run run = gf_run_of(r->worker, &caller, part->command, r->words + part->first - 1,
-                                  part->keys_count + 1, &reply);
+    struct gf_run run = gf_run_of(&r->worker->space.space, &caller, part->command,
+                                  r->words + part->first - 1, part->keys_count + 1, &reply);
 
     run.partition = r->partitions[part->first];
     run.key_hash = r->hashes[part->first];

@@ -221,12 +221,7 @@ bool gf_conn_limit_output(struct gf_conn *conn);
 /* gf_conn_may_buffer - gf_core.may_buffer: the hard output limit and the node's memory allow it. */
 bool gf_conn_may_buffer(struct gf_core *core, uint8_t budget, size_t size);
 
-static inline enum gf_reply_limit gf_conn_budget(const struct gf_conn *conn)
-{
-    if (conn->session.is_courier)
-        return GF_BUDGET_SERVER;
-    return conn->subscriber ? GF_BUDGET_SUBSCRIBER : GF_BUDGET_CLIENT;
-}
+enum gf_reply_limit gf_conn_budget(const struct gf_conn *conn);
 
 /* gf_conns_tick - checks a bounded number of this core's connections for timeouts. */
 void gf_conns_tick(struct gf_worker *worker);

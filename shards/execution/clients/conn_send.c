@@ -35,6 +35,13 @@ size_t gf_conn_output_size(const struct gf_conn *conn)
     return gf_chain_size(&conn->out) + gf_chain_size(&conn->leaving) - sent;
 }
 
+enum gf_reply_limit gf_conn_budget(const struct gf_conn *conn)
+{
+    if (conn->session.is_courier)
+        return GF_BUDGET_SERVER;
+    return conn->subscriber ? GF_BUDGET_SUBSCRIBER : GF_BUDGET_CLIENT;
+}
+
 static const struct gf_output_limit *limit_of(const struct gf_worker *worker,
                                               enum gf_reply_limit budget)
 {

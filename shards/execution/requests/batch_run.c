@@ -373,7 +373,8 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     runner.index = 0;
     runner.position = 0;
     runner.results = (struct gf_buf){0};
-    runner.run = gf_run_of(worker, &(struct gf_caller){0}, NULL, NULL, 0, &runner.reply);
+    runner.run =
+        gf_run_of(&worker->space.space, &(struct gf_caller){0}, NULL, NULL, 0, &runner.reply);
     if (gf_buf_reserve(&runner.results, table_size + part->weight * REPLY_SIZE_LIKELY) != GF_OK)
         gf_reserve_give_up(table_size);
     runner.results.size = table_size;

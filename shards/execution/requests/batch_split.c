@@ -119,7 +119,7 @@ static void part_put(struct gf_conn *conn, const struct gf_ahead *ahead, const s
     struct gf_worker *worker = conn->worker;
     const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
     size_t step = (size_t)ahead->command->key_step, key = part->first_key;
-    const struct gf_caller caller = gf_conn_caller(conn);
+    const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
     struct gf_core_batch *batch = gf_batch_of(worker->batching, part->core);
     struct gf_batched *batched =
         gf_batched_begin(batch, &caller, ahead->command, &ahead->parsed, ret_slot);

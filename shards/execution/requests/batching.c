@@ -168,7 +168,7 @@ static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahea
 
 static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
-    const struct gf_caller caller = gf_conn_caller(conn);
+    const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
     struct gf_worker *worker = conn->worker;
     struct gf_batching *batching = worker->batching;
     uint16_t first_core = worker->homes[ahead->partition], home = worker->core->id;

@@ -500,8 +500,8 @@ static inline __attribute__((always_inline)) void
 execute(struct gf_conn *conn, const struct gf_caller *caller, struct gf_worker *worker,
         const struct gf_ahead *ahead, const struct gf_bytes *words)
 {
-    struct gf_run run =
-        gf_run_of(worker, caller, ahead->command, words, ahead->parsed.words_count, &conn->reply);
+    struct gf_run run = gf_run_of(&worker->space.space, caller, ahead->command, words,
+                                  ahead->parsed.words_count, &conn->reply);
     struct gf_request *request = NULL;
     struct gf_reply parked;
     size_t size;
@@ -580,7 +580,8 @@ uint32_t gf_execute(struct gf_conn *conn, struct gf_worker *owner, const struct 
 {
     struct gf_worker *worker = conn->worker;
     const bool has_taken = worker->borrowing.taken_count > 0;
-    const struct gf_caller caller = gf_conn_caller(conn); /* no plain command changes it */
+    const struct gf_caller caller =
+        gf_conn_caller(conn, conn->worker->core->id); /* no plain command changes it */
     uint32_t ran = 0, remote_count = 0;
 
     GF_VERIFY(owner == worker || conn->requests_count == 0);

@@ -12,17 +12,17 @@
 #include "modules/module.h"
 #include "shards/base/partitions/command_run.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/worker.h"
 
 struct gf_ahead;
+struct gf_worker;
 
-/* gf_conn_caller - of the connection's next command. */
-static inline struct gf_caller gf_conn_caller(const struct gf_conn *conn)
+/* gf_conn_caller - of the next command of a connection, whose home is `core`. */
+static inline struct gf_caller gf_conn_caller(const struct gf_conn *conn, uint16_t core)
 {
     return (struct gf_caller){
         .client = conn->session.id,
         .db = conn->session.db,
-        .core = conn->worker->core->id,
+        .core = core,
         .resp = conn->session.resp,
         .budget = gf_conn_budget(conn),
         .no_touch = conn->session.no_touch,
@@ -33,8 +33,8 @@ static inline struct gf_caller gf_conn_caller(const struct gf_conn *conn)
     };
 }
 
-/* gf_run_of - a plain run on this core, without a first key. A way sets only what is its own. */
-static inline struct gf_run gf_run_of(struct gf_worker *worker, const struct gf_caller *caller,
+/* gf_run_of - a plain run in `space`, without a first key. A way sets only what is its own. */
+static inline struct gf_run gf_run_of(struct gf_space *space, const struct gf_caller *caller,
                                       const struct gf_command *command,
                                       const struct gf_bytes *words, uint32_t count,
                                       struct gf_reply *reply)
@@ -45,7 +45,7 @@ static inline struct gf_run gf_run_of(struct gf_worker *worker, const struct gf_
         .words = words,
         .words_count = count,
         .partition = GF_NO_PARTITION,
-        .space = &worker->space.space,
+        .space = space,
         .reply = reply,
         /* All others, too: with one missing, gcc clears the whole of it first. */
         .key_hash = 0,

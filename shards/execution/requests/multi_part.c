@@ -34,8 +34,8 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
 {
     const struct gf_request *request = part->request;
     struct gf_reply reply;
-    struct gf_run run = gf_run_of(worker, &request->caller, request->command, part->words,
-                                  part->words_count, &reply);
+    struct gf_run run = gf_run_of(&worker->space.space, &request->caller, request->command,
+                                  part->words, part->words_count, &reply);
 
     if (part->has_run)
         gf_run_make_probe(&run);

@@ -27,7 +27,7 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
 {
     struct gf_scan_trip *trip = request->relay ? &request->relay->scan : NULL;
 
-    *ret_run = gf_run_of(worker, &request->caller, request->command, request->words,
+    *ret_run = gf_run_of(&worker->space.space, &request->caller, request->command, request->words,
                          request->words_count, reply);
     ret_run->partition = request->partition;
     ret_run->key_hash = request->key_hash;

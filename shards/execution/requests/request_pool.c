@@ -73,7 +73,7 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
 {
     struct gf_request *request = pool_acquire(worker);
 
-    request->caller = gf_conn_caller(conn);
+    request->caller = gf_conn_caller(conn, conn->worker->core->id);
     request->discard = conn->reply.discard;
     request->conn = conn;
     return request;

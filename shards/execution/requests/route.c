@@ -112,9 +112,9 @@ void gf_route_run(struct gf_conn *conn, struct gf_worker *owner, const struct gf
     located.key_hash = plan->first_hash;
     located.located = true;
     if (GF_UNLIKELY(owner->settings.search_indexes[0]) && (ahead->command->flags & GF_WRITE)) {
-        const struct gf_caller caller = gf_conn_caller(conn);
-        const struct gf_run run =
-            gf_run_of(owner, &caller, ahead->command, words, ahead->parsed.words_count, NULL);
+        const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
+        const struct gf_run run = gf_run_of(&owner->space.space, &caller, ahead->command, words,
+                                            ahead->parsed.words_count, NULL);
 
         gf_bulk_weigh(&owner->bulk, &run);
     }

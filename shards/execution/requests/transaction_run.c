@@ -89,10 +89,9 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     struct gf_partition_space space;
     struct gf_reply reply;
     struct gf_plan plan;
-    struct gf_run run = gf_run_of(worker, &request->caller, queued->command, queued->words,
+    struct gf_run run = gf_run_of(&space.space, &request->caller, queued->command, queued->words,
                                   queued->words_count, &reply);
 
-    run.space = &space.space;
     run.now_ms = transaction->now_ms;
     run.staged = staged_of(worker, request);
     run.own_log = !request->multi && !transaction->is_borrowed;

@@ -306,10 +306,9 @@ static bool pop_read_timeout(struct gf_waiter *waiter)
     struct gf_events nobody = {0};
     struct gf_wait wait = {0};
     struct gf_reply reply;
-    struct gf_run run = gf_run_of(worker, &waiter->caller, waiter->command, waiter->words,
+    struct gf_run run = gf_run_of(&space, &waiter->caller, waiter->command, waiter->words,
                                   waiter->words_count, &reply);
 
-    run.space = &space;
     run.wait = &wait;
     gf_caller_reply(&waiter->caller, &reply, &waiter->request->reply);
     gf_run_apart(worker, &run, &(struct gf_apart){.events = &nobody});

@@ -49,13 +49,12 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     bool late = gf_late_keys_possible(&batch->hold);
     struct gf_reply reply;
     struct gf_run run =
-        gf_run_of(worker, &call->caller, call->command, call->words, call->words_count, &reply);
+        gf_run_of(space, &call->caller, call->command, call->words, call->words_count, &reply);
 
     if (first) {
         run.partition = first->partition;
         run.key_hash = first->hash;
     }
-    run.space = space;
     run.in_script = call->in_script;
     if (call->is_probe)
         gf_run_make_probe(&run);
