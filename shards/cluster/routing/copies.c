@@ -305,12 +305,16 @@ static void copy_put(struct copies *copies, struct copy *copy)
     struct gf_coordinator *c = copies->c;
     struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
     struct gf_party *party = gf_coordinator_party(c, place.key);
+    struct gf_object *object =
+        gf_keyspace_peek_key(place.keyspace, copy->keyed.hash, place.key, place.now_ms);
     struct gf_chain parcel = {0};
     struct gf_hold_pace pace;
     struct gf_chain *out;
 
+    if (object && copies->context.lrm) /* the change is its use, and @get was none */
+        gf_object_set_idle_ms(object, 0, place.now_ms);
     place.pace = gf_hold_pace_init(&pace, &c->batch->hold);
-    gf_parcel_save(&parcel, &place, gf_parcel_find(&place));
+    gf_parcel_save(&parcel, &place, object);
     out = gf_party_request(party);
     gf_resp_put_header(out, '*', 3);
     gf_resp_put_word(out, GF_BYTES("@put"));
@@ -356,6 +360,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
                     .lfu = real->lfu,
                     .untouched = true, /* @get has counted the use */
                     .hits = real->hits,
+                    .lrm = real->lrm,
                     .lfu_log_factor = real->lfu_log_factor,
                     .lfu_decay_min = real->lfu_decay_min},
         .databases = (struct gf_keyspace **)gf_alloc_zero(
