@@ -85,6 +85,16 @@ void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
     gf_multicast_note_time(core);
 }
 
+/* A multicast with an earlier time has its parts in the rings by now. */
+void gf_core_raise_clock_soon(struct gf_core *core, uint64_t floor_us)
+{
+    uint64_t before_us = core->wall_us;
+
+    gf_core_raise_clock(core, floor_us);
+    if (!gf_multicast_is_idle(core) && before_us < core->wall_us)
+        core->wall_us = before_us;
+}
+
 /* A multicast runs at the time of its number, so the core takes the new time only afterwards. */
 void gf_core_advance(struct gf_core *core)
 {

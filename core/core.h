@@ -93,6 +93,10 @@ void gf_core_advance(struct gf_core *core);
 void gf_core_read_clocks(struct gf_core *core);
 void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us);
 
+/* gf_core_raise_clock_soon - the same at any time: if this core has yet to run a multicast, it too
+ * keeps its time until its next turn. */
+void gf_core_raise_clock_soon(struct gf_core *core, uint64_t floor_us);
+
 static inline uint64_t gf_core_now_ms(const struct gf_core *core)
 {
     return core->wall_us / 1000;

@@ -292,7 +292,7 @@ static void slice_store(struct gf_worker *worker, struct arrival *arrival,
 static void clock_catch_up(struct gf_worker *worker, uint64_t wall_us)
 {
     if (wall_us <= worker->core->wall_us + gf_directory_timeouts_ns(worker, CLOCK_TIMEOUTS) / 1000)
-        gf_core_raise_clock(worker->core, wall_us);
+        gf_core_raise_clock_soon(worker->core, wall_us);
 }
 
 static void delivery_run(struct gf_worker *worker, struct gf_partition_task *task)

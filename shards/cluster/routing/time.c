@@ -11,11 +11,10 @@ static void time_send(struct gf_party *party, const struct gf_hold *hold)
 {
     struct gf_chain *out = gf_circuit_out(party->circuit);
 
-    gf_core_read_clocks(hold->worker->core); /* this turn may have begun before the grant */
     gf_resp_put_header(out, '*', 3);
     gf_resp_put_word(out, GF_BYTES("@time"));
     gf_resp_put_number(out, hold->slice.now_ms);
-    gf_resp_put_number(out, gf_core_now_ms(hold->worker->core));
+    gf_resp_put_number(out, gf_core_clock_ms(hold->worker->core)); /* not before the grant */
 }
 
 /* The writes of an import have a clock of their own. */
@@ -54,7 +53,7 @@ bool gf_txn_time_adopt(struct gf_hold *hold, const struct gf_bytes *words, uint3
     if (count != 3 || !gf_bytes_parse_u64(words[1], &time_ms) ||
         !gf_bytes_parse_u64(words[2], &sent_ms) || time_ms == 0 || time_ms > sent_ms)
         return false;
-    gf_core_read_clocks(core);
+    gf_core_read_clocks(core); /* it has locks, so all sets with the latch have run */
     if (has_own_clock(hold->worker) || sent_ms > gf_core_now_ms(core) + SKEW_MS_MAX ||
         sent_ms + SKEW_MS_MAX < hold->slice.now_ms)
         return true;

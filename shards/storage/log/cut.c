@@ -56,8 +56,7 @@ void gf_cut_look(struct gf_worker *worker)
 
 static void number_raise(struct gf_worker *worker)
 {
-    gf_core_read_clocks(worker->core);
-    atomic_store(&worker->server->epochs.cut_ms, gf_core_now_ms(worker->core));
+    atomic_store(&worker->server->epochs.cut_ms, gf_core_clock_ms(worker->core));
     atomic_fetch_add(&worker->server->epochs.cut_number, 1);
 }
 

@@ -112,10 +112,11 @@ bool gf_promise_is_reached(struct gf_worker *worker, uint16_t partition)
     uint64_t promised_ms = worker->replay.logs[partition].promised_ms;
     uint64_t lead_ms = worker->settings.cluster_election_timeout / LEAD_PART;
 
-    gf_core_raise_clock(worker->core, worker->clock_watch.logged_ms * 1000);
+    gf_core_raise_clock_soon(worker->core, worker->clock_watch.logged_ms * 1000);
     if (promised_ms > gf_core_now_ms(worker->core) + lead_ms)
-        gf_core_raise_clock(worker->core, (promised_ms - lead_ms) * 1000);
-    return promised_ms <= gf_core_now_ms(worker->core);
+        gf_core_raise_clock_soon(worker->core, (promised_ms - lead_ms) * 1000);
+    return promised_ms <= gf_core_now_ms(worker->core) &&
+           worker->clock_watch.logged_ms <= gf_core_now_ms(worker->core);
 }
 
 uint64_t gf_promise_logged_ms(const struct gf_worker *worker)

@@ -190,10 +190,8 @@ void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
 /* Returns the last time that the partition has seen. */
 static uint64_t expiry_end(struct gf_worker *worker, uint16_t partition)
 {
-    uint64_t last_ms;
+    uint64_t last_ms = gf_core_clock_ms(worker->core);
 
-    gf_core_read_clocks(worker->core);
-    last_ms = gf_core_now_ms(worker->core);
     if (announces_expiry(worker) && worker->view.role != GF_ROLE_DEPOSED) {
         worker->counters.keys_expired += gf_expiry_finish(worker->partitions[partition], last_ms);
         gf_record_expired(worker, partition, last_ms);
