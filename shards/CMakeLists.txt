@@ -365,10 +365,12 @@ gf_library(shards
   execution/requests/answer.c
   execution/requests/balance.c
   execution/requests/batch_answer.c
+  execution/requests/batch_exec.c
   execution/requests/batch_merge.c
   execution/requests/batch_run.c
   execution/requests/batch_split.c
   execution/requests/batching.c
+  execution/requests/row_queue.c
   execution/requests/borrow.c
   execution/requests/dispatch.c
   execution/requests/draft_send.c

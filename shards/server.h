@@ -105,6 +105,7 @@ struct gf_server {
     _Atomic uint64_t memory_peak;       /* bytes; the most that was accounted at any tick   */
     struct gf_holds_shared holds;       /* of scripts */
     _Atomic uint32_t slices_count;      /* commands that need more than one slice, all cores */
+    _Atomic uint32_t feeding_count;     /* sets that may serve a blocked pop at several keys */
     _Atomic uint32_t garbage_count;     /* flushed keyspaces that wait to be freed, all cores */
     _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, of all cores (hints/survey.h) */
     struct gf_latch latch;

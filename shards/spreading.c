@@ -9,7 +9,6 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/spread.h"
 #include "shards/engine.h"
-#include "shards/execution/requests/batching.h"
 #include "shards/server.h"
 #include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
@@ -77,7 +76,6 @@ static void core_replace(struct gf_worker *worker)
     worker->engine = gf_engine_of(worker->server);
     worker->layout = gf_engine_layout(worker->server);
     gf_archive_leave(worker); /* a backup that went on would miss what the map keeps */
-    gf_batching_deinit(worker);
     gf_config_log_forget(worker);
     gf_listeners_close_sentinel_port(worker);
     worker->settings.sentinel_port = 0;

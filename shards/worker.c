@@ -372,8 +372,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_source_init(worker);
     gf_balance_init(worker);
     gf_borrow_init(worker);
-    if (!worker->layout.splits_keys)
-        gf_batching_init(worker);
+    gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
     gf_hints_init(worker);

@@ -9,7 +9,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
             history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
-            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
+            workload_ledgers.c workload_pairs.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
             driver_sim_input.c driver_sim_task.c tls.c rights.c cold_disk.c stubs.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
@@ -41,6 +41,8 @@ sim_test(sim_waits         101..120,203342 101..106 --kind waits)
 sim_test(sim_counts        1..20    2..2     --kind counts)
 sim_test(sim_splits        1..30    2..3     --kind splits)
 sim_test(sim_splits_late   31..50   4..4     --kind splits --kind crashes)
+sim_test(sim_pairs         1..40    2..4     --kind pairs)
+sim_test(sim_pairs_late    41..70   42..42   --kind pairs --kind crashes)
 sim_test(sim_pushes        1..12    1..2     --kind pushes)
 sim_test(sim_pushes_sync   13..18   4..4     --kind pushes --kind keeps)
 sim_test(sim_crashes       101..125 101..108 --kind crashes)
@@ -253,8 +255,14 @@ sim_plant(plants/rash_borrower.c 100
           --kind scripts)
 sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
 sim_plant(plants/unsorted_parts.c 200 "no snapshot" --kind counts)
-sim_plant(plants/deaf_latch.c 100 "is_suspended|torn|which cannot be" --kind splits)
-sim_plant(plants/passing_part.c 100 "which cannot be" --kind splits)
+sim_plant(plants/deaf_latch.c 100 "is_suspended|GF_BATCHED_LATCHED|torn|which cannot be" --kind splits)
+sim_plant(plants/passing_row.c 100 "which cannot be|a pair is torn" --kind pairs)
+sim_plant(plants/row_out_of_turn.c 100 "which cannot be|a pair is torn" --kind pairs)
+sim_plant(plants/late_row.c 100 "a pair is torn" --kind pairs)
+sim_plant(plants/row_without_epoch.c 400 "after a crash|a pair is torn|not kept its order"
+          --kind pairs --kind crashes)
+sim_plant(plants/exec_without_latch.c 100 "a pair is torn" --kind pairs)
+sim_plant(plants/loose_pipeline.c 600 "not kept its order" --kind pairs)
 sim_plant(plants/early_push.c 60 "a push is seen before" --kind pushes)
 sim_plant(plants/stowaway.c 60 "here->id|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30

@@ -27,6 +27,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"pushes", &kind->pushes},
                  {"counts", &kind->counts},
                  {"splits", &kind->splits},
+                 {"pairs", &kind->pairs},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -83,7 +84,8 @@ void sim_kind_draw_again(struct sim_world *world, struct gf_settings *settings)
 
     if (sim_one_in(world, 3))
         settings->cores = 1 + sim_below(world, max);
-    settings->log_compression = sim_one_in(world, 2);
+    /* Without it there are no epochs, and a crash may keep a later write alone. */
+    settings->log_compression = sim_one_in(world, 2) || world->kind.is_strict;
 }
 
 /* Keys share partitions, and runs share files. */
@@ -127,6 +129,18 @@ static void splits_settle(struct sim_kind *kind, struct gf_settings *settings)
     }
 }
 
+/* Nothing may be refused or evicted. */
+static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
+{
+    struct sim_kind *kind = &world->kind;
+
+    kind->splits = true;
+    kind->evicts = kind->evicts_all = kind->fills = false;
+    kind->is_strict = sim_one_in(world, 2);
+    if (kind->is_strict)
+        settings->pipeline_order = GF_PIPELINE_STRICT;
+}
+
 void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
 {
     static const uint64_t elements[] = {1, 2, 5, 30};
@@ -136,6 +150,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         tls_settle(&world->climate);
     if (kind->users)
         users_settle(kind, settings);
+    if (kind->pairs)
+        pairs_settle(world, settings);
     if (kind->splits)
         splits_settle(kind, settings);
     if (kind->pushes || kind->counts) /* nothing may be refused or evicted, or keep batches off */
@@ -190,7 +206,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -203,5 +219,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
-             kind->splits ? " splits" : "", kind->cold ? " cold" : "");
+             kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "");
 }

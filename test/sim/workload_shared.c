@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "sim/script.h"
 #include "sim/workload_ledgers.h"
+#include "sim/workload_pairs.h"
 
 #define RACE_KEYS 3
 #define RACE_TRIES 12 /* then the next race opens */
@@ -458,7 +459,7 @@ void sim_shared_operate(struct sim_shared *shared, struct sim_client *client)
         sim_command_print(&command, "%" PRIu64, sim_size(shared->world, 16));
     } else if (strcmp(lines[index][1] ? lines[index][1] : "", "SET") == 0) {
         /* So little that whatever grows is refused, or no limit. */
-        bool squeezes = sim_one_in(shared->world, 4);
+        bool squeezes = sim_one_in(shared->world, 4) && !shared->world->kind.pairs;
 
         shared->world->squeezed |= squeezes;
         sim_command_print(&command, "maxmemory");
@@ -479,6 +480,10 @@ void sim_shared_play(struct sim_shared *shared, struct sim_client *client)
         lot = client->id % 2 ? 12 : 13;
     if (shared->world->kind.splits && !sim_one_in(shared->world, SIM_SPLITS_PER_LOCK))
         lot = sim_one_in(shared->world, 4) ? 12 + lot % 2 : 11;
+    if (shared->world->kind.pairs && !sim_one_in(shared->world, 4)) {
+        sim_pairs_play(shared->world, client);
+        return;
+    }
     switch (lot) {
     case 0:
     case 1:

@@ -231,7 +231,6 @@ static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *ke
 
 static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uint64_t since_ms)
 {
-    GF_ASSERT(!locks->is_suspended);
     for (uint32_t i = 0; i < claim->count; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
@@ -292,7 +291,8 @@ void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim)
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
-    (void)gf_locks_may_hold(locks); /* the caller has asked */
+    if (!gf_locks_may_hold(locks))
+        GF_ASSERT(claim->hashes);
     claim_take(locks, claim, locks->now_ms);
 }
 

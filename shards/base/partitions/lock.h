@@ -231,7 +231,7 @@ void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held,
 enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why);
 
 /* gf_locks_take - lock what the caller has just found not to be held, ahead of all waiting claims.
- * Keys may be in partitions that the caller has taken. */
+ * Keys may be in partitions that it has taken, or be held by queued rows if it is one. */
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim);
 
 /* gf_locks_release - give back what a granted claim with `holds` took; grants what waited for

@@ -3,6 +3,8 @@
 
 #include "shards/base/partitions/lock.h"
 
+struct gf_row;
+
 struct gf_lock_key {
     struct gf_lock_key *next; /* in its bucket */
     uint64_t hash;
@@ -12,6 +14,8 @@ struct gf_lock_key {
     struct gf_link held_link; /* ... while there are any: in its partition's `keys` */
     uint64_t since_ms;        /* ... and gf_locks.now_ms when its holder began    */
     struct gf_list queue;     /* gf_lock_place.link of who waits for it, oldest first */
+    struct gf_row *last_row;  /* of the holders that are queued rows; requests/ keeps it ... */
+    uint32_t last_index;      /* ... and which of that row's keys this is */
 };
 
 /* gf_lock_key_find - NULL: nobody holds it, and nobody waits for it. */

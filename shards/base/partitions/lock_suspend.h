@@ -1,4 +1,5 @@
-/* Suspends the locks of a core for a moment: claims that would hold wait, though nothing is held.
+/* Suspends the locks of a core for a moment: claims that would hold wait, even for free keys.
+ * Only gf_locks_take locks anything meanwhile.
  *
  * The `used` hook of gf_locks is called before anything is locked, and may suspend them if they are
  * idle. It is also called when they have become idle again. requests/latch.h has the reason.
@@ -7,8 +8,8 @@
 
 #include "shards/base/partitions/lock.h"
 
-/* gf_locks_may_hold - ask before a look at the locks that gf_locks_take may follow. true holds
- * until the end of the turn's work. */
+/* gf_locks_may_hold - ask before a look at the locks that gf_locks_take may follow, unless no batch
+ * can name the keys. true holds until the end of the turn's work. */
 static inline bool gf_locks_may_hold(struct gf_locks *locks)
 {
     if (locks->used)
@@ -26,14 +27,3 @@ static inline bool gf_locks_suspend_claim(const struct gf_locks *locks,
 
 void gf_locks_suspend(struct gf_locks *locks);
 void gf_locks_resume(struct gf_locks *locks);
-
-typedef bool gf_claim_filter(const struct gf_claim *claim, uint64_t tag);
-
-/* gf_locks_first_waiting - the oldest claim in the queue of a key that is meant; or NULL. */
-struct gf_claim *gf_locks_first_waiting(const struct gf_locks *locks, uint64_t hash,
-                                        gf_claim_filter *is_meant, uint64_t tag);
-
-/* gf_locks_hurry - withdraws a waiting claim, and calls `run` before those behind it are granted.
- * The locks are suspended, so `run` may use the claim's keys for one step. */
-void gf_locks_hurry(struct gf_locks *locks, struct gf_claim *claim,
-                    void (*run)(struct gf_claim *claim));

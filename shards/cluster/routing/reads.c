@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/reads.h"
 
 #include "core/alloc.h"
+#include "core/multicast.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/cluster/routing/forward.h"
@@ -101,6 +102,7 @@ static void send_done(struct gf_op *op, int result)
     struct gf_link *link;
 
     (void)result; /* always GF_OK */
+    (void)gf_multicast_catch_up(core); /* whoever made a mark may have seen more of them */
     gf_linger_reset(&reads->linger);
     while ((link = gf_list_peek_front(&reads->due)) && words_count < ROUND_WORDS_MAX &&
            size < WORDS_SIZE_MAX) {

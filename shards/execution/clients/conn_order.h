@@ -9,6 +9,6 @@ struct gf_conn_order {
     bool is_awaited;                  /* writes are under way; with `strict`, any commands */
     const struct gf_command *command; /* of all of them; NULL: they differ */
     uint64_t key_hash;                /* of their only key; or 0 */
-    uint64_t long_partitions; /* by id modulo 64: a command in its batches may run in slices */
-    bool was_split;           /* its last split command went into the batches of several cores */
+    bool is_unlatched;                /* with `strict`: its command in a batch lacks the latch */
+    bool was_split; /* its last split command went into the batches of several cores */
 };

@@ -25,6 +25,7 @@ static void publish(struct gf_notify *notify, const char *kind, const struct gf_
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
     channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
+    notify->worker->audience.events_count++;
     gf_publish_event(notify->worker, owner, channel, message);
 }
 
@@ -66,6 +67,8 @@ void gf_notify_apply(struct gf_worker *worker)
     gf_events_want(&worker->events, &notify->sink,
                    (notify->flags & both) != 0 ? notify->flags & ~both : 0);
     worker->audience.wants_events = notify->sink.wanted != 0;
+    worker->audience.wants_command_events =
+        (notify->sink.wanted & ~(uint32_t)(GF_EVENT_EXPIRED | GF_EVENT_EVICTED)) != 0;
 }
 
 bool gf_notify_is_hidden(const struct gf_user *user, struct gf_bytes channel,

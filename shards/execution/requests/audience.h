@@ -15,7 +15,10 @@ struct gf_audience {
     _Atomic uint32_t subscriptions[2]; /* to channels and patterns; to shard channels */
     _Atomic uint32_t trackers;         /* connections with CLIENT TRACKING */
     _Atomic uint32_t bcast_trackers;   /* ... in BCAST mode, or about to enter it */
-    bool wants_events;                 /* keyspace notifications are on; read only by this core */
+    /* These three are read only by this core. */
+    bool wants_events;         /* keyspace notifications are on ... */
+    bool wants_command_events; /* ... also for what commands do */
+    uint32_t events_count;     /* that it has published; wraps */
     /* This core's invalidations that are not delivered yet, by CLIENT ID of their writer. */
     _Atomic uint32_t undelivered[GF_AUDIENCE_WRITERS];
 };

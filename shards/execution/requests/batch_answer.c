@@ -1,22 +1,22 @@
 /* Hands the replies of returned batches to their connections. See batching.h.
  *
  * A connection waits only for the batches that have its own commands, so a busy core does not hold
- * up the clients of the others. It waits for a disk only if its own results await the log.
+ * up the clients of the others. It waits for a disk only if its own results are early.
  */
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/pipeline.h"
+#include "shards/execution/requests/row_queue.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
-struct gf_request *gf_batch_adopt(struct gf_worker *worker, struct gf_bytes result)
+struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
+                                  struct gf_bytes result)
 {
     struct gf_request *request;
 
     memcpy(&request, result.data, sizeof(struct gf_request *));
-    GF_ASSERT(request->is_in_batch);
-    GF_ASSERT(request->generation == worker->requests_generation);
-    request->is_in_batch = false;
-    worker->requests_live++;
+    gf_request_adopt(worker, request, place->generation);
     return request;
 }
 
@@ -56,7 +56,7 @@ void gf_batch_insert(struct gf_request *place, struct gf_request *request)
 static __attribute__((noinline)) void
 request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_bytes result)
 {
-    struct gf_request *request = gf_batch_adopt(worker, result);
+    struct gf_request *request = gf_batch_adopt(worker, place, result);
 
     if (place->conn)
         gf_batch_insert(place, request);
@@ -123,9 +123,12 @@ static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set
 static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot)
 {
     const struct gf_core_batch *batch = set->batches[slot->core];
+    const struct gf_batch_result *result;
 
-    return batch->is_back &&
-           !(batch->awaits_log && gf_batch_results(batch)[slot->index].awaits_log);
+    if (!batch->is_back)
+        return false;
+    result = &gf_batch_results(batch)[slot->index];
+    return result->outcome != GF_BATCH_QUEUED && !(batch->is_early && result->is_early);
 }
 
 static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *span)
@@ -147,8 +150,9 @@ static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *s
 
 static void set_destroy(struct gf_worker *worker, struct gf_batch_set *set)
 {
-    if (set->is_in_epoch)
-        gf_epoch_leave(worker);
+    GF_ASSERT(set->unwritten_count == 0);
+    if (set->is_feeding)
+        atomic_fetch_sub(&worker->server->feeding_count, 1);
     for (uint16_t core = 0; core < worker->core->count; core++) {
         struct gf_core_batch *batch = set->batches[core];
 
@@ -190,22 +194,62 @@ void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *
     (void)gf_timing_batch(worker);
 }
 
-static struct gf_batch_set *set_of(const struct gf_core_batch *batch)
-{
-    return gf_container(batch->part.multicast, struct gf_batch_set, multicast);
-}
-
 void gf_batching_settled(struct gf_worker *worker, struct gf_message *message)
 {
     struct gf_core_batch *batch = gf_container(message, struct gf_core_batch, message);
 
     GF_ASSERT(batch->is_back); /* a core catches up before it takes a message */
-    GF_ASSERT(batch->awaits_log);
-    batch->awaits_log = false;
-    set_of(batch)->away_count--;
+    GF_ASSERT(batch->is_early);
+    batch->is_early = false;
+    gf_batch_set_of(batch)->away_count--;
     gf_timing_turn(worker);
-    set_answer(worker, set_of(batch));
+    set_answer(worker, gf_batch_set_of(batch));
     (void)gf_timing_batch(worker);
+}
+
+/* A batch is back, or a queued write. */
+static void set_count_written(struct gf_worker *worker, struct gf_batch_set *set)
+{
+    GF_ASSERT(set->unwritten_count > 0);
+    if (--set->unwritten_count > 0 || !set->is_in_epoch)
+        return;
+    gf_epoch_leave(worker);
+    if (set->lingers)
+        gf_epochs_end_lingering(worker);
+}
+
+void gf_batching_row_home(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_row_origin origin = request->row->origin;
+    struct gf_batch_result *result = &gf_batch_results(origin.batch)[origin.index];
+    struct gf_batch_set *set = gf_batch_set_of(origin.batch);
+
+    GF_ASSERT(origin.batch->is_back);
+    GF_ASSERT(result->outcome == GF_BATCH_QUEUED);
+    result->outcome = GF_BATCH_REQUEST;
+    gf_free(GF_MEMORY_OTHER, request->row);
+    request->row = NULL;
+    request->answered = true;
+    if (origin.needs_epoch)
+        set_count_written(worker, set);
+    set->away_count--;
+    set_answer(worker, set);
+}
+
+static void batch_count_back(struct gf_worker *worker, struct gf_core_batch *batch)
+{
+    struct gf_batch_set *set = gf_batch_set_of(batch);
+
+    GF_ASSERT(!batch->is_back);
+    batch->is_back = true;
+    set->away_count += batch->queued_count;
+    set->away_count -= !batch->is_early;
+    set->unwritten_count += batch->writes_count;
+    if (batch->writes_count > 0 && !set->lingers) {
+        set->lingers = true;
+        gf_epochs_begin_lingering(worker);
+    }
+    set_count_written(worker, set);
 }
 
 void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
@@ -217,11 +261,9 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
     gf_list_init(&sets);
     while ((link = gf_list_pop_front(parts))) {
         struct gf_core_batch *batch = gf_container(link, struct gf_core_batch, part.link);
-        struct gf_batch_set *set = set_of(batch);
+        struct gf_batch_set *set = gf_batch_set_of(batch);
 
-        GF_ASSERT(!batch->is_back);
-        batch->is_back = true;
-        set->away_count -= !batch->awaits_log;
+        batch_count_back(worker, batch);
         if (gf_link_is_free(&set->link))
             gf_list_push_back(&sets, &set->link);
     }

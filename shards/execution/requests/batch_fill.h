@@ -1,10 +1,11 @@
-/* Putting commands into the open set of batches. Private to batching.c and batch_split.c. */
+/* Putting commands into the open set of batches. Private to batching.c and batch_*.c. */
 #pragma once
 
 #include "core/reserve.h"
-#include "protocol/parser.h"
+#include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/batch_set.h"
+#include "shards/execution/requests/row_queue.h"
 
 struct gf_ahead;
 
@@ -18,18 +19,44 @@ struct gf_batching {
     size_t batch_size;         /* of the last batch; the next ones will be alike */
     struct gf_op post;
     struct gf_list posted; /* gf_batch_set.posted_link, oldest first */
+    struct gf_row_queue rows;
 };
 
-void gf_batch_set_open(struct gf_batching *batching);
+/* A command that is to join. */
+struct gf_batch_command {
+    const struct gf_command *row;
+    const struct gf_bytes *words;
+    uint32_t words_count;
+    size_t size; /* bytes of the words, at least */
+};
+
 struct gf_core_batch *gf_batch_create(struct gf_batching *batching, uint16_t core);
 
-/* gf_batch_admits - the command needs no further check.
- * gf_batch_fits_at - that core can take a batch of the open set. */
+/* gf_batch_is_allowed - the connection may use batches, those bits of its attention aside.
+ * gf_batch_admits - the command needs no further check.
+ * gf_batch_fits_at - that core can take a batch of the open set; never GF_NOT_HERE. */
+bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless);
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead);
 bool gf_batch_fits_at(const struct gf_worker *worker, uint16_t core);
 
+/* gf_batch_latch - with true, the set is open and has the latch, and some command must join it.
+ * gf_batch_may_latch_writes - only locks, or the end of an epoch, keep that from writes. */
+bool gf_batch_latch(struct gf_batching *batching, bool writes);
+bool gf_batch_may_latch_writes(const struct gf_worker *worker);
+
+/* gf_batch_may_feed - the command may make a key that a blocked pop waits for.
+ * gf_batch_set_feeding - the open set has two such, which a pop must not see in another order. */
+bool gf_batch_may_feed(const struct gf_command *command);
+void gf_batch_set_feeding(struct gf_batching *batching);
+
 /* gf_batch_span_grow - the connection's span gets more commands. It is opened if need be. */
 void gf_batch_span_grow(struct gf_conn *conn, uint32_t keys_count);
+
+/* gf_batch_is_split - it treats each key on its own, as MGET does.
+ * gf_batch_split_put - such a command joins. Its cores have room. */
+bool gf_batch_is_split(const struct gf_batch_command *command);
+void gf_batch_split_put(struct gf_conn *conn, const struct gf_batch_command *command,
+                        uint8_t marks);
 
 /* gf_batch_split_add - returns false: it is no split command, or cannot join now. */
 bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead);
@@ -45,7 +72,7 @@ static inline void *gf_batch_room(struct gf_buf *buf, size_t size)
     return buf->data + buf->size;
 }
 
-static uint32_t gf_batch_next_slot(const struct gf_batch_set *set)
+static inline uint32_t gf_batch_next_slot(const struct gf_batch_set *set)
 {
     return (uint32_t)(set->slots.size / sizeof(union gf_batch_slot));
 }
@@ -68,17 +95,16 @@ static inline struct gf_core_batch *gf_batch_of(struct gf_batching *batching, ui
 /* Appends a command without its words, and makes room for them. */
 static inline __attribute__((always_inline)) struct gf_batched *
 gf_batched_begin(struct gf_core_batch *batch, const struct gf_caller *caller,
-                 const struct gf_command *command, const struct gf_parsed *parsed,
-                 union gf_batch_slot *ret_slot)
+                 const struct gf_batch_command *command, union gf_batch_slot *ret_slot)
 {
-    size_t words_size = parsed->size + 2 * sizeof(uint16_t) * parsed->words_count;
+    size_t words_size = command->size + 2 * sizeof(uint16_t) * command->words_count;
     struct gf_batched *batched = gf_batch_room(&batch->commands, sizeof(*batched) + 8 + words_size);
 
     gf_batch_prefetch_to_write((char *)batched + GF_BATCH_WRITE_AHEAD);
     *ret_slot = (union gf_batch_slot){.core = batch->part.to,
                                       .index = (uint16_t)batch->count++,
                                       .offset = (uint32_t)batch->commands.size};
-    batched->command = command;
+    batched->command = command->row;
     batched->caller = *caller;
     return batched;
 }
@@ -118,12 +144,28 @@ static inline __attribute__((always_inline)) char *gf_batch_word_put(char *at, s
     return at + word.size;
 }
 
-static inline uint64_t gf_batch_partition_bit(uint32_t partition)
+/* Appends a command with one key. The caller sets its hash and its marks. */
+static inline __attribute__((always_inline)) struct gf_batched *
+gf_batch_put(struct gf_core_batch *batch, const struct gf_caller *caller,
+             const struct gf_batch_command *command, uint16_t partition,
+             union gf_batch_slot *ret_slot)
 {
-    return UINT64_C(1) << partition % 64;
+    struct gf_batched *batched = gf_batched_begin(batch, caller, command, ret_slot);
+    char *at;
+
+    batched->keys_count = 1;
+    batched->partitions[0] = partition;
+    batched->words_count = (uint16_t)command->words_count;
+    at = gf_batched_words(batched);
+    for (uint32_t i = 0; i < command->words_count; i++)
+        at = gf_batch_word_put(at, command->words[i]);
+    gf_batched_end(batch, at, 1);
+    return batched;
 }
 
-/* gf_batch_may_fetch - the command may have to wait for values on disk. A macro, because this
- * header cannot see the worker. */
-#define gf_batch_may_fetch(worker, command)                                                        \
-    ((worker)->cold && (!((command)->more_flags & GF_NEEDS_NO_VALUE) || (command)->find_key_flags))
+/* gf_batch_command_of - a macro, because this header cannot see the worker. */
+#define gf_batch_command_of(worker, ahead)                                                         \
+    ((struct gf_batch_command){.row = (ahead)->command,                                            \
+                               .words = &(worker)->words.items[(ahead)->parsed.words_first],       \
+                               .words_count = (ahead)->parsed.words_count,                         \
+                               .size = (ahead)->parsed.size})

@@ -47,11 +47,12 @@ static void split_init(struct split *split, const struct gf_batch_set *set,
     }
 }
 
-static void split_drop(struct gf_worker *worker, const struct split *split)
+static void split_drop(struct gf_worker *worker, const struct split *split,
+                       const struct gf_request *place)
 {
     for (uint32_t i = 0; i < split->parts_count; i++) {
         if (split->outcomes[i] == GF_BATCH_REQUEST)
-            gf_request_release(worker, gf_batch_adopt(worker, split->results[i]));
+            gf_request_release(worker, gf_batch_adopt(worker, place, split->results[i]));
     }
 }
 
@@ -145,7 +146,7 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
         key_parts[i] = split->key_parts[i];
     for (uint32_t i = 0; i < split->parts_count; i++) {
         if (split->outcomes[i] == GF_BATCH_REQUEST) {
-            struct gf_request *part = gf_batch_adopt(worker, split->results[i]);
+            struct gf_request *part = gf_batch_adopt(worker, place, split->results[i]);
 
             replies[i] = &part->reply;
             if (part->duration_ns > request->duration_ns)
@@ -188,7 +189,7 @@ retry(const struct split *split, struct gf_request *place, struct gf_multi *mult
         has_run[split->parts[i].core] = split->outcomes[i] != GF_BATCH_DISTURBED;
     for (uint32_t i = 0; i < multi->last->parts_count; i++)
         multi->last->parts[i].has_run = has_run[multi->last->parts[i].core];
-    split_drop(worker, split);
+    split_drop(worker, split, place);
     return multi;
 }
 
@@ -218,7 +219,7 @@ void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
         split_answer(worker, &split, place);
         return;
     }
-    split_drop(worker, &split);
+    split_drop(worker, &split, place);
     gf_timing_ran(worker, part_of(&split, 0)->command);
 }
 
@@ -234,7 +235,7 @@ void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *se
     for (; slot < slots + span->end; slot += gf_batch_slots_count(slot)) {
         split_init(&split, set, slot);
         if (!conn)
-            split_drop(worker, &split);
+            split_drop(worker, &split, span->place);
         else if (multi || split.is_disturbed)
             multi = retry(&split, span->place, multi);
         else

@@ -6,11 +6,13 @@
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/lock_key.h"
+#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/prefetch.h"
+#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -26,10 +28,11 @@
 
 struct runner {
     struct gf_worker *worker;
-    uint16_t home;
+    struct gf_core_batch *batch;
     bool is_late;   /* this core has used a later time than the set's, so keys may have expired */
     uint32_t index; /* of the command that runs */
-    uint64_t position; /* of the log, that some results await; or 0 */
+    uint64_t position;     /* of the log, that some results await; or 0 */
+    uint32_t events_count; /* of the core, behind the last command */
     struct gf_buf results;
     struct gf_run run;
     struct gf_reply reply;
@@ -64,14 +67,27 @@ static inline void result_add(struct runner *runner, enum gf_batch_outcome outco
         .offset = (uint32_t)offset, .size = (uint16_t)size, .outcome = (uint8_t)outcome};
 }
 
-/* The last result must not reach its client before the disk has the log up to `position`. */
-static void result_await(struct runner *runner, uint64_t position)
+static struct gf_batch_result *result_last(const struct runner *runner)
 {
-    struct gf_batch_result *table = (void *)runner->results.data;
+    return (struct gf_batch_result *)(void *)runner->results.data + runner->index - 1;
+}
 
-    table[runner->index - 1].awaits_log = true;
+/* The last result must not reach its client before the disk has the log up to `position`. */
+static void result_await_log(struct runner *runner, uint64_t position)
+{
+    result_last(runner)->is_early = true;
     if (position > runner->position)
         runner->position = position;
+}
+
+/* Nor may it overtake the keyspace events of its command on their way to the home core. */
+static void result_await_events(struct runner *runner)
+{
+    runner->events_count = runner->worker->audience.events_count;
+    if (runner->batch->part.home == runner->worker->core->id)
+        return;
+    result_last(runner)->is_early = true;
+    runner->batch->is_early = true;
 }
 
 static void chunk_save(struct runner *runner)
@@ -105,9 +121,9 @@ static struct gf_request *request_make(struct runner *runner, const struct gf_ba
     gf_request_take_reply(request, &runner->chain);
     chunk_renew(runner);
 
-    worker->requests_live--; /* gf_batch_adopt counts it at home */
-    request->message = (struct gf_message){.home = runner->home, .kind = GF_MESSAGE_DETACHED};
-    request->is_in_batch = true;
+    gf_request_give(worker, request);
+    request->message =
+        (struct gf_message){.home = runner->batch->part.home, .kind = GF_MESSAGE_DETACHED};
     request->command = batched->command;
     gf_request_set_key(request, batched->partitions[0], batched->key_hash);
     gf_request_set_words(request, runner->run.words, batched->words_count);
@@ -160,39 +176,91 @@ static bool part_may_run(const struct runner *runner, const struct gf_batched *b
     return !runner->is_late;
 }
 
-/* Nothing is held. But earlier commands of its client may wait for the locks to resume. */
-static void part_prepare(const struct runner *runner, const struct gf_batched *batched)
+static bool is_unlatched_part(const struct gf_batched *batched)
 {
-    struct gf_worker *worker = runner->worker;
-
-    GF_VERIFY(!runner->is_late);
-    GF_ASSERT(gf_locks_idle(&worker->locks) || worker->locks.is_suspended);
-    for (uint32_t i = 1; i < batched->words_count && !gf_list_empty(&worker->locks.waiting);
-         i += (uint32_t)batched->command->key_step)
-        gf_requests_hurry(worker, batched->caller.client,
-                          gf_keyspace_hash(worker->server->hash_seed, runner->run.words[i]));
+    return (batched->marks & (GF_BATCHED_PART | GF_BATCHED_LATCHED)) == GF_BATCHED_PART;
 }
 
-/* Returns whether the command has left. */
+/* keys       of a part; otherwise NULL */
+static bool meets_queue(const struct gf_worker *worker, const struct gf_batched *batched,
+                        const struct gf_located *keys)
+{
+    for (uint32_t i = 0; i < batched->keys_count; i++) {
+        if (gf_row_is_queued_at(worker, keys ? keys[i].hash : batched->key_hash))
+            return true;
+    }
+    return false;
+}
+
+static void leave_as_row(struct runner *runner, const struct gf_batched *batched,
+                         const struct gf_located *keys, bool has_run)
+{
+    struct gf_core_batch *batch = runner->batch;
+    const struct gf_row_origin origin = {
+        .batch = batch,
+        .index = runner->index,
+        .is_part = keys != NULL,
+        .admitted = batched->marks & GF_BATCHED_IN_EXEC,
+        .needs_epoch = (batched->marks & GF_BATCHED_LATCHED) &&
+                       (batched->command->flags & GF_WRITE) && gf_batch_set_of(batch)->is_in_epoch,
+        .has_postponed = has_run && !keys,
+    };
+    struct gf_request *request = request_make(runner, batched);
+
+    if (keys) {
+        uint64_t hashes[GF_BATCH_WORDS_MAX];
+
+        for (uint32_t i = 0; i < batched->keys_count; i++)
+            hashes[i] = keys[i].hash;
+        gf_request_set_partitions(request, batched->partitions, hashes, batched->keys_count);
+    }
+    result_last(runner)->outcome = GF_BATCH_QUEUED;
+    batch->queued_count++;
+    batch->writes_count += origin.needs_epoch;
+    gf_row_add(runner->worker, request, &origin);
+}
+
+/* Returns whether the command has left. While the locks are suspended, it passes the claims that
+ * wait: none of them is of its own client. */
 static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
-                                                        const struct gf_batched *batched)
+                                                        const struct gf_batched *batched,
+                                                        const struct gf_located *keys)
 {
     struct gf_worker *worker = runner->worker;
 
-    if (batched->is_part && batched->is_latched) {
-        part_prepare(runner, batched);
-        return false;
-    }
-    if (batched->is_part) {
+    if (is_unlatched_part(batched)) {
         if (part_may_run(runner, batched))
             return false;
         result_add(runner, GF_BATCH_DISTURBED, 0);
         return true;
     }
+    GF_VERIFY(!(runner->is_late && (batched->marks & GF_BATCHED_LATCHED)));
+    if (worker->locks.is_suspended) {
+        if (!meets_queue(worker, batched, keys))
+            return false;
+        leave_as_row(runner, batched, keys, false);
+        return true;
+    }
+    GF_ASSERT(gf_locks_idle(&worker->locks) || !(batched->marks & GF_BATCHED_LATCHED));
     if (gf_locks_free_key(&worker->locks, batched->partitions[0], batched->key_hash))
         return false;
     gf_request_arrive(worker, request_make(runner, batched));
     return true;
+}
+
+/* The command asks for slices, or for values from disk. */
+static __attribute__((noinline)) void leave_postponed(struct runner *runner,
+                                                      const struct gf_batched *batched,
+                                                      const struct gf_located *keys)
+{
+    if (is_unlatched_part(batched)) {
+        result_add(runner, GF_BATCH_DISTURBED, 0);
+    } else if (gf_locks_may_hold(&runner->worker->locks)) {
+        GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
+        gf_request_slice(runner->worker, request_make(runner, batched));
+    } else {
+        leave_as_row(runner, batched, keys, true);
+    }
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
@@ -209,6 +277,35 @@ static inline void part_locate(struct gf_worker *worker, const struct gf_batched
     }
 }
 
+/* Blocked clients are served between two commands, but not within an EXEC. */
+static inline void waiters_serve_before(struct runner *runner, const struct gf_batched *batched)
+{
+    if (GF_UNLIKELY(runner->worker->waiting.due) &&
+        !((batched->marks & GF_BATCHED_IN_EXEC) && runner->run.admitted &&
+          runner->run.caller.client == batched->caller.client))
+        gf_waiters_serve(runner->worker);
+}
+
+static inline __attribute__((always_inline)) void
+run_fill(struct runner *runner, const struct gf_batched *batched, const struct gf_located *keys)
+{
+    struct gf_run *run = &runner->run;
+
+    run->located = keys;
+    run->command = batched->command;
+    run->partition = batched->partitions[0];
+    run->key_hash = batched->key_hash;
+    run->caller = batched->caller;
+    run->part = keys != NULL;
+    run->admitted = batched->marks & GF_BATCHED_IN_EXEC;
+    run->is_untimed = keys && batched->words_count <= UNTIMED_WORDS_MAX;
+    run->may_postpone = gf_command_may_postpone(batched->command);
+    run->postponed = false;
+    run->position = 0;
+    runner->reply.resp = batched->caller.resp;
+    runner->reply.budgeted = (uint8_t)batched->caller.budget;
+}
+
 /* keys       of a part; otherwise NULL */
 static inline __attribute__((always_inline)) void command_run(struct runner *runner,
                                                               const struct gf_batched *batched,
@@ -220,48 +317,36 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     struct gf_run *run = &runner->run;
     size_t size;
 
+    waiters_serve_before(runner, batched);
     run->words = words;
     run->words_count = batched->words_count;
     if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->is_late) &&
-        leave_if_hindered(runner, batched))
+        leave_if_hindered(runner, batched, keys))
         return;
     if (run->caller.client != batched->caller.client || runner->chunk_size > chunk->capacity / 4)
         chunk_renew(runner);
     if (keys)
         part_locate(worker, batched, keys);
-    run->located = keys;
-    run->command = batched->command;
-    run->partition = batched->partitions[0];
-    run->key_hash = batched->key_hash;
-    run->caller = batched->caller;
-    run->part = batched->is_part;
-    run->is_untimed = batched->is_part && batched->words_count <= UNTIMED_WORDS_MAX;
-    run->may_postpone = gf_command_may_postpone(batched->command);
-    run->may_fetch = !batched->is_part || !batched->is_latched;
-    run->postponed = false;
-    run->position = 0;
-    runner->reply.resp = batched->caller.resp;
-    runner->reply.budgeted = (uint8_t)batched->caller.budget;
+    run_fill(runner, batched, keys);
     gf_run_command(worker, run);
-    if (batched->is_part && !run->is_untimed)
+    if (GF_UNLIKELY(run->postponed)) {
+        leave_postponed(runner, batched, keys);
+        return;
+    }
+    if (keys && !run->is_untimed)
         gf_worker_stats_of(worker, batched->command)->duration_ns += run->duration_ns;
     size = (uintptr_t)runner->chain.cursor - (uintptr_t)chunk->data - runner->chunk_size;
-    if (GF_UNLIKELY(run->postponed)) {
-        if (batched->is_part) /* it needs values from disk */
-            result_add(runner, GF_BATCH_DISTURBED, 0);
-        else
-            gf_request_slice(worker, request_make(runner, batched));
-    } else if (GF_UNLIKELY(
-                   runner->chain.last != chunk || run->duration_ns >= worker->notable_ns ||
-                   gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than))) {
+    if (GF_UNLIKELY(runner->chain.last != chunk || run->duration_ns >= worker->notable_ns ||
+                    gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than))) {
         leave_with_reply(runner, batched);
     } else {
         result_add(runner, GF_BATCH_REPLY, size);
         runner->chunk_size += size;
     }
-    if (run->position > worker->durable.settled && !batched->caller.hasty && !run->postponed)
-        result_await(runner, run->position);
-    gf_waiters_after(worker);
+    if (run->position > worker->durable.settled && !batched->caller.hasty)
+        result_await_log(runner, run->position);
+    if (GF_UNLIKELY(worker->audience.events_count != runner->events_count))
+        result_await_events(runner);
 }
 
 static void window_add_keys(struct window *window, const struct gf_worker *worker,
@@ -312,7 +397,7 @@ static size_t window_fill(struct window *window, const struct gf_worker *worker,
         while (words_count < end)
             window->words[words_count++] = gf_batch_word_next(&at);
         ahead->keyspace = NULL;
-        if (batched->is_part)
+        if (batched->marks & GF_BATCHED_PART)
             window_add_keys(window, worker, batched, &window->words[ahead->parsed.words_first]);
         else
             ahead->keyspace = gf_prefetch_keyspace(worker, ahead->partition, batched->caller.db);
@@ -333,10 +418,11 @@ static inline void window_run(struct window *window, struct runner *runner)
     }
     for (uint32_t i = 0; i < window->count; i++) {
         const struct gf_batched *batched = window->commands[i];
+        bool is_part = batched->marks & GF_BATCHED_PART;
 
         command_run(runner, batched, &window->words[window->ahead[i].parsed.words_first],
-                    batched->is_part ? keys : NULL);
-        if (batched->is_part)
+                    is_part ? keys : NULL);
+        if (is_part)
             keys += batched->keys_count;
     }
 }
@@ -351,11 +437,23 @@ static void batch_settled(struct gf_worker *worker, struct gf_settle *settle)
         gf_detached_return(worker, &batch->message, GF_MESSAGE_BATCH);
 }
 
+static void batch_leave(struct gf_op *op, int result)
+{
+    (void)result; /* always GF_OK */
+    batch_settled(gf_worker_of(gf_core_here()),
+                  &gf_container(op, struct gf_core_batch, leave)->settle);
+}
+
+/* The message must not be home before the batch is, so it never leaves within this call. */
 static void batch_await(struct gf_worker *worker, struct gf_core_batch *batch, uint64_t position)
 {
     batch->message = (struct gf_message){.home = batch->part.home, .kind = GF_MESSAGE_DETACHED};
     batch->settle = (struct gf_settle){.position = position, .done = batch_settled};
-    batch->awaits_log = gf_durable_wait(worker, &batch->settle);
+    batch->leave.done = batch_leave;
+    if (position != 0 && gf_durable_wait(worker, &batch->settle))
+        batch->is_early = true;
+    else if (batch->is_early)
+        gf_core_defer(worker->core, GF_PHASE_WORK, &batch->leave);
 }
 
 void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
@@ -368,13 +466,15 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     struct window window;
 
     runner.worker = worker;
-    runner.home = part->home;
+    runner.batch = batch;
     runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(core, part->multicast);
     runner.index = 0;
     runner.position = 0;
+    runner.events_count = worker->audience.events_count;
     runner.results = (struct gf_buf){0};
     runner.run =
         gf_run_of(&worker->space.space, &(struct gf_caller){0}, NULL, NULL, 0, &runner.reply);
+    runner.run.may_fetch = true;
     if (gf_buf_reserve(&runner.results, table_size + part->weight * REPLY_SIZE_LIKELY) != GF_OK)
         gf_reserve_give_up(table_size);
     runner.results.size = table_size;
@@ -387,10 +487,11 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
         offset = window_fill(&window, worker, commands, offset);
         window_run(&window, &runner);
     }
+    gf_waiters_after(worker);
     gf_timing_batch(worker);
     GF_ASSERT(runner.index == batch->count);
     chunk_save(&runner);
     batch->results = runner.results;
-    if (runner.position != 0)
+    if (runner.position != 0 || batch->is_early)
         batch_await(worker, batch, runner.position);
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/buf.h"
+#include "core/driver.h"
 #include "core/mesh.h"
 #include "core/multicast.h"
 #include "shards/base/partitions/caller.h"
@@ -25,21 +26,27 @@ struct gf_worker;
 #define GF_BATCH_WORDS_MAX 1025u  /* of one command */
 #define GF_BATCH_SPLIT UINT16_MAX /* in place of a core */
 
-/* A command in a batch; aligned to 8 bytes. */
+enum gf_batched_mark {
+    GF_BATCHED_PART = 1u << 0,    /* of a split command */
+    GF_BATCHED_LATCHED = 1u << 1, /* it takes effect at the number of its set (latch.h) */
+    GF_BATCHED_IN_EXEC = 1u << 2, /* so it is latched, and nothing may refuse it */
+};
+
+/* A row: a command in a batch, or its part for that core; aligned to 8 bytes. */
 struct gf_batched {
     const struct gf_command *command;
     uint64_t key_hash; /* of its first key */
     struct gf_caller caller;
     uint16_t keys_count;
     uint16_t words_count;
-    bool is_part;          /* of a split command ... */
-    bool is_latched;       /* ... which runs in any case (latch.h) */
+    uint8_t marks;         /* enum gf_batched_mark */
     uint16_t partitions[]; /* of each key; the words follow */
 };
 
 enum gf_batch_outcome {
     GF_BATCH_REPLY,     /* the bytes are the reply */
     GF_BATCH_REQUEST,   /* they are the address of a request, which has the reply or will get it */
+    GF_BATCH_QUEUED,    /* the same, of a queued row. It becomes REQUEST when that is home */
     GF_BATCH_DISTURBED, /* a part has not run; there are no bytes */
 };
 
@@ -47,18 +54,22 @@ struct gf_batch_result {
     uint32_t offset; /* of its bytes, in gf_core_batch.results */
     uint16_t size;
     uint8_t outcome; /* enum gf_batch_outcome */
-    bool awaits_log; /* it speaks of a change that is not on the disk yet */
+    bool is_early;   /* it waits for the batch's message */
 };
 
-/* The commands for one owner. If some of its results await the log, it comes home twice: at once
- * for the others, and as a message when the disk has all that they speak of. */
+/* The commands for one owner. If some of its results are early, it comes home twice: at once for
+ * the others, and later as a message. That leaves when the disk has all that they speak of, and
+ * travels behind their keyspace events. */
 struct gf_core_batch {
     struct gf_message message;     /* first */
     struct gf_multicast_part part; /* its weight is the number of keys */
     uint32_t count;
     bool is_back;            /* the home core's */
-    bool awaits_log;         /* set by the owner, and cleared at home */
+    bool is_early;           /* set by the owner, and cleared at home */
+    uint32_t queued_count;   /* rows that the owner has queued ... */
+    uint32_t writes_count;   /* ... and those of them that need the set's epoch */
     struct gf_settle settle; /* the owner's */
+    struct gf_op leave;      /* the same */
     struct gf_buf commands;
     struct gf_buf results; /* `count` of struct gf_batch_result, and then their bytes */
 };
@@ -93,12 +104,15 @@ struct gf_batch_set {
     struct gf_link link;  /* while some of its batches have just returned */
     struct gf_buf spans;  /* struct gf_batch_span */
     struct gf_buf slots;  /* union gf_batch_slot */
-    uint32_t away_count;  /* batches that are not back, or await the log */
+    uint32_t away_count;  /* batches that are not back, or are early; and queued rows */
     uint32_t keys_count;  /* of closed spans */
     size_t requests_size; /* bytes that the clients have sent */
     bool is_latched;
-    bool may_write;                  /* it takes split writes ... */
-    bool is_in_epoch;                /* ... and keeps their epoch open until all batches are back */
+    bool may_write;                  /* it takes latched writes ... */
+    bool is_in_epoch;                /* ... and keeps their epoch open until they have run */
+    bool is_feeding;                 /* it counts in gf_server.feeding_count */
+    bool lingers;                    /* ... for which some were queued */
+    uint32_t unwritten_count;        /* batches that are not back, and those queued rows */
     struct gf_core_batch *batches[]; /* by core; owned; NULL: there is none */
 };
 
@@ -142,6 +156,11 @@ static inline struct gf_bytes gf_batch_word_next(const char **at)
     return (struct gf_bytes){.data = *at - size, .size = size};
 }
 
+static inline struct gf_batch_set *gf_batch_set_of(const struct gf_core_batch *batch)
+{
+    return gf_container(batch->part.multicast, struct gf_batch_set, multicast);
+}
+
 static inline struct gf_batch_result *gf_batch_results(const struct gf_core_batch *batch)
 {
     return (void *)batch->results.data;
@@ -176,7 +195,8 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts);
 void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set);
 
 /* gf_batch_adopt - the request of a result belongs to this core from now on. */
-struct gf_request *gf_batch_adopt(struct gf_worker *worker, struct gf_bytes result);
+struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
+                                  struct gf_bytes result);
 
 /* gf_batch_out - where the next reply of a span goes. Its connection must exist. */
 struct gf_chain *gf_batch_out(struct gf_request *place);

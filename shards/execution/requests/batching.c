@@ -21,7 +21,7 @@
 
 /* ---- the set --------------------------------------------------------------------------------- */
 
-void gf_batch_set_open(struct gf_batching *batching)
+static void set_open(struct gf_batching *batching)
 {
     struct gf_core *core = batching->worker->core;
     struct gf_batch_set *set =
@@ -63,6 +63,68 @@ void gf_batching_post_if_full(struct gf_worker *worker)
     set_post(&worker->batching->post, GF_OK);
 }
 
+/* Somebody may get an event of a command. Those of several cores would not keep their order. */
+static bool events_are_heard(const struct gf_worker *worker)
+{
+    bool is_heard = worker->layout.splits_keys;
+
+    for (uint16_t core = 0; core < worker->core->count && !is_heard; core++)
+        is_heard = atomic_load(&worker->server->workers[core].audience.subscriptions[0]) > 0;
+    return is_heard;
+}
+
+/* The logs must have epochs, so that a crash keeps all rows or none. A client that tracks keys by
+ * broadcast gets those of one command in one message. */
+bool gf_batch_may_latch_writes(const struct gf_worker *worker)
+{
+    if (worker->record.on && (!gf_epochs_are_on(worker) || gf_loading_is_on(worker)))
+        return false;
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        if (atomic_load(&worker->server->workers[core].audience.bcast_trackers) > 0)
+            return false;
+    }
+    return !worker->audience.wants_command_events || !events_are_heard(worker);
+}
+
+bool gf_batch_latch(struct gf_batching *batching, bool writes)
+{
+    struct gf_worker *worker = batching->worker;
+    const struct gf_batch_set *set = batching->set;
+    bool is_first_write = writes && !(set && set->may_write);
+    bool needs_epoch = is_first_write && worker->record.on;
+
+    if ((is_first_write && !gf_batch_may_latch_writes(worker)) ||
+        (needs_epoch && gf_epoch_try_enter(worker) == 0))
+        return false;
+    if (!(set && set->is_latched) && !gf_latch_try_enter(worker)) {
+        if (needs_epoch)
+            gf_epoch_leave(worker);
+        return false;
+    }
+    if (!set)
+        set_open(batching);
+    batching->set->is_latched = true;
+    batching->set->may_write |= writes;
+    batching->set->is_in_epoch |= needs_epoch;
+    worker->latch.wait_end_turn = 0;
+    return true;
+}
+
+bool gf_batch_may_feed(const struct gf_command *command)
+{
+    const char *group = command->group ? command->group : "";
+
+    return (command->flags & (GF_GROWS | GF_TWO_DATABASES)) && strcmp(group, "string") != 0 &&
+           strcmp(group, "hash") != 0 && strcmp(group, "set") != 0;
+}
+
+void gf_batch_set_feeding(struct gf_batching *batching)
+{
+    if (!batching->set->is_feeding)
+        atomic_fetch_add(&batching->worker->server->feeding_count, 1);
+    batching->set->is_feeding = true;
+}
+
 /* ---- spans ----------------------------------------------------------------------------------- */
 
 static __attribute__((noinline)) void span_open(struct gf_conn *conn)
@@ -71,9 +133,7 @@ static __attribute__((noinline)) void span_open(struct gf_conn *conn)
     struct gf_request *place = gf_request_acquire(conn->worker, conn);
 
     if (!batching->set)
-        gf_batch_set_open(batching);
-    if (conn->batched_count == 0)
-        conn->order.long_partitions = 0;
+        set_open(batching);
     place->command = NULL;
     gf_list_push_back(&conn->requests, &place->link);
     conn->requests_count++;
@@ -126,6 +186,7 @@ __attribute__((noinline)) struct gf_core_batch *gf_batch_create(struct gf_batchi
     (void)gf_buf_try_reserve(&batch->commands, likely < share ? likely : share);
     batching->set->batches[core] = batch;
     batching->set->away_count++;
+    batching->set->unwritten_count++;
     return batch;
 }
 
@@ -133,7 +194,8 @@ bool gf_batch_fits_at(const struct gf_worker *worker, uint16_t core)
 {
     const struct gf_batch_set *set = worker->batching->set;
 
-    return (set && set->batches[core]) || gf_multicast_can_add(worker->core, core);
+    return core != GF_NOT_HERE &&
+           ((set && set->batches[core]) || gf_multicast_can_add(worker->core, core));
 }
 
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead)
@@ -142,12 +204,6 @@ bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead)
            (gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
                               ahead->parsed.words_count) ||
             gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first]));
-}
-
-/* SMEMBERS or LRANGE; not GET or SET, which seldom ask for slices. */
-static inline bool may_be_long(const struct gf_command *command)
-{
-    return (command->flags & (GF_SLICED | GF_FAST | GF_GROWS)) == GF_SLICED;
 }
 
 /* Returns how many of the first commands have one key, and are to join. */
@@ -166,38 +222,43 @@ static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahea
     return found;
 }
 
+/* With `strict`, only the latch lets a command join behind others. Returns how many do. */
+static uint32_t one_keys_latch(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
+{
+    uint32_t flags = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        flags |= ahead[i].command->flags;
+    conn->order.is_unlatched = !gf_batch_latch(conn->worker->batching, flags & GF_WRITE);
+    if (conn->order.is_unlatched)
+        return conn->batched_count == 0;
+    for (uint32_t i = conn->batched_count == 0; i < count; i++) {
+        if (gf_batch_may_feed(ahead[i].command))
+            gf_batch_set_feeding(conn->worker->batching);
+    }
+    return count;
+}
+
 static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
     const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
     struct gf_worker *worker = conn->worker;
     struct gf_batching *batching = worker->batching;
     uint16_t first_core = worker->homes[ahead->partition], home = worker->core->id;
+    uint8_t marks = gf_order_is_strict(conn) && !conn->order.is_unlatched ? GF_BATCHED_LATCHED : 0;
     uint32_t local_count = 0, other_cores = 0;
     union gf_batch_slot *slots;
 
     gf_batch_span_grow(conn, count);
     slots = gf_batch_add_slots(batching->set, count);
     for (uint32_t i = 0; i < count; i++, ahead++) {
-        const struct gf_bytes *word = &worker->words.items[ahead->parsed.words_first];
-        const struct gf_bytes *end = word + ahead->parsed.words_count;
+        const struct gf_batch_command command = gf_batch_command_of(worker, ahead);
         uint16_t core = worker->homes[ahead->partition];
-        struct gf_core_batch *batch = gf_batch_of(batching, core);
-        struct gf_batched *batched =
-            gf_batched_begin(batch, &caller, ahead->command, &ahead->parsed, &slots[i]);
-        char *at;
+        struct gf_batched *batched = gf_batch_put(gf_batch_of(batching, core), &caller, &command,
+                                                  (uint16_t)ahead->partition, &slots[i]);
 
         batched->key_hash = ahead->key_hash;
-        batched->keys_count = 1;
-        batched->partitions[0] = (uint16_t)ahead->partition;
-        batched->words_count = (uint16_t)ahead->parsed.words_count;
-        batched->is_part = false;
-        at = gf_batched_words(batched);
-        while (word < end)
-            at = gf_batch_word_put(at, *word++);
-        gf_batched_end(batch, at, 1);
-        if (GF_UNLIKELY(may_be_long(ahead->command) ||
-                        gf_batch_may_fetch(conn->worker, ahead->command)))
-            conn->order.long_partitions |= gf_batch_partition_bit(ahead->partition);
+        batched->marks = marks;
         local_count += core == home;
         other_cores |= core ^ first_core;
     }
@@ -211,24 +272,22 @@ static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
 
 /* ---- the interface --------------------------------------------------------------------------- */
 
-/* A reply would overtake the keyspace events of its command. */
-static bool may_batch(const struct gf_conn *conn)
+bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless)
 {
     return conn->worker->batching && !conn->order.waves && !conn->session.imports &&
-           !((conn->worker->attention | conn->attention) & ~(uint32_t)GF_ATTENTION_USER) &&
-           !conn->worker->audience.wants_events;
+           !((conn->worker->attention | conn->attention) & ~(harmless | GF_ATTENTION_USER));
 }
 
 bool gf_batching_may_begin(const struct gf_conn *conn)
 {
-    return conn->requests_count == 0 && may_batch(conn);
+    return conn->requests_count == 0 && gf_batch_is_allowed(conn, 0);
 }
 
 bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     struct gf_worker *worker = conn->worker;
 
-    if (!may_batch(conn) || !gf_batch_could_split(conn, ahead))
+    if (!gf_batch_is_allowed(conn, 0) || !gf_batch_could_split(conn, ahead))
         return false;
     if (ahead->command->flags & GF_READ) {
         if (conn->requests_count == 0 || worker->durable.sync) /* locks are quicker than a disk */
@@ -243,11 +302,12 @@ bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
 /* How many more keys the connection may have under way. */
 static uint32_t window_of(const struct gf_conn *conn)
 {
-    const struct gf_worker *worker = conn->worker;
-    uint32_t most = worker->settings.pipeline_order == GF_PIPELINE_STRICT ? 1 : conn->requests_max;
+    uint32_t most = gf_order_is_strict(conn) && conn->batched_count > 0 && conn->order.is_unlatched
+                        ? 1
+                        : conn->requests_max;
     uint32_t used = conn->batched_count + conn->requests_count - (conn->batched_count > 0);
 
-    return used < most && !worker->audience.wants_events ? most - used : 0;
+    return used < most ? most - used : 0;
 }
 
 /* The connection's next command cannot join. */
@@ -256,14 +316,14 @@ static void conn_wait(struct gf_conn *conn)
     gf_batching_close(conn);
     if (conn->held)
         return;
-    if (conn->worker->durable.sync && window_of(conn) == 0 &&
-        conn->worker->settings.pipeline_order != GF_PIPELINE_STRICT) {
+    if (conn->worker->durable.sync && window_of(conn) == 0 && !gf_order_is_strict(conn)) {
         conn->full = true; /* until any span is answered, so that the disk stays at work */
         gf_conn_hold(conn);
         return;
     }
     if (conn->worker->durable.sync ||
-        (conn->batched_count < SPAN_KEYS_MIN && !gf_borrow_is_usual(conn->worker)))
+        (conn->batched_count < SPAN_KEYS_MIN && !gf_borrow_is_usual(conn->worker) &&
+         !gf_order_is_strict(conn)))
         conn->batches_from = conn->session.commands + REST_COMMANDS;
     gf_conn_drain(conn);
 }
@@ -285,7 +345,10 @@ static uint32_t some_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
         joined = one_keys_admit(conn, ahead, count < window ? count : window);
     if (joined == 0)
         return window > 0 && gf_batch_split_add(conn, ahead);
-    one_keys_add(conn, ahead, joined);
+    if (gf_order_is_strict(conn))
+        joined = one_keys_latch(conn, ahead, joined);
+    if (joined > 0)
+        one_keys_add(conn, ahead, joined);
     return joined;
 }
 
@@ -328,6 +391,7 @@ void gf_batching_init(struct gf_worker *worker)
     worker->batching = gf_alloc(GF_MEMORY_OTHER, sizeof(*worker->batching));
     *worker->batching = (struct gf_batching){.worker = worker, .post.done = set_post};
     gf_list_init(&worker->batching->posted);
+    gf_row_queue_init(&worker->batching->rows, worker);
     worker->core->multicast_hooks = &hooks;
     gf_latch_init(worker);
 }

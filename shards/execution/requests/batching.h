@@ -5,19 +5,24 @@
  * when it is full, or at the end of the turn. Each owner runs its batch, and appends the replies to
  * one buffer. So both sides read and write memory in order.
  *
- * A set takes effect at one moment. So a split command, such as MGET or MSET, is one command in
- * each of several batches, and takes no lock. With the latch (latch.h) it meets none either.
+ * A set takes effect at one moment. So a split command, such as MGET or MSET, is one *row* in each
+ * of several batches, and takes no lock. An EXEC is the rows of its commands. With the latch
+ * (latch.h) they meet no lock either, and a pipeline has Redis's whole order.
  *
- * A command on one key that meets a lock, asks for slices or has a long reply becomes a request at
- * its owner (request.h), and its batch goes on.
+ * A row that must wait while sets with the latch are under way is queued (row_queue.h). At other
+ * times, a command on one key that meets a lock or asks for slices becomes a request at its owner
+ * (request.h). So does one with a long reply. Its batch goes on in any case.
  *
  * With `sync`, a reply waits at home until the owner's log has the changes that it speaks of
  * (log/durable.h). One position of the log holds for all such replies of a batch.
  *
- * A split write joins only with the latch, and only if the logs have epochs. A split read joins
- * without it, too. If it then meets a lock, it runs again with locks, and so do those behind it.
- * Therefore only split reads may follow such a one, and they hold their connection.
- * With cold-size, MGET never has the latch, and a value on disk counts as a lock.
+ * An EXEC or a split write joins only with the latch, and a write only if the logs have epochs. A
+ * split read joins without it, too. If it then meets a lock or a value on disk, it runs again with
+ * locks, and so do those behind it. Therefore only split reads may follow such a one, and they hold
+ * their connection.
+ *
+ * In a spread cluster, a span counts as a request of its connection. So no partition leaves the
+ * node while a row is on its way there (request_pool.h).
  *
  * Batches and requests may overtake each other. So a connection begins to batch only when it has no
  * request under way, and a command that cannot join waits for all earlier replies. A connection
@@ -31,12 +36,20 @@
 #include <stdint.h>
 
 struct gf_ahead;
+struct gf_command;
 struct gf_conn;
 struct gf_message;
+struct gf_request;
+struct gf_transaction;
 struct gf_worker;
 
-/* gf_batching_init - sets gf_worker.batching, unless there is one core. Not for a node of a spread
- * cluster: a batch does not know that partitions come and go. */
+enum gf_batching_result {
+    GF_BATCHING_JOINED,
+    GF_BATCHING_LATER, /* the latch is likely to be free in a moment: dispatch it again */
+    GF_BATCHING_NEVER, /* it must take another way */
+};
+
+/* gf_batching_init - sets gf_worker.batching, unless there is one core. */
 void gf_batching_init(struct gf_worker *worker);
 void gf_batching_deinit(struct gf_worker *worker);
 
@@ -51,6 +64,13 @@ bool gf_batching_may_begin(const struct gf_conn *conn);
  */
 uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count);
 
+/* gf_batching_takes_exec - it watches no key, and each of its commands can be rows.
+ *
+ * gf_batching_add_exec - the connection's transaction joins the open set, and ends. It has been
+ * admitted as a whole, and no request is under way. */
+bool gf_batching_takes_exec(const struct gf_transaction *transaction);
+enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec);
+
 /* gf_batching_wait - a command over several cores has not joined. Returns whether it is to come
  * again, rather than take locks. */
 bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead);
@@ -64,6 +84,9 @@ void gf_batching_post_if_full(struct gf_worker *worker);
 
 /* gf_batching_settled - GF_MESSAGE_BATCH: the disk has what the replies of a batch speak of. */
 void gf_batching_settled(struct gf_worker *worker, struct gf_message *message);
+
+/* gf_batching_row_home - a queued row has run, and its request is home. */
+void gf_batching_row_home(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_batching_tick - a core that is busy for long must not keep back a pipeline's earlier
  * replies. */

@@ -56,7 +56,8 @@ void gf_borrow_give_back(struct gf_worker *worker)
 
 bool gf_borrow_is_on(const struct gf_worker *worker)
 {
-    return gf_balance_is_gathered(&worker->balance) && !worker->durable.sync;
+    return gf_balance_is_gathered(&worker->balance) && !worker->durable.sync &&
+           !worker->audience.wants_events;
 }
 
 bool gf_borrow_is_usual(const struct gf_worker *worker)
@@ -232,8 +233,6 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
             }
         } else if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(borrow) &&
                    loans_begin(borrow)) {
-            worker->balance.stalls +=
-                (flags & GF_WRITE) && plan->cores_count > 1 && !gf_command_is_sum(plan->command);
             result = GF_BORROW_DONE;
         } else {
             gf_borrow_give_back(worker);

@@ -64,7 +64,7 @@ struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id);
 void gf_borrow_give_back(struct gf_worker *worker);
 
 /* gf_borrow_is_on - commands may run as the owners of their keys: the connections are gathered, and
- * no answer waits for another core's disk. */
+ * no answer waits for another core's disk or keyspace events. */
 bool gf_borrow_is_on(const struct gf_worker *worker);
 
 /* gf_borrow_is_usual - the other cores sleep, or are expected to in a moment. */

@@ -141,6 +141,16 @@ static __attribute__((noinline)) bool run_routed(struct gf_conn *conn, const str
     return verdict == GF_ADMIT_GO ? gf_route(conn, ahead, words) : verdict == GF_ADMIT_PASSED;
 }
 
+/* Another node has one of the parsed keys, and a batch would have to end at it. */
+static bool any_is_away(const struct gf_worker *worker, uint32_t count)
+{
+    for (const struct gf_ahead *ahead = worker->ahead; ahead < worker->ahead + count; ahead++) {
+        if (ahead->located && worker->homes[ahead->partition] == GF_NOT_HERE)
+            return true;
+    }
+    return false;
+}
+
 /* Takes the owners of the parsed keys, while the connections are gathered. */
 static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint32_t count)
 {
@@ -148,7 +158,7 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
 
     if (conn->batched_count > 0)
         return WAY_BATCH;
-    if (!gf_batching_may_begin(conn))
+    if (!gf_batching_may_begin(conn) || (worker->layout.splits_keys && any_is_away(worker, count)))
         return WAY_EACH;
     for (struct gf_ahead *ahead = worker->ahead; ahead < worker->ahead + count; ahead++) {
         const struct gf_worker *owner;

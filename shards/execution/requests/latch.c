@@ -9,7 +9,8 @@
 #define WAIT_NS 2000000u       /* for other locks to end */
 #define DRAIN_NS 20000000u     /* for the next split transaction to end: some long turns */
 #define REST_NS 100000000u     /* after a wait in vain */
-#define SHORT_REST_NS 4000000u /* after a suspension, or beside a long command */
+#define SHORT_REST_NS 4000000u /* after frequent suspensions, or beside a long command */
+#define OFTEN_NS 1000000u      /* from one suspension to the next */
 
 static struct gf_latch *latch_of(const struct gf_worker *worker)
 {
@@ -121,7 +122,9 @@ static void locks_used(struct gf_locks *locks)
     if (sets_have_run(worker))
         return;
     gf_locks_suspend(locks);
-    rest(worker, worker->core->now_ns + SHORT_REST_NS);
+    if (worker->core->now_ns < worker->latch.suspended_ns + OFTEN_NS)
+        rest(worker, worker->core->now_ns + SHORT_REST_NS);
+    worker->latch.suspended_ns = worker->core->now_ns;
 }
 
 static void locks_resume_when_possible(struct gf_worker *worker)

@@ -1,7 +1,7 @@
-/* The node's latch keeps locks out of the way of split commands in batches (batching.h).
+/* The node's latch keeps locks out of the way of rows in batches (batching.h).
  *
- * The parts of an MSET run at one moment, each on its core. If one of them met a lock, the others
- * could not be taken back. So either sets of batches share the latch, or cores with locks do:
+ * The rows of an MSET or EXEC take effect at one moment, each on its core. If one of them met a
+ * lock, the others could not be taken back. So either sets share the latch, or cores with locks do:
  *
  *   a set     counts itself in, and then looks for a core with locks. If there is one, it does
  *             without the latch. Otherwise it counts itself out when it has its number.
@@ -11,10 +11,10 @@
  * Each side writes first and then reads, so one of them sees the other. A core does not wait for
  * more than the sets that had the latch before. Nobody waits while only one side is in use.
  *
- * Without the latch, split writes take locks, and so would keep it from each other for as long as
+ * Without the latch, such commands take locks, and so would keep it from each other for as long as
  * the load lasts. Therefore they wait first: while earlier ones are ending, and a moment longer. If
- * that is in vain, or if locks had to be suspended, the latch *rests*: for a while, nobody asks for
- * it. Beside a long command, they take locks at once.
+ * that is in vain, or if locks have to be suspended often, the latch *rests*: for a while, nobody
+ * asks for it. Beside a long command, they take locks at once.
  */
 #pragma once
 
@@ -41,6 +41,7 @@ struct gf_latch {
 
 /* Of one core. */
 struct gf_latch_core {
+    uint64_t suspended_ns;  /* when its locks last were */
     struct gf_op look;      /* at the end of a turn in which locks were used */
     uint64_t wait_since_ns; /* of its split writes ... */
     uint64_t wait_end_turn; /* ... unless none has come again before this turn */
@@ -57,11 +58,11 @@ void gf_latch_leave(struct gf_worker *worker, uint64_t number);
 
 bool gf_latch_is_resting(const struct gf_worker *worker);
 
-/* gf_latch_split_begin - a split command becomes a transaction. With true, gf_latch_split_end must
+/* gf_latch_split_begin - a split command or an EXEC takes locks. With true, gf_latch_split_end must
  * follow. */
 bool gf_latch_split_begin(struct gf_worker *worker);
 void gf_latch_split_end(struct gf_worker *worker);
 
-/* gf_latch_may_wait - a split write has not joined a set. Returns whether it is to try again in the
- * next turn. */
+/* gf_latch_may_wait - a split write or an EXEC has not joined a set. Returns whether it is to try
+ * again in the next turn. */
 bool gf_latch_may_wait(struct gf_worker *worker);

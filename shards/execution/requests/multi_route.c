@@ -57,6 +57,8 @@ static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_
         result = GF_BORROW_NEVER;
     } else {
         gf_route_run(conn, conn->worker, ahead, words, plan);
+        conn->worker->balance.stalls += (ahead->command->flags & GF_WRITE) &&
+                                        plan->cores_count > 1 && !gf_command_is_sum(ahead->command);
         conn->worker->counters.commands_local--;
         conn->worker->counters.commands_multi++;
     }

@@ -7,6 +7,7 @@
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/words.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
@@ -89,7 +90,9 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
         (plan->keys_count == 0 && gf_cold_is_walked_by(worker, request->command));
     member_init(worker, multi, &multi->first, request, plan);
     gf_hot_keys_enter(worker, &multi->hot, plan);
-    multi->lacks_latch = gf_command_is_sum(request->command) && gf_latch_split_begin(worker);
+    multi->lacks_latch =
+        (gf_command_is_sum(request->command) || gf_transaction_is_exec(request->command)) &&
+        gf_latch_split_begin(worker);
     return multi;
 }
 

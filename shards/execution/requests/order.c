@@ -298,7 +298,7 @@ bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
 
     if (GF_UNLIKELY(ahead->command->more_flags & GF_HANDS_OVER) && order->is_awaited &&
         order->command != ahead->command && order->key_hash != ahead->key_hash &&
-        conn->worker->settings.pipeline_order != GF_PIPELINE_KEYS)
+        conn->worker->settings.pipeline_order != GF_PIPELINE_KEYS && !gf_order_is_strict(conn))
         return false;
     note(order, ahead->command, ahead->key_hash);
     return true;

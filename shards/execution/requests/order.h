@@ -32,6 +32,10 @@ enum gf_order_verdict {
     GF_ORDER_LATER, /* the dispatch ends before it */
 };
 
+/* gf_order_is_strict - all commands take effect in the order of the pipeline. A macro, because this
+ * header cannot see the worker. */
+#define gf_order_is_strict(conn) ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT)
+
 /* gf_order_admit - the next command of a connection that has requests under way, or waves.
  *
  * data       what gf_ahead.offset counts from

@@ -10,10 +10,12 @@
 #include "shards/base/stats/stats.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/slow_event.h"
+#include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/request_fetch.h"
+#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/source_mode.h"
@@ -34,6 +36,11 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
     ret_run->part = trip && trip->begun; /* counted at its first stop */
     ret_run->staged = request->multi ? gf_multi_staged(request->multi) : NULL;
     ret_run->trip = trip;
+    if (GF_UNLIKELY(request->row != NULL)) {
+        ret_run->now_ms = request->row->now_ms;
+        ret_run->part = request->row->origin.is_part;
+        ret_run->admitted = request->row->origin.admitted;
+    }
     gf_caller_reply(&request->caller, reply, &request->reply);
 }
 
@@ -228,6 +235,8 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
 /* It ran in one go, or in slices: others may have its keys. */
 static void request_ran(struct gf_worker *worker, struct gf_request *request)
 {
+    if (GF_UNLIKELY(request->row != NULL))
+        gf_row_end(worker, request->row);
     gf_request_let_go(worker, request);
     request_finish(worker, request);
     gf_waiters_after(worker);
@@ -251,43 +260,6 @@ static void request_granted(struct gf_claim *claim)
     gf_request_run_here(worker, request);
 }
 
-/* The stand-in of a blocking command may outlive its answer. */
-static bool is_of_client(const struct gf_claim *claim, uint64_t client)
-{
-    const struct gf_request *request;
-
-    if (claim->granted != request_granted && claim->granted != slices_granted &&
-        claim->granted != fetch_granted)
-        return false;
-    request = gf_container(claim, struct gf_request, claim);
-    return request->caller.client == client && !request->waiter;
-}
-
-static void request_hurried(struct gf_claim *claim)
-{
-    struct gf_request *request = gf_container(claim, struct gf_request, claim);
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_reply reply;
-    struct gf_run run;
-
-    GF_ASSERT(!request->errand); /* it has left a batch */
-    gf_request_make_run(worker, request, &reply, &run);
-    run.postponed = claim->granted == slices_granted;
-    gf_run_command(worker, &run);
-    request->duration_ns += run.duration_ns;
-    gf_request_wait_for(request, run.position);
-    request->holds = false;
-    gf_request_ran(worker, request);
-}
-
-void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash)
-{
-    struct gf_claim *claim;
-
-    while ((claim = gf_locks_first_waiting(&worker->locks, key_hash, is_of_client, client)))
-        gf_locks_hurry(&worker->locks, claim, request_hurried);
-}
-
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
                        enum gf_message_id error)
 {
@@ -299,10 +271,12 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
     else
         gf_reply_error(&reply, error);
     gf_reply_end(&reply);
+    request->state = GF_REQUEST_DONE;
+    if (request->row && request->row->origin.is_part) /* the merge counts it */
+        return;
     gf_stats_count_error(worker, reply.failure);
     gf_worker_stats_of(worker, request->command)->rejected++;
     gf_source_mode_note_error(worker, request->command, error);
-    request->state = GF_REQUEST_DONE;
 }
 
 static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
@@ -421,6 +395,10 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
 
     GF_ASSERT(request->state == GF_REQUEST_DONE);
     GF_ASSERT(!request->answered);
+    if (GF_UNLIKELY(request->row != NULL)) {
+        gf_batching_row_home(worker, request);
+        return;
+    }
     if (GF_UNLIKELY(request->relay != NULL) && gf_scan_relay_goes_on(worker, request))
         return;
     held = request_holds(request);

@@ -39,6 +39,7 @@ struct gf_conn;
 struct gf_multi;
 struct gf_reply;
 struct gf_request;
+struct gf_row;
 struct gf_run;
 struct gf_scan_relay;
 struct gf_waiter;
@@ -93,6 +94,7 @@ struct gf_request {
     const uint64_t *hashes;      /* of the keys in them; NULL: of all keys             */
     struct gf_scan_relay *relay; /* SCAN over several cores (scan_relay.h); owned            */
     _Alignas(GF_CACHE_LINE) struct gf_errand *errand; /* what to do instead; or NULL */
+    struct gf_row *row;                               /* while it is a queued row; owned */
     char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
 
     /* The home core's alone. */
@@ -171,10 +173,6 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
 /* gf_request_slice - in place of gf_request_start, for a command that has run on its home core and
  * asked for slices. Its keys must be free. */
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_requests_hurry - while the locks are suspended: the client's requests that wait for this key
- * run now, each in one step. */
-void gf_requests_hurry(struct gf_worker *worker, uint64_t client, uint64_t key_hash);
 
 /* gf_request_make_run - what a run of its command needs, and the start of its reply. */
 void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,

@@ -10,6 +10,7 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/slice_pace.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/waiter.h"
@@ -53,8 +54,14 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
 
 bool gf_request_find_cold(struct gf_request *request, struct gf_page_in *in)
 {
+    const struct gf_row *row = request->row;
+    uint32_t others_count = row && row->origin.is_part ? in->worker->core->count - 1u : 0;
+
+    /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
+    in->must_run |= row && row->origin.admitted && gf_request_writes(request);
     keys_add(request, in);
-    if (gf_page_in_fits(in, 0))
+    if ((others_count > 0 && gf_request_writes(request)) ||
+        gf_page_in_fits(in, in->size * others_count))
         return true;
     (void)gf_page_in_trim(in, 0);
     if (request->waiter)

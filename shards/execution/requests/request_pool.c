@@ -30,6 +30,7 @@ static void request_clear(struct gf_request *request)
     request->state = GF_REQUEST_IDLE;
     request->relay = NULL;
     request->errand = NULL;
+    request->row = NULL;
     request->waiter = NULL;
     request->claim = (struct gf_claim){0};
     request->link = (struct gf_link){0};
@@ -235,6 +236,24 @@ void gf_requests_begin_generation(struct gf_worker *worker, uint64_t generation)
         return;
     worker->requests_generation = generation;
     worker->requests_older = worker->requests_live - worker->requests_retired;
+}
+
+void gf_request_give(struct gf_worker *worker, struct gf_request *request)
+{
+    GF_ASSERT(request->generation == worker->requests_generation);
+    worker->requests_live--;
+    request->generation = 0;
+    request->is_in_batch = true;
+}
+
+void gf_request_adopt(struct gf_worker *worker, struct gf_request *request, uint64_t generation)
+{
+    GF_ASSERT(request->is_in_batch);
+    GF_ASSERT(generation != 0);
+    worker->requests_live++;
+    worker->requests_older += generation != worker->requests_generation;
+    request->generation = generation;
+    request->is_in_batch = false;
 }
 
 void gf_request_retire(struct gf_worker *worker, struct gf_request *request)

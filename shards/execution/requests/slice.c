@@ -194,7 +194,7 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
     slice->run.slice = &slice->pace;
     slice->run.wait = gf_waiters_wait_in_slices(request);
     slice->pace.yield = slice_yield;
-    slice->pace.now_ms = gf_core_now_ms(worker->core);
+    slice->pace.now_ms = slice->run.now_ms ? slice->run.now_ms : gf_core_now_ms(worker->core);
     slice->run.postponed = gf_command_may_postpone(request->command);
     slice->gives_back =
         request->multi && (gf_multi_has_keys(request->multi) || gf_request_only_reads(request));

@@ -102,7 +102,8 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     transaction->has_effects |=
         (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !gf_command_is_strict_read(command);
     for (uint32_t i = 0; i < count; i++)
-        transaction->size += words[i].size;
+        queued->size += words[i].size;
+    transaction->size += queued->size;
 }
 
 size_t gf_transaction_queued_size(const struct gf_conn *conn)

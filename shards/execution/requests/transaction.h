@@ -10,8 +10,9 @@
  *                                                       (none)
  *
  * Between MULTI and EXEC, commands are admitted as usual and then queued. A refused command breaks
- * the transaction. EXEC locks the commands' keys and the watched keys. It locks whole partitions if
- * a command uses keys that it does not name (FLUSHALL, SCAN, SORT with BY).
+ * the transaction. If its commands are independent, EXEC puts them into batches (batching.h), and
+ * the transaction ends there. Otherwise it locks their keys and the watched keys. It locks whole
+ * partitions if a command uses keys that it does not name (FLUSHALL, SCAN, SORT with BY).
  *
  * If everything is on one core, EXEC is an ordinary request to that core. Otherwise the partitions
  * are lent to the home core (borrow.h, multi.h). They are also lent while a client monitors, or if
@@ -46,6 +47,8 @@ struct gf_queued {
     struct gf_bytes *words; /* with their bytes in one block; owned */
     uint32_t words_count;
     uint32_t keys_index; /* with scripts: of its first key among those of all commands */
+    size_t size;         /* bytes of its words */
+    uint16_t partition;  /* in batches: of its last key */
     uint64_t away_ns;    /* how long it ran on another core, if it was timed on its own */
 };
 

@@ -7,6 +7,7 @@
 #include "shards/base/settings/scope.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/multi.h"
@@ -237,6 +238,7 @@ static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf
         result = GF_BORROW_NEVER;
     } else { /* without slices and session commands, it is answered within the call */
         transaction->is_borrowed = true;
+        worker->balance.stalls += !gf_batching_takes_exec(transaction);
         worker->counters.commands_multi++;
         gf_request_run_here(worker, request_make(conn, exec, gf_transaction_detach(conn)));
     }
@@ -349,6 +351,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
 {
     struct gf_worker *worker = conn->worker;
     struct gf_transaction *transaction = conn->transaction;
+    enum gf_batching_result joined;
     bool started;
     struct gf_plan plan;
     struct gf_link *link;
@@ -371,6 +374,9 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
         return true;
     }
+    if (!gf_borrow_is_usual(worker) &&
+        (joined = gf_batching_add_exec(conn, exec)) != GF_BATCHING_NEVER)
+        return joined == GF_BATCHING_JOINED;
     transaction_plan(conn, exec, &plan);
     started = exec_route(conn, exec, &plan);
     gf_plan_deinit(&plan);

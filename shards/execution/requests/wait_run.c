@@ -354,11 +354,14 @@ void gf_waiters_ran_in_slices(struct gf_worker *worker, struct gf_request *reque
 
 /* A pop takes from the first of its keys that has a value. The keys before this one were missing
  * when the waiter lined up there. A later value was served to it, or its line is `filled`.
+ * That is not known yet of a value that the rows of an EXEC bring together with this one.
  * The caller has the ticket, which keeps the lines alive. */
-static bool is_first_value(const struct gf_wait_place *place)
+static bool is_first_value(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
     const struct gf_wait_place *earlier = place->waiter->places;
 
+    if (earlier < place && atomic_load(&worker->server->feeding_count) > 0)
+        return false;
     for (; earlier < place; earlier++) {
         if (atomic_load(&earlier->line->filled) || (place->line && place->line->swapped))
             return false;
@@ -411,7 +414,7 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
 
     if (waiter->on_one_key && !ticket_take(worker, waiter, false))
         return true;
-    if (!waiter->on_one_key || !is_first_value(place) || needs_joint(worker, place) ||
+    if (!waiter->on_one_key || !is_first_value(worker, place) || needs_joint(worker, place) ||
         is_cold(worker, place)) {
         if (!waiter->on_one_key || ticket_give_back(request))
             request->wait_step = all_begin(worker, waiter, &request->wait_index);

@@ -144,14 +144,11 @@ bool gf_epochs_need_old_files(const struct gf_worker *worker)
 
 /* ---- the end of one ------------------------------------------------------------------------ */
 
-/* The next one has begun. When this core answers, its disk has all of the one before. */
-static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+static void guests_admit(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_link *link;
 
     (void)fanout;
-    worker->epoch.begin = gf_journal_appended(worker->durable.journal);
-    gf_epoch_join(worker, atomic_load(&worker->server->epochs.current));
     while ((link = gf_list_pop_front(&worker->epoch.waiting))) {
         struct gf_epoch_guest *guest = gf_container(link, struct gf_epoch_guest, link);
         bool entered = gf_epoch_enter(worker, guest);
@@ -159,6 +156,14 @@ static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         GF_ASSERT(entered);
         guest->go(worker, guest);
     }
+}
+
+/* The next one has begun. When this core answers, its disk has all of the one before. */
+static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    worker->epoch.begin = gf_journal_appended(worker->durable.journal);
+    gf_epoch_join(worker, atomic_load(&worker->server->epochs.current));
+    guests_admit(worker, fanout);
 }
 
 /* One log would be enough. But a start holds writes in memory until their own log says it. */
@@ -191,6 +196,15 @@ static void epochs_written(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_fanout_start(worker, fanout);
 }
 
+static void epochs_reopened(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct gf_epochs *epochs = gf_container(fanout, struct gf_epochs, fanout);
+
+    GF_ASSERT(epochs->step == GF_EPOCHS_CLOSING);
+    epochs->step = GF_EPOCHS_REST;
+    gf_epochs_close(worker);
+}
+
 static void epochs_look(struct gf_op *op, int result)
 {
     struct gf_epochs *epochs = gf_container(op, struct gf_epochs, look);
@@ -199,6 +213,13 @@ static void epochs_look(struct gf_op *op, int result)
 
     (void)result; /* always GF_OK */
     GF_ASSERT(epochs->step == GF_EPOCHS_CLOSING);
+    if (atomic_load(&epochs->lingering) > 0) {
+        atomic_store(&epochs->is_due, true);
+        atomic_store(&epochs->closing, false);
+        epochs->fanout = (struct gf_fanout){.on_core = guests_admit, .done = epochs_reopened};
+        gf_fanout_start(worker, &epochs->fanout);
+        return;
+    }
     for (uint16_t core = 0; core < server->cores_count; core++) {
         if (atomic_load(&server->workers[core].epoch.guests) > 0) {
             gf_core_defer(worker->core, GF_PHASE_WORK, op);
@@ -225,7 +246,7 @@ void gf_epochs_close(struct gf_worker *worker)
     struct gf_epochs *epochs = &worker->server->epochs;
     enum gf_epochs_step rest = GF_EPOCHS_REST;
 
-    if (!needs_closing(worker) ||
+    if (!needs_closing(worker) || atomic_load(&epochs->lingering) > 0 ||
         !atomic_compare_exchange_strong(&epochs->step, &rest, GF_EPOCHS_CLOSING))
         return;
     if (!needs_closing(worker)) { /* another core has just done it, and cores may be stopping */
@@ -235,6 +256,19 @@ void gf_epochs_close(struct gf_worker *worker)
     epochs->look.done = epochs_look;
     atomic_store(&epochs->closing, true);
     gf_core_defer(worker->core, GF_PHASE_WORK, &epochs->look);
+}
+
+void gf_epochs_begin_lingering(struct gf_worker *worker)
+{
+    GF_ASSERT(atomic_load(&worker->epoch.guests) > 0);
+    atomic_fetch_add(&worker->server->epochs.lingering, 1);
+}
+
+/* The next tick might find another one that lingers, and so might every later tick. */
+void gf_epochs_end_lingering(struct gf_worker *worker)
+{
+    if (atomic_fetch_sub(&worker->server->epochs.lingering, 1) == 1)
+        gf_epochs_close(worker);
 }
 
 static void epochs_close_soon(struct gf_worker *worker)

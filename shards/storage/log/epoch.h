@@ -20,6 +20,8 @@
  *
  *   REST -> CLOSING    [gf_epochs_close]  something was tied in it; changes over several cores that
  *                                         would begin now wait for the next one, some microseconds
+ *   CLOSING -> REST    [epochs_reopened]  one that had begun *lingers*: it has a long command. The
+ *                                         epoch goes on until that has run, so that no other waits
  *   CLOSING -> WRITING [epochs_look]      those that had begun are in the logs: the next one begins
  *   WRITING -> TELLING [epochs_written]   every disk has it, as far as it was written until then
  *   TELLING -> REST    [epochs_written]   ... and a log says so
@@ -58,6 +60,7 @@ struct gf_epochs {
     _Atomic uint64_t safe;       /* ... and a log says so; when logs are read: that one has said */
     _Atomic uint64_t seen;       /* the last one that was found in the logs                      */
     _Atomic uint32_t decided;    /* cores whose logs say what counts of the run before           */
+    _Atomic uint32_t lingering;  /* changes over several cores that wait for a long command      */
     _Atomic bool closing;        /* who would begin waits for the next one                       */
     _Atomic bool is_due;         /* the current one is to end as soon as the one before is safe */
     _Atomic bool wants_cut;      /* when the current one ends */
@@ -119,13 +122,18 @@ void gf_epoch_refresh(struct gf_worker *worker);
 uint64_t gf_epoch_tie(struct gf_worker *worker);
 
 /* gf_epoch_enter - staged entries are about to be sent to the logs of several cores. false: not
- * now, `go` follows. Between this and gf_epoch_leave, nothing waits for a lock or a disk.
+ * now, `go` follows. Until gf_epoch_leave, only one that lingers waits for a lock or a disk.
  * gf_epoch_join - on each of them, before it writes: they are of `epoch`, the guest's. */
 bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest);
 /* gf_epoch_try_enter - the same without waiting. Returns the epoch; 0: not now. */
 uint64_t gf_epoch_try_enter(struct gf_worker *worker);
 void gf_epoch_leave(struct gf_worker *worker);
 void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
+
+/* gf_epochs_begin_lingering - a guest of this core may stay for long. gf_epochs_end_lingering - it
+ * has left. */
+void gf_epochs_begin_lingering(struct gf_worker *worker);
+void gf_epochs_end_lingering(struct gf_worker *worker);
 
 /* gf_epochs_last - of what was written until now, the last one in which something was tied.
  * gf_epochs_are_safe - nothing is lost of it any more, nor of those before. */

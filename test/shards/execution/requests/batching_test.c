@@ -286,8 +286,8 @@ Test(batching, a_split_write_waits_longer_while_earlier_ones_have_locks)
     cr_assert_eq(node_worker(&three, 2)->counters.lock_rounds, 0);
 }
 
-/* LPOP asks for slices, and so waits for its lock when the parts behind it come. */
-Test(batching, a_part_runs_the_waiting_commands_of_its_client_first)
+/* LPOP asks for slices, and so has not run when the parts behind it come. */
+Test(batching, a_part_queues_behind_the_waiting_commands_of_its_key)
 {
     ask(1, "CONFIG SET command-slice-elements 1\nRPUSH @1 a b c\n", "+OK\r\n:3\r\n");
     ask(0, "LPOP @1 2\nRPUSH @1 d\nDEL @0 @1\nEXISTS @1 @2\n",
@@ -300,8 +300,10 @@ Test(batching, a_long_command_keeps_its_slices_before_a_split_write_of_its_key)
     ask(1, "CONFIG SET command-slice-elements 1\nSETBIT @1 1000000 1\n", "+OK\r\n:0\r\n");
     node_client_play(&clients[0], "BITCOUNT @1\nDEL @0 @1\n");
     node_turn(&three, 1);
+    node_turn(&three, 1);
     cr_assert(gf_slices_anywhere(node_worker(&three, 1)));
     node_client_expect(&clients[0], ":1\r\n:1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
 }
 
 /* The data of the home core does not grow, so only the owner can notice the limit in time. */

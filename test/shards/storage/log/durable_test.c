@@ -393,6 +393,33 @@ Test(durable, an_epoch_does_not_end_between_the_parts_of_a_batched_write)
     end();
 }
 
+/* The part of core 1 waits behind BITCOUNT for many turns. */
+Test(durable, an_epoch_lasts_while_a_write_is_queued_and_keeps_nobody_waiting)
+{
+    const struct gf_epochs *epochs = &node.server.epochs;
+    uint64_t epoch;
+
+    start(GF_DURABILITY_ASYNC);
+    node_client_format(&client, "CONFIG SET command-slice-elements 1\r\nSETBIT %s 40000000 1\r\n",
+                       far);
+    node_client_expect(&client, "+OK\r\n:0\r\n");
+    node_client_format(&client, "BITCOUNT %s\r\nMSET %s 1 %s 2\r\n", far, near, far);
+    while (atomic_load(&epochs->lingering) == 0)
+        node_turn_all(&node, 1);
+    epoch = atomic_load(&epochs->current);
+    for (uint32_t turn = 0; turn < 20; turn++) {
+        gf_epochs_close(node_enter(&node, 0));
+        node_turn_all(&node, 1);
+    }
+    cr_assert_eq(atomic_load(&epochs->current), epoch);
+    cr_assert_not(gf_epochs_are_closing(node_worker(&node, 0)));
+    node_client_expect(&client, ":1\r\n+OK\r\n");
+    cr_assert_eq(node_worker(&node, 1)->epoch.tied, epoch);
+    while (!gf_epochs_are_safe(node_worker(&node, 0), epoch))
+        node_turn_all(&node, 1);
+    end();
+}
+
 /* What is written anew has what was done in an epoch that may still be void. The file that tells so
  * may go; then what was written anew must. */
 Test(durable, what_is_written_anew_says_of_which_epoch_it_is)
