@@ -181,6 +181,7 @@ gf_library(shards
   cluster/routing/copies.c
   cluster/routing/doubt.c
   cluster/routing/events.c
+  cluster/routing/exec.c
   cluster/routing/forward.c
   cluster/routing/health_call.c
   cluster/routing/job.c

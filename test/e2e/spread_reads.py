@@ -37,6 +37,35 @@ class Reads(unittest.TestCase):
         self.assertEqual(self.total("spread_reads_locked"), 0)
         self.assertEqual((self.total("keyspace_hits"), self.total("keyspace_misses")), (61 * 120, 120))
 
+    def execute(self, *commands):
+        return self.client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1].value
+
+    def test_an_exec_of_reads_takes_no_locks(self):
+        replies = self.execute(*(("GETRANGE", key, 0, -1) for key in KEYS), ("MGET", *KEYS),
+                               ("EXISTS", *KEYS, "none"), ("LLEN", KEYS[0]))
+        self.assertEqual([plain(it) for it in replies[:-1]], [*VALUES, VALUES, 60])
+        self.assertTrue(replies[-1].is_error())
+        self.assertEqual((self.total("spread_reads"), self.total("spread_reads_locked")), (1, 0))
+
+    def test_fields_that_expire_together_are_seen_together(self):
+        keys = [self.cluster.key_on(node, "timed") for node in self.cluster]
+        for _ in range(20):
+            self.execute(*(it for key in keys for it in (("HSET", key, "a", 1, "b", 1),
+                                                         ("HPEXPIRE", key, 10, "FIELDS", 1, "a"))))
+            lengths = [2]
+            while lengths[0] == 2:
+                lengths = [plain(it) for it in self.execute(*(("HLEN", key) for key in keys))]
+                self.assertEqual(lengths, lengths[:1] * 3)
+
+    def test_an_exec_takes_locks_for_what_a_round_cannot_read(self):
+        self.client.pipeline([("SADD", "long", *range(9000)), ("SET", "large", "x" * 200_000)])
+        for count, (commands, size) in enumerate([([("SMEMBERS", "long")], 9000),
+                                                  ([("GET", "large")] * 4, 200_000)], 1):
+            replies = self.execute(*commands, *(("GET", key) for key in KEYS))
+            self.assertEqual([plain(it) for it in replies[-60:]], VALUES)
+            self.assertEqual(len(replies[0].value), size)
+            self.assertEqual(self.total("spread_reads_locked"), count)
+
     def test_writes_in_the_pipeline_keep_their_places(self):
         requests, expected, values = [], [], dict(zip(KEYS, VALUES))
         for i in range(200):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""MSET, DEL and UNLINK over the nodes of a spread cluster, which share transactions.
+"""MSET, DEL, UNLINK and EXEC over the nodes of a spread cluster, which share transactions.
 The simulator checks their races and faults."""
 
 import contextlib
@@ -54,6 +54,31 @@ class Groups(unittest.TestCase):
             return steps() - before < 200
 
         self.assertTrue(eventually(is_shared, 20))   # not just after a node was slow
+
+    def test_the_execs_of_several_clients_share_their_steps(self):
+        clients = [self.enterContext(self.home.client(60)) for _ in range(40)]
+
+        def is_shared():
+            before = int(info(self.cluster[1], "stats")["total_writes_processed"])
+            with self.one_turn():
+                for client in clients:
+                    for request in ("MULTI",), *(("INCR", key) for key in self.keys), ("EXEC",):
+                        client.send(*request)
+            for client in clients:
+                counts = plain([client.read() for _ in range(5)][-1])
+                self.assertEqual(counts, [counts[0]] * 3)
+            return int(info(self.cluster[1], "stats")["total_writes_processed"]) - before < 40
+
+        self.assertTrue(eventually(is_shared, 20))
+
+    def test_an_exec_has_reads_split_commands_and_errors_in_their_places(self):
+        a, b, c = self.keys
+        replies = self.first.pipeline([("MULTI",), mset([a, b], 1), ("INCR", b), ("LLEN", a),
+                                       ("MGET", c, b, a), ("DEL", a, c), ("EXEC",), ("GET", b)])
+        done = replies[-2].value
+        self.assertTrue(done[2].is_error())
+        self.assertEqual([done[0], done[1], plain(done[3]), done[4], plain(replies[-1])],
+                         [OK, number(2), [None, b"2", b"1"], number(1), b"2"])
 
     def test_each_client_has_its_own_database_and_errors(self):
         self.second.call("SELECT", 1)

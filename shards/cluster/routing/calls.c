@@ -150,7 +150,33 @@ static struct gf_party **parts_send(struct gf_coordinator *c, const struct gf_ca
 struct split {
     struct gf_party **parties; /* of each key; owned */
     uint32_t keys_count;
+    struct gf_party *only; /* instead, if it has one key */
 };
+
+static struct split split_send(struct gf_coordinator *c, const struct gf_call *call)
+{
+    struct split split = {0};
+    struct gf_keys keys;
+
+    if (gf_command_has_one_key(call->command)) {
+        split.only = gf_coordinator_party(c, call->words[call->command->key_first]);
+        gf_coordinator_send(c, split.only, call, call->words, call->words_count);
+        return split;
+    }
+    gf_keys_init(&keys, call->command, call->words, call->words_count);
+    split.parties = parts_send(c, call, &keys);
+    split.keys_count = keys.count;
+    gf_keys_deinit(&keys);
+    return split;
+}
+
+static void reply_take(struct gf_coordinator *c, struct gf_party *party, const struct gf_call *call)
+{
+    struct gf_bytes reply = gf_coordinator_reply(c, party);
+
+    if (reply.size > 0)
+        gf_call_reply_with(call, reply);
+}
 
 static void split_merge(struct gf_coordinator *c, const struct gf_call *call, struct split split)
 {
@@ -166,16 +192,13 @@ void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint3
 {
     struct split *splits = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*splits));
 
-    for (uint32_t i = 0; i < count; i++) {
-        struct gf_keys keys;
-
-        gf_keys_init(&keys, calls[i].command, calls[i].words, calls[i].words_count);
-        splits[i] = (struct split){parts_send(c, &calls[i], &keys), keys.count};
-        gf_keys_deinit(&keys);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        splits[i] = split_send(c, &calls[i]);
     (void)gf_coordinator_await(c);
     for (uint32_t i = 0; i < count; i++) {
-        if (c->failure == GF_TXN_GO)
+        if (splits[i].only)
+            reply_take(c, splits[i].only, &calls[i]);
+        else if (c->failure == GF_TXN_GO)
             split_merge(c, &calls[i], splits[i]);
         gf_free(GF_MEMORY_OTHER, (void *)splits[i].parties);
     }
@@ -200,13 +223,9 @@ static void learn_roaming(const struct gf_batch *batch)
 static void run_on_party(struct gf_coordinator *c, struct gf_party *party,
                          const struct gf_call *call)
 {
-    struct gf_bytes reply;
-
     gf_coordinator_send(c, party, call, call->words, call->words_count);
     (void)gf_coordinator_await(c);
-    reply = gf_coordinator_reply(c, party);
-    if (reply.size > 0)
-        gf_call_reply_with(call, reply);
+    reply_take(c, party, call);
 }
 
 static bool has_cursor(const struct gf_call *call)
@@ -317,15 +336,11 @@ static void queued_send(struct gf_coordinator *c, struct gf_call call)
 
 static void run_queued(struct gf_coordinator *c, struct gf_party *party, const struct gf_call *call)
 {
-    struct gf_bytes reply;
-
     if (c->ahead_count == 0)
         queued_send(c, *call);
     GF_ASSERT(c->ahead_count > 0);
     c->ahead_count--;
-    reply = gf_coordinator_reply(c, party);
-    if (reply.size > 0)
-        gf_call_reply_with(call, reply);
+    reply_take(c, party, call);
 }
 
 /* A key in the partition of a script's hash tag counts as declared, as on one node. */

@@ -16,7 +16,8 @@
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
                       enum gf_txn_verdict *ret_verdict);
 
-/* gf_calls_split - commands with a `merge`, whose keys the transaction has, in one round trip. */
+/* gf_calls_split - commands with a `merge` or with one key, in one round trip. The transaction has
+ * their keys. */
 void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint32_t count);
 
 /* gf_calls_merge - appends one reply that is made of the next reply of each party with `is_asked`.

@@ -2,18 +2,17 @@
 #include "shards/cluster/routing/forward.h"
 
 #include "core/alloc.h"
-#include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/routing/exec.h"
 #include "shards/cluster/routing/reads.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/clients/slow_event.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/watch.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
@@ -34,7 +33,7 @@ struct leg {
     uint32_t replies_count; /* that the first has had */
 };
 
-/* An EXEC has two words: its name, and the bytes of all its requests. */
+/* It is packed by the time it is sent or bounces (exec.h). */
 static bool is_exec(const struct gf_request *request)
 {
     return request->command->traits & GF_RUNS_TRANSACTION;
@@ -149,16 +148,24 @@ static void request_send(struct gf_conn *conn, uint16_t node, struct gf_request 
     gf_request_retire(conn->worker, request);
 }
 
+/* An EXEC takes the connection's transaction. */
 static struct gf_request *request_create(struct gf_conn *conn, const struct gf_command *command,
                                          const struct gf_bytes *words, uint32_t count)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    bool only_reads = (command->flags & (GF_READ | GF_WRITE)) == GF_READ;
+    struct gf_request *request;
 
-    request->command = command;
+    if (gf_transaction_is_exec(command)) {
+        only_reads = !(conn->transaction->flags & GF_WRITE);
+        request = gf_exec_request_create(conn, command);
+    } else {
+        request = gf_request_acquire(conn->worker, conn);
+        request->command = command;
+        request->replies_count = 1;
+        gf_request_keep_words(request, words, count);
+    }
     request->passed_ns = conn->worker->core->now_ns;
-    request->replies_count = 1;
-    request->repeats_left = (command->flags & (GF_READ | GF_WRITE)) == GF_READ ? REPEATS_MAX : 0;
-    gf_request_keep_words(request, words, count);
+    request->repeats_left = only_reads ? REPEATS_MAX : 0;
     return request;
 }
 
@@ -183,26 +190,10 @@ void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_com
 
 void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_command *exec)
 {
-    const struct gf_transaction *transaction = conn->transaction;
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
-    struct gf_bytes words[2] = {GF_BYTES("EXEC")};
-    struct gf_chain chain = {0};
-    struct gf_buf all = {0};
+    struct gf_request *request = request_create(conn, exec, NULL, 0);
 
-    gf_resp_put_request(&chain, &GF_BYTES("MULTI"), 1);
-    for (uint32_t i = 0; i < transaction->commands_count; i++)
-        gf_resp_put_request(&chain, transaction->commands[i].words,
-                            transaction->commands[i].words_count);
-    gf_resp_put_request(&chain, words, 1);
-    gf_buf_take_chain(&all, &chain);
-    words[1] = gf_buf_bytes(&all);
-    request->command = exec;
-    request->passed_ns = conn->worker->core->now_ns;
-    request->replies_count = transaction->commands_count + 2;
-    request->repeats_left = transaction->flags & GF_WRITE ? 0 : REPEATS_MAX;
-    gf_request_set_words(request, words, GF_COUNT(words));
-    gf_buf_deinit(&all);
-    gf_transaction_end(conn);
+    gf_exec_pack(conn->worker, request);
+    gf_watch_forget(conn);
     request_send(conn, node, request);
 }
 
@@ -242,6 +233,7 @@ void gf_forward_to_self(struct gf_remote *remote, const struct gf_conn *conn,
     for (struct gf_request *request = first, *next; request; request = next) {
         next = request->together;
         gf_request_drop_reply(request);
+        gf_exec_pack(remote->worker, request);
         leg_send(leg, request);
     }
     gf_forward_bar(remote);
@@ -255,42 +247,13 @@ void gf_forward_resend(struct gf_remote *remote)
 
 /* ---- replies --------------------------------------------------------------------------------- */
 
-static void queued_report(struct gf_conn *conn, struct gf_bytes queued, uint64_t duration_ns)
-{
-    uint32_t count = (uint32_t)gf_resp_count(queued);
-    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*words));
-    struct gf_bytes rest = gf_resp_body(queued);
-    const struct gf_command *command, *container;
-
-    for (uint32_t i = 0; i < count; i++)
-        words[i] = gf_resp_next_text(&rest);
-    command = gf_registry_find_words(conn->worker->plugins->registry, words, count, &container);
-    if (command)
-        gf_slow_event_add(conn, command, words, count, duration_ns);
-    gf_free(GF_MEMORY_OTHER, words);
-}
-
-/* The slow log has no EXEC, but its commands. Each gets the time of the whole transaction, because
- * only the other node knows their shares. */
-static void exec_report(const struct gf_worker *worker, const struct gf_request *request)
-{
-    uint64_t duration_ns = gf_request_passed_duration_ns(request, worker->core->now_ns);
-    struct gf_bytes rest = request->words[1];
-
-    if (duration_ns < worker->notable_ns || !request->conn)
-        return;
-    (void)gf_resp_next(&rest); /* MULTI */
-    for (uint32_t i = 0; i + 2 < request->replies_count; i++)
-        queued_report(request->conn, gf_resp_next(&rest), duration_ns);
-}
-
 static void request_answer(struct gf_worker *worker, struct gf_request *request,
                            struct gf_bytes bytes)
 {
     struct gf_reply reply;
 
     if (GF_UNLIKELY(is_exec(request)))
-        exec_report(worker, request);
+        gf_exec_report_packed(worker, request);
     gf_reply_init_budgeted(&reply, &request->reply, 2, GF_BUDGET_CLIENT);
     gf_reply_raw(&reply, bytes, 1);
     request->state = GF_REQUEST_DONE;
@@ -302,6 +265,7 @@ void gf_forward_bounce(struct gf_remote *remote, struct gf_request *request, uin
 {
     char text[GF_BOUNCE_TEXT_MAX];
 
+    gf_exec_pack(remote->worker, request);
     if (request->conn && !request->conn->session.is_circuit) {
         request->state = GF_REQUEST_WAITING;
         remote->bounced = version > remote->bounced ? version : remote->bounced;

@@ -1,9 +1,12 @@
 /* Checks and runs the parts of a batch, on the core that has their keys. See read_batch.h. */
 #include "shards/cluster/routing/read_batch.h"
 
+#include <string.h>
+
 #include "core/alloc.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
+#include "modules/strict.h"
 #include "shards/base/partitions/lock_key.h"
 #include "shards/base/partitions/outbox.h"
 #include "shards/base/placement/directory.h"
@@ -36,6 +39,8 @@ struct part {
     uint32_t lock_us;
     uint32_t first; /* index of its first key among all words */
     uint32_t keys_count;
+    uint32_t words_count; /* with its name */
+    bool has_one_key;
 };
 
 /* A batch while it runs. The arrays are one block, and all but the last go by word. */
@@ -62,6 +67,18 @@ bool gf_read_batch_takes(const struct gf_command *command)
            (command->flags & (GF_READ | others)) == GF_READ && command->arity == -2 &&
            command->key_first == 1 && command->key_last == -1 && command->key_step == 1 &&
            !command->find_keys && !command->finds_more && command->run;
+}
+
+bool gf_read_batch_takes_one(const struct gf_command *command)
+{
+    uint32_t others = GF_WRITE | GF_MAY_REPLICATE | GF_HOME | GF_ALL_KEYS | GF_CURSOR;
+    const char *tip = command->tips ? strstr(command->tips, "nondeterministic_output") : NULL;
+
+    return gf_command_has_one_key(command) && command->key_first == 1 &&
+           (command->flags & (GF_READ | others)) == GF_READ && command->run &&
+           !command->finds_more && !gf_command_is_strict(command) &&
+           !strstr(command->name, "TTL") &&
+           (!tip || strstr(tip, "nondeterministic_output_order") == tip);
 }
 
 /* ---- parsing --------------------------------------------------------------------------------- */
@@ -94,8 +111,14 @@ static void part_parse(struct reading *r, struct gf_loader *loader, uint32_t wor
     r->keyspaces[r->words_count] = NULL;
     r->words[r->words_count] = gf_load_bytes(loader);
     part.command = gf_registry_find(r->worker->plugins->registry, r->words[r->words_count++]);
-    for (; part.keys_count < count - 1; part.keys_count++)
+    part.has_one_key = part.command && gf_command_has_one_key(part.command);
+    part.words_count = count;
+    for (; part.keys_count < (part.has_one_key ? 1 : count - 1); part.keys_count++)
         key_add(r, part.db, gf_load_bytes(loader));
+    for (uint32_t i = 1 + part.keys_count; i < count; i++) {
+        r->keyspaces[r->words_count] = NULL;
+        r->words[r->words_count++] = gf_load_bytes(loader);
+    }
     r->parts[r->parts_count++] = part;
 }
 
@@ -141,10 +164,18 @@ static bool part_is_cold(const struct reading *r, const struct part *part)
 {
     const struct gf_cold_command command = {.row = part->command,
                                             .words = r->words + part->first - 1,
-                                            .words_count = part->keys_count + 1,
+                                            .words_count = part->words_count,
                                             .db = part->db};
 
     return gf_cold_command_would_block(r->worker, command);
+}
+
+static bool part_is_known(const struct part *part)
+{
+    if (!part->has_one_key)
+        return part->command && gf_read_batch_takes(part->command);
+    return gf_read_batch_takes_one(part->command) &&
+           gf_command_arity_ok(part->command, part->words_count);
 }
 
 /* Whether it may look at its keys. Those who only wait for one have not changed anything yet. */
@@ -152,7 +183,7 @@ static enum gf_read_verdict part_admit(const struct reading *r, const struct par
 {
     const struct gf_worker *worker = r->worker;
 
-    if (!part->command || !gf_read_batch_takes(part->command))
+    if (!part_is_known(part))
         return GF_READ_REFUSED;
     if (gf_chain_size(&r->answer) > ANSWER_SIZE_MAX)
         return GF_READ_PUT_OFF;
@@ -185,21 +216,18 @@ static bool part_has_expired(const struct reading *r, const struct part *part)
     return false;
 }
 
-static bool part_is_unchanged(const struct reading *r, const struct part *part)
-{
-    return gf_stamps_are_below(r->worker, r->partitions + part->first, r->hashes + part->first,
-                               part->keys_count, r->since.stamp) &&
-           !part_has_expired(r, part);
-}
-
 static bool reply_may_grow(struct gf_reply_budget *budget, size_t size)
 {
     (void)budget; /* all have the same limit */
     return size <= REPLY_SIZE_MAX;
 }
 
-/* Returns false: the reply is of no use. */
-static bool part_run(struct reading *r, const struct part *part, struct gf_reply_budget *budget)
+/* Returns false: the reply is of no use.
+ *
+ * look_ms    the time of a run that is only a look; otherwise 0
+ */
+static bool part_run(struct reading *r, const struct part *part, uint64_t look_ms,
+                     struct gf_reply_budget *budget)
 {
     struct gf_reply reply;
     const struct gf_caller caller = {.db = part->db,
@@ -207,17 +235,60 @@ static bool part_run(struct reading *r, const struct part *part, struct gf_reply
                                      .budget = GF_BUDGET_CHAIN,
                                      .no_touch = part->flags & GF_READ_NO_TOUCH};
     struct gf_run run = gf_run_of(&r->worker->space.space, &caller, part->command,
-                                  r->words + part->first - 1, part->keys_count + 1, &reply);
+                                  r->words + part->first - 1, part->words_count, &reply);
 
     run.partition = r->partitions[part->first];
     run.key_hash = r->hashes[part->first];
-    run.part = part->flags & GF_READ_REPEATED; /* it is no further call */
+    run.now_ms = look_ms;
+    run.part = (part->flags & GF_READ_REPEATED) || look_ms != 0; /* it is no further call */
+    run.may_postpone = gf_command_may_postpone(part->command);
     if (run.part)
         gf_run_make_probe(&run);
     gf_caller_reply(&caller, &reply, &budget->chain);
     gf_run_command(r->worker, &run);
     gf_request_wait_for(r->request, run.position);
-    return run.failure == GF_MSG_NONE && !gf_chain_is_cut(&budget->chain);
+    return (run.failure == GF_MSG_NONE || part->has_one_key) && !run.postponed &&
+           !gf_chain_is_cut(&budget->chain);
+}
+
+static void part_look(struct reading *r, const struct part *part, uint64_t time_ms,
+                      struct gf_buf *ret_reply)
+{
+    struct gf_reply_budget reply = {.allows = reply_may_grow};
+
+    if (part_run(r, part, time_ms, &reply))
+        gf_buf_take_chain(ret_reply, &reply.chain);
+    gf_chain_clear(&reply.chain);
+}
+
+/* Nor does a field that has expired get a stamp. So the command is asked at both times. */
+static bool part_has_lost_fields(struct reading *r, const struct part *part)
+{
+    const struct gf_keyspace *keyspace = r->keyspaces[part->first];
+    uint64_t now_ms = gf_core_now_ms(r->worker->core);
+    struct gf_buf then = {0}, now = {0};
+    const struct gf_object *object;
+    bool has_lost;
+
+    if (!part->has_one_key || !keyspace || gf_keyspace_going_count(keyspace) == 0 ||
+        now_ms <= r->since.time_ms)
+        return false;
+    object = gf_keyspace_peek_key(keyspace, r->hashes[part->first], r->words[part->first], 0);
+    if (!object || !gf_object_goes(object))
+        return false;
+    part_look(r, part, r->since.time_ms + (r->since.time_ms == 0), &then);
+    part_look(r, part, now_ms, &now);
+    has_lost = !gf_bytes_equal(gf_buf_bytes(&then), gf_buf_bytes(&now));
+    gf_buf_deinit(&then);
+    gf_buf_deinit(&now);
+    return has_lost;
+}
+
+static bool part_is_unchanged(struct reading *r, const struct part *part)
+{
+    return gf_stamps_are_below(r->worker, r->partitions + part->first, r->hashes + part->first,
+                               part->keys_count, r->since.stamp) &&
+           !part_has_expired(r, part) && !part_has_lost_fields(r, part);
 }
 
 /* The statistics count the first run, which therefore happens on changed keys too. */
@@ -232,7 +303,7 @@ static void part_answer(struct reading *r, const struct part *part)
     if (verdict == GF_READ_GOOD) {
         verdict = part_is_unchanged(r, part) ? GF_READ_GOOD : GF_READ_CHANGED;
         if ((verdict == GF_READ_GOOD || !(part->flags & GF_READ_REPEATED)) &&
-            !part_run(r, part, &reply))
+            !part_run(r, part, 0, &reply))
             verdict = GF_READ_REFUSED;
         else if (part->lock_us > 0)
             gf_read_locks_take(r->worker, r->partitions + part->first, r->hashes + part->first,

@@ -1,7 +1,8 @@
 /* The parts of reads that one core of a node gets in one round, and its answer (README.md).
  *
- * A part is a split read with only that core's keys. "@read core batch" brings a batch, and its
- * reply is one bulk string. Both are numbers and texts as in modules/keyspace/dump.h:
+ * A part is a split read with only that core's keys, or a read of one key in an EXEC.
+ * "@read core batch" brings a batch, and its reply is one bulk string.
+ * Both are numbers and texts as in modules/keyspace/dump.h:
  *
  *   batch     stamp, time_ms, the number of all words; then for each part:
  *             db, enum gf_read_flag, lock_us, the number of its words, each word
@@ -23,6 +24,8 @@ struct gf_worker;
 
 #define GF_READ_WORDS_MAX 16384u /* of one read; a batch has at most twice as many */
 
+#define GF_READ_ONE_KEY_VERSION 4 /* of the cluster; since then, a part may have one key */
+
 /* A moment on one core. A batch brings one that its sender has heard from there. */
 struct gf_read_mark {
     uint64_t stamp;   /* gf_stamps_advance; 0: none was heard */
@@ -43,11 +46,14 @@ enum gf_read_verdict {
     GF_READ_PUT_OFF, /* the parts before it have filled the answer */
     GF_READ_HELD,    /* a writer holds a key */
     GF_READ_CHANGED, /* a key has changed since the mark */
-    GF_READ_REFUSED, /* a key is not served here, or cold; the reply is an error or too large */
+    GF_READ_REFUSED, /* a key is not served here, or cold; the reply is too long, or the error of a
+                        split read */
 };
 
-/* gf_read_batch_takes - the command is a split read, and all its arguments are keys. */
+/* gf_read_batch_takes - the command is a split read, and all its arguments are keys.
+ * gf_read_batch_takes_one - it reads its first argument, and its reply does not tell the time. */
 bool gf_read_batch_takes(const struct gf_command *command);
+bool gf_read_batch_takes_one(const struct gf_command *command);
 
 /* `answer` is borrowed. It is empty if the batch was malformed, or the node could not run it. */
 typedef void gf_read_batch_done(void *owner, struct gf_bytes answer);

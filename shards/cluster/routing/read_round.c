@@ -4,9 +4,11 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/routing/exec.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -51,17 +53,30 @@ struct gf_read_node {
     struct core *cores;     /* owned */
 };
 
-struct gf_read *gf_read_create(const struct gf_bytes *words, uint32_t count)
+static uint32_t keys_count_of(const struct gf_queued *command)
 {
-    size_t size = sizeof(struct gf_read) + (count & ~1u) * sizeof(struct gf_read_key);
-    struct gf_read *read = gf_alloc(GF_MEMORY_BUFFERS, size + (count - 1) * sizeof(*read->parts));
+    return gf_command_has_one_key(command->command) ? 1 : command->words_count - 1;
+}
 
-    GF_ASSERT(count >= 2 && count <= GF_READ_WORDS_MAX);
-    *read = (struct gf_read){.parts = (void *)((char *)read + size), .keys_count = count - 1};
-    for (uint32_t i = 1; i < count; i++) {
-        read->keys[i - 1] = (struct gf_read_key){.slot = gf_slot_of(words[i])};
-        read->size += words[i].size + sizeof(*words) + sizeof(*read->parts);
+struct gf_read *gf_read_create(const struct gf_queued *commands, uint32_t count)
+{
+    uint32_t keys_count = 0;
+    struct gf_read *read;
+    size_t size;
+
+    for (uint32_t i = 0; i < count; i++)
+        keys_count += keys_count_of(&commands[i]);
+    size = sizeof(*read) + ((keys_count + 1) & ~1u) * sizeof(struct gf_read_key);
+    read = gf_alloc(GF_MEMORY_BUFFERS, size + keys_count * sizeof(*read->parts));
+    *read = (struct gf_read){.parts = (void *)((char *)read + size)};
+    for (const struct gf_queued *it = commands; it < commands + count; it++) {
+        for (uint32_t i = 1; i <= keys_count_of(it); i++)
+            read->keys[read->keys_count++] = (struct gf_read_key){.slot = gf_slot_of(it->words[i])};
+        read->words_count += it->words_count;
+        read->size += gf_words_size(it->words + 1, it->words_count - 1) +
+                      (it->words_count - 1) * (sizeof(*it->words) + sizeof(*read->parts));
     }
+    GF_ASSERT(keys_count > 0 && read->words_count <= GF_READ_WORDS_MAX);
     return read;
 }
 
@@ -113,11 +128,12 @@ static struct gf_read_trip *trip_of(struct gf_read_round *round, uint32_t partit
     return round->trips = core->trip;
 }
 
-static struct gf_read_part *part_of(struct gf_read_trip *trip, struct gf_read *read)
+/* first      the index that the first part of the same command has */
+static struct gf_read_part *part_of(struct gf_read_trip *trip, struct gf_read *read, uint32_t first)
 {
     struct gf_read_part *part = trip->last;
 
-    if (part && part->read == read)
+    if (part && part->read == read && part >= read->parts + first)
         return part;
     part = &read->parts[read->parts_count++];
     *part = (struct gf_read_part){.read = read, .trip = trip};
@@ -125,22 +141,49 @@ static struct gf_read_part *part_of(struct gf_read_trip *trip, struct gf_read *r
     return trip->last = part;
 }
 
-static void part_begin(const struct gf_read_part *part)
+static void part_begin(const struct gf_read_part *part, struct gf_bytes name, uint32_t others_count)
 {
     const struct gf_read *read = part->read;
     struct gf_saver saver = {.chain = &part->trip->bytes};
+    uint32_t words_count = 1 + part->keys_count + others_count;
 
     gf_save_u64(&saver, read->request->caller.db);
     gf_save_u64(&saver, read->flags | (part->is_counted ? GF_READ_REPEATED : 0));
     gf_save_u64(&saver, read->lock_us);
-    gf_save_u64(&saver, part->keys_count + 1);
-    gf_save_bytes(&saver, read->request->words[0]);
-    part->trip->words_count += part->keys_count + 1;
+    gf_save_u64(&saver, words_count);
+    gf_save_bytes(&saver, name);
+    part->trip->words_count += words_count;
+}
+
+/* The words behind its last key go where that key does. */
+static void command_split(struct gf_read_round *round, struct gf_read *read,
+                          const struct gf_queued *command, struct gf_read_key *keys)
+{
+    uint32_t shift = round->worker->server->router.slot_shift;
+    uint32_t keys_count = keys_count_of(command), first = read->parts_count;
+
+    for (struct gf_read_key *key = keys; key < keys + keys_count; key++) {
+        struct gf_read_part *part =
+            part_of(trip_of(round, (uint32_t)key->slot >> shift), read, first);
+
+        part->keys_count++;
+        part->is_counted |= key->is_counted;
+        key->part = (uint16_t)(part - read->parts);
+    }
+    for (uint32_t i = first; i < read->parts_count; i++)
+        part_begin(&read->parts[i], command->words[0], command->words_count - 1 - keys_count);
+    for (uint32_t i = 1; i < command->words_count; i++) {
+        const struct gf_read_key *key = &keys[(i < keys_count ? i : keys_count) - 1];
+
+        gf_save_bytes(&(struct gf_saver){.chain = &read->parts[key->part].trip->bytes},
+                      command->words[i]);
+    }
 }
 
 void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
 {
-    uint32_t shift = round->worker->server->router.slot_shift;
+    struct gf_read_key *keys = read->keys;
+    struct gf_commands commands;
 
     GF_ASSERT(read->unanswered_count == 0);
     if (!round->nodes)
@@ -150,19 +193,10 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
     read->verdict = GF_READ_GOOD;
     read->parts_count = 0;
     read->replies.size = 0;
-    for (struct gf_read_key *key = read->keys; key < read->keys + read->keys_count; key++) {
-        struct gf_read_part *part = part_of(trip_of(round, (uint32_t)key->slot >> shift), read);
-
-        part->keys_count++;
-        part->is_counted |= key->is_counted;
-        key->part = (uint16_t)(part - read->parts);
-    }
+    gf_commands_init(&commands, read->request);
+    for (uint32_t i = 0; i < commands.count; keys += keys_count_of(&commands.items[i++]))
+        command_split(round, read, &commands.items[i], keys);
     read->unanswered_count = read->parts_count;
-    for (uint32_t i = 0; i < read->parts_count; i++)
-        part_begin(&read->parts[i]);
-    for (uint32_t i = 0; i < read->keys_count; i++)
-        gf_save_bytes(&(struct gf_saver){.chain = &read->parts[read->keys[i].part].trip->bytes},
-                      read->request->words[i + 1]);
 }
 
 /* ---- answers --------------------------------------------------------------------------------- */
@@ -179,7 +213,7 @@ static void mark_hear(const struct gf_read_trip *trip, struct gf_loader *loader)
         node->cores[trip->core].heard = mark;
 }
 
-/* The first part is never put off, so each round gets somewhere. */
+/* The first read is never put off, so each round gets somewhere. */
 static enum gf_read_verdict part_take(struct gf_read_part *part, struct gf_loader *loader,
                                       bool is_first)
 {
@@ -202,11 +236,12 @@ static void trip_end(void *owner, struct gf_bytes answer)
     bool is_first = true;
 
     mark_hear(trip, &loader);
-    for (struct gf_read_part *part = trip->first, *next; part; part = next, is_first = false) {
+    for (struct gf_read_part *part = trip->first, *next; part; part = next) {
         enum gf_read_verdict verdict = part_take(part, &loader, is_first);
         struct gf_read *read = part->read;
 
         next = part->next;
+        is_first = is_first && next && next->read == read;
         part->is_counted |= verdict == GF_READ_GOOD || verdict == GF_READ_CHANGED;
         read->verdict = verdict > read->verdict ? verdict : read->verdict;
         if (--read->unanswered_count == 0)
@@ -346,37 +381,69 @@ static struct gf_bytes element_take(struct gf_read_part *part)
     return element;
 }
 
+/* Moves `*parts` behind those of the command. */
+static bool split_merge(struct gf_read *read, const struct gf_queued *command,
+                        const struct gf_read_key *keys, struct gf_read_part **parts,
+                        struct gf_reply *reply)
+{
+    bool is_sum = command->command->merge == GF_MERGE_SUM;
+    uint32_t keys_count = keys_count_of(command);
+    size_t sum = 0;
+
+    for (uint32_t found = 0; found < keys_count; found += (*parts)++->keys_count) {
+        size_t number = 0;
+        size_t size = header_parse(rest_of(*parts), is_sum ? ':' : '*', &number);
+
+        if (size == 0 || (!is_sum && number != (*parts)->keys_count))
+            return false;
+        (*parts)->at += size;
+        sum += number;
+    }
+    if (is_sum) {
+        gf_reply_int(reply, (int64_t)sum);
+        return true;
+    }
+    gf_reply_array(reply, keys_count);
+    for (uint32_t i = 0; i < keys_count; i++) {
+        struct gf_bytes element = element_take(&read->parts[keys[i].part]);
+
+        if (element.size == 0)
+            return false;
+        gf_reply_raw(reply, element, 1);
+    }
+    return true;
+}
+
+static bool whole_take(struct gf_read_part *part, struct gf_reply *reply)
+{
+    struct gf_bytes element = element_take(part);
+
+    if (element.size == 0 || part->at != part->end)
+        return false;
+    gf_reply_raw(reply, element, 1);
+    return true;
+}
+
 bool gf_read_merge(struct gf_read *read)
 {
     struct gf_request *request = read->request;
-    bool is_sum = request->command->merge == GF_MERGE_SUM;
-    struct gf_reply reply;
-    size_t sum = 0;
+    const struct gf_read_key *keys = read->keys;
+    struct gf_read_part *parts = read->parts;
+    struct gf_commands commands;
+    bool fits = true;
 
     GF_ASSERT(read->verdict == GF_READ_GOOD && read->unanswered_count == 0);
-    for (struct gf_read_part *part = read->parts; part < read->parts + read->parts_count; part++) {
-        size_t number = 0;
-        size_t size = header_parse(rest_of(part), is_sum ? ':' : '*', &number);
+    gf_commands_init(&commands, request);
+    gf_exec_begin_reply(request);
+    for (uint32_t i = 0; i < commands.count && fits; keys += keys_count_of(&commands.items[i++])) {
+        struct gf_reply reply;
 
-        if (size == 0 || (!is_sum && number != part->keys_count))
-            return false;
-        part->at += size;
-        sum += number;
+        gf_caller_reply(&request->caller, &reply, &request->reply);
+        fits = gf_command_has_one_key(commands.items[i].command)
+                   ? whole_take(parts++, &reply)
+                   : split_merge(read, &commands.items[i], keys, &parts, &reply);
     }
-    gf_caller_reply(&request->caller, &reply, &request->reply);
-    if (is_sum) {
-        gf_reply_int(&reply, (int64_t)sum);
-        return true;
-    }
-    gf_reply_array(&reply, read->keys_count);
-    for (uint32_t i = 0; i < read->keys_count; i++) {
-        struct gf_bytes element = element_take(&read->parts[read->keys[i].part]);
-
-        if (element.size == 0) {
-            gf_request_drop_reply(request);
-            return false;
-        }
-        gf_reply_raw(&reply, element, 1);
-    }
-    return true;
+    if (!fits)
+        gf_request_drop_reply(request);
+    return fits;
 }

@@ -11,6 +11,7 @@
 #include "core/list.h"
 #include "shards/cluster/routing/read_batch.h"
 
+struct gf_queued;
 struct gf_request;
 
 struct gf_read_key {
@@ -19,7 +20,7 @@ struct gf_read_key {
     uint16_t is_counted : 1; /* as a hit or a miss, by an earlier attempt */
 };
 
-/* One command. */
+/* One command, or those of an EXEC. */
 struct gf_read {
     struct gf_link link; /* its owner's */
     void *owner;
@@ -37,6 +38,7 @@ struct gf_read {
     struct gf_buf replies;
 
     size_t size; /* bytes of its keys, with what is kept about each */
+    uint32_t words_count;
     uint32_t keys_count;
     struct gf_read_key keys[];
 };
@@ -49,8 +51,8 @@ struct gf_read_round {
     struct gf_read_trip *trips;         /* the batches that are being filled; owned */
 };
 
-/* gf_read_create - for a command that gf_read_batch_takes. The caller sets the first fields. */
-struct gf_read *gf_read_create(const struct gf_bytes *words, uint32_t count);
+/* gf_read_create - for commands that a batch takes. The caller sets the first fields. */
+struct gf_read *gf_read_create(const struct gf_queued *commands, uint32_t count);
 void gf_read_destroy(struct gf_read *read);
 
 /* gf_read_round_add - gf_read_round_send follows within the same callback. That is the moment at

@@ -5,6 +5,7 @@
 #include "core/multicast.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/partitions/slot.h"
+#include "shards/cluster/routing/exec.h"
 #include "shards/cluster/routing/forward.h"
 #include "shards/cluster/routing/linger.h"
 #include "shards/cluster/routing/read_round.h"
@@ -101,7 +102,7 @@ static void send_done(struct gf_op *op, int result)
     size_t words_count = 0, size = 0;
     struct gf_link *link;
 
-    (void)result; /* always GF_OK */
+    (void)result;                      /* always GF_OK */
     (void)gf_multicast_catch_up(core); /* whoever made a mark may have seen more of them */
     gf_linger_reset(&reads->linger);
     while ((link = gf_list_peek_front(&reads->due)) && words_count < ROUND_WORDS_MAX &&
@@ -119,7 +120,7 @@ static void send_done(struct gf_op *op, int result)
             gf_list_remove(link);
         own->out_count++;
         read->sent_ns = core->now_ns;
-        words_count += read->keys_count + 1;
+        words_count += read->words_count;
         size += read->size;
         gf_read_round_add(&reads->round, read);
     }
@@ -216,6 +217,7 @@ static void read_back(struct gf_read *read)
         own->sent_count--;
         own->window += own->window < UINT32_MAX;
         read->request->state = GF_REQUEST_DONE;
+        gf_exec_end(remote->worker, read->request);
         gf_request_home(remote->worker, read_end(own, read));
     }
     send_soon(own);
@@ -232,12 +234,33 @@ static void read_back(struct gf_read *read)
 
 /* A batch speaks for no client. So an owner could not record who caches a key, or give an import
  * its own clock. A circuit brings the reads that have given up. */
+static bool has_plain_terms(const struct gf_conn *conn)
+{
+    return !conn->session.is_circuit && !conn->tracking && !conn->session.imports;
+}
+
 bool gf_reads_take(const struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count)
 {
-    return gf_read_batch_takes(command) && !conn->session.is_circuit && !conn->tracking &&
-           !conn->session.imports && count <= GF_READ_WORDS_MAX &&
+    return gf_read_batch_takes(command) && has_plain_terms(conn) && count <= GF_READ_WORDS_MAX &&
            gf_words_size(words, count) <= WORDS_SIZE_MAX;
+}
+
+bool gf_reads_take_exec(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+    bool has_version = gf_view_has_version(&conn->worker->view, GF_READ_ONE_KEY_VERSION);
+    uint32_t words_count = 0;
+
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_command *command = transaction->commands[i].command;
+
+        if (!gf_read_batch_takes(command) && !(has_version && gf_read_batch_takes_one(command)))
+            return false;
+        words_count += transaction->commands[i].words_count;
+    }
+    return has_plain_terms(conn) && words_count <= GF_READ_WORDS_MAX &&
+           transaction->size <= WORDS_SIZE_MAX;
 }
 
 static struct gf_conn_reads *conn_reads_create(struct gf_conn *conn)
@@ -258,12 +281,16 @@ bool gf_reads_add(struct gf_conn *conn, const struct gf_command *command,
                   const struct gf_bytes *words, uint32_t count)
 {
     struct gf_conn_reads *own = conn->remote ? conn->remote->reads : NULL;
+    const struct gf_queued only = {
+        .command = command, .words = (struct gf_bytes *)words, .words_count = count};
     struct gf_read *read;
 
     if (own ? own->size > WORDS_SIZE_MAX || conn->jobs_count > 0 : conn->requests_count > 0)
         return false;
     own = own ? own : conn_reads_create(conn);
-    read = gf_read_create(words, count);
+    read = conn->transaction
+               ? gf_read_create(conn->transaction->commands, conn->transaction->commands_count)
+               : gf_read_create(&only, 1);
     for (uint32_t i = 0; i < read->keys_count; i++) {
         if (set_has(&own->others, read->keys[i].slot)) {
             gf_read_destroy(read);

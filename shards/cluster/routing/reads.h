@@ -1,4 +1,4 @@
-/* MGET, EXISTS and the other split reads over nodes, in one round and without a transaction.
+/* MGET, the other split reads and an EXEC of reads over nodes, in one round and without locks.
  * README.md argues that they are linearizable.
  *
  * Happy path: the reads of all connections leave together (linger.h, read_round.h). Their pipelines
@@ -33,6 +33,9 @@ void gf_reads_stop(struct gf_worker *worker);
 /* gf_reads_take - this request, whose keys are on several nodes, can go this way. */
 bool gf_reads_take(const struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
+
+/* gf_reads_take_exec - so can the connection's EXEC, whose commands are independent. */
+bool gf_reads_take_exec(const struct gf_conn *conn);
 
 /* gf_reads_kept_size - bytes of the parts that have come back for its unanswered reads. */
 size_t gf_reads_kept_size(const struct gf_remote *remote);

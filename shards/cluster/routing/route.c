@@ -25,6 +25,7 @@
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/requests/answer.h"
+#include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/script_store/catalog.h"
@@ -258,6 +259,25 @@ static enum gf_admission_verdict route_on_all_keys(const struct request *r)
     return GF_ADMIT_GO;
 }
 
+/* Returns whether the EXEC, whose keys are on several nodes, has joined a round or a group. */
+static bool exec_join(const struct request *r, const struct gf_where *where)
+{
+    struct gf_conn *conn = r->conn;
+    bool is_read, is_added;
+
+    if (where->must_wait || where->is_down || !gf_list_empty(&conn->watches) ||
+        (conn->remote && !gf_list_empty(&conn->remote->watches)) || conn->transaction->has_strict ||
+        conn->transaction->has_scripts || !gf_batching_takes_exec(conn->transaction))
+        return false;
+    is_read = gf_reads_take_exec(conn);
+    if (!is_read && !gf_writes_take_exec(conn))
+        return false;
+    exec_show(r);
+    is_added = (is_read ? gf_reads_add : gf_writes_add)(conn, r->command, r->words, r->count);
+    GF_ASSERT(is_added); /* no request was under way */
+    return true;
+}
+
 static enum gf_admission_verdict route_exec(const struct request *r)
 {
     struct gf_conn *conn = r->conn;
@@ -281,6 +301,8 @@ static enum gf_admission_verdict route_exec(const struct request *r)
     verdict = not_here(r, &where);
     if (verdict != GF_ADMIT_GO)
         return verdict;
+    if (where.is_several && exec_join(r, &where))
+        return GF_ADMIT_PASSED;
     transaction->is_over_nodes = where.is_several;
     if (where.is_several)
         return GF_ADMIT_GO;

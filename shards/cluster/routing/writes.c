@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/calls.h"
+#include "shards/cluster/routing/exec.h"
 #include "shards/cluster/routing/forward.h"
 #include "shards/cluster/routing/linger.h"
 #include "shards/cluster/routing/locks.h"
@@ -74,20 +75,54 @@ static struct gf_request *taken_next(const struct gf_conn_writes *own, struct gf
     return write ? write->together : own->first;
 }
 
+static size_t size_of(const struct gf_request *write)
+{
+    struct gf_commands commands;
+
+    gf_commands_init(&commands, write);
+    return commands.size;
+}
+
+static uint32_t keys_count_of(const struct gf_queued *commands, uint32_t count)
+{
+    uint32_t keys_count = 0;
+
+    for (const struct gf_queued *it = commands; it < commands + count; it++)
+        keys_count += gf_command_has_one_key(it->command)
+                          ? 1
+                          : (it->words_count - 1) / (uint32_t)it->command->key_step;
+    return keys_count;
+}
+
 /* ---- on the fiber ---------------------------------------------------------------------------- */
+
+/* Returns how many keys it has. */
+static uint32_t keys_locate(const struct gf_worker *worker, const struct gf_queued *command,
+                            struct gf_hold_key *ret_keys)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = (uint32_t)command->command->key_first; i < command->words_count;
+         i += gf_queued_key_step(command))
+        ret_keys[count++] = gf_hold_key_of(worker, command->words[i]);
+    return count;
+}
 
 static bool group_lock(const struct group *group, struct gf_coordinator *c)
 {
     struct gf_worker *worker = c->batch->hold.worker;
     struct gf_hold_key *keys = gf_alloc(GF_MEMORY_OTHER, group->keys_count * sizeof(*keys));
+    struct gf_commands commands;
     uint32_t count = 0;
     bool is_locked;
 
     for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
         for (struct gf_request *write = NULL; (write = taken_next(own, write));) {
-            c->needs_room |= (write->command->flags & GF_GROWS) != 0;
-            for (uint32_t i = 1; i < write->words_count; i += (uint32_t)write->command->key_step)
-                keys[count++] = gf_hold_key_of(worker, write->words[i]);
+            gf_commands_init(&commands, write);
+            for (uint32_t i = 0; i < commands.count; i++) {
+                c->needs_room |= (commands.items[i].command->flags & GF_GROWS) != 0;
+                count += keys_locate(worker, &commands.items[i], keys + count);
+            }
         }
     }
     GF_ASSERT(count == group->keys_count);
@@ -102,24 +137,49 @@ static bool group_lock(const struct group *group, struct gf_coordinator *c)
 
 static bool has_keys(const struct gf_coordinator *c, const struct gf_request *write)
 {
-    for (uint32_t i = 1; i < write->words_count; i += (uint32_t)write->command->key_step) {
-        if (!gf_coordinator_party(c, write->words[i]))
-            return false;
+    struct gf_commands commands;
+
+    gf_commands_init(&commands, write);
+    for (const struct gf_queued *it = commands.items; it < commands.items + commands.count; it++) {
+        for (uint32_t i = (uint32_t)it->command->key_first; i < it->words_count;
+             i += gf_queued_key_step(it)) {
+            if (!gf_coordinator_party(c, it->words[i]))
+                return false;
+        }
     }
     return true;
 }
 
-/* Returns how many writes have run. */
+/* Returns how many calls the write makes. */
+static uint32_t calls_make(struct gf_request *write, struct gf_call *ret_calls)
+{
+    struct gf_commands commands;
+
+    gf_commands_init(&commands, write);
+    gf_exec_begin_reply(write);
+    for (uint32_t i = 0; i < commands.count; i++) {
+        ret_calls[i] = (struct gf_call){
+            .command = commands.items[i].command,
+            .words = commands.items[i].words,
+            .words_count = commands.items[i].words_count,
+            .caller = write->caller,
+            .reply = &write->reply,
+        };
+    }
+    return commands.count;
+}
+
+/* Returns how many commands have run. Each has a key. */
 static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
 {
-    struct gf_call *calls = gf_alloc(GF_MEMORY_OTHER, group->count * sizeof(*calls));
+    struct gf_call *calls = gf_alloc(GF_MEMORY_OTHER, group->keys_count * sizeof(*calls));
     uint32_t count = 0;
 
     for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
         struct gf_request *write = NULL;
 
         for (; (write = taken_next(own, write)) && has_keys(c, write); own->ran_count++)
-            calls[count++] = gf_job_call(&(struct gf_job){.request = write});
+            count += calls_make(write, calls + count);
     }
     if (count > 0)
         gf_calls_split(c, calls, count);
@@ -151,15 +211,18 @@ static struct gf_request *write_pop(struct gf_conn_writes *own)
     struct gf_request *write = own->first;
 
     own->first = write->together;
-    own->size -= gf_words_size(write->words, write->words_count);
+    own->size -= size_of(write);
     own->refusals_count = 0;
     return write;
 }
 
 static void write_answer(struct gf_conn_writes *own)
 {
-    own->first->state = GF_REQUEST_DONE;
-    gf_request_home(own->conn->worker, write_pop(own));
+    struct gf_request *write = write_pop(own);
+
+    write->state = GF_REQUEST_DONE;
+    gf_exec_end(own->conn->worker, write);
+    gf_request_home(own->conn->worker, write);
 }
 
 /* No command may run behind a write that may be missing. A cut reply would not do: CLIENT REPLY
@@ -238,13 +301,15 @@ static bool group_take(struct group *group, struct gf_conn_writes *own)
 {
     struct gf_request *write = own->last_taken ? own->last_taken->together : own->first;
     uint32_t keys_max = own->conn->worker->layout.has_copies ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX;
+    struct gf_commands commands;
 
     if (!write || group->keys_count >= keys_max || group->size >= GROUP_SIZE_MAX)
         return false;
     own->last_taken = write;
     group->count++;
-    group->keys_count += (write->words_count - 1) / (uint32_t)write->command->key_step;
-    group->size += gf_words_size(write->words, write->words_count);
+    gf_commands_init(&commands, write);
+    group->keys_count += keys_count_of(commands.items, commands.count);
+    group->size += commands.size;
     return true;
 }
 
@@ -315,6 +380,27 @@ bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command
            gf_words_size(words, count) < GROUP_SIZE_MAX;
 }
 
+/* Like SMEMBERS or LREM. The other clients of its group would wait for it. */
+static bool may_be_long(const struct gf_command *command)
+{
+    return (command->flags & (GF_SLICED | GF_FAST | GF_GROWS)) == GF_SLICED;
+}
+
+bool gf_writes_take_exec(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+    const struct gf_worker *worker = conn->worker;
+
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        if (may_be_long(transaction->commands[i].command))
+            return false;
+    }
+    return (transaction->flags & GF_WRITE) && has_plain_terms(conn) &&
+           worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
+           keys_count_of(transaction->commands, transaction->commands_count) < GROUP_KEYS_MAX &&
+           transaction->size < GROUP_SIZE_MAX;
+}
+
 static struct gf_conn_writes *member_create(struct gf_conn *conn)
 {
     struct gf_writes *writes = conn->worker->spread->writes;
@@ -334,7 +420,8 @@ bool gf_writes_add(struct gf_conn *conn, const struct gf_command *command,
     struct gf_conn_writes *own = conn->remote ? conn->remote->writes : NULL;
     struct gf_request *write;
 
-    GF_ASSERT((count - 1) % (uint32_t)command->key_step == 0); /* or it would have no keys */
+    /* Or it would have no keys. */
+    GF_ASSERT(conn->transaction || (count - 1) % (uint32_t)command->key_step == 0);
     if (own ? own->size > QUEUE_SIZE_MAX : conn->requests_count > 0)
         return false;
     own = own ? own : member_create(conn);
@@ -342,7 +429,7 @@ bool gf_writes_add(struct gf_conn *conn, const struct gf_command *command,
     write->together = NULL;
     *(own->first ? &own->last->together : &own->first) = write;
     own->last = write;
-    own->size += gf_words_size(words, count);
+    own->size += size_of(write);
     return true;
 }
 

@@ -1,5 +1,5 @@
-/* MSET, DEL and UNLINK over nodes. Those of a core's connections form groups (linger.h), and each
- * group is one transaction.
+/* MSET, DEL, UNLINK and an EXEC of independent commands over nodes. Those of a core's connections
+ * form groups (linger.h), and each group is one transaction.
  *
  * Happy path: the group locks those of its keys that are free, and runs the writes that have all of
  * theirs. The others join the next group. Writes that were refused twice form groups of their own,
@@ -31,6 +31,9 @@ void gf_writes_stop(struct gf_worker *worker);
 /* gf_writes_take - this request, whose keys are on several nodes, can go this way. */
 bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command,
                     const struct gf_bytes *words, uint32_t count);
+
+/* gf_writes_take_exec - so can the connection's EXEC, whose commands are independent. */
+bool gf_writes_take_exec(const struct gf_conn *conn);
 
 /* gf_writes_add - starts it, while the connection is dispatched. false: drain that first. */
 bool gf_writes_add(struct gf_conn *conn, const struct gf_command *command,

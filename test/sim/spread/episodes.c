@@ -537,7 +537,7 @@ static bool is_split_read_or_set(const struct sim_verb *verb)
 static bool is_split(const struct sim_verb *verb)
 {
     return strncmp(verb->text, "MSET ", 5) == 0 || strcmp(verb->text, "DEL $a $b") == 0 ||
-           strncmp(verb->text, "MGET", 4) == 0;
+           strncmp(verb->text, "MGET", 4) == 0 || strncmp(verb->text, "MULTI", 5) == 0;
 }
 
 static bool is_script(const struct sim_verb *verb)

@@ -74,7 +74,9 @@ static void read_begin(struct sim_cluster *cluster, bool is_late)
 
     route_of(cast.home, cast.late)->is_cut = is_late;
     call->ended = read_ended;
-    sim_cache_call_send(call, "MGET %s %s", cast.keys[0], cast.keys[1]);
+    sim_cache_call_send(call,
+                        cluster->world->seed % 4 == 3 ? "MULTI;GET %s;GET %s;EXEC" : "MGET %s %s",
+                        cast.keys[0], cast.keys[1]);
     trip_pass(cluster);
 }
 

@@ -1,0 +1,43 @@
+/* An EXEC as one request between nodes.
+ *
+ * If its commands are independent (requests/batching.h), it joins a round of reads or a group of
+ * writes like MGET or MSET, and its request owns the transaction. To be passed on, it is *packed*:
+ * the request then has two words, its name and the bytes of all requests from MULTI to EXEC.
+ */
+#pragma once
+
+#include "modules/row.h"
+#include "shards/execution/requests/transaction.h"
+
+/* The commands of a request that joins a round or a group. */
+struct gf_commands {
+    const struct gf_queued *items;
+    uint32_t count;
+    size_t size;          /* bytes of their words */
+    struct gf_queued one; /* `items`, unless it is an EXEC */
+};
+
+/* gf_commands_init - `commands` must not move. It lasts until the request is packed or ends. */
+void gf_commands_init(struct gf_commands *commands, const struct gf_request *request);
+
+/* gf_queued_key_step - the words from one key to the next; beyond the last, if it has only one. */
+static inline uint32_t gf_queued_key_step(const struct gf_queued *queued)
+{
+    return gf_command_has_one_key(queued->command) ? queued->words_count
+                                                   : (uint32_t)queued->command->key_step;
+}
+
+/* gf_exec_request_create - takes the connection's transaction. */
+struct gf_request *gf_exec_request_create(struct gf_conn *conn, const struct gf_command *exec);
+
+/* These take any request, and do nothing to one that owns no transaction.
+ *
+ * gf_exec_begin_reply - the replies of its commands follow.
+ * gf_exec_end - it has run, and is about to go home.
+ * gf_exec_pack - it has not, and is to be passed on. */
+void gf_exec_begin_reply(struct gf_request *request);
+void gf_exec_end(struct gf_worker *worker, struct gf_request *request);
+void gf_exec_pack(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_exec_report_packed - another node has answered it. */
+void gf_exec_report_packed(const struct gf_worker *worker, const struct gf_request *request);
