@@ -352,9 +352,10 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                         (unsigned long long)run->caller.client, run->caller.db, run->command->name);
 }
 
-static __attribute__((noinline)) bool
-run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_keyspace *keyspace)
+static __attribute__((noinline)) bool run_is_cold(struct gf_worker *worker,
+                                                  const struct gf_run *run, struct gf_exec *x)
 {
+    const struct gf_keyspace *keyspace = x->keyspace;
     const struct gf_cold_command command = {.row = run->command,
                                             .words = run->words,
                                             .words_count = run->words_count,
@@ -372,6 +373,8 @@ run_is_cold(struct gf_worker *worker, const struct gf_run *run, const struct gf_
             gf_keyspace_peek_key(keyspace, run->key_hash, run->words[run->command->key_first], 0);
         if (!object || !gf_object_is_stub(object))
             return false;
+    } else if (!run->caller.no_touch && gf_cold_command_locate(worker, command, x)) {
+        return false;
     }
     return gf_cold_command_would_block(worker, command);
 }
@@ -426,7 +429,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run_refuse(worker, run, obstacle);
         return;
     }
-    if (GF_UNLIKELY(worker->cold != NULL) && run_is_cold(worker, run, x.keyspace)) {
+    if (GF_UNLIKELY(worker->cold != NULL) && run_is_cold(worker, run, &x)) {
         run->postponed = true;
         return;
     }

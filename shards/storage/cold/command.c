@@ -7,6 +7,7 @@
 #include "modules/registry.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 32
@@ -88,6 +89,41 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
     }
     keys_deinit(&keys);
     return blocks;
+}
+
+static void keys_locate(struct gf_located *keys, struct gf_cold_command command, struct gf_exec *x)
+{
+    for (uint32_t i = 1; i < command.words_count; i++) {
+        struct gf_place place = gf_place_of(x, x->db, command.words[i]);
+
+        keys[i - 1] = (struct gf_located){.keyspace = place.keyspace, .hash = place.hash};
+        gf_keyspace_prefetch_bucket(place.keyspace, place.hash);
+    }
+    for (uint32_t i = 0; i + 1 < command.words_count; i++)
+        gf_keyspace_prefetch_object(keys[i].keyspace, keys[i].hash);
+    x->located = keys;
+    x->is_located = true;
+}
+
+bool gf_cold_command_locate(struct gf_worker *worker, struct gf_cold_command command,
+                            struct gf_exec *x)
+{
+    const struct gf_command *row = command.row;
+
+    if (row->merge != GF_MERGE_KEYS || row->key_first != 1 || row->key_last != -1 ||
+        row->key_step != 1 || row->find_keys || command.words_count > GF_COLD_LOCATED_MAX)
+        return false;
+    if (!x->is_located)
+        keys_locate(worker->cold->located, command, x);
+    for (uint32_t i = 1; i < command.words_count; i++) {
+        const struct gf_located *key = &x->located[i - 1];
+        const struct gf_object *object =
+            gf_keyspace_peek_key(key->keyspace, key->hash, command.words[i], 0);
+
+        if (object && gf_object_is_stub(object))
+            return false;
+    }
+    return true;
 }
 
 bool gf_cold_is_walked_by(const struct gf_worker *worker, const struct gf_command *command)

@@ -17,6 +17,12 @@ struct gf_cold_command {
  * this core's, or lent to it. */
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
 
+/* gf_cold_command_locate - for a command like MGET, sets gf_exec.located unless it is set, so that
+ * the look for stubs and the command share their cache misses. That lasts until the next call.
+ * Returns true if it has found that no key is a stub. */
+bool gf_cold_command_locate(struct gf_worker *worker, struct gf_cold_command command,
+                            struct gf_exec *x);
+
 /* gf_cold_is_walked_by - the command reads every value, and pauses for the disk: DEBUG DIGEST. */
 bool gf_cold_is_walked_by(const struct gf_worker *worker, const struct gf_command *command);
 

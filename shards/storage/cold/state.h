@@ -1,6 +1,7 @@
 /* What the files of cold/ share. Private to them. */
 #pragma once
 
+#include "modules/key_batch.h"
 #include "modules/keyspace/evict.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/fetch.h"
@@ -40,6 +41,8 @@ struct gf_warming {
     uint64_t spent_size;   /* in this tick */
 };
 
+#define GF_COLD_LOCATED_MAX 1024u
+
 struct gf_cold {
     struct gf_cold_file file;
     struct gf_worker *worker;
@@ -51,6 +54,7 @@ struct gf_cold {
     struct gf_list offers;   /* gf_cold_offer.link */
     int64_t retried_size;    /* the least data in memory since gf_spill_retry last searched */
     struct gf_fetch rewrite; /* gf_cold_rewrite_fetch */
+    struct gf_located located[GF_COLD_LOCATED_MAX]; /* gf_cold_command_locate */
 
     /* fetch.c */
     struct gf_list queues[2]; /* reads that wait, by gf_fetch.is_background */
