@@ -177,6 +177,8 @@ static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *scrip
         return worker->core->count - 1;
     if (script->keys_count == 0)
         return conn->jobs_count > 0 ? conn->jobs_core : worker->core->id;
+    if (conn->jobs_count > 0 && script->keys_count > 1 && !script->tagged)
+        return conn->jobs_core; /* it is likely to borrow anyway, and the pipeline need not wait */
     return stays_gathered(worker, script) ? worker->core->id : key_core(worker, script, 0);
 }
 
