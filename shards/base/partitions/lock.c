@@ -250,6 +250,7 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
         partition->held_changes += claim->changes;
     }
     locks->busy += claim->count;
+    locks->rows_busy += claim->is_row ? claim->count : 0;
 }
 
 /* Does it come before names that wait? */
@@ -270,7 +271,7 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
     GF_ASSERT(claim->count > 0);
     GF_ASSERT(gf_link_is_free(&claim->link));
 
-    if (claim->holds)
+    if (claim->holds || (locks->hooks && !gf_locks_would(locks, claim)))
         (void)gf_locks_may_hold(locks);
     verdict = gf_locks_idle(locks) ? FREE : claim_verdict(locks, claim, &stuck);
     if (verdict != FREE) {
@@ -291,7 +292,7 @@ void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim)
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
-    if (!gf_locks_may_hold(locks))
+    if (!claim->is_row && !gf_locks_may_hold(locks))
         GF_ASSERT(claim->hashes);
     claim_take(locks, claim, locks->now_ms);
 }
@@ -340,8 +341,8 @@ void gf_lock_grant_ready(struct gf_locks *locks)
             gf_lock_wait_more(locks, wait, verdict == DUE);
     }
     locks->granting = false;
-    if (locks->used && gf_locks_idle(locks))
-        locks->used(locks);
+    if (locks->hooks && gf_locks_have_only_rows(locks))
+        locks->hooks->left(locks);
 #ifdef GF_VERIFY_ENABLED
     locks_check_sometimes(locks);
 #endif
@@ -381,6 +382,7 @@ static void claim_drop(struct gf_locks *locks, const struct gf_claim *claim)
     for (uint32_t i = 0; i < claim->count; i++)
         entry_drop(locks, claim, i);
     locks->busy -= claim->count;
+    locks->rows_busy -= claim->is_row ? claim->count : 0;
 }
 
 void gf_locks_release(struct gf_locks *locks, struct gf_claim *claim)

@@ -73,6 +73,7 @@ struct gf_claim {
                                                 (!holds) waits until nobody has taken them     */
     bool is_split_read;                      /* `reads`, in one step that changes no live key */
     bool is_first;                           /* of a blocked client: it passes all that wait   */
+    bool is_row;                             /* holds for a queued row (lock_suspend.h)        */
     bool due;                                /* waits for taken partitions only; the lock's    */
     uint64_t held_elsewhere;                 /* filter of its owner's locks on other cores     */
     struct gf_lock_wait *wait;               /* while it waits; the lock's */
@@ -112,8 +113,9 @@ struct gf_locks {
     struct gf_list waiting; /* gf_claim.link, oldest first; borrowed      */
     uint32_t partitions_count;
     uint32_t busy;
+    uint32_t rows_busy;                   /* what queued rows hold of that */
     bool is_suspended;                    /* see lock_suspend.h */
-    void (*used)(struct gf_locks *locks); /* the same; or NULL */
+    const struct gf_lock_hooks *hooks;    /* the same; or NULL */
     uint32_t passes;                      /* before names that wait                     */
     bool granting;                        /* who is ready is looked at                  */
     struct gf_lock_wait *ready;           /* heap of who is to be looked at             */
@@ -187,8 +189,7 @@ bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash);
 /* gf_locks_key_is_held - a command has this key now, or all of its partition. */
 bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 
-/* gf_locks_next_held - the lowest hash, `from` or higher, of a key that is held in this partition.
- * Returns false: there is none. */
+/* gf_locks_next_held - the lowest hash, `from` or higher, of a key held there. false: none is. */
 bool gf_locks_next_held(const struct gf_locks *locks, uint32_t partition, uint64_t from,
                         uint64_t *ret_hash);
 
@@ -227,15 +228,14 @@ bool gf_locks_back_off(struct gf_locks *locks, uint64_t wanted);
 void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held,
                      enum gf_claim_refusal why);
 
-/* gf_claim_refusal_message - the error for a refusal other than GF_CLAIM_BACK_OFF. */
+/* The error for a refusal other than GF_CLAIM_BACK_OFF. */
 enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why);
 
 /* gf_locks_take - lock what the caller has just found not to be held, ahead of all waiting claims.
  * Keys may be in partitions that it has taken, or be held by queued rows if it is one. */
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim);
 
-/* gf_locks_release - give back what a granted claim with `holds` took; grants what waited for
- * it. */
+/* gf_locks_release - give back what a claim with `holds` took, and grant what waited for it. */
 void gf_locks_release(struct gf_locks *locks, struct gf_claim *claim);
 
 /* gf_locks_keep_keys - from whole partitions to keys in them: `whole` gives back what it took, and

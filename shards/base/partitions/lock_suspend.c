@@ -6,7 +6,7 @@
 
 void gf_locks_suspend(struct gf_locks *locks)
 {
-    GF_ASSERT(gf_locks_idle(locks));
+    GF_ASSERT(gf_locks_have_only_rows(locks));
     locks->is_suspended = true;
     locks->busy++;
 }

@@ -1,19 +1,31 @@
 /* Suspends the locks of a core for a moment: claims that would hold wait, even for free keys.
- * Only gf_locks_take locks anything meanwhile.
  *
- * The `used` hook of gf_locks is called before anything is locked, and may suspend them if they are
- * idle. It is also called when they have become idle again. requests/latch.h has the reason.
+ * Rows may wait behind other rows, but behind no other claim (requests/latch.h). So the locks tell
+ * of all other claims through hooks. Queued rows take their keys regardless.
  */
 #pragma once
 
 #include "shards/base/partitions/lock.h"
 
+struct gf_lock_hooks {
+    /* Before a claim that is no row's holds or waits. It may suspend the locks, if only rows use
+     * them. */
+    void (*used)(struct gf_locks *locks);
+    /* Only rows use them, after a release. */
+    void (*left)(struct gf_locks *locks);
+};
+
+static inline bool gf_locks_have_only_rows(const struct gf_locks *locks)
+{
+    return locks->busy == locks->rows_busy;
+}
+
 /* gf_locks_may_hold - ask before a look at the locks that gf_locks_take may follow, unless no batch
  * can name the keys. true holds until the end of the turn's work. */
 static inline bool gf_locks_may_hold(struct gf_locks *locks)
 {
-    if (locks->used)
-        locks->used(locks);
+    if (locks->hooks)
+        locks->hooks->used(locks);
     return !locks->is_suspended;
 }
 

@@ -6,7 +6,6 @@
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/lock_key.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
@@ -196,13 +195,14 @@ static void leave_as_row(struct runner *runner, const struct gf_batched *batched
                          const struct gf_located *keys, bool has_run)
 {
     struct gf_core_batch *batch = runner->batch;
+    bool is_latched = batched->marks & GF_BATCHED_LATCHED;
     const struct gf_row_origin origin = {
-        .batch = batch,
+        .batch = is_latched ? batch : NULL,
         .index = runner->index,
         .is_part = keys != NULL,
         .admitted = batched->marks & GF_BATCHED_IN_EXEC,
-        .needs_epoch = (batched->marks & GF_BATCHED_LATCHED) &&
-                       (batched->command->flags & GF_WRITE) && gf_batch_set_of(batch)->is_in_epoch,
+        .needs_epoch = is_latched && (batched->command->flags & GF_WRITE) &&
+                       gf_batch_set_of(batch)->is_in_epoch,
         .has_postponed = has_run && !keys,
     };
     struct gf_request *request = request_make(runner, batched);
@@ -214,8 +214,9 @@ static void leave_as_row(struct runner *runner, const struct gf_batched *batched
             hashes[i] = keys[i].hash;
         gf_request_set_partitions(request, batched->partitions, hashes, batched->keys_count);
     }
-    result_last(runner)->outcome = GF_BATCH_QUEUED;
-    batch->queued_count++;
+    if (is_latched)
+        result_last(runner)->outcome = GF_BATCH_QUEUED;
+    batch->queued_count += is_latched;
     batch->writes_count += origin.needs_epoch;
     gf_row_add(runner->worker, request, &origin);
 }
@@ -235,13 +236,13 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
         return true;
     }
     GF_VERIFY(!(runner->is_late && (batched->marks & GF_BATCHED_LATCHED)));
-    if (worker->locks.is_suspended) {
+    if (gf_latch_lets_rows_queue(worker)) {
         if (!meets_queue(worker, batched, keys))
             return false;
         leave_as_row(runner, batched, keys, false);
         return true;
     }
-    GF_ASSERT(gf_locks_idle(&worker->locks) || !(batched->marks & GF_BATCHED_LATCHED));
+    GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
     if (gf_locks_free_key(&worker->locks, batched->partitions[0], batched->key_hash))
         return false;
     gf_request_arrive(worker, request_make(runner, batched));
@@ -255,11 +256,11 @@ static __attribute__((noinline)) void leave_postponed(struct runner *runner,
 {
     if (is_unlatched_part(batched)) {
         result_add(runner, GF_BATCH_DISTURBED, 0);
-    } else if (gf_locks_may_hold(&runner->worker->locks)) {
+    } else if (gf_latch_lets_rows_queue(runner->worker)) {
+        leave_as_row(runner, batched, keys, true);
+    } else {
         GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
         gf_request_slice(runner->worker, request_make(runner, batched));
-    } else {
-        leave_as_row(runner, batched, keys, true);
     }
 }
 

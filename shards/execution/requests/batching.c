@@ -73,11 +73,13 @@ static bool events_are_heard(const struct gf_worker *worker)
     return is_heard;
 }
 
-/* The logs must have epochs, so that a crash keeps all rows or none. A client that tracks keys by
- * broadcast gets those of one command in one message. */
+/* The logs must have epochs, so that a crash keeps all rows or none. A row behind a long command
+ * would keep its epoch from ending. A client that tracks keys by broadcast gets those of one
+ * command in one message. */
 bool gf_batch_may_latch_writes(const struct gf_worker *worker)
 {
-    if (worker->record.on && (!gf_epochs_are_on(worker) || gf_loading_is_on(worker)))
+    if (worker->record.on && (!gf_epochs_are_on(worker) || gf_loading_is_on(worker) ||
+                              gf_slices_anywhere(worker) || gf_epochs_are_held_up(worker)))
         return false;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         if (atomic_load(&worker->server->workers[core].audience.bcast_trackers) > 0)

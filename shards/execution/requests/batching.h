@@ -9,9 +9,8 @@
  * of several batches, and takes no lock. An EXEC is the rows of its commands. With the latch
  * (latch.h) they meet no lock either, and a pipeline has Redis's whole order.
  *
- * A row that must wait while sets with the latch are under way is queued (row_queue.h). At other
- * times, a command on one key that meets a lock or asks for slices becomes a request at its owner
- * (request.h). So does one with a long reply. Its batch goes on in any case.
+ * A row that must wait is queued (row_queue.h). While its core has other locks, it becomes a plain
+ * request there (request.h). So does one with a long reply. Its batch goes on in any case.
  *
  * With `sync`, a reply waits at home until the owner's log has the changes that it speaks of
  * (log/durable.h). One position of the log holds for all such replies of a batch.

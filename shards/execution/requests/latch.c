@@ -109,16 +109,39 @@ static bool sets_have_run(const struct gf_worker *worker)
            gf_multicast_has_reached(worker->core, atomic_load(&latch->last_number));
 }
 
+static bool has_locks(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&latch_of(worker)->cores[worker->core->id].has_locks,
+                                memory_order_relaxed);
+}
+
+bool gf_latch_lets_rows_queue(const struct gf_worker *worker)
+{
+    return worker->locks.hooks && (!has_locks(worker) || worker->locks.is_suspended);
+}
+
+static void look_soon(struct gf_worker *worker)
+{
+    if (!gf_op_is_deferred(&worker->latch.look))
+        gf_core_defer(worker->core, GF_PHASE_POST, &worker->latch.look);
+}
+
+static void locks_left(struct gf_locks *locks)
+{
+    struct gf_worker *worker = gf_container(locks, struct gf_worker, locks);
+
+    if (has_locks(worker))
+        look_soon(worker);
+}
+
 static void locks_used(struct gf_locks *locks)
 {
     struct gf_worker *worker = gf_container(locks, struct gf_worker, locks);
-    _Atomic bool *has_locks = &latch_of(worker)->cores[worker->core->id].has_locks;
 
-    if (!gf_op_is_deferred(&worker->latch.look))
-        gf_core_defer(worker->core, GF_PHASE_POST, &worker->latch.look);
-    if (atomic_load_explicit(has_locks, memory_order_relaxed))
+    look_soon(worker);
+    if (has_locks(worker))
         return;
-    atomic_store(has_locks, true);
+    atomic_store(&latch_of(worker)->cores[worker->core->id].has_locks, true);
     if (sets_have_run(worker))
         return;
     gf_locks_suspend(locks);
@@ -148,18 +171,20 @@ static void look_done(struct gf_op *op, int result)
     (void)result; /* always GF_OK */
     if (worker->locks.is_suspended)
         locks_resume_when_possible(worker);
-    else if (gf_locks_idle(&worker->locks))
+    else if (gf_locks_have_only_rows(&worker->locks))
         atomic_store(&latch_of(worker)->cores[worker->core->id].has_locks, false);
 }
 
 void gf_latch_init(struct gf_worker *worker)
 {
+    static const struct gf_lock_hooks hooks = {.used = locks_used, .left = locks_left};
+
     worker->latch.look.done = look_done;
-    worker->locks.used = locks_used;
+    worker->locks.hooks = &hooks;
 }
 
 void gf_latch_deinit(struct gf_worker *worker)
 {
     gf_core_defer_cancel(worker->core, &worker->latch.look);
-    worker->locks.used = NULL;
+    worker->locks.hooks = NULL;
 }

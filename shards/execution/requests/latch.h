@@ -10,6 +10,7 @@
  *
  * Each side writes first and then reads, so one of them sees the other. A core does not wait for
  * more than the sets that had the latch before. Nobody waits while only one side is in use.
+ * The keys of queued rows (row_queue.h) do not count as locks here.
  *
  * Without the latch, such commands take locks, and so would keep it from each other for as long as
  * the load lasts. Therefore they wait first: while earlier ones are ending, and a moment longer. If
@@ -55,6 +56,9 @@ void gf_latch_deinit(struct gf_worker *worker);
  * a lock that is held, and gf_latch_leave must follow with the number of its multicast. */
 bool gf_latch_try_enter(struct gf_worker *worker);
 void gf_latch_leave(struct gf_worker *worker, uint64_t number);
+
+/* gf_latch_lets_rows_queue - this core has no locks but those of rows, or they are suspended. */
+bool gf_latch_lets_rows_queue(const struct gf_worker *worker);
 
 bool gf_latch_is_resting(const struct gf_worker *worker);
 

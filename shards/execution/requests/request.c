@@ -59,6 +59,11 @@ static bool request_hold(struct gf_worker *worker, struct gf_request *request,
     request->state = GF_REQUEST_ARRIVED;
     if (request->holds || request->multi)
         return true;
+    if (request->hashes && !request->errand && !request->waiter &&
+        gf_latch_lets_rows_queue(worker)) {
+        gf_row_begin(worker, request);
+        return true;
+    }
     request->claim = (struct gf_claim){
         .partitions = request->partitions,
         .hashes = request->hashes,
@@ -310,7 +315,7 @@ void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
 }
 
 /* Claims the request's keys or partitions. false: it must wait. A command that can pause keeps the
- * lock if it is long, or if that cannot be told yet because of other locks. A blocking command
+ * lock if it is long, or if that cannot be told yet because they are not free. A blocking command
  * takes its lock later, when it has found something. */
 static bool request_claim(struct gf_worker *worker, struct gf_request *request)
 {
@@ -329,7 +334,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
         .granted = request_granted,
         .refused = request->waiter ? NULL : request_refused,
     };
-    if (sliced && gf_locks_idle(&worker->locks) &&
+    if (sliced && gf_locks_would(&worker->locks, &request->claim) &&
         (gf_command_may_postpone(request->command) ||
          !gf_slice_is_worth(worker, request->command, request->caller.db, request->words,
                             request->words_count)))

@@ -83,14 +83,14 @@ static void row_join(struct gf_row *row, uint32_t index, struct gf_lock_key *key
     key->last_index = index;
 }
 
-void gf_row_add(struct gf_worker *worker, struct gf_request *request,
-                const struct gf_row_origin *origin)
+static struct gf_row *row_create(struct gf_worker *worker, struct gf_request *request,
+                                 const struct gf_row_origin *origin)
 {
     uint32_t count = request->partitions_count;
     struct gf_row *row =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*row) + count * sizeof(struct gf_row *));
 
-    GF_ASSERT(worker->locks.is_suspended);
+    GF_ASSERT(gf_latch_lets_rows_queue(worker));
     row->origin = *origin;
     row->request = request;
     row->now_ms = gf_core_now_ms(worker->core);
@@ -101,18 +101,35 @@ void gf_row_add(struct gf_worker *worker, struct gf_request *request,
         .hashes = request->hashes,
         .count = count,
         .holds = true,
+        .is_row = true,
         .changes = (origin->is_part || origin->admitted) && gf_request_writes(request),
     };
     gf_locks_take(&worker->locks, &request->claim);
     for (uint32_t i = 0; i < count; i++)
         row_join(row, i, gf_lock_key_find(&worker->locks, request->hashes[i]));
+    return row;
+}
+
+void gf_row_add(struct gf_worker *worker, struct gf_request *request,
+                const struct gf_row_origin *origin)
+{
+    struct gf_row *row = row_create(worker, request, origin);
+
     if (row->earlier_count == 0)
         row_ready(worker, row);
 }
 
+void gf_row_begin(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_row *row = row_create(worker, request, &(struct gf_row_origin){0});
+
+    GF_ASSERT(row->earlier_count == 0);
+    row->state = GF_ROW_RUNNING;
+}
+
 void gf_row_end(struct gf_worker *worker, struct gf_row *row)
 {
-    const struct gf_request *request = row->request;
+    struct gf_request *request = row->request;
 
     GF_ASSERT(row->state == GF_ROW_RUNNING);
     for (uint32_t i = 0; i < request->partitions_count; i++) {
@@ -126,4 +143,8 @@ void gf_row_end(struct gf_worker *worker, struct gf_row *row)
     }
     if (row->origin.is_part)
         gf_worker_stats_of(worker, request->command)->duration_ns += request->duration_ns;
+    if (row->origin.batch)
+        return;
+    request->row = NULL;
+    gf_free(GF_MEMORY_OTHER, row);
 }

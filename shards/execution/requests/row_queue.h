@@ -11,7 +11,10 @@
  *   BEHIND -> READY    [gf_row_end]     the last earlier row on its keys has ended
  *   READY  -> RUNNING  [row_granted]    its partitions are here; it runs like any request
  *
- * Rows are queued only while the locks are suspended (latch.h). So no other lock is ahead of one.
+ * A request that has to pause on free keys of one core becomes the first row on them. So neither a
+ * long command nor a value on disk keeps the latch from others.
+ *
+ * Rows are queued only while the latch allows it. So no other claim is ahead of one.
  */
 #pragma once
 
@@ -30,15 +33,15 @@ enum gf_row_state { GF_ROW_BEHIND, GF_ROW_READY, GF_ROW_RUNNING };
 
 /* What a row brings from its batch. */
 struct gf_row_origin {
-    struct gf_core_batch *batch;
-    uint32_t index;     /* of its result there */
-    bool is_part;       /* as in struct gf_run */
-    bool admitted;      /* the same */
-    bool needs_epoch;   /* it writes in the epoch of its set */
-    bool has_postponed; /* it has run, and has asked for slices */
+    struct gf_core_batch *batch; /* that waits for it; NULL: it goes home like any request */
+    uint32_t index;              /* of its result there */
+    bool is_part;                /* as in struct gf_run */
+    bool admitted;               /* the same */
+    bool needs_epoch;            /* it writes in the epoch of its set */
+    bool has_postponed;          /* it has run, and has asked for slices */
 };
 
-/* Made by the owner core. It goes home with its request, and is freed there. */
+/* Made by the owner core. If a batch waits for it, it goes home with its request. */
 struct gf_row {
     struct gf_row_origin origin;
     struct gf_request *request;
@@ -65,6 +68,9 @@ bool gf_row_is_queued_at(const struct gf_worker *worker, uint64_t hash);
 /* gf_row_add - queues a request that has its keys and words. It never runs within this call. */
 void gf_row_add(struct gf_worker *worker, struct gf_request *request,
                 const struct gf_row_origin *origin);
+
+/* gf_row_begin - the same for a request whose keys are free, and which the caller runs. */
+void gf_row_begin(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_row_end - it has run, and is about to unlock its keys. */
 void gf_row_end(struct gf_worker *worker, struct gf_row *row);

@@ -267,8 +267,17 @@ void gf_epochs_begin_lingering(struct gf_worker *worker)
 /* The next tick might find another one that lingers, and so might every later tick. */
 void gf_epochs_end_lingering(struct gf_worker *worker)
 {
-    if (atomic_fetch_sub(&worker->server->epochs.lingering, 1) == 1)
+    struct gf_epochs *epochs = &worker->server->epochs;
+
+    if (atomic_fetch_sub(&epochs->lingering, 1) == 1 && atomic_load(&epochs->is_due))
         gf_epochs_close(worker);
+}
+
+bool gf_epochs_are_held_up(const struct gf_worker *worker)
+{
+    const struct gf_epochs *epochs = &worker->server->epochs;
+
+    return atomic_load(&epochs->lingering) > 0 && atomic_load(&epochs->is_due);
 }
 
 static void epochs_close_soon(struct gf_worker *worker)

@@ -131,9 +131,10 @@ void gf_epoch_leave(struct gf_worker *worker);
 void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
 
 /* gf_epochs_begin_lingering - a guest of this core may stay for long. gf_epochs_end_lingering - it
- * has left. */
+ * has left. gf_epochs_are_held_up - such guests keep an epoch that is due from ending. */
 void gf_epochs_begin_lingering(struct gf_worker *worker);
 void gf_epochs_end_lingering(struct gf_worker *worker);
+bool gf_epochs_are_held_up(const struct gf_worker *worker);
 
 /* gf_epochs_last - of what was written until now, the last one in which something was tied.
  * gf_epochs_are_safe - nothing is lost of it any more, nor of those before. */

@@ -106,6 +106,17 @@ Test(rows, a_long_command_in_an_exec_runs_in_slices_and_keeps_only_its_key)
     cr_assert_eq(lock_rounds(), 0);
 }
 
+Test(rows, a_long_command_keeps_the_latch_from_nobody)
+{
+    long_value_make();
+    node_client_play(&clients[1], "BITCOUNT @1\n");
+    node_client_play(&clients[0], "MULTI\nSETBIT @1 0 1\nINCR @2\nEXEC\n");
+    cr_assert(gf_slices_anywhere(node_worker(&three, 1)));
+    node_client_expect(&clients[1], ":1\r\n");
+    node_client_expect(&clients[0], "+OK\r\n" QUEUED QUEUED "*2\r\n:0\r\n:1\r\n");
+    cr_assert_eq(lock_rounds(), 0);
+}
+
 Test(rows, keys_are_not_counted_while_a_write_of_an_exec_is_queued)
 {
     long_value_make();
