@@ -82,6 +82,7 @@ static const struct gf_request_hooks request_hooks = {
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,
     .route = gf_spread_route,
+    .foresee_write = gf_indexes_foresee_write,
     .is_indexing = gf_readiness_is_indexing,
     .step = circuit_step,
     .unwatch = gf_watches_forget,

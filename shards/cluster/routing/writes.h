@@ -9,7 +9,8 @@
  * start while it has some.
  *
  * Failure: after an abort, each write becomes a transaction of its own, by the way of a bounced
- * request (forward.h). So none gets the error of another. If the outcome is unknown, all clients
+ * request (forward.h). So none gets the error of another, although a cache may have evicted a value
+ * in the abort (undo.h). If the outcome is unknown, all clients
  * whose writes have run are disconnected.
  *
  * On close: the writes still run.
@@ -35,7 +36,8 @@ bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command
 /* gf_writes_take_exec - so can the connection's EXEC, whose commands are independent. */
 bool gf_writes_take_exec(const struct gf_conn *conn);
 
-/* gf_writes_add - starts it, while the connection is dispatched. false: drain that first. */
+/* gf_writes_add - starts it, while the connection is dispatched; an EXEC takes its transaction.
+ * false: drain the connection first. */
 bool gf_writes_add(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
 

@@ -122,6 +122,7 @@ static struct gf_request *request_make(const struct split *split, struct gf_requ
     request->command = part_of(split, 0)->command;
     request->caller = part_of(split, 0)->caller;
     request->owner = request->message.home;
+    gf_request_backdate(place->conn->worker, request, place->generation);
     gf_request_set_words(request, words, 1 + split->keys_count * step);
     gf_batch_insert(place, request);
     return request;

@@ -199,6 +199,7 @@ static void leave_as_row(struct runner *runner, const struct gf_batched *batched
     const struct gf_row_origin origin = {
         .batch = is_latched ? batch : NULL,
         .index = runner->index,
+        .others_count = keys ? batched->others_count : 0,
         .is_part = keys != NULL,
         .admitted = batched->marks & GF_BATCHED_IN_EXEC,
         .needs_epoch = is_latched && (batched->command->flags & GF_WRITE) &&
@@ -237,10 +238,13 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
     }
     GF_VERIFY(!(runner->is_late && (batched->marks & GF_BATCHED_LATCHED)));
     if (gf_latch_lets_rows_queue(worker)) {
-        if (!meets_queue(worker, batched, keys))
+        if (meets_queue(worker, batched, keys)) {
+            leave_as_row(runner, batched, keys, false);
+            return true;
+        }
+        /* A partition that begins to be served may bring locks (ownership/inheritance.h). */
+        if (!gf_locks_has_holder(&worker->locks, batched->key_hash))
             return false;
-        leave_as_row(runner, batched, keys, false);
-        return true;
     }
     GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
     if (gf_locks_free_key(&worker->locks, batched->partitions[0], batched->key_hash))
@@ -299,6 +303,7 @@ run_fill(struct runner *runner, const struct gf_batched *batched, const struct g
     run->caller = batched->caller;
     run->part = keys != NULL;
     run->admitted = batched->marks & GF_BATCHED_IN_EXEC;
+    run->now_ms = run->admitted ? gf_core_now_ms(runner->worker->core) : 0;
     run->is_untimed = keys && batched->words_count <= UNTIMED_WORDS_MAX;
     run->may_postpone = gf_command_may_postpone(batched->command);
     run->postponed = false;

@@ -40,6 +40,7 @@ struct gf_batched {
     uint16_t keys_count;
     uint16_t words_count;
     uint8_t marks;         /* enum gf_batched_mark */
+    uint8_t others_count;  /* of a part: the other parts of its command */
     uint16_t partitions[]; /* of each key; the words follow */
 };
 
@@ -110,9 +111,9 @@ struct gf_batch_set {
     bool is_latched;
     bool may_write;                  /* it takes latched writes ... */
     bool is_in_epoch;                /* ... and keeps their epoch open until they have run */
-    bool is_feeding;                 /* it counts in gf_server.feeding_count */
     bool lingers;                    /* ... for which some were queued */
     uint32_t unwritten_count;        /* batches that are not back, and those queued rows */
+    bool is_feeding;                 /* it counts in gf_server.feeding_count */
     struct gf_core_batch *batches[]; /* by core; owned; NULL: there is none */
 };
 

@@ -87,6 +87,7 @@ static struct gf_batched *part_put(struct gf_conn *conn, const struct gf_batch_c
 
     batched->key_hash = gf_keyspace_hash(worker->server->hash_seed, words[1 + key * step]);
     batched->keys_count = part->keys_count;
+    batched->others_count = (uint8_t)(split->parts_count - 1);
     batched->words_count = (uint16_t)(1 + part->keys_count * step);
     at = gf_batch_word_put(gf_batched_words(batched), words[0]);
     for (uint32_t i = 0; i < part->keys_count; i++, key = split->keys[key].next) {

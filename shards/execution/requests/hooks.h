@@ -43,6 +43,8 @@ struct gf_request_hooks {
     const char *(*why_no_search)(const struct gf_conn *conn);
     /* Whether a write must wait for an index. Called only with GF_ATTENTION_BACKLOG. */
     bool (*awaits_index)(const struct gf_admission *a);
+    /* A queued row has locked this key of database 0, and may change it. Only with indexes. */
+    void (*foresee_write)(struct gf_worker *worker, uint16_t partition, struct gf_bytes key);
     /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);
     /* Runs a peer's request that is no command. false: it is unknown. */

@@ -52,8 +52,8 @@ struct gf_latch_core {
 void gf_latch_init(struct gf_worker *worker);
 void gf_latch_deinit(struct gf_worker *worker);
 
-/* gf_latch_try_enter - for the set that is being filled. With true, none of its commands will meet
- * a lock that is held, and gf_latch_leave must follow with the number of its multicast. */
+/* gf_latch_try_enter - for the set that is being filled. With true, its commands will meet no held
+ * keys but those of rows, and gf_latch_leave must follow with the number of its multicast. */
 bool gf_latch_try_enter(struct gf_worker *worker);
 void gf_latch_leave(struct gf_worker *worker, uint64_t number);
 

@@ -55,7 +55,7 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
 bool gf_request_find_cold(struct gf_request *request, struct gf_page_in *in)
 {
     const struct gf_row *row = request->row;
-    uint32_t others_count = row && row->origin.is_part ? in->worker->core->count - 1u : 0;
+    uint32_t others_count = row ? row->origin.others_count : 0;
 
     /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
     in->must_run |= row && row->origin.admitted && gf_request_writes(request);

@@ -246,14 +246,21 @@ void gf_request_give(struct gf_worker *worker, struct gf_request *request)
     request->is_in_batch = true;
 }
 
+void gf_request_backdate(struct gf_worker *worker, struct gf_request *request, uint64_t generation)
+{
+    GF_ASSERT(request->generation == worker->requests_generation);
+    GF_ASSERT(generation != 0);
+    worker->requests_older += generation != worker->requests_generation;
+    request->generation = generation;
+}
+
 void gf_request_adopt(struct gf_worker *worker, struct gf_request *request, uint64_t generation)
 {
     GF_ASSERT(request->is_in_batch);
-    GF_ASSERT(generation != 0);
     worker->requests_live++;
-    worker->requests_older += generation != worker->requests_generation;
-    request->generation = generation;
+    request->generation = worker->requests_generation;
     request->is_in_batch = false;
+    gf_request_backdate(worker, request, generation);
 }
 
 void gf_request_retire(struct gf_worker *worker, struct gf_request *request)

@@ -59,6 +59,9 @@ void gf_requests_trim(struct gf_worker *worker, size_t size);
 /* gf_requests_begin_generation - fine to say again. gf_worker.requests_older counts the rest. */
 void gf_requests_begin_generation(struct gf_worker *worker, uint64_t generation);
 
+/* gf_request_backdate - a new request is for a command that was admitted in that generation. */
+void gf_request_backdate(struct gf_worker *worker, struct gf_request *request, uint64_t generation);
+
 /* gf_request_give - an owner has made the request for a command in a batch, and no core counts it
  * for now. gf_request_adopt - the home core does, in the generation of that command. */
 void gf_request_give(struct gf_worker *worker, struct gf_request *request);

@@ -102,7 +102,7 @@ static struct gf_row *row_create(struct gf_worker *worker, struct gf_request *re
         .count = count,
         .holds = true,
         .is_row = true,
-        .changes = (origin->is_part || origin->admitted) && gf_request_writes(request),
+        .changes = origin->batch && gf_request_writes(request),
     };
     gf_locks_take(&worker->locks, &request->claim);
     for (uint32_t i = 0; i < count; i++)
@@ -110,11 +110,25 @@ static struct gf_row *row_create(struct gf_worker *worker, struct gf_request *re
     return row;
 }
 
+/* Other rows of its command have taken effect, so a query must wait for this one. */
+static void indexes_warn(struct gf_worker *worker, const struct gf_request *request)
+{
+    const struct gf_command *command = request->command;
+
+    for (uint32_t i = 0; i < request->partitions_count; i++) {
+        uint32_t word = (uint32_t)command->key_first + i * (uint32_t)command->key_step;
+
+        worker->request_hooks->foresee_write(worker, request->partitions[i], request->words[word]);
+    }
+}
+
 void gf_row_add(struct gf_worker *worker, struct gf_request *request,
                 const struct gf_row_origin *origin)
 {
     struct gf_row *row = row_create(worker, request, origin);
 
+    if (request->claim.changes && request->caller.db == 0 && worker->settings.search_indexes[0])
+        indexes_warn(worker, request);
     if (row->earlier_count == 0)
         row_ready(worker, row);
 }

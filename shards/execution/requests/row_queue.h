@@ -35,6 +35,7 @@ enum gf_row_state { GF_ROW_BEHIND, GF_ROW_READY, GF_ROW_RUNNING };
 struct gf_row_origin {
     struct gf_core_batch *batch; /* that waits for it; NULL: it goes home like any request */
     uint32_t index;              /* of its result there */
+    uint32_t others_count;       /* of a part: the other parts of its command */
     bool is_part;                /* as in struct gf_run */
     bool admitted;               /* the same */
     bool needs_epoch;            /* it writes in the epoch of its set */

@@ -328,6 +328,11 @@ static void key_changed(struct gf_event_sink *sink, const struct gf_event *event
                     event->key);
 }
 
+void gf_indexes_foresee_write(struct gf_worker *worker, uint16_t partition, struct gf_bytes key)
+{
+    gf_lookout_mark(lookout_of(worker->server, partition), key);
+}
+
 static void swaps_look(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {

@@ -66,3 +66,6 @@ struct gf_indexes_figures {
 };
 
 struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker);
+
+/* gf_indexes_foresee_write - gf_request_hooks.foresee_write. */
+void gf_indexes_foresee_write(struct gf_worker *worker, uint16_t partition, struct gf_bytes key);

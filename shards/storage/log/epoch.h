@@ -21,7 +21,7 @@
  *   REST -> CLOSING    [gf_epochs_close]  something was tied in it; changes over several cores that
  *                                         would begin now wait for the next one, some microseconds
  *   CLOSING -> REST    [epochs_reopened]  one that had begun *lingers*: it has a long command. The
- *                                         epoch goes on until that has run, so that no other waits
+ *                                         epoch goes on until that has run, and others may begin
  *   CLOSING -> WRITING [epochs_look]      those that had begun are in the logs: the next one begins
  *   WRITING -> TELLING [epochs_written]   every disk has it, as far as it was written until then
  *   TELLING -> REST    [epochs_written]   ... and a log says so

@@ -125,6 +125,30 @@ Test(rows, keys_are_not_counted_while_a_write_of_an_exec_is_queued)
     node_client_expect(&clients[0], "+OK\r\n" QUEUED QUEUED QUEUED "*3\r\n:1\r\n+OK\r\n:1\r\n");
 }
 
+Test(rows, a_query_waits_for_a_queued_write)
+{
+    ask(0, "FT.CREATE i SCHEMA t TAG\nHSET @1 t old\nHSET @2 t old\n", "+OK\r\n:1\r\n:1\r\n");
+    for (uint32_t i = 0; i < 600; i++) {
+        node_client_format(&clients[1], "HSET %s field%u 1\r\n", keys[1], i);
+        node_client_expect(&clients[1], ":1\r\n");
+    }
+    node_client_send(&clients[2], "FT.SEARCH i @t:{old} LIMIT 0 0\r\n");
+    node_client_expect(&clients[2], "*1\r\n:2\r\n");
+    ask(1, "CONFIG SET command-slice-elements 1\n", "+OK\r\n");
+    node_client_play(&clients[0], "MULTI\nHVALS @1\nHSET @1 t new\nHSET @2 t new\nEXEC\n");
+    node_client_send(&clients[2], "FT.SEARCH i @t:{new} LIMIT 0 0\r\n");
+    node_client_expect(&clients[2], "*1\r\n:2\r\n");
+    cr_assert_eq(lock_rounds(), 0);
+}
+
+Test(rows, a_strict_pipeline_keeps_its_order_for_who_counts_keys)
+{
+    long_value_make();
+    ask(2, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
+    node_client_play(&clients[0], "BITCOUNT @1\nGETDEL @1\nSET @2 x\n");
+    ask(2, "DBSIZE\n", ":1\r\n");
+}
+
 Test(rows, a_queued_row_runs_at_the_time_of_its_set)
 {
     long_value_make();
