@@ -145,20 +145,6 @@ static bool must_give_way(const struct gf_hold *hold, const struct lock *lock)
            atomic_load(&hold->worker->server->holds.all_wanted) > 0;
 }
 
-/* A try is all or nothing, and may cost a trip to other cores. So it narrows down by halves. */
-static void each_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
-{
-    for (uint32_t at = 0, span = count; at < count;) {
-        span = span < count - at ? span : count - at;
-        if (gf_hold_try(hold, keys + at, span) || span == 1) {
-            at += span;
-            span *= 2;
-        } else {
-            span /= 2;
-        }
-    }
-}
-
 /* A coordinator knows only its own node's hints, and a lock does not tell which keys are
  * covered. */
 static bool has_room(struct gf_worker *worker)
@@ -181,7 +167,7 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     if (lock->mode == GF_LOCK_TOKEN)
         return token_take(p);
     if (lock->mode == GF_LOCK_EACH)
-        each_try(hold, lock->keys, lock->count);
+        gf_hold_try_each(hold, lock->keys, lock->count);
     if (lock->mode == GF_LOCK_STAY || lock->mode == GF_LOCK_EACH)
         return GF_TXN_GO;
     if (lock->mode == GF_LOCK_ALL)

@@ -109,8 +109,9 @@ void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count);
 
-/* gf_hold_try - get more keys if they are free. */
+/* gf_hold_try - get more keys if they are free. gf_hold_try_each - get those of them that are. */
 bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
+void gf_hold_try_each(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
 
 /* gf_hold_want, gf_hold_want_all - get more keys, or all keys of the node, stuck if need be. A hold
  * with all keys keeps its partitions when it pauses. */

@@ -132,6 +132,20 @@ void gf_hold_resume(struct gf_hold *hold)
     keys_settle(hold);
 }
 
+/* A try also fails at a partition that is on loan for a moment. So the second one waits for that. */
+void gf_hold_try_each(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    if (gf_hold_ask(hold, keys, count))
+        return;
+    (void)gf_hold_call(hold, gf_txn_pause);
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        if (gf_participant_wants(&hold->txn.participants[i]))
+            hold->txn.participants[i].next = GF_STEP_PICK;
+    }
+    (void)gf_hold_call(hold, gf_txn_round);
+    gf_hold_resume(hold);
+}
+
 void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
 {
     if (hold->has_token)

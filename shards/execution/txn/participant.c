@@ -191,6 +191,7 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
     case GF_STEP_LOCK:
     case GF_STEP_GRAB:
     case GF_STEP_GRAB_ALL:
+    case GF_STEP_PICK:
     case GF_STEP_TAKE:
         return gf_participant_claim(worker, p) && run_if_last(worker, p);
     case GF_STEP_RUN:

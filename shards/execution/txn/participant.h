@@ -25,6 +25,7 @@ enum gf_txn_step {
     GF_STEP_LOCK,     /* lock what it wants, waiting in line                            */
     GF_STEP_GRAB,     /* the same, but pass those who only wait: they may wait for it   */
     GF_STEP_GRAB_ALL, /* the same for all partitions of the core, which it takes        */
+    GF_STEP_PICK,     /* lock the wanted keys that are free, once no loan hides them    */
     GF_STEP_TAKE,     /* take the partitions of its locks, as soon as they are here     */
     GF_STEP_RUN,      /* run its work, as soon as the partitions are here               */
     GF_STEP_PAUSE,    /* lock the keys that it has, and give the partitions back        */

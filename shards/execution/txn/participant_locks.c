@@ -11,7 +11,8 @@
 #include "shards/worker.h"
 
 #define GRAB_EVERY_NS 500000u
-#define GRAB_CROWD 64u /* claims; a look costs a step for each, so with more it is rarer */
+#define PICK_NS 2000000u /* for a loan to end */
+#define GRAB_CROWD 64u   /* claims; a look costs a step for each, so with more it is rarer */
 
 static struct gf_claim keys_claim(const struct gf_participant *p, uint32_t from, uint32_t to)
 {
@@ -399,10 +400,34 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
+/* The others are not wanted any more. */
+static void free_keys_lock(struct gf_worker *worker, struct gf_participant *p)
+{
+    uint32_t count = p->keys_had;
+    struct gf_claim keys;
+
+    for (uint32_t i = p->keys_had; i < p->keys_count; i++) {
+        keys = keys_claim(p, i, i + 1);
+        if (!gf_locks_would(&worker->locks, &keys))
+            continue;
+        p->hashes[count] = p->hashes[i];
+        p->key_partitions[count++] = p->key_partitions[i];
+    }
+    p->keys_count = count;
+    if (count == p->keys_had)
+        return;
+    keys = wanted_claim(p);
+    gf_locks_pass_names(&worker->locks, &keys);
+    gf_locks_take(&worker->locks, &keys);
+    wanted_locked(worker, p);
+}
+
 static void claim_use(struct gf_worker *worker, struct gf_participant *p)
 {
     if (p->step == GF_STEP_TAKE) {
         partitions_taken(worker, p, 0);
+    } else if (p->step == GF_STEP_PICK) {
+        free_keys_lock(worker, p);
     } else if (p->step == GF_STEP_GRAB_ALL) {
         for (uint32_t i = 0; i < worker->owned_count; i++)
             partition_list(p, worker->owned[i]);
@@ -475,11 +500,23 @@ static void grab_fired(struct gf_timer *timer)
     worker->txn_hooks->stepped(worker);
 }
 
+/* Whoever has all keys of this core keeps its partitions, and may wait for this transaction. */
+static void pick_fired(struct gf_timer *timer)
+{
+    struct gf_participant *p = gf_container(timer, struct gf_participant, timer);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    gf_locks_cancel(&worker->locks, &p->claim);
+    (void)gf_locks_may_hold(&worker->locks);
+    free_keys_lock(worker, p);
+    gf_participant_go_on(worker, p);
+}
+
 static bool may_be_refused(const struct gf_participant *p)
 {
     if (p->step == GF_STEP_LOCK)
         return p->held_elsewhere != 0 || !p->terms->is_patient;
-    return p->step != GF_STEP_TAKE && p->terms->may_restart;
+    return p->step != GF_STEP_TAKE && p->step != GF_STEP_PICK && p->terms->may_restart;
 }
 
 bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
@@ -489,6 +526,10 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
     GF_ASSERT(!p->has_taken);
     if (p->step == GF_STEP_TAKE)
         p->claim = takes_claim(p->partitions, p->partitions_count);
+    else if (p->step == GF_STEP_PICK)
+        p->claim = (struct gf_claim){.partitions = p->key_partitions + p->keys_had,
+                                     .count = p->keys_count - p->keys_had,
+                                     .takes = true};
     else if (p->step == GF_STEP_GRAB_ALL)
         p->claim = (struct gf_claim){.partitions = worker->owned, .count = worker->owned_count};
     else
@@ -498,12 +539,14 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
     p->claim.held_elsewhere = p->step == GF_STEP_LOCK ? p->held_elsewhere : 0;
     if (grabs && claim_force(worker, p))
         return true;
+    if (p->step == GF_STEP_PICK) /* its claim then waits while the locks are suspended */
+        (void)gf_locks_may_hold(&worker->locks);
     if (gf_locks_claim(&worker->locks, &p->claim)) {
         claim_use(worker, p);
         return true;
     }
-    p->timer.fired = grab_fired;
-    if (grabs)
-        gf_timer_start(worker->core, &p->timer, GRAB_EVERY_NS);
+    p->timer.fired = grabs ? grab_fired : pick_fired;
+    if (grabs || p->step == GF_STEP_PICK)
+        gf_timer_start(worker->core, &p->timer, grabs ? GRAB_EVERY_NS : PICK_NS);
     return false;
 }
