@@ -132,7 +132,7 @@ void gf_hold_resume(struct gf_hold *hold)
     keys_settle(hold);
 }
 
-/* A try also fails at a partition that is on loan for a moment. So the second one waits for that. */
+/* A try also fails at a partition that is on loan for a moment. PICK waits for that. */
 void gf_hold_try_each(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
 {
     if (gf_hold_ask(hold, keys, count))

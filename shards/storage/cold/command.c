@@ -94,10 +94,12 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
 static void keys_locate(struct gf_located *keys, struct gf_cold_command command, struct gf_exec *x)
 {
     for (uint32_t i = 1; i < command.words_count; i++) {
-        struct gf_place place = gf_place_of(x, x->db, command.words[i]);
+        struct gf_located *key = &keys[i - 1];
 
-        keys[i - 1] = (struct gf_located){.keyspace = place.keyspace, .hash = place.hash};
-        gf_keyspace_prefetch_bucket(place.keyspace, place.hash);
+        key->keyspace = x->space->find(x->space, x->db, command.words[i]);
+        key->hash =
+            gf_keyspace_hash(gf_keyspace_context_of(key->keyspace)->hash_seed, command.words[i]);
+        gf_keyspace_prefetch_bucket(key->keyspace, key->hash);
     }
     for (uint32_t i = 0; i + 1 < command.words_count; i++)
         gf_keyspace_prefetch_object(keys[i].keyspace, keys[i].hash);
