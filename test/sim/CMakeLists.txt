@@ -255,7 +255,7 @@ sim_plant(plants/rash_borrower.c 100
           --kind scripts)
 sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
 sim_plant(plants/unsorted_parts.c 200 "no snapshot" --kind counts)
-sim_plant(plants/deaf_latch.c 100 "is_suspended|GF_BATCHED_LATCHED|torn|which cannot be" --kind splits)
+sim_plant(plants/deaf_latch.c 100 "GF_BATCHED_LATCHED|torn|which cannot be" --kind splits)
 sim_plant(plants/passing_row.c 100 "which cannot be|a pair is torn" --kind pairs)
 sim_plant(plants/row_out_of_turn.c 100 "which cannot be|a pair is torn" --kind pairs)
 sim_plant(plants/late_row.c 100 "a pair is torn" --kind pairs)

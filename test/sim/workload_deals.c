@@ -256,7 +256,8 @@ static void send_job(struct deal *deal, uint32_t index,
     deal_send(deal, index, &command, check);
 }
 
-/* A transaction also adds 0 to an account, so the job often arrives in a lent partition. */
+/* A transaction also adds 0 to an account, so the job often arrives in a lent partition or a row.
+ * With a second job, a waiter locks all its keys while the core is still running batches. */
 static void play_give(struct sim_deals *deals, struct sim_client *client)
 {
     bool alone = deals->world->kind.monitors || sim_one_in(deals->world, 2);
@@ -268,7 +269,10 @@ static void play_give(struct sim_deals *deals, struct sim_client *client)
     }
     send_words(deal, 0, "MULTI", check_simple);
     send_job(deal, 1, check_simple);
-    send_change(deal, 2, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
+    if (deals->world->kind.waits && deals->jobs_given + 1 < SIM_JOBS_MAX && deals->jobs_given % 2)
+        send_job(deal, 2, check_simple);
+    else
+        send_change(deal, 2, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
     send_words(deal, 3, "EXEC", check_exec);
 }
 

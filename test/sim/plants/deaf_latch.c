@@ -1,6 +1,6 @@
-/* A planted fault: a core takes locks as soon as the sets with the latch are posted, though it has
- * not run them. In the place of shards/execution/requests/latch.c. */
-#include "core/multicast.h"
+/* A planted fault: a core takes locks although sets with the latch have yet to run there. In the
+ * place of shards/execution/requests/latch.c. */
+#include "shards/base/partitions/lock_suspend.h"
 
-#define gf_multicast_has_reached(core, number) true
+#define gf_locks_suspend(locks) ((void)(locks))
 #include "shards/execution/requests/latch.c"

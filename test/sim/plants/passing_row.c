@@ -3,4 +3,5 @@
 #include "shards/execution/requests/row_queue.h"
 
 #define gf_row_is_queued_at(worker, hash) ((void)(worker), (void)(hash), false)
+#define gf_locks_has_holder(locks, hash) false
 #include "shards/execution/requests/batch_run.c"
