@@ -6,6 +6,7 @@
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/lock_key.h"
+#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
@@ -253,6 +254,16 @@ static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
     return true;
 }
 
+/* While the locks are suspended it has no choice: later commands would pass its claim. */
+static bool is_to_queue(struct gf_worker *worker, const struct gf_batched *batched)
+{
+    uint32_t count = batched->marks & GF_BATCHED_PART ? batched->keys_count : 1;
+
+    return gf_latch_lets_rows_queue(worker) &&
+           (!gf_row_may_pass_blocked(worker, batched->partitions, count) ||
+            !gf_locks_may_hold(&worker->locks));
+}
+
 /* The command asks for slices, or for values from disk. */
 static __attribute__((noinline)) void leave_postponed(struct runner *runner,
                                                       const struct gf_batched *batched,
@@ -260,7 +271,7 @@ static __attribute__((noinline)) void leave_postponed(struct runner *runner,
 {
     if (is_unlatched_part(batched)) {
         result_add(runner, GF_BATCH_DISTURBED, 0);
-    } else if (gf_latch_lets_rows_queue(runner->worker)) {
+    } else if (is_to_queue(runner->worker, batched)) {
         leave_as_row(runner, batched, keys, true);
     } else {
         GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));

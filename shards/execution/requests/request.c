@@ -60,7 +60,8 @@ static bool request_hold(struct gf_worker *worker, struct gf_request *request,
     if (request->holds || request->multi)
         return true;
     if (request->hashes && !request->errand && !request->waiter &&
-        gf_latch_lets_rows_queue(worker)) {
+        gf_latch_lets_rows_queue(worker) &&
+        !gf_row_may_pass_blocked(worker, request->partitions, request->partitions_count)) {
         gf_row_begin(worker, request);
         return true;
     }

@@ -6,6 +6,7 @@
 #include "shards/base/partitions/lock_key.h"
 #include "shards/execution/requests/batch_fill.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/request_fetch.h"
 #include "shards/worker.h"
 
 static void row_ready(struct gf_worker *worker, struct gf_row *row)
@@ -70,6 +71,25 @@ bool gf_row_is_queued_at(const struct gf_worker *worker, uint64_t hash)
     return key && key->last_row;
 }
 
+bool gf_row_may_pass_blocked(const struct gf_worker *worker, const uint16_t *partitions,
+                             uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (worker->partitions[partitions[i]]->waited.count > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Whether who lists keys must wait for it. A write that runs later than its time may keep a key
+ * that seems to have expired. A long command that has begun is passed, as it is with a lock. */
+static bool row_changes_names(struct gf_worker *worker, const struct gf_request *request,
+                              const struct gf_row_origin *origin)
+{
+    return gf_request_writes(request) &&
+           (origin->batch || !origin->has_postponed || gf_request_is_cold(worker, request));
+}
+
 /* A command may name a key twice, and must not wait for itself. */
 static void row_join(struct gf_row *row, uint32_t index, struct gf_lock_key *key)
 {
@@ -102,7 +122,7 @@ static struct gf_row *row_create(struct gf_worker *worker, struct gf_request *re
         .count = count,
         .holds = true,
         .is_row = true,
-        .changes = origin->batch && gf_request_writes(request),
+        .changes = row_changes_names(worker, request, origin),
     };
     gf_locks_take(&worker->locks, &request->claim);
     for (uint32_t i = 0; i < count; i++)
@@ -127,7 +147,8 @@ void gf_row_add(struct gf_worker *worker, struct gf_request *request,
 {
     struct gf_row *row = row_create(worker, request, origin);
 
-    if (request->claim.changes && request->caller.db == 0 && worker->settings.search_indexes[0])
+    if (origin->batch && request->claim.changes && request->caller.db == 0 &&
+        worker->settings.search_indexes[0])
         indexes_warn(worker, request);
     if (row->earlier_count == 0)
         row_ready(worker, row);
@@ -135,7 +156,8 @@ void gf_row_add(struct gf_worker *worker, struct gf_request *request,
 
 void gf_row_begin(struct gf_worker *worker, struct gf_request *request)
 {
-    struct gf_row *row = row_create(worker, request, &(struct gf_row_origin){0});
+    struct gf_row *row =
+        row_create(worker, request, &(struct gf_row_origin){.has_postponed = true});
 
     GF_ASSERT(row->earlier_count == 0);
     row->state = GF_ROW_RUNNING;

@@ -66,6 +66,11 @@ void gf_row_queue_init(struct gf_row_queue *queue, struct gf_worker *worker);
 /* gf_row_is_queued_at - some row has this key, and has not ended. */
 bool gf_row_is_queued_at(const struct gf_worker *worker, uint64_t hash);
 
+/* gf_row_may_pass_blocked - a client is blocked in one of these partitions. It could not be served
+ * between the rows of a queue, so a request that pauses there takes a lock instead. */
+bool gf_row_may_pass_blocked(const struct gf_worker *worker, const uint16_t *partitions,
+                             uint32_t count);
+
 /* gf_row_add - queues a request that has its keys and words. It never runs within this call. */
 void gf_row_add(struct gf_worker *worker, struct gf_request *request,
                 const struct gf_row_origin *origin);

@@ -1,5 +1,7 @@
 /* EXEC, strict pipelines and keyspace events as rows, on three cores that are turned by hand. */
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "support/node_fixture.h"
 
@@ -168,6 +170,36 @@ Test(rows, a_blocked_client_is_not_served_within_an_exec)
         "+OK\r\n" QUEUED QUEUED QUEUED QUEUED "*4\r\n:1\r\n:1\r\n:2\r\n$1\r\na\r\n");
     cr_assert_eq(lock_rounds(), 0);
     ask(2, "EXISTS @1\n", ":0\r\n");
+}
+
+Test(rows, a_blocked_client_is_served_between_the_commands_behind_a_long_one)
+{
+    node_client_play(&clients[2], "BLPOP @1 0\n");
+    node_turn_all(&three, 4);
+    long_value_make();
+    node_client_play(&clients[1], "BITCOUNT @1\n");
+    node_client_play(&clients[0], "DEL @1\nRPUSH @1 a\nLLEN @1\n");
+    node_turn_all(&three, 2);
+    cr_assert(gf_slices_anywhere(node_worker(&three, 1)));
+    node_client_expect(&clients[0], ":1\r\n:1\r\n:0\r\n");
+}
+
+/* PERSIST runs at the time when it came, so the key has not expired. */
+Test(rows, keys_are_not_listed_while_a_write_is_queued)
+{
+    char listing[64];
+
+    long_value_make();
+    ask(0, "PEXPIRE @1 5000\n", ":1\r\n");
+    node_client_play(&clients[1], "BITCOUNT @1\n");
+    node_client_play(&clients[0], "PERSIST @1\n");
+    node_turn_all(&three, 2);
+    cr_assert(gf_slices_anywhere(node_worker(&three, 1)));
+    gf_clock_raise(gf_core_node_clock(&three.server.cores[0]), three.server.cores[0].now_ns,
+                   three.server.cores[0].wall_us + 10000000);
+    (void)snprintf(listing, sizeof(listing), "*1\r\n$%zu\r\n%s\r\n", strlen(keys[1]), keys[1]);
+    ask(2, "KEYS *\n", listing);
+    node_client_expect(&clients[0], ":1\r\n");
 }
 
 /* The teardown finds whatever is left behind. */
