@@ -320,6 +320,7 @@ gf_library(shards
   execution/scripts/call_reply.c
   execution/scripts/changes.c
   execution/scripts/cold_keys.c
+  execution/scripts/command_job.c
   execution/scripts/compound.c
   execution/scripts/eval.c
   execution/scripts/eval_command.c
@@ -329,8 +330,9 @@ gf_library(shards
   execution/scripts/hold_keys.c
   execution/scripts/hold_cycle.c
   execution/scripts/hold_wait.c
-  execution/scripts/hot_job.c
+  execution/scripts/hold_whole.c
   execution/scripts/job.c
+  execution/scripts/job_queue.c
   execution/scripts/kill_command.c
   execution/scripts/late_keys.c
   execution/scripts/sort_job.c
@@ -379,15 +381,9 @@ gf_library(shards
   execution/requests/fanout_command.c
   execution/requests/handover.c
   execution/requests/hints_mode.c
-  execution/requests/hot_keys.c
   execution/requests/latch.c
   execution/requests/loan.c
   execution/requests/merge.c
-  execution/requests/multi.c
-  execution/requests/multi_commit.c
-  execution/requests/multi_part.c
-  execution/requests/multi_route.c
-  execution/requests/multi_start.c
   execution/requests/order.c
   execution/requests/partition_task.c
   execution/requests/pipeline.c

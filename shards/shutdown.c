@@ -94,7 +94,7 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
 {
     return gf_list_empty(&worker->conns) && gf_gate_is_quiet(worker) &&
            gf_searches_are_quiet(worker) && worker->requests_live == 0 &&
-           worker->multis_live == 0 && worker->partition_tasks_live == 0 &&
+           gf_list_empty(&worker->scripts->batches) && worker->partition_tasks_live == 0 &&
            worker->reattaches_live == 0 && worker->waiting.alive == 0 &&
            worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
            gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&

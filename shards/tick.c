@@ -91,7 +91,6 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_disk_room_tick,
     gf_partial_tick,
     gf_access_tick,
-    gf_tracking_settle,
     gf_catalog_tick,
     gf_indexes_tick,
     gf_stats_sample,

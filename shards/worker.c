@@ -31,7 +31,7 @@
 #include "shards/execution/pubsub/tracking.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/handover.h"
-#include "shards/execution/requests/multi.h"
+#include "shards/execution/requests/loan.h"
 #include "shards/execution/requests/order.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/receive.h"
@@ -72,10 +72,9 @@ static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,
     .publish = gf_publish_dispatch,
     .subscriptions_count = gf_pubsub_total,
-    .broadcast = gf_tracking_broadcast,
     .script = gf_scripts_dispatch,
-    .script_exec = gf_scripts_exec,
-    .take_hot = gf_scripts_take_hot,
+    .start_exec = gf_scripts_start_exec,
+    .start_command = gf_scripts_start_command,
     .script_is_missing = gf_scripts_is_missing,
     .why_no_search = gf_search_why_no_exec,
     .awaits_index = gf_backlog_delays,
@@ -352,7 +351,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_listeners_init(worker, gf_handover_spread);
     worker->listeners.open_http = gf_http_client_open;
     worker->request_hooks = &request_hooks;
-    worker->txn_hooks = &gf_multi_txn_hooks;
+    worker->txn_hooks = &gf_loan_txn_hooks;
     worker->library_hooks = &library_hooks;
     worker->catalog = gf_catalog_create(worker);
     gf_monitors_init(worker);

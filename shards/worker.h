@@ -46,7 +46,6 @@
 #include "shards/execution/requests/balance.h"
 #include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/hooks.h"
-#include "shards/execution/requests/hot_keys.h"
 #include "shards/execution/requests/latch.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/request.h"
@@ -166,7 +165,7 @@ struct gf_worker {
     struct gf_replay replay;            /* the log on its way back, at the start            */
     uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (detached.h)      */
     uint32_t reattaches_live;           /* under way from here (detached.h)                     */
-    uint32_t multis_live;               /* over several cores, begun here (hot_keys.h)      */
+    uint32_t plain_jobs_live;           /* commands and EXECs that lock (scripts/job.h)      */
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */
@@ -176,7 +175,6 @@ struct gf_worker {
     struct gf_batching *batching; /* NULL: commands travel as requests; owned */
     struct gf_latch_core latch;
     struct gf_stamps stamps; /* when keys have changed, for reads without locks */
-    struct gf_hot_keys hot_keys;
     struct gf_users users;
     struct gf_denials denials;
     struct gf_tap_notes *tap_notes; /* changes that replicas lack; a list; owned */

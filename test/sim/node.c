@@ -170,13 +170,7 @@ bool sim_node_is_paused(const struct sim_node *node)
 
 bool sim_node_is_slicing(const struct sim_node *node)
 {
-    if (!sim_node_is_serving(node))
-        return false;
-    for (uint16_t core = 0; core < node->server.cores_count; core++) {
-        if (!gf_list_empty(&node->server.workers[core].slicing.waiting))
-            return true;
-    }
-    return false;
+    return sim_node_is_serving(node) && gf_slices_anywhere(node->server.workers);
 }
 
 bool sim_node_is_sending(const struct sim_node *node)

@@ -350,7 +350,7 @@ static void archive_shared(struct gf_exec *x)
  * GF_WRITE, so the command locks like a write, and logs nothing. */
 static void archive_cut(struct gf_exec *x)
 {
-    const struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
     struct gf_chain part = {0};
 
     if (!has_log(x, worker))

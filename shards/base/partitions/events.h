@@ -5,7 +5,7 @@
  *   FLUSHDB, FLUSHALL, SWAPDB ---- gf_events_cleared, _swapped --> every sink that has the callback
  *
  * A sink is called during the change, on the core that makes it. That core owns the key's
- * partition, or has borrowed it for a command over several cores (multi.h). So a sink must keep its
+ * partition, or has borrowed it for a command over several cores. So a sink must keep its
  * state about single keys in the partition, not in the worker. Such a sink names in `wanted_lent`
  * the events that it needs from borrowed partitions.
  *

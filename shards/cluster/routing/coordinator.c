@@ -586,7 +586,7 @@ static enum gf_txn_verdict queue_run(struct gf_coordinator *c, struct gf_job *jo
     enum gf_txn_verdict verdict = job->run(c->batch, job);
 
     GF_ASSERT(!c->own);
-    if (job->is_halted && c->has_written && c->failure == GF_TXN_GO) {
+    if (job->transaction->is_halted && c->has_written && c->failure == GF_TXN_GO) {
         gf_coordinator_release(c);
         gf_logged_drop_messages(&c->batch->hold, true);
         c->has_written = false;

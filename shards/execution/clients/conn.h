@@ -39,7 +39,6 @@
 #include "shards/storage/log/durable.h"
 
 struct gf_core;
-struct gf_multi;
 struct gf_transaction;
 struct gf_subscriber;
 struct gf_tracking;
@@ -114,7 +113,6 @@ struct gf_conn {
     uint32_t requests_max;              /* then reading stops; client_memory.h may lower it */
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */
-    struct gf_multi *gathered;          /* commands that go together; only while it is dispatched */
     struct gf_waiter *waiter;           /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                       /* it waits for its keys                                 */
     struct gf_op *executing;            /* of an EXEC that gf_conn_release resumes; or NULL */
@@ -123,9 +121,9 @@ struct gf_conn {
     bool has_hopped;                    /* one of its commands has needed another core */
     uint16_t away_core;                 /* the other core its commands keep going to ...        */
     uint16_t away_count;                /* ... this many times in a row                         */
-    uint16_t jobs_core;                 /* that runs its scripts (scripts/job.h) ... */
+    uint16_t jobs_core;                 /* that runs its jobs (scripts/job.h) ... */
     uint32_t jobs_count;                /* ... so many of which are under way */
-    struct gf_job *last_job;            /* of that core: the latest that has not run; or NULL */
+    struct gf_job *last_job; /* of that core: the latest that has its turn to come; or NULL */
     struct gf_recv_op recv;
     struct gf_send_op send;
     struct gf_bytes parts[GF_CONN_SEND_PARTS];

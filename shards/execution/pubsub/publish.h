@@ -94,7 +94,6 @@ struct gf_publication {
     uint64_t receivers;
     uint64_t writer;                  /* CLIENT ID of the writer; REDIRECT: of the caching client */
     uint64_t target;                  /* REDIRECT: CLIENT ID                                   */
-    struct gf_tracking_flush tells;   /* FLUSH: of which command                           */
     struct gf_request *request;       /* PUBLISH's, which holds the words; NULL: nobody waits  */
     struct gf_publish_fanout *queued; /* instead of `request`, within a transaction          */
     struct gf_op *awaiting;           /* of gf_publish_await; or NULL */

@@ -63,7 +63,7 @@ static void invalidate(struct gf_worker *worker, struct gf_partition *partition,
     tracked_free(partition, tracked);
 }
 
-static void broadcast(struct gf_worker *worker, const struct gf_event *event, bool is_committed)
+static void broadcast(struct gf_worker *worker, const struct gf_event *event)
 {
     struct gf_bytes key = event->key;
     struct gf_publication *publication =
@@ -76,38 +76,7 @@ static void broadcast(struct gf_worker *worker, const struct gf_event *event, bo
     publication->channel = (struct gf_bytes){.data = publication->bytes, .size = key.size};
     gf_barrier_note(worker, publication, event->client);
     publication->db = event->db;
-    if (is_committed)
-        gf_publication_send(worker, publication);
-    else
-        gf_publication_start(worker, publication);
-}
-
-/* In gf_readers.changed, it stands before the bytes of each key. */
-struct changed_key {
-    uint32_t db;
-    uint32_t size;
-};
-
-static void changed_add(struct gf_buf *changed, const struct gf_event *event)
-{
-    struct changed_key head = {.db = event->db, .size = (uint32_t)event->key.size};
-
-    gf_buf_add(changed, (struct gf_bytes){.data = (const char *)&head, .size = sizeof(head)});
-    gf_buf_add(changed, event->key);
-}
-
-void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer)
-{
-    struct gf_event event = {.client = writer};
-    struct changed_key head;
-
-    for (size_t at = 0; at < changed->size; at += sizeof(head) + head.size) {
-        memcpy(&head, changed->data + at, sizeof(head));
-        event.db = head.db;
-        event.key = (struct gf_bytes){.data = changed->data + at + sizeof(head), .size = head.size};
-        broadcast(worker, &event, true);
-    }
-    gf_buf_deinit(changed);
+    gf_publication_start(worker, publication);
 }
 
 static bool any_core_has(const struct gf_worker *worker, bool bcast)
@@ -137,12 +106,8 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
             invalidate(worker, partition, gf_container(found, struct gf_tracked, node),
                        event->client);
     }
-    if (!any_core_has(worker, true))
-        return;
-    if (worker->readers.changed && event->x) /* an expiry is not the writer's doing */
-        changed_add(worker->readers.changed, event);
-    else
-        broadcast(worker, event, false);
+    if (any_core_has(worker, true))
+        broadcast(worker, event);
 }
 
 /* The first key from `*bucket` on, wrapping round; the table is not empty. A caller that removes
@@ -179,7 +144,6 @@ static void tracking_cleared(struct gf_event_sink *sink, struct gf_partition *pa
     if (!publication)
         return;
     gf_barrier_note(worker, publication, worker->events.client);
-    publication->tells = worker->readers.flush;
     gf_publication_start(worker, publication);
 }
 

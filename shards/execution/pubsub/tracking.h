@@ -12,8 +12,7 @@
  *
  * Broadcasting mode. Nothing is remembered: every change goes to the cores that have such clients,
  * and is compared with their prefixes there. Keys that arrive together go out as one push per
- * prefix. The parts of a split command (multi.h) bring their changed keys to its home core, which
- * sends them together.
+ * prefix. A command over several cores runs on one of them, so its keys arrive together.
  *
  * Redirection. The invalidation goes to another connection, which must be a subscriber if it speaks
  * RESP2.
@@ -21,8 +20,7 @@
  * Bounded: at every tick, a core that has more than its share of tracking-table-max-keys
  * invalidates some keys.
  *
- * A flush is announced with one null. Each core reports the flush after the answers that it has
- * sent, and the null goes out when all cores have reported.
+ * A flush is announced with one null.
  *
  * A connection that tracks, or is the target of a redirection, stays on its core.
  */
@@ -51,13 +49,6 @@ struct gf_redirect_target {
 #define GF_REDIRECT_TO_NODE UINT16_MAX /* as `redirect_core`: the target is on another node */
 
 #define GF_TRACKING_BATCH 1024u /* keys in one push, at most */
-#define GF_TRACKING_FLUSHES 8   /* that a core waits for; of more, each core is passed on */
-
-/* A flush that some cores have reported, but not all. */
-struct gf_tracking_flushing {
-    struct gf_tracking_flush flush; /* cores: that have not told yet; 0: this is free */
-    bool old;                       /* since before the last tick                     */
-};
 
 struct gf_trackings {
     struct gf_event_sink sink;
@@ -70,7 +61,6 @@ struct gf_trackings {
     struct gf_list detained; /* gf_publish_leg.link: barriers that wait for some of them */
     uint64_t prefixes_count; /* of them all                            */
     uint64_t flush_seed;     /* of the command whose flush was told    */
-    struct gf_tracking_flushing flushing[GF_TRACKING_FLUSHES];
     /* In a spread cluster: sends an invalidation to the node of the client's target. */
     void (*to_node)(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count);
 };
@@ -107,17 +97,10 @@ void gf_tracking_break(struct gf_conn *conn);
 uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publication *publication);
 void gf_tracking_lost(struct gf_worker *worker, const struct gf_publication *publication);
 
-/* gf_tracking_broadcast - send the keys that a part has collected in `changed`, and free that. */
-void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
-
 /* gf_tracking_deliver_batch - up to GF_TRACKING_BATCH publications of kind BCAST, for connections
  * of this core. Reorders `batch`. */
 void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
                                uint32_t count);
-
-/* gf_tracking_settle - at every tick: stop waiting for overdue reports of a flush. A core sends
- * none if no client was tracking when it flushed. */
-void gf_tracking_settle(struct gf_worker *worker);
 
 /* gf_tracking_tick - keep the tables within their limit. */
 void gf_tracking_tick(struct gf_worker *worker);

@@ -212,66 +212,6 @@ void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publica
         tell_prefixes(gf_container(link, struct gf_tracking, link), batch, count);
 }
 
-/* ---- flushes ------------------------------------------------------------------------------- */
-
-/* The place of a command's flush; a free one when none has told of it before; or NULL. */
-static struct gf_tracking_flushing *flushing_find(struct gf_trackings *trackings, uint64_t command)
-{
-    struct gf_tracking_flushing *free_one = NULL;
-
-    for (uint32_t i = 0; i < GF_TRACKING_FLUSHES; i++) {
-        struct gf_tracking_flushing *it = &trackings->flushing[i];
-
-        if (it->flush.cores > 0 && it->flush.command == command)
-            return it;
-        if (it->flush.cores == 0)
-            free_one = it;
-    }
-    return free_one;
-}
-
-static bool nobody_tracks(const struct gf_worker *worker)
-{
-    return atomic_load_explicit(&worker->audience.trackers, memory_order_relaxed) == 0;
-}
-
-/* One core more tells of a flush. Was it the last? */
-static bool flush_is_told(struct gf_worker *worker, const struct gf_publication *publication)
-{
-    struct gf_tracking_flushing *it;
-
-    if (publication->tells.command == 0)
-        return true;
-    if (nobody_tracks(worker))
-        return false;
-    it = flushing_find(worker->tracking, publication->tells.command);
-    if (!it)
-        return true;
-    if (it->flush.cores == 0)
-        *it = (struct gf_tracking_flushing){.flush = publication->tells};
-    return --it->flush.cores == 0;
-}
-
-/* Nobody tracks here any more: who tracks later has nothing from before. */
-static void flushings_forget(struct gf_trackings *trackings)
-{
-    for (uint32_t i = 0; i < GF_TRACKING_FLUSHES; i++)
-        trackings->flushing[i].flush.cores = 0;
-}
-
-void gf_tracking_settle(struct gf_worker *worker)
-{
-    for (uint32_t i = 0; i < GF_TRACKING_FLUSHES; i++) {
-        struct gf_tracking_flushing *it = &worker->tracking->flushing[i];
-
-        if (it->flush.cores > 0 && it->old) {
-            it->flush.cores = 0;
-            (void)deliver_flush(worker);
-        }
-        it->old = true;
-    }
-}
-
 /* ---- messages ------------------------------------------------------------------------------ */
 
 uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publication *publication)
@@ -289,7 +229,7 @@ uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publicati
         return conn != NULL;
     }
     if (publication->kind == GF_PUBLICATION_FLUSH)
-        return flush_is_told(worker, publication) ? deliver_flush(worker) : 0;
+        return deliver_flush(worker);
     GF_ASSERT(publication->kind == GF_PUBLICATION_INVALIDATE);
     for (size_t at = 0; at < publication->message.size; at += sizeof(uint64_t)) {
         struct gf_tracking *tracking;
@@ -400,8 +340,6 @@ void gf_tracking_off(struct gf_conn *conn)
     gf_list_remove(&tracking->link);
     count_add(&worker->audience.trackers, -1);
     count_add(&worker->audience.bcast_trackers, -(int)tracking->bcast);
-    if (nobody_tracks(worker))
-        flushings_forget(worker->tracking);
     prefixes_free(worker, tracking);
     gf_free(GF_MEMORY_OTHER, tracking);
     conn->tracking = NULL;

@@ -2,7 +2,6 @@
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/merge.h"
-#include "shards/execution/requests/multi_state.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/worker.h"
 
@@ -170,28 +169,20 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
     gf_request_home(worker, request);
 }
 
-/* Returns the transaction that the read has joined; a new one if `multi` is NULL. */
-static __attribute__((noinline)) struct gf_multi *
-retry(const struct split *split, struct gf_request *place, struct gf_multi *multi)
+/* As a job, which locks its keys. */
+static __attribute__((noinline)) void retry(const struct split *split, struct gf_request *place)
 {
     struct gf_worker *worker = place->conn->worker;
     struct gf_request *request = request_make(split, place);
-    bool has_run[GF_CORES_MAX] = {false};
     struct gf_plan plan;
 
+    for (uint32_t i = 0; i < split->parts_count; i++)
+        request->is_counted |= split->outcomes[i] != GF_BATCH_DISTURBED;
+    split_drop(worker, split, place);
     gf_plan_init(&plan, worker, request->command);
     (void)gf_plan_keys(&plan, request->words, request->words_count);
-    if (multi)
-        gf_multi_join(worker, multi, request, &plan);
-    else
-        multi = gf_multi_create(worker, request, &plan);
+    worker->request_hooks->start_command(request, &plan);
     gf_plan_deinit(&plan);
-    for (uint32_t i = 0; i < split->parts_count; i++)
-        has_run[split->parts[i].core] = split->outcomes[i] != GF_BATCH_DISTURBED;
-    for (uint32_t i = 0; i < multi->last->parts_count; i++)
-        multi->last->parts[i].has_run = has_run[multi->last->parts[i].core];
-    split_drop(worker, split, place);
-    return multi;
 }
 
 static void split_answer(struct gf_worker *worker, struct split *split, struct gf_request *place)
@@ -230,20 +221,21 @@ void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *se
     const union gf_batch_slot *slots = (const void *)set->slots.data;
     const union gf_batch_slot *slot = slots + span->first;
     struct gf_conn *conn = span->place->conn;
-    struct gf_multi *multi = NULL;
+    bool has_retried = false;
     struct split split;
 
     for (; slot < slots + span->end; slot += gf_batch_slots_count(slot)) {
         split_init(&split, set, slot);
+        has_retried |= split.is_disturbed;
         if (!conn)
             split_drop(worker, &split, span->place);
-        else if (multi || split.is_disturbed)
-            multi = retry(&split, span->place, multi);
+        else if (has_retried)
+            retry(&split, span->place);
         else
             split_answer(worker, &split, span->place);
     }
-    if (multi)
-        gf_multi_go(worker, multi);
-    else if (conn)
+    if (conn)
         gf_conn_release(conn);
+    if (conn && has_retried) /* other requests than jobs may be under way before them */
+        gf_conn_drain(conn);
 }

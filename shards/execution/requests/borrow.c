@@ -202,7 +202,7 @@ bool gf_borrow_may_wait(struct gf_conn *conn)
     now_ns = gf_core_clock_ns(worker->core);
     if (conn->borrow_since_ns == 0)
         conn->borrow_since_ns = now_ns;
-    if (worker->multis_live > 0 || borrowing->awake_since_ns == 0)
+    if (worker->plain_jobs_live > 0 || borrowing->awake_since_ns == 0)
         borrowing->awake_since_ns = now_ns;
     if (now_ns - borrowing->awake_since_ns < AWAKE_NS && now_ns - conn->borrow_since_ns < DRAIN_NS)
         return true;

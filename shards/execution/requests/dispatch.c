@@ -24,7 +24,6 @@
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/handover.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/order.h"
 #include "shards/execution/requests/prefetch.h"
 #include "shards/execution/requests/request.h"
@@ -253,8 +252,6 @@ static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahe
 /* No further command follows for now. */
 static inline void depart(struct gf_conn *conn)
 {
-    if (GF_UNLIKELY(conn->gathered != NULL))
-        gf_multi_depart(conn);
     if (conn->worker->batching)
         gf_batching_close(conn);
     if (GF_UNLIKELY(conn->order.waves != NULL))
@@ -278,7 +275,6 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
         return 0;
     for (i = 0; i < count; i++) {
         struct gf_ahead *ahead = &worker->ahead[i];
-        const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
         uint32_t ran;
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
@@ -288,12 +284,6 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
 
             if (conn->batched_count > 0)
                 return i + gf_batching_add(conn, ahead, count - i);
-            if (conn->gathered) {
-                if (gf_multi_gather(conn, ahead, words))
-                    continue;
-                gf_multi_depart(conn);
-                break;
-            }
             if (conn->requests_count >= conn->requests_max) {
                 conn->full = true;
                 gf_conn_hold(conn);

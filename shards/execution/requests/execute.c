@@ -148,7 +148,8 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
         gf_slice_begin_run(worker, run, x);
         run->command->run(x);
         run->duration_ns = gf_slice_duration_ns(worker, run->slice) - before_ns;
-        gf_timing_book(worker, run->command, run->duration_ns);
+        if (!x->postponed)
+            gf_timing_book(worker, run->command, run->duration_ns);
         return;
     }
     if (run->is_untimed) {

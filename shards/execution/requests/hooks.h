@@ -11,7 +11,6 @@
 #include "shards/execution/requests/admission.h"
 
 struct gf_ahead;
-struct gf_buf;
 struct gf_bytes;
 struct gf_command;
 struct gf_conn;
@@ -28,15 +27,12 @@ struct gf_request_hooks {
                     const struct gf_bytes *words);
     /* How many subscriptions of all kinds the connection has. */
     uint32_t (*subscriptions_count)(const struct gf_conn *conn);
-    /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
-    void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
     /* Starts a script, compound command or flush outside a transaction. false: try it later. */
     bool (*script)(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
-    /* Starts an EXEC that has a script among its commands, or needs a script's way of pausing. */
-    void (*script_exec)(struct gf_request *request);
-    /* Starts a command or EXEC that has met a hot key (hot_keys.h). */
-    void (*take_hot)(struct gf_request *request, struct gf_plan *plan);
+    /* Start a job: see gf_scripts_start_exec and gf_scripts_start_command. */
+    void (*start_exec)(struct gf_request *request);
+    void (*start_command)(struct gf_request *request, struct gf_plan *plan);
     /* Whether an EXEC with scripts would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);
     /* The error for an EXEC whose queries would wait for its own locks; or NULL. */

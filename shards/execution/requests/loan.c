@@ -25,3 +25,14 @@ void gf_loan_end(struct gf_worker *worker, const uint16_t *partitions, uint32_t 
         gf_waiters_returned(worker, worker->partitions[partitions[i]]);
     }
 }
+
+static void waiters_serve(struct gf_worker *worker)
+{
+    gf_waiters_after(worker);
+}
+
+const struct gf_txn_hooks gf_loan_txn_hooks = {
+    .lend = gf_loan_begin,
+    .take_back = gf_loan_end,
+    .stepped = waiters_serve,
+};

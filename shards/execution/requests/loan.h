@@ -8,7 +8,12 @@
 
 #include <stdint.h>
 
+#include "shards/execution/txn/participant.h"
+
 struct gf_worker;
+
+/* What a participant does with loans and blocked clients. */
+extern const struct gf_txn_hooks gf_loan_txn_hooks;
 
 /* gf_loan_begin - only core `borrower` may use the partitions from now on. */
 void gf_loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,

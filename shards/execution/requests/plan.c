@@ -8,8 +8,6 @@
 #include "modules/arguments/scan.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
-#include "shards/execution/requests/multi.h"
-#include "shards/execution/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -43,7 +41,7 @@ void gf_plan_deinit(struct gf_plan *plan)
         gf_free(GF_MEMORY_OTHER, plan->hashes);
 }
 
-void gf_plan_reserve(struct gf_plan *plan, uint32_t count)
+static void plan_reserve(struct gf_plan *plan, uint32_t count)
 {
     if (count <= GF_PLAN_KEYS_INSIDE)
         return;
@@ -61,15 +59,9 @@ static void plan_add(struct gf_plan *plan, uint32_t partition)
     plan->core = core;
 }
 
-void gf_plan_add_once(struct gf_plan *plan, uint16_t partition, uint8_t *seen)
-{
-    if (gf_partition_is_new(seen, partition))
-        plan_add(plan, partition);
-}
-
 void gf_plan_reserve_keys(struct gf_plan *plan, uint32_t count)
 {
-    gf_plan_reserve(plan, count);
+    plan_reserve(plan, count);
     plan->hashed = true;
     if (count > GF_PLAN_KEYS_INSIDE)
         plan->hashes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*plan->hashes));
@@ -126,7 +118,7 @@ static void plan_more(struct gf_plan *plan, const struct gf_bytes *words)
     const struct gf_server *server = plan->worker->server;
     struct gf_bytes first = words[plan->command->key_first];
 
-    gf_plan_reserve(plan, server->router.partitions_count);
+    plan_reserve(plan, server->router.partitions_count);
     for (uint32_t p = 0; p < server->router.partitions_count; p++)
         plan_add(plan, p);
     plan->first_partition = (uint16_t)gf_router_partition(&server->router, first);
@@ -139,7 +131,7 @@ bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t c
     const struct gf_command *command = plan->command;
 
     if (command->flags & GF_ALL_KEYS) {
-        gf_plan_reserve(plan, server->router.partitions_count);
+        plan_reserve(plan, server->router.partitions_count);
         if (plan->one_core && (command->flags & GF_READ)) {
             plan_owned(plan);
         } else {
@@ -163,7 +155,7 @@ bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t c
         return true;
     }
     plan->words = words;
-    gf_plan_reserve(plan, count);
+    plan_reserve(plan, count);
     plan->keys_count = gf_command_keys(command, words, count, plan->key_words, count);
     if (plan->keys_count == 0)
         return false;
@@ -193,7 +185,7 @@ const uint64_t *gf_plan_hashes(struct gf_plan *plan)
     return plan->hashes;
 }
 
-bool gf_plan_needs_multi(const struct gf_plan *plan, uint32_t flags)
+bool gf_plan_spans(const struct gf_plan *plan, uint32_t flags)
 {
     if (!gf_record_is_replicated(&plan->worker->record) || !(flags & GF_WRITE))
         return plan->cores_count > 1;
@@ -217,121 +209,4 @@ bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks)
     };
 
     return gf_locks_would(locks, &claim);
-}
-
-/* Numbers the cores that take part, ascending; returns part index by core. */
-static void parts_number(const struct gf_plan *plan, struct gf_part *parts, uint16_t *ret_index)
-{
-    uint16_t next = 0;
-
-    for (uint32_t core = 0; next < plan->cores_count; core++) {
-        if (!plan->cores[core])
-            continue;
-        parts[next].core = (uint16_t)core;
-        ret_index[core] = next++;
-    }
-}
-
-/* Each part's partitions, once each; they lie one part behind the other in `room`. */
-static void parts_take_partitions(const struct gf_plan *plan, struct gf_part *parts,
-                                  const uint16_t *index, uint16_t *room)
-{
-    const uint16_t *owners = plan->worker->server->router.owners;
-    uint8_t seen[GF_PARTITIONS_MAX / 8] = {0};
-
-    for (uint32_t i = 0; i < plan->partitions_count; i++)
-        parts[index[owners[plan->partitions[i]]]].partitions_count++;
-    for (uint32_t i = 0; i < plan->cores_count; i++) {
-        parts[i].partitions = room;
-        room += parts[i].partitions_count;
-        parts[i].partitions_count = 0;
-    }
-    for (uint32_t i = 0; i < plan->partitions_count; i++) {
-        uint16_t partition = plan->partitions[i];
-        struct gf_part *part = &parts[index[owners[partition]]];
-
-        if (gf_partition_is_new(seen, partition))
-            part->partitions[part->partitions_count++] = partition;
-    }
-}
-
-/* Each part's keys, in their order: where they are, and their hashes. */
-static void parts_take_keys(struct gf_plan *plan, struct gf_part *parts, const uint32_t *key_parts,
-                            uint64_t *hashes, uint16_t *room)
-{
-    const uint64_t *all = gf_plan_hashes(plan);
-
-    for (uint32_t i = 0; i < plan->keys_count; i++)
-        parts[key_parts[i]].keys_count++;
-    for (uint32_t i = 0; i < plan->cores_count; i++) {
-        parts[i].key_hashes = hashes;
-        parts[i].key_partitions = room;
-        hashes += parts[i].keys_count;
-        room += parts[i].keys_count;
-        parts[i].keys_count = 0;
-    }
-    for (uint32_t i = 0; i < plan->keys_count; i++) {
-        struct gf_part *part = &parts[key_parts[i]];
-
-        part->key_hashes[part->keys_count] = all[i];
-        part->key_partitions[part->keys_count++] = plan->partitions[i];
-    }
-}
-
-/* Each part's words: the command's name, and key_step words for each of its keys. */
-static void parts_take_words(const struct gf_plan *plan, const struct gf_request *request,
-                             struct gf_part *parts, const uint32_t *key_parts,
-                             struct gf_bytes *room)
-{
-    uint32_t step = (uint32_t)plan->command->key_step;
-
-    for (uint32_t i = 0; i < plan->keys_count; i++)
-        parts[key_parts[i]].words_count += step;
-    for (uint32_t i = 0; i < plan->cores_count; i++) {
-        parts[i].words = room;
-        room += parts[i].words_count + 1;
-        parts[i].words[0] = request->words[0];
-        parts[i].words_count = 1;
-    }
-    for (uint32_t i = 0; i < plan->keys_count; i++) {
-        struct gf_part *part = &parts[key_parts[i]];
-
-        for (uint32_t k = 0; k < step; k++)
-            part->words[part->words_count++] = request->words[plan->key_words[i] + k];
-    }
-}
-
-void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request, struct gf_part *parts,
-                    uint32_t **ret_key_parts)
-{
-    bool split = plan->command->merge != GF_MERGE_NONE && plan->keys_count > 0;
-    uint32_t words_count =
-        split ? plan->keys_count * (uint32_t)plan->command->key_step + plan->cores_count : 0;
-    size_t keys_size = plan->keys_count * (sizeof(uint64_t) + sizeof(uint32_t) + sizeof(uint16_t));
-    struct gf_bytes *words =
-        gf_alloc(GF_MEMORY_OTHER, words_count * sizeof(struct gf_bytes) + keys_size +
-                                      plan->partitions_count * sizeof(uint16_t));
-    uint64_t *hashes = (uint64_t *)(void *)(words + words_count);
-    uint32_t *key_parts = (uint32_t *)(void *)(hashes + plan->keys_count);
-    uint16_t *key_partitions = (uint16_t *)(void *)(key_parts + plan->keys_count);
-    uint16_t *partitions = key_partitions + plan->keys_count;
-    const uint16_t *owners = plan->worker->server->router.owners;
-    uint16_t index[GF_CORES_MAX];
-
-    parts_number(plan, parts, index);
-    for (uint32_t i = 0; i < plan->keys_count; i++)
-        key_parts[i] = index[owners[plan->partitions[i]]];
-    parts_take_partitions(plan, parts, index, partitions);
-    if (plan->keys_count > 0)
-        parts_take_keys(plan, parts, key_parts, hashes, key_partitions);
-    if (split) {
-        parts_take_words(plan, request, parts, key_parts, words);
-    } else {
-        for (uint32_t i = 0; i < plan->cores_count; i++) {
-            parts[i].words = request->words;
-            parts[i].words_count = request->words_count;
-        }
-    }
-    *ret_key_parts = key_parts;
-    return words;
 }

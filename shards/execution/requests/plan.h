@@ -11,8 +11,6 @@
 #include "modules/module.h"
 #include "shards/base/partitions/lock.h"
 
-struct gf_part;
-struct gf_request;
 struct gf_worker;
 
 #define GF_PLAN_KEYS_INSIDE 64 /* keys without an allocation */
@@ -50,12 +48,7 @@ bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t c
 /* gf_plan_only_key - in its place, for a command with one key. */
 void gf_plan_only_key(struct gf_plan *plan, uint16_t partition, uint64_t hash);
 
-/* gf_plan_reserve - room for `count` partitions, before the first is added.
- * gf_plan_add_once - one partition more, unless its bit is set in `seen` (of GF_PARTITIONS_MAX). */
-void gf_plan_reserve(struct gf_plan *plan, uint32_t count);
-void gf_plan_add_once(struct gf_plan *plan, uint16_t partition, uint8_t *seen);
-
-/* gf_plan_reserve_keys - the same for keys that are not words of a request.
+/* gf_plan_reserve_keys - room for keys that are not words of a request.
  * gf_plan_add_key - one key more; named twice is fine. */
 void gf_plan_reserve_keys(struct gf_plan *plan, uint32_t count);
 void gf_plan_add_key(struct gf_plan *plan, uint16_t partition, uint64_t hash);
@@ -64,19 +57,9 @@ void gf_plan_add_key(struct gf_plan *plan, uint16_t partition, uint64_t hash);
  * partitions. */
 const uint64_t *gf_plan_hashes(struct gf_plan *plan);
 
-/* gf_plan_needs_multi - the command takes the way of multi.h: it uses several cores, or it needs a
- * joint commit all the same. `flags`: of its row, or of all commands of a transaction. */
-bool gf_plan_needs_multi(const struct gf_plan *plan, uint32_t flags);
+/* gf_plan_spans - it uses several cores, or writes to several replicated logs.
+ * `flags`: of its row, or of all commands of a transaction. */
+bool gf_plan_spans(const struct gf_plan *plan, uint32_t flags);
 
 /* gf_plan_is_free - on the only core: nothing of it is locked or waited for. */
 bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks);
-
-/* gf_plan_parts - one part per core, ascending: core, partitions, keys, words (views into
- * request's).
- *
- * parts          cores_count zeroed ones
- * ret_key_parts  part of the i-th key; in the block, too
- * Returns        the block they live in, gf_alloc'd (OTHER); the caller owns it
- */
-void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request, struct gf_part *parts,
-                    uint32_t **ret_key_parts);

@@ -15,7 +15,6 @@
 #include "shards/base/partitions/name_table.h"
 #include "shards/base/partitions/prefix_set.h"
 
-struct gf_buf;
 struct gf_command;
 struct gf_conn;
 struct gf_event_sink;
@@ -57,18 +56,9 @@ struct gf_tracking {
     struct gf_prefix_set prefixes; /* the others */
 };
 
-/* Identifies a flush over several cores, so that clients are told of it once. */
-struct gf_tracking_flush {
-    uint64_t command; /* of all cores; 0 = it runs on one */
-    uint32_t cores;
-};
-
 /* What the commands of one core share with the half that sends invalidations. */
 struct gf_readers {
-    struct gf_event_sink *sink;     /* of that half; borrowed */
-    uint64_t numbers;               /* given to commands over several cores */
-    struct gf_tracking_flush flush; /* of the part that runs now */
-    struct gf_buf *changed;         /* ... gets the keys to broadcast; or NULL */
+    struct gf_event_sink *sink; /* of that half; borrowed */
 };
 
 /* gf_readers_wait - the connection has a barrier, which further writes would keep from ending. So

@@ -12,7 +12,6 @@
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/execute.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/request_fetch.h"
 #include "shards/execution/requests/row_queue.h"
@@ -34,7 +33,6 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
     ret_run->partition = request->partition;
     ret_run->key_hash = request->key_hash;
     ret_run->part = trip && trip->begun; /* counted at its first stop */
-    ret_run->staged = request->multi ? gf_multi_staged(request->multi) : NULL;
     ret_run->trip = trip;
     if (GF_UNLIKELY(request->row != NULL)) {
         ret_run->now_ms = request->row->now_ms;
@@ -57,10 +55,9 @@ static bool request_hold(struct gf_worker *worker, struct gf_request *request,
                          void (*granted)(struct gf_claim *claim))
 {
     request->state = GF_REQUEST_ARRIVED;
-    if (request->holds || request->multi)
+    if (request->holds)
         return true;
-    if (request->hashes && !request->errand && !request->waiter &&
-        gf_latch_lets_rows_queue(worker) &&
+    if (request->hashes && !request->waiter && gf_latch_lets_rows_queue(worker) &&
         !gf_row_may_pass_blocked(worker, request->partitions, request->partitions_count)) {
         gf_row_begin(worker, request);
         return true;
@@ -70,7 +67,6 @@ static bool request_hold(struct gf_worker *worker, struct gf_request *request,
         .hashes = request->hashes,
         .count = request->partitions_count,
         .holds = true,
-        .changes = request->hashes && request->errand, /* EXEC: several keys */
         .is_first = true,
         .granted = granted,
     };
@@ -111,17 +107,12 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
     return request_hold(worker, request, slices_granted) && gf_slice_run(worker, request);
 }
 
-bool gf_request_has_keys(const struct gf_request *request)
-{
-    return request->multi ? gf_multi_has_keys(request->multi) : request->hashes != NULL;
-}
-
 bool gf_request_only_reads(const struct gf_request *request)
 {
     const struct gf_command *command = request->command;
     uint32_t first;
 
-    return !gf_request_has_keys(request) && command->finds_more &&
+    return !request->hashes && command->finds_more &&
            gf_command_keys(command, request->words, request->words_count, &first, 1) == 1;
 }
 
@@ -172,16 +163,13 @@ static inline __attribute__((always_inline)) bool request_run_command(struct gf_
 
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
 {
+    if (GF_UNLIKELY(request->errand != NULL))
+        return request_do_errand(worker, request);
     if (GF_UNLIKELY(worker->cold != NULL) && gf_request_is_cold(worker, request))
         return request_run_cold(worker, request);
-    if (GF_UNLIKELY(request->errand != NULL))
-        return request->errand->is_long && request->errand->is_long(worker, request)
-                   ? gf_request_run_again(worker, request)
-                   : request_do_errand(worker, request);
     if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
-    if (GF_UNLIKELY(request->holds || request->multi) &&
-        gf_request_is_worth_slices(worker, request))
+    if (GF_UNLIKELY(request->holds) && gf_request_is_worth_slices(worker, request))
         return gf_slice_run(worker, request);
     return request_run_command(worker, request) || gf_request_run_again(worker, request);
 }
@@ -300,12 +288,8 @@ static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
 {
     request->state = GF_REQUEST_DONE;
-    if (request->multi) {
-        gf_multi_ran(worker, request->multi);
-    } else {
-        gf_detached_end(worker, &request->message);
-        request_ran(worker, request);
-    }
+    gf_detached_end(worker, &request->message);
+    request_ran(worker, request);
 }
 
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
@@ -373,14 +357,12 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
 static struct gf_conn *request_holds(const struct gf_request *request)
 {
     struct gf_conn *conn = request->conn;
-    bool holds =
-        request->relay || (request->errand && !request->errand->pipelined && !request->multi);
 
-    if (!conn)
+    if (!conn || !conn->held)
         return NULL;
-    if (conn->held && !request->multi)
-        holds |= gf_command_sees_names(request->command);
-    return holds && conn->held ? conn : NULL;
+    if (request->errand)
+        return request->errand->pipelined ? NULL : conn;
+    return request->relay || gf_command_sees_names(request->command) ? conn : NULL;
 }
 
 /* A request that only keeps a reply's place has no words. */

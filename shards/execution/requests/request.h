@@ -36,7 +36,6 @@
 #include "shards/storage/log/durable.h"
 
 struct gf_conn;
-struct gf_multi;
 struct gf_reply;
 struct gf_request;
 struct gf_row;
@@ -57,13 +56,10 @@ enum gf_request_state {
     GF_REQUEST_DONE,
 };
 
-/* Work that a request does instead of running its command. EXEC is an errand. */
+/* Work that a request does instead of running its command: EXEC, or a job. It names no keys. */
 struct gf_errand {
-    /* On the owner, or on the core that its partitions are lent to. Returns false when it is not
-     * done: then it calls gf_request_ran later. Only with its partitions locked. */
+    /* On the owner. Returns false when it is not done: then it calls gf_request_ran later. */
     bool (*run)(struct gf_worker *worker, struct gf_request *request);
-    /* Before `run`, at the same place: it is worth slices (slice.h), and can be done in them. */
-    bool (*is_long)(struct gf_worker *worker, const struct gf_request *request);
     /* At home, in the end; answered or not. The request is gone. */
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
     bool pipelined; /* it does not hold its connection */
@@ -102,10 +98,10 @@ struct gf_request {
     struct gf_conn *conn;        /* NULL once it hung up                               */
     bool answered;               /* back, its reply may be taken                       */
     bool is_in_batch;            /* its owner has made it, and its batch is not answered yet */
+    bool is_counted;             /* of a job: an earlier run has counted its hits and misses */
     void *block;                 /* words too big for inside; owned                    */
     void *partitions_block;      /* owned                                              */
-    struct gf_multi *multi;      /* the multi that locks for it; or NULL */
-    struct gf_request *together; /* the next request of the same multi, or circuit */
+    struct gf_request *together; /* the next request of the same circuit */
     uint64_t generation;         /* see request_pool.h */
     uint64_t passed_ns;          /* when it was passed on to other nodes; or 0 */
     uint32_t replies_count;      /* that another node sends for it (routing/forward.c) ... */
@@ -159,8 +155,8 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
 /* gf_request_run_here - gf_request_arrive without a look at the locks. */
 void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_run - run the command or the errand. Its partitions are free and on this core, as
- * their owner or on loan. true: the request is DONE. false: gf_request_ran follows later. */
+/* gf_request_run - run the command or the errand. Its partitions are free.
+ * true: the request is DONE. false: gf_request_ran follows later. */
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_is_worth_slices - of its command, as far as that can be told before it runs. */
@@ -209,9 +205,6 @@ void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
 /* gf_request_refuse - make it DONE with an error, without running it. EXEC gets EXECABORT. */
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
                        enum gf_message_id error);
-
-/* gf_request_has_keys - whether it locks single keys rather than whole partitions. */
-bool gf_request_has_keys(const struct gf_request *request);
 
 /* gf_request_only_reads - whether it locks whole partitions and changes nothing in them. */
 bool gf_request_only_reads(const struct gf_request *request);

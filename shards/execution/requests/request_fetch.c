@@ -12,7 +12,6 @@
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/slice_pace.h"
-#include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
@@ -36,9 +35,7 @@ static void keys_add(const struct gf_request *request, struct gf_page_in *in)
                                             .db = request->caller.db};
 
     in->no_touch = request->caller.no_touch;
-    if (request->errand && gf_transaction_is_exec(request->command))
-        gf_transaction_find_cold(gf_transaction_of(request->errand), request->caller.db, in);
-    else if (!request->errand && (!request->waiter || request->wait_step == GF_WAIT_RUN))
+    if (!request->waiter || request->wait_step == GF_WAIT_RUN)
         gf_cold_command_page_in(command, in);
 }
 
@@ -46,13 +43,14 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
 {
     struct gf_page_in in = {.worker = worker};
 
-    if (!worker->cold || request->multi || request->partitions_count == 0)
+    if (!worker->cold || request->partitions_count == 0)
         return false;
     keys_add(request, &in);
     return gf_page_in_trim(&in, 0);
 }
 
-bool gf_request_find_cold(struct gf_request *request, struct gf_page_in *in)
+/* Returns false if the values cannot fit: then the request is DONE with an error. */
+static bool cold_find(struct gf_request *request, struct gf_page_in *in)
 {
     const struct gf_row *row = request->row;
     uint32_t others_count = row ? row->origin.others_count : 0;
@@ -115,7 +113,7 @@ bool gf_request_fetch(struct gf_worker *worker, struct gf_request *request)
     struct wait *wait = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*wait));
 
     *wait = (struct wait){.in = {.worker = worker, .fetch.done = wait_fetched}, .request = request};
-    if (gf_request_find_cold(request, &wait->in))
+    if (cold_find(request, &wait->in))
         return wait_step(wait);
     gf_free(GF_MEMORY_BUFFERS, wait);
     return true;

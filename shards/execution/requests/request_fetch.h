@@ -4,7 +4,6 @@
 
 #include <stdbool.h>
 
-struct gf_page_in;
 struct gf_request;
 struct gf_worker;
 
@@ -13,10 +12,6 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
 
 /* gf_request_fetch - it is cold, and holds its keys. Returns as gf_request_run. */
 bool gf_request_fetch(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_find_cold - adds the keys whose values its command or EXEC needs. Returns false if
- * they cannot fit: then the page-in is empty, and the request is DONE with an error. */
-bool gf_request_find_cold(struct gf_request *request, struct gf_page_in *in);
 
 /* gf_request_fetch_init - after gf_cold_open. A command on a fiber can then pause for the values of
  * keys that it does not name (gf_stub_store.page_in). */

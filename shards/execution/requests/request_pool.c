@@ -64,9 +64,9 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     request->words_count = 0;
     request->partitions_count = 0;
     request->hashes = NULL;
-    request->multi = NULL;
     request->generation = worker->requests_generation;
     request->passed_ns = 0;
+    request->is_counted = false;
     return request;
 }
 

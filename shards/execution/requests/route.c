@@ -1,5 +1,5 @@
 /* Chooses where a command runs. One whose keys are all on one core runs there: at once, in a
- * batch or as a request. multi_route.c takes the others. */
+ * batch or as a request. Any other borrows its cores, is split into batches, or becomes a job. */
 #include "shards/execution/requests/route.h"
 
 #include "core/alloc.h"
@@ -15,7 +15,6 @@
 #include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/handover.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/scan_relay.h"
@@ -23,9 +22,12 @@
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/execution/requests/answer.h"
+#include "shards/storage/cold/command.h"
 
-struct gf_request *gf_route_request(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                    const struct gf_bytes *words)
+/* For this core, with a copy of the words, and last in its pipeline. */
+static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                       const struct gf_bytes *words)
 {
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
@@ -63,7 +65,7 @@ static bool plan_make(struct gf_plan *plan, const struct gf_conn *conn,
 static struct gf_request *request_for_owner(struct gf_conn *conn, const struct gf_ahead *ahead,
                                             const struct gf_bytes *words, struct gf_plan *plan)
 {
-    struct gf_request *request = gf_route_request(conn, ahead, words);
+    struct gf_request *request = request_make(conn, ahead, words);
 
     GF_ASSERT(plan->cores_count == 1);
     request->owner = plan->core;
@@ -90,8 +92,10 @@ void gf_route_to_slices(struct gf_conn *conn, struct gf_worker *owner, const str
     gf_request_slice(owner, request);
 }
 
-bool gf_route_is_long(const struct gf_conn *conn, const struct gf_ahead *ahead,
-                      const struct gf_bytes *words, struct gf_plan *plan)
+/* Its keys are here, and have values large enough for slices. A command that may postpone itself
+ * decides that later. */
+static bool is_long(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words, struct gf_plan *plan)
 {
     const struct gf_command *command = ahead->command;
 
@@ -103,8 +107,9 @@ bool gf_route_is_long(const struct gf_conn *conn, const struct gf_ahead *ahead,
     return gf_slice_plan_is_worth(conn->worker, plan, conn->session.db);
 }
 
-void gf_route_run(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
-                  const struct gf_bytes *words, const struct gf_plan *plan)
+/* As `owner`, which has all partitions of the plan. */
+static void run_at_once(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                        const struct gf_bytes *words, const struct gf_plan *plan)
 {
     struct gf_ahead located = *ahead;
 
@@ -132,9 +137,8 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
     if (ahead->command->flags & GF_CURSOR)
         return NULL;
     if (plan->core == worker->core->id)
-        return gf_plan_is_free(plan, &worker->locks) && !gf_route_is_long(conn, ahead, words, plan)
-                   ? worker
-                   : NULL;
+        return gf_plan_is_free(plan, &worker->locks) && !is_long(conn, ahead, words, plan) ? worker
+                                                                                           : NULL;
     if (ahead->located || plan->keys_count == 0 || ahead->parsed.size > GF_REQUEST_LARGE ||
         (ahead->command->flags & (GF_SLICED | GF_BLOCKING)) ||
         gf_command_is_strict(ahead->command) || !gf_batching_may_begin(conn) ||
@@ -157,7 +161,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     struct gf_request *request;
 
     if (owner) {
-        gf_route_run(conn, owner, ahead, words, plan);
+        run_at_once(conn, owner, ahead, words, plan);
         return true;
     }
     if (!ahead->located && gf_batching_add(conn, ahead, 1) == 1)
@@ -175,6 +179,69 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     if (plan->keys_count == 0 && gf_command_sees_names(ahead->command) &&
         conn->requests_count > 0 && !conn->held)
         gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */
+    return true;
+}
+
+/* ---- on several cores ------------------------------------------------------------------------ */
+
+static bool is_cold(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words)
+{
+    const struct gf_cold_command command = {.row = ahead->command,
+                                            .words = words,
+                                            .words_count = ahead->parsed.words_count,
+                                            .db = conn->session.db};
+
+    return conn->worker->cold && gf_cold_command_would_block(conn->worker, command);
+}
+
+static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                          const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_borrow borrow;
+    enum gf_borrow_result result = gf_borrow_begin(&borrow, conn, plan, ahead->command->flags);
+
+    if (result != GF_BORROW_DONE)
+        return result;
+    if (is_long(conn, ahead, words, plan) || is_cold(conn, ahead, words)) {
+        result = GF_BORROW_NEVER;
+    } else {
+        run_at_once(conn, conn->worker, ahead, words, plan);
+        conn->worker->balance.stalls += (ahead->command->flags & GF_WRITE) &&
+                                        plan->cores_count > 1 && !gf_command_is_sum(ahead->command);
+        conn->worker->counters.commands_local--;
+        conn->worker->counters.commands_multi++;
+    }
+    gf_borrow_end(&borrow);
+    return result;
+}
+
+static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
+                             const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    enum gf_borrow_result borrowed;
+
+    if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
+        gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */
+        gf_worker_stats_of(worker, ahead->command)->rejected++;
+        return true;
+    }
+    conn->has_hopped = true;
+    borrowed = run_borrowed(conn, ahead, words, plan);
+    if (borrowed == GF_BORROW_DONE)
+        return true;
+    if (gf_batching_add(conn, ahead, 1) == 1) {
+        conn->borrow_since_ns = 0;
+        return true;
+    }
+    if (borrowed == GF_BORROW_LATER || gf_batching_wait(conn, ahead))
+        return false;
+    if (conn->requests_count > 0) { /* a job keeps its order only with other jobs */
+        gf_conn_drain(conn);
+        return false;
+    }
+    worker->request_hooks->start_command(request_make(conn, ahead, words), plan);
     return true;
 }
 
@@ -200,13 +267,13 @@ static bool start_blocking(struct gf_conn *conn, const struct gf_ahead *ahead,
     }
     key_words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*key_words));
     count = gf_command_keys(ahead->command, words, count, key_words, count);
-    gf_waiters_start(gf_route_request(conn, ahead, words), key_words, count);
+    gf_waiters_start(request_make(conn, ahead, words), key_words, count);
     gf_free(GF_MEMORY_OTHER, key_words);
     return true;
 }
 
-static bool start_as_job(struct gf_conn *conn, const struct gf_ahead *ahead,
-                         const struct gf_bytes *words)
+static bool start_as_compound(struct gf_conn *conn, const struct gf_ahead *ahead,
+                              const struct gf_bytes *words)
 {
     if (conn->requests_count > 0) {
         gf_conn_drain(conn);
@@ -232,8 +299,8 @@ static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool ha
         return false;
     if (conn->jobs_count == 0)
         return gf_command_sees_names(plan->command);
-    return !has_keys || !gf_plan_needs_multi(plan, plan->command->flags) ||
-           !gf_hot_keys_meet(conn, plan);
+    return !has_keys || plan->keys_count == 0 || (plan->command->flags & GF_BLOCKING) ||
+           conn->jobs_core != conn->worker->core->id || conn->tracking;
 }
 
 /* The keys are likely to be on several cores again, and a plan would locate them only to find that
@@ -261,7 +328,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     }
     if (GF_UNLIKELY(gf_may_drop_indexes(worker, ahead->command)) &&
         worker->layout.logs_shared_state)
-        return start_as_job(conn, ahead, words);
+        return start_as_compound(conn, ahead, words);
     if (joins_without_plan(conn, ahead))
         return true;
     has_keys = plan_make(&plan, conn, ahead, words);
@@ -272,13 +339,15 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
         /* No keys where its row looks for them: the command itself says what is wrong. */
         (void)gf_execute(conn, worker, ahead, words, 1);
     } else if (GF_UNLIKELY(plan.keys_count == 0) && sorts_as_job(worker, ahead, words)) {
-        started = start_as_job(conn, ahead, words);
+        started = start_as_compound(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
-    } else if (!gf_plan_needs_multi(&plan, ahead->command->flags)) {
+    } else if (conn->jobs_count > 0 && conn->requests_count > 0) { /* wherever its keys are */
+        worker->request_hooks->start_command(request_make(conn, ahead, words), &plan);
+    } else if (!gf_plan_spans(&plan, ahead->command->flags)) {
         started = start_on_one_core(conn, ahead, words, &plan);
     } else {
-        started = gf_multi_dispatch(conn, ahead, words, &plan);
+        started = start_on_several(conn, ahead, words, &plan);
     }
     gf_plan_deinit(&plan);
     return started;

@@ -7,8 +7,6 @@
 struct gf_ahead;
 struct gf_bytes;
 struct gf_conn;
-struct gf_plan;
-struct gf_request;
 struct gf_worker;
 
 /* gf_route - run the command, or send it on its way.
@@ -22,18 +20,3 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
  * that it is long. It becomes a request that locks its keys and runs again in slices. */
 void gf_route_to_slices(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
                         const struct gf_bytes *words);
-
-/* The rest is for multi_route.c. */
-
-/* gf_route_request - for this core, with a copy of the words, and last in its pipeline. */
-struct gf_request *gf_route_request(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                    const struct gf_bytes *words);
-
-/* gf_route_is_long - its keys are here, and have values large enough for slices. A command that
- * may postpone itself decides that later. */
-bool gf_route_is_long(const struct gf_conn *conn, const struct gf_ahead *ahead,
-                      const struct gf_bytes *words, struct gf_plan *plan);
-
-/* gf_route_run - at once, as `owner`, which has all partitions of the plan. */
-void gf_route_run(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
-                  const struct gf_bytes *words, const struct gf_plan *plan);

@@ -12,7 +12,6 @@
 #include "shards/base/stats/timing.h"
 #include "shards/execution/requests/draft_send.h"
 #include "shards/execution/requests/execute.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/server.h"
@@ -29,10 +28,8 @@ struct gf_sliced {
     struct gf_fiber *fiber;
     struct gf_reply reply;
     struct gf_run run;
-    struct gf_partition_space all; /* of a command to which all cores have lent */
-    bool gives_back;               /* its partitions, between two slices  */
-    struct gf_claim claim;         /* until they are here                 */
-    uint64_t rest_ns;              /* before its next slice               */
+    struct gf_claim claim; /* until its partitions are here               */
+    uint64_t rest_ns;      /* before its next slice               */
     struct gf_timer rest;
 };
 
@@ -115,47 +112,37 @@ static void slice_yield(struct gf_slice *pace, uint64_t rest_ns)
 static void slice_main(void *context)
 {
     struct gf_sliced *slice = context;
-    struct gf_request *request = slice->request;
 
-    if (request->errand)
-        (void)request->errand->run(slice->pace.worker, request); /* is_long: it is done then */
-    else
-        gf_run_command(slice->pace.worker, &slice->run);
+    gf_run_command(slice->pace.worker, &slice->run);
 }
 
 /* ---- on the core's stack ------------------------------------------------------------------- */
 
-static void slice_rested(struct gf_timer *timer)
+static void slice_queue(struct gf_worker *worker, struct gf_sliced *slice)
 {
-    struct gf_sliced *slice = gf_container(timer, struct gf_sliced, rest);
-
-    slice->rest_ns = 0;
-    slice->pace.worker->slicing.resting_count--;
-    gf_slice_held(slice->pace.worker, slice);
-}
-
-/* Its turn comes. */
-void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice)
-{
-    if (slice->rest_ns > 0) {
-        worker->slicing.resting_count++;
-        slice->rest.fired = slice_rested;
-        gf_timer_start(worker->core, &slice->rest, slice->rest_ns);
-        return;
-    }
     gf_list_push_back(&worker->slicing.waiting, &slice->link);
     if (!gf_op_is_deferred(&worker->slicing.op))
         gf_core_defer(worker->core, GF_PHASE_WORK, &worker->slicing.op);
 }
 
+static void slice_rested(struct gf_timer *timer)
+{
+    struct gf_sliced *slice = gf_container(timer, struct gf_sliced, rest);
+
+    slice->pace.worker->slicing.resting_count--;
+    slice_queue(slice->pace.worker, slice);
+}
+
 /* It goes on later. */
 static void slice_wait(struct gf_worker *worker, struct gf_sliced *slice)
 {
-    if (slice->gives_back) {
-        gf_multi_hold(worker, slice->request->multi, slice);
-        return;
+    if (slice->rest_ns > 0) {
+        worker->slicing.resting_count++;
+        slice->rest.fired = slice_rested;
+        gf_timer_start(worker->core, &slice->rest, slice->rest_ns);
+    } else {
+        slice_queue(worker, slice);
     }
-    gf_slice_held(worker, slice);
     gf_request_let_others_read(worker, slice->request);
 }
 
@@ -173,14 +160,6 @@ static void slice_destroy(struct gf_sliced *slice)
     gf_free(GF_MEMORY_OTHER, slice);
 }
 
-static void slice_give_all(const struct gf_worker *worker, struct gf_sliced *slice)
-{
-    slice->all = worker->space;
-    slice->all.given = worker->server->router.order;
-    slice->all.given_count = worker->server->router.partitions_count;
-    slice->run.space = &slice->all.space;
-}
-
 bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_sliced *slice = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*slice));
@@ -189,15 +168,11 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
     slice->pace.worker = worker;
     slice->request = request;
     gf_request_make_run(worker, request, &slice->reply, &slice->run);
-    if (request->multi && (request->command->flags & GF_ALL_KEYS))
-        slice_give_all(worker, slice);
     slice->run.slice = &slice->pace;
     slice->run.wait = gf_waiters_wait_in_slices(request);
     slice->pace.yield = slice_yield;
     slice->pace.now_ms = slice->run.now_ms ? slice->run.now_ms : gf_core_now_ms(worker->core);
     slice->run.postponed = gf_command_may_postpone(request->command);
-    slice->gives_back =
-        request->multi && (gf_multi_has_keys(request->multi) || gf_request_only_reads(request));
     gf_heap_pin(worker->heap);
     gf_slice_begin(&slice->pace);
     started = gf_fiber_start(&worker->slicing.fibers, slice_main, slice, &slice->fiber);
@@ -220,13 +195,11 @@ static bool slice_has_whole(const struct gf_sliced *slice)
 {
     const struct gf_claim *claim = &slice->request->claim;
 
-    if (slice->request->multi)
-        return !slice->gives_back;
     return !claim->hashes && !claim->reads;
 }
 
-/* It holds keys of this core, or reads, in partitions that a command over several cores may have
- * taken for a slice of its own. */
+/* It holds keys of this core, or reads, in partitions that a job may have taken
+ * for a slice of its own. */
 static bool slice_is_away(const struct gf_worker *worker, const struct gf_sliced *slice)
 {
     const struct gf_request *request = slice->request;
@@ -238,12 +211,12 @@ static bool slice_is_away(const struct gf_worker *worker, const struct gf_sliced
     return false;
 }
 
-void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice)
+static void slice_go(struct gf_worker *worker, struct gf_sliced *slice)
 {
     struct gf_request *request = slice->request;
     bool ended;
 
-    GF_ASSERT(slice->gives_back || slice_has_whole(slice) || !slice_is_away(worker, slice));
+    GF_ASSERT(slice_has_whole(slice) || !slice_is_away(worker, slice));
     gf_slice_begin(&slice->pace);
     ended = gf_fiber_enter(&worker->slicing.fibers, slice->fiber);
     gf_slice_end(&slice->pace);
@@ -258,7 +231,7 @@ void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice)
 
 static void slice_granted(struct gf_claim *claim)
 {
-    gf_slice_go(gf_worker_of(gf_core_here()), gf_container(claim, struct gf_sliced, claim));
+    slice_go(gf_worker_of(gf_core_here()), gf_container(claim, struct gf_sliced, claim));
 }
 
 /* With keys of this core: as soon as their partitions are here. */
@@ -273,7 +246,7 @@ static void slice_go_here(struct gf_worker *worker, struct gf_sliced *slice)
         .granted = slice_granted,
     };
     if (gf_locks_claim(&worker->locks, &slice->claim))
-        gf_slice_go(worker, slice);
+        slice_go(worker, slice);
 }
 
 /* The next one's turn. */
@@ -285,10 +258,8 @@ static void slicing_done(struct gf_op *op, int result)
     struct gf_sliced *slice = gf_container(link, struct gf_sliced, link);
 
     (void)result; /* always GF_OK */
-    if (slice->gives_back)
-        gf_multi_take(slice->request->multi);
-    else if (slice_has_whole(slice))
-        gf_slice_go(worker, slice);
+    if (slice_has_whole(slice))
+        slice_go(worker, slice);
     else
         slice_go_here(worker, slice);
     if (!gf_list_empty(&slicing->waiting) && !gf_op_is_deferred(op))

@@ -14,12 +14,11 @@
  *   its partitions     count as locked for expiry, eviction and flushing
  *   arguments, answer  belong to the request
  *
- * A command over several cores (multi.h) borrows the partitions anew for each slice.
+ * A command over several cores, and a long EXEC, are jobs. They pause on the fiber of their hold
+ * (scripts/hold.h), and borrow the partitions anew for each slice.
  *
  * A command that reads keys it does not name (SORT with BY) locks all partitions. If it changes
  * nothing, other commands may read between its slices (lock.h: `reads`).
- *
- * A transaction with such a command runs on one fiber, and any of its commands can pause.
  *
  * On small values the command runs in one go, without a fiber. A command with several keys, or in a
  * transaction, is judged beforehand by the size of its values. A command with one key, or with
@@ -43,13 +42,12 @@ struct gf_command;
 struct gf_plan;
 struct gf_request;
 struct gf_run;
-struct gf_sliced;
 struct gf_worker;
 
 #define GF_SLICE_NS 200000u     /* of one turn */
 #define GF_SLICE_ELEMENTS 2000u /* more are worth slices: they take about as long as one */
 
-/* The time of some work on a fiber: of a request in slices, or of scripts. */
+/* The time of some work on a fiber: of a request in slices, or of jobs. */
 struct gf_slice {
     struct gf_worker *worker;
     /* On the fiber; returns when the next slice begins, after rest_ns at the earliest. */
@@ -87,11 +85,6 @@ bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan
 /* gf_slice_run - begin to run a request's command, whose keys or partitions are locked for it.
  * true: it is DONE already. false: gf_request_ran follows. */
 bool gf_slice_run(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_slice_held, gf_slice_go - of a command over several cores: its partitions have gone back after
- * a slice; they are here for the next. */
-void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice);
-void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice);
 
 /* Called on the fiber: */
 

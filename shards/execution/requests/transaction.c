@@ -16,6 +16,8 @@ void gf_transaction_begin(struct gf_conn *conn)
     GF_ASSERT(!conn->transaction);
     conn->transaction = gf_alloc_zero(GF_MEMORY_BUFFERS, sizeof(*conn->transaction));
     conn->transaction->queue_db = conn->session.db;
+    /* The source's many commands may have been grouped into it (from_redis/group.h). */
+    conn->transaction->needs_job = (conn->attention & GF_ATTENTION_SOURCE) != 0;
     gf_list_init(&conn->transaction->watches);
     conn->attention |= GF_ATTENTION_MULTI;
 }
@@ -27,7 +29,6 @@ void gf_transaction_free(struct gf_worker *worker, struct gf_transaction *transa
         gf_free(GF_MEMORY_BUFFERS, transaction->commands[i].words);
     gf_free(GF_MEMORY_BUFFERS, transaction->commands);
     gf_free(GF_MEMORY_BUFFERS, transaction->exec_word);
-    gf_free(GF_MEMORY_OTHER, transaction->all);
     gf_free(GF_MEMORY_BUFFERS, transaction);
 }
 
@@ -78,6 +79,20 @@ void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *comma
         conn->transaction->broken = true;
 }
 
+bool gf_transaction_uses_data(const struct gf_transaction *transaction)
+{
+    return (transaction->flags & (GF_READ | GF_WRITE | GF_MAY_REPLICATE | GF_ALL_KEYS)) ||
+           !gf_list_empty(&transaction->watches);
+}
+
+static bool is_plain(const struct gf_command *command, const struct gf_bytes *words, uint32_t count)
+{
+    return !(command->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)) &&
+           !(command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND | GF_ROUTED_ONLY)) &&
+           !gf_command_is_strict(command) &&
+           !(command->finds_more && command->finds_more(words, count));
+}
+
 void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
                         const struct gf_bytes *words, uint32_t count)
 {
@@ -98,6 +113,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
         .command = command, .words = gf_words_copy(words, count), .words_count = count};
     transaction->flags |= command->flags;
     transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
+    transaction->needs_job |= !is_plain(command, words, count);
     transaction->has_strict |= gf_command_is_strict(command);
     transaction->has_effects |=
         (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !gf_command_is_strict_read(command);

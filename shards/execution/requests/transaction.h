@@ -2,25 +2,20 @@
  *
  *              MULTI                    EXEC: keys unchanged           all commands have run
  *   (none) ----------> QUEUEING ----------------------------> RUNNING ----------------> (none)
- *                       |     |                                 ^  |
- *                       |     +-- DISCARD, RESET, close --+     |  | a command of the connection
- *                       |         EXEC of a broken one    |     |  | asks other cores
- *                       +-> broken: a command was refused |     |  v
- *                                                         v   SUSPENDED
- *                                                       (none)
+ *                       |     |
+ *                       |     +-- DISCARD, RESET, close; EXEC of a broken one --------> (none)
+ *                       +-> broken: a command was refused
  *
  * Between MULTI and EXEC, commands are admitted as usual and then queued. A refused command breaks
- * the transaction. If its commands are independent, EXEC puts them into batches (batching.h), and
- * the transaction ends there. Otherwise it locks their keys and the watched keys. It locks whole
- * partitions if a command uses keys that it does not name (FLUSHALL, SCAN, SORT with BY).
+ * the transaction. EXEC takes the first of these ways that is open to it:
  *
- * If everything is on one core, EXEC is an ordinary request to that core. Otherwise the partitions
- * are lent to the home core (borrow.h, multi.h). They are also lent while a client monitors, or if
- * the queue has a session command (SELECT, CLIENT, CONFIG). They stay locked while such a command
- * waits for other cores.
+ *   rows      Its commands are plain and independent: they go into batches (batching.h).
+ *   at once   Its commands are plain and short, and their keys are free, in memory and at hand: on
+ *             this core, or on borrowed ones (borrow.h). It needs no lock and no fiber.
+ *   a job     It locks its keys and the watched ones, and may pause (scripts/job.h).
  *
- * EXEC runs in slices if one of its commands meets large values (slice.h). Blocking commands do not
- * block in it. The answers form one array in the request's reply.
+ * A command is *plain* if it uses only the keys that it names: no session, no script, no guard.
+ * Blocking commands do not block in EXEC. The answers form one array in the request's reply.
  *
  * A transaction that has begun runs to its end. If the client disconnects, only the session
  * commands are skipped, except SELECT and those that write or publish.
@@ -31,14 +26,12 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
-#include "core/driver.h"
 #include "core/list.h"
 #include "shards/execution/requests/request.h"
 
 struct gf_ahead;
 struct gf_command;
 struct gf_conn;
-struct gf_staged_entry;
 struct gf_worker;
 
 /* One command that waits for EXEC. */
@@ -62,6 +55,7 @@ struct gf_transaction {
     uint32_t flags;     /* enum gf_command_flag of any of them                    */
     uint32_t queue_db;  /* of the next one; kept only for a user with limits */
     bool has_scripts;   /* or compound commands */
+    bool needs_job;     /* one of them is not plain, or REPLICAOF's source has sent it */
     bool has_strict;    /* commands (modules/strict.h) */
     bool has_effects;   /* it is too late for a command with GF_GUARDS */
     bool is_over_nodes; /* its EXEC has a coordinator (routing/) */
@@ -71,15 +65,10 @@ struct gf_transaction {
     struct gf_request *request;
     const struct gf_command *exec; /* its row                                             */
     struct gf_bytes *exec_word;    /* as the client spelled it; owned                        */
-    uint64_t now_ms;               /* the time of all its commands                           */
-    uint64_t duration_ns;          /* of its commands so far                                 */
+    uint64_t duration_ns;          /* of its commands                                        */
     struct gf_list watches;        /* gf_watch.link: were the connection's                   */
-    uint32_t next;                 /* command that runs next                                 */
-    bool begun;
-    bool is_borrowed;               /* it runs on the partitions of sleeping cores (borrow.h) */
-    struct gf_staged_entry *staged; /* without a multi: go to the logs in the end; owned */
-    uint16_t *all;                  /* every partition, for commands over all; or NULL; owned */
-    struct gf_op resume;            /* goes on after a command that asked other cores         */
+    bool is_borrowed;              /* it runs on the partitions of sleeping cores (borrow.h) */
+    bool is_halted;                /* one of the source has ended at an error */
 };
 
 /* gf_transaction_begin - MULTI. */
@@ -112,6 +101,9 @@ bool gf_transaction_ends(const struct gf_command *command);
 /* gf_transaction_refused - the command was not admitted. That breaks the transaction, or ends it if
  * the command was EXEC. Does nothing outside MULTI. */
 void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *command);
+
+/* gf_transaction_uses_data - from EXEC on: it reads, writes, publishes or watches. */
+bool gf_transaction_uses_data(const struct gf_transaction *transaction);
 
 /* gf_transaction_is_exec - the command is EXEC. */
 bool gf_transaction_is_exec(const struct gf_command *command);

@@ -2,8 +2,9 @@
  *
  * The client's request stays at home. Each attempt is a stand-in: a request of the core that makes
  * the attempt, without a connection. It waits for locks, runs in slices and waits for the disk like
- * any request. It takes the ticket only at the moment when the command runs, so a stand-in that
- * waits never delays a timeout. Its wait_step says what it is to do, and afterwards what follows.
+ * any request; on several cores it is a job. It takes the ticket only at the moment when the
+ * command runs, so a stand-in that waits never delays a timeout. Its wait_step says what it is to
+ * do, and afterwards what follows.
  */
 #include <string.h>
 
@@ -14,12 +15,12 @@
 #include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/requests/execute.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/wait_line.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/execution/requests/slice.h"
 
 #define NS_PER_MS UINT64_C(1000000)
 
@@ -124,7 +125,8 @@ static void ticket_close(struct gf_request *request)
 }
 
 /* Returns false: it has found much, and asks for slices. */
-static bool command_run(struct gf_worker *worker, struct gf_request *request, struct gf_wait *wait)
+static bool command_run(struct gf_worker *worker, struct gf_request *request, struct gf_wait *wait,
+                        struct gf_staged_entry **staged)
 {
     const struct gf_waiter *waiter = request->waiter;
     struct gf_reply reply;
@@ -138,6 +140,7 @@ static bool command_run(struct gf_worker *worker, struct gf_request *request, st
     }
     gf_request_make_run(worker, request, &reply, &run);
     run.wait = wait;
+    run.staged = staged;
     run.may_postpone = gf_command_may_postpone(request->command);
     gf_run_command(worker, &run);
     if (run.postponed && gf_locks_may_hold(&worker->locks))
@@ -246,8 +249,8 @@ void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
     (void)gf_plan_keys(&plan, waiter->words, waiter->words_count);
     request->hashes = NULL;
     request->partitions_count = 0;
-    if (gf_plan_needs_multi(&plan, waiter->command->flags)) {
-        gf_multi_start(worker, request, &plan);
+    if (gf_plan_spans(&plan, waiter->command->flags)) {
+        worker->request_hooks->start_command(request, &plan);
     } else {
         gf_request_set_partitions(request, plan.partitions, gf_plan_hashes(&plan),
                                   plan.partitions_count);
@@ -312,7 +315,8 @@ static void all_end(struct gf_worker *worker, struct gf_request *request)
 }
 
 /* All its partitions are here. Returns as command_run. */
-static bool all_run(struct gf_worker *worker, struct gf_request *request)
+static bool all_run(struct gf_worker *worker, struct gf_request *request,
+                    struct gf_staged_entry **staged)
 {
     struct gf_waiter *waiter = request->waiter;
     bool done;
@@ -321,7 +325,7 @@ static bool all_run(struct gf_worker *worker, struct gf_request *request)
         return true;
     waiter->run.wait = (struct gf_wait){.over = atomic_load(&waiter->ticket) & GF_TICKET_OVER,
                                         .again = waiter->has_waited};
-    done = command_run(worker, request, &waiter->run.wait);
+    done = command_run(worker, request, &waiter->run.wait, staged);
     if (done || !waiter->is_lazy)
         all_end(worker, request);
     return done;
@@ -348,6 +352,28 @@ struct gf_wait *gf_waiters_wait_in_slices(const struct gf_request *request)
 void gf_waiters_ran_in_slices(struct gf_worker *worker, struct gf_request *request)
 {
     all_end(worker, request);
+}
+
+void gf_waiter_run_held(struct gf_request *request, struct gf_slice *slice,
+                        struct gf_staged_entry **staged)
+{
+    struct gf_worker *worker = slice->worker;
+    struct gf_reply reply;
+    struct gf_run run;
+
+    GF_ASSERT(request->wait_step == GF_WAIT_RUN);
+    request->wait_step = GF_WAIT_NOTHING;
+    if (all_run(worker, request, staged))
+        return;
+    gf_request_make_run(worker, request, &reply, &run);
+    run.wait = gf_waiters_wait_in_slices(request);
+    run.staged = staged;
+    run.slice = slice;
+    run.postponed = true;
+    gf_run_command(worker, &run);
+    request->duration_ns += run.duration_ns;
+    if (run.wait)
+        all_end(worker, request);
 }
 
 /* ---- on one key ---------------------------------------------------------------------------- */
@@ -424,7 +450,7 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
     gf_wait_step_everywhere(worker, waiter, GF_WAIT_LEAVE, lined_up);
     if (waiter->places_count > 1)
         words_narrow(place);
-    return command_run(worker, request, &wait);
+    return command_run(worker, request, &wait, NULL);
 }
 
 /* A failover can keep the writes to one of its keys, and lose those to another. */
@@ -543,7 +569,7 @@ bool gf_waiters_run(struct gf_worker *worker, struct gf_request *request)
         await_run(worker, request);
     else if (step == GF_WAIT_MARK)
         gf_wait_line_unmark(worker, &request->waiter->places[request->wait_index]);
-    else if (!(step == GF_WAIT_RUN ? all_run(worker, request) : look_run(worker, request)))
+    else if (!(step == GF_WAIT_RUN ? all_run(worker, request, NULL) : look_run(worker, request)))
         return gf_request_run_again(worker, request);
     request->state = GF_REQUEST_DONE;
     return true;

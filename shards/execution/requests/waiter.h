@@ -21,6 +21,9 @@
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/waiters.h"
 
+struct gf_slice;
+struct gf_staged_entry;
+
 enum gf_ticket {
     GF_TICKET_TAKEN = 1u << 0,
     GF_TICKET_ENDING = 1u << 1,
@@ -168,6 +171,10 @@ void gf_waiter_mark(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_hurry(struct gf_worker *worker, struct gf_wait_place *place);
+
+/* gf_waiter_run_held - a stand-in's run on all keys, on the fiber of a job that has them. */
+void gf_waiter_run_held(struct gf_request *request, struct gf_slice *slice,
+                        struct gf_staged_entry **staged);
 
 /* gf_waiter_refuse - in place of a run on all keys: the stand-in is DONE, with this answer. */
 void gf_waiter_refuse(struct gf_worker *worker, struct gf_request *request,

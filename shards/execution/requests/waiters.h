@@ -10,7 +10,7 @@
  *                 lines up at each one that is missing. The core that has a value for it runs the
  *                 command on that key alone. Nothing is locked, so a hot queue never stands still.
  *   on all keys   All other commands, moves, and a pop of which several keys appeared at once.
- *                 That is an ordinary request, over several cores if need be (multi.h).
+ *                 That is an ordinary request, or a job if they are on several cores.
  *
  * The timer, CLIENT UNBLOCK and a disconnect end the wait on the connection's core, whatever is
  * locked elsewhere. The timer has three exceptions. A command never times out before it has seen

@@ -1,4 +1,4 @@
-/* Which job runs when, and with which others. See batch.h. */
+/* Locks the keys of a batch, runs its jobs, commits, and answers them. See batch.h. */
 #include "shards/execution/scripts/batch.h"
 
 #include "core/alloc.h"
@@ -12,128 +12,20 @@
 #include "shards/execution/scripts/over_nodes.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/worker.h"
+#include "shards/execution/scripts/job_queue.h"
+#include "shards/execution/requests/waiter.h"
+#include "shards/execution/requests/transaction.h"
+#include "shards/storage/log/cut.h"
 
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
-#define BATCH_JOBS_MAX 256u
-#define PATIENCE_NS 2000000u
+#define OPEN_JOBS_MAX 256u
 #define RESTART_NS 500000u        /* the longest pause before the first restart */
 #define LEARNT_RESTARTS 2u        /* then a job locks the keys that it has learnt */
 #define TOKEN_LOSSES_MAX 3u       /* then a job takes the token before its keys ... */
 #define TOKEN_FIRST_NS 100000000u /* ... and waits so long for them */
-#define STARTS_MAX 32u            /* batches in one turn */
 #define STACKS_KEPT 64u
 
-static struct gf_job *job_of(struct gf_link *link)
-{
-    return link ? gf_container(link, struct gf_job, link) : NULL;
-}
-
-/* ---- the queue ----------------------------------------------------------------------------- */
-
-static void start_soon(struct gf_worker *worker)
-{
-    struct gf_scripts *scripts = worker->scripts;
-    bool can = !gf_list_empty(&scripts->ready) || (scripts->queue_count > 0 && !scripts->collector);
-
-    if (can && !gf_op_is_deferred(&scripts->start))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &scripts->start);
-}
-
-static void job_queue(struct gf_worker *worker, struct gf_job *job)
-{
-    struct gf_scripts *scripts = worker->scripts;
-
-    if (!job)
-        return;
-    gf_list_push_back(job->shares ? &scripts->queue : &scripts->ready, &job->link);
-    scripts->queue_count += job->shares;
-    start_soon(worker);
-}
-
-static struct gf_job *queue_pop(struct gf_scripts *scripts)
-{
-    GF_ASSERT(scripts->queue_count > 0);
-    scripts->queue_count--;
-    return job_of(gf_list_pop_front(&scripts->queue));
-}
-
-static void collector_resign(struct gf_worker *worker)
-{
-    worker->scripts->collector = NULL;
-    gf_timer_stop(worker->core, &worker->scripts->patience);
-    start_soon(worker);
-}
-
-void gf_batch_stop_collecting(struct gf_batch *batch)
-{
-    if (batch->hold.worker->scripts->collector == batch)
-        collector_resign(batch->hold.worker);
-}
-
-/* The collector may be long, or wait for a long command. The queue's jobs may not need its keys. */
-static void patience_fired(struct gf_timer *timer)
-{
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_scripts *scripts = worker->scripts;
-
-    if (scripts->collector->committing || !gf_slices_anywhere(worker)) {
-        gf_timer_start(worker->core, timer, PATIENCE_NS);
-        return;
-    }
-    while (scripts->queue_count > 0)
-        gf_list_push_back(&scripts->ready, &queue_pop(scripts)->link);
-    collector_resign(worker);
-}
-
-/* ---- on the fiber -------------------------------------------------------------------------- */
-
-/* The place of the first job in the queue that may follow this one, or else the place at which the
- * search has ended. No script follows a plain command: it may turn long after it has written, and
- * all of a batch are answered together. */
-static struct gf_link *queue_find(struct gf_list *queue, const struct gf_job *before)
-{
-    struct gf_link *link = queue->head.next;
-
-    for (uint32_t left = before->is_hot ? BATCH_JOBS_MAX : 0;
-         left > 0 && link != &queue->head && !job_of(link)->is_hot; left--)
-        link = link->next;
-    return link;
-}
-
-/* The next job of the queue, if there is time and its keys are free. A hold that is prepared for
- * a script over nodes logs no more changes. */
-static struct gf_job *job_next(struct gf_batch *batch)
-{
-    struct gf_hold *hold = &batch->hold;
-    struct gf_scripts *scripts = hold->worker->scripts;
-    struct gf_link *link = queue_find(&scripts->queue, batch->job);
-    struct gf_job *job = link != &scripts->queue.head ? job_of(link) : NULL;
-
-    if (!job || (batch->job->is_hot && !job->is_hot) || hold->is_long || hold->txn.is_prepared ||
-        batch->cold_size > 0 || gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
-        return NULL;
-    gf_list_remove(link);
-    scripts->queue_count--;
-    hold->wide = true;
-    if (gf_hold_try(hold, job->keys, job->keys_count)) {
-        gf_slice_extend(&hold->slice);
-        return job;
-    }
-    gf_list_insert_before(queue_find(&scripts->queue, batch->job), link);
-    scripts->queue_count++;
-    start_soon(hold->worker);
-    return NULL;
-}
-
-/* A blocked client is served before the next job can take what has come for it. But for plain
- * commands, a wait for the disk per element would cost too much. */
-static bool must_serve_waiters(const struct gf_worker *worker, const struct gf_job *job,
-                               uint32_t readied)
-{
-    bool waits_for_disk = worker->durable.sync || gf_record_is_replicated(&worker->record);
-
-    return readied != worker->waiting.readied && !(job->is_hot && waits_for_disk);
-}
+/* ---- one job --------------------------------------------------------------------------------- */
 
 static void time_begin(struct gf_batch *batch)
 {
@@ -159,8 +51,9 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
 
     if (gf_source_mode_is_stale(batch->hold.worker, job->user))
         return GF_TXN_DOWN;
-    if (GF_UNLIKELY(batch->hold.worker->cold != NULL) && !gf_job_page_in(batch))
-        return GF_TXN_NO_MEMORY;
+    if (GF_UNLIKELY(batch->hold.worker->cold != NULL) &&
+        (verdict = gf_job_page_in(batch)) != GF_TXN_GO)
+        return verdict;
     if (GF_UNLIKELY(job->is_over_nodes))
         return hooks->run(batch, job);
     verdict = job->run(batch, job);
@@ -176,16 +69,21 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
     return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
 }
 
+/* ---- locking --------------------------------------------------------------------------------- */
+
 /* A job that has often had to give up its keys while it waited for the token waits without them.
  * Otherwise each holder of the token would have to outwait all such jobs in the queue of a key.
  *
  * One that has begun again locks the keys of its last attempt in order, as if it had declared them.
  * In a crowd, it would otherwise close a cycle with each script that is ahead of it in a queue. */
-static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job *job)
+static enum gf_txn_verdict open_lock(struct gf_batch *batch, const struct gf_job *job)
 {
     struct gf_hold *hold = &batch->hold;
     enum gf_txn_verdict verdict;
 
+    /* So many jobs are going to need most cores anyway. */
+    hold->wide = job->shares && job->roams && !job->is_over_nodes &&
+                 hold->worker->scripts->queue_count + 1 >= hold->worker->core->count;
     if (job->is_over_nodes)
         return gf_hold_lock(hold, job->keys, 0);
     if (hold->token_losses < TOKEN_LOSSES_MAX)
@@ -203,48 +101,161 @@ static enum gf_txn_verdict job_lock(struct gf_batch *batch, const struct gf_job 
     return verdict == GF_TXN_DEADLOCK ? GF_TXN_RESTART : verdict;
 }
 
-/* Afterwards batch->job is the job that has to begin again; or NULL. */
-static void jobs_run(struct gf_batch *batch)
+/* A stand-in has no client that could get BUSY. */
+static enum gf_txn_verdict batch_lock(struct gf_batch *batch)
+{
+    const struct gf_job *job = batch->job;
+    struct gf_hold *hold = &batch->hold;
+    struct gf_txn_terms *terms = &hold->txn.terms;
+    enum gf_txn_verdict verdict;
+
+    terms->is_closed = gf_job_is_closed(job);
+    terms->is_whole = job->use.is_whole;
+    terms->names = job->use.names;
+    terms->reads = job->use.reads;
+    terms->changes = job->use.changes || (batch->has_company && !job->use.reads);
+    terms->is_patient = job->request->waiter != NULL;
+    if (!terms->is_closed)
+        return open_lock(batch, job);
+    if (terms->is_whole)
+        verdict = gf_hold_lock_whole(hold);
+    else if (batch->has_company)
+        verdict = gf_hold_lock(hold, (const struct gf_hold_key *)(void *)batch->keys.data,
+                               (uint32_t)(batch->keys.size / sizeof(struct gf_hold_key)));
+    else
+        verdict = gf_hold_lock(hold, job->keys, job->keys_count);
+    hold->worker->counters.lock_rounds += job->is_plain && (job->shares || hold->txn.has_travelled);
+    return verdict != GF_TXN_GO && terms->is_patient ? GF_TXN_RESTART : verdict;
+}
+
+/* ---- one job after the other ----------------------------------------------------------------- */
+
+/* Returns GO, or the verdict with which it is refused; or RESTART, and it has had no effect. */
+static enum gf_txn_verdict job_try(struct gf_batch *batch, enum gf_txn_verdict verdict)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    struct gf_job *job = batch->job;
+
+    batch->hold.may_restart = true;
+    time_begin(batch);
+    job->wants_token |= gf_job_is_timed(worker, job);
+    if (verdict == GF_TXN_GO && job->wants_token && !worker->layout.splits_keys)
+        verdict = gf_batch_want_token(batch);
+    if (verdict == GF_TXN_GO)
+        verdict = job_run(batch, job);
+    if (verdict == GF_TXN_RESTART)
+        return verdict;
+    if (verdict != GF_TXN_GO)
+        (job->request->waiter ? gf_waiter_refuse : gf_request_refuse)(
+            worker, job->request, gf_txn_verdict_message(verdict));
+    gf_list_push_back(&batch->ran, &job->link);
+    return verdict;
+}
+
+/* A blocked client is served before the next job can take what has come for it. But for plain
+ * commands, a wait for the disk per element would cost too much. A hold that is prepared for a
+ * script over nodes logs no more changes. */
+static bool may_go_on(struct gf_batch *batch, uint32_t readied)
 {
     struct gf_hold *hold = &batch->hold;
     struct gf_worker *worker = hold->worker;
-    struct gf_job *job = batch->job;
-    enum gf_txn_verdict verdict;
+    bool waits_for_disk = worker->durable.sync || gf_record_is_replicated(&worker->record);
 
-    /* So many jobs are going to need most cores anyway. */
-    hold->wide = job->shares && job->roams && !job->is_over_nodes &&
-                 worker->scripts->queue_count + 1 >= worker->core->count;
-    worker->counters.lock_rounds += job->is_hot;
-    verdict = job_lock(batch, job);
-    for (uint32_t count = 1; job; count++) {
-        uint32_t readied = worker->waiting.readied;
+    if (readied != worker->waiting.readied && !(batch->job->is_plain && waits_for_disk))
+        return false;
+    return !hold->is_long && !hold->txn.is_prepared && batch->cold_size == 0 &&
+           gf_slice_duration_ns(worker, &hold->slice) < BATCH_NS;
+}
+
+/* Afterwards batch->job is the job that has to begin again; or NULL. */
+static void open_jobs_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
+{
+    struct gf_hold *hold = &batch->hold;
+
+    for (uint32_t count = 1; batch->job; count++) {
+        uint32_t readied = hold->worker->waiting.readied;
+        struct gf_job *job = batch->job;
         bool goes_on;
 
-        hold->may_restart = true;
-        time_begin(batch);
-        job->wants_token |= gf_job_is_timed(worker, job);
-        if (verdict == GF_TXN_GO && job->wants_token && !worker->layout.splits_keys)
-            verdict = gf_batch_want_token(batch);
-        if (verdict == GF_TXN_GO)
-            verdict = job_run(batch, job);
+        verdict = job_try(batch, verdict);
         if (verdict == GF_TXN_RESTART) {
             if (count > 1) /* it has learnt the keys of the earlier jobs, too */
                 hold->learnt_count = 0;
             return;
         }
-        if (verdict != GF_TXN_GO)
-            gf_request_refuse(worker, job->request, gf_txn_verdict_message(verdict));
-        gf_list_push_back(&batch->ran, &job->link);
-        job_queue(worker, gf_job_ran(job));
-        goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
-                  !must_serve_waiters(worker, job, readied);
+        gf_job_queue_add(hold->worker, gf_job_pass_turn(job));
+        goes_on = verdict == GF_TXN_GO && job->shares && count < OPEN_JOBS_MAX &&
+                  may_go_on(batch, readied);
         hold->restarts = 0;
         hold->first_stuck_ns = 0;
         hold->learnt_count = 0;
         hold->token_losses = 0;
-        job = goes_on ? job_next(batch) : NULL;
-        batch->job = job;
+        batch->job = goes_on ? gf_job_queue_try_next(batch) : NULL;
+        if (batch->job)
+            gf_slice_extend(&hold->slice);
     }
+}
+
+/* Unless its connection's next job runs in this batch, that one waits for the commit. Otherwise a
+ * crash could keep the later write without the earlier one. */
+static struct gf_job *chosen_next(struct gf_batch *batch, struct gf_job *job, bool has_run)
+{
+    struct gf_job *next;
+
+    if (!has_run || job->chosen_count <= 1)
+        return gf_job_of(gf_list_pop_front(&batch->chosen));
+    next = gf_job_pass_turn(job);
+    next->chosen_count = job->chosen_count - 1;
+    return next;
+}
+
+/* A job that would keep the others waiting gets a batch of its own. After a refusal all do, because
+ * it may concern only one of them. */
+static void company_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
+{
+    struct gf_list alone;
+    struct gf_link *link;
+
+    gf_list_init(&alone);
+    while (batch->job) {
+        uint32_t readied = batch->hold.worker->waiting.readied;
+        struct gf_job *job = batch->job;
+        bool has_run = verdict == GF_TXN_GO && job_try(batch, verdict) != GF_TXN_RESTART;
+
+        if (!has_run) {
+            job->shares = false;
+            gf_list_push_back(&alone, &job->link);
+        }
+        batch->job = verdict != GF_TXN_GO || may_go_on(batch, readied)
+                         ? chosen_next(batch, job, has_run)
+                         : NULL;
+        gf_slice_extend(&batch->hold.slice);
+    }
+    while ((link = gf_list_pop_front(&alone)))
+        gf_list_push_back(&batch->chosen, link);
+}
+
+/* Afterwards batch->job is the job that has to begin again; or NULL. */
+static void jobs_run(struct gf_batch *batch)
+{
+    enum gf_txn_verdict verdict = batch_lock(batch);
+
+    if (!batch->hold.txn.terms.is_closed)
+        open_jobs_run(batch, verdict);
+    else if (batch->has_company)
+        company_run(batch, verdict);
+    else if (job_try(batch, verdict) != GF_TXN_RESTART)
+        batch->job = NULL;
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+/* An EXEC without data waits for no commit: it also runs on a node without a majority. */
+static bool awaits_log(const struct gf_worker *worker, const struct gf_job *job)
+{
+    if (job->is_plain && job->transaction && !gf_transaction_uses_data(job->transaction))
+        return false;
+    return job->is_strict || worker->durable.sync;
 }
 
 static void jobs_finish(struct gf_hold *hold)
@@ -252,21 +263,64 @@ static void jobs_finish(struct gf_hold *hold)
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_job *job;
 
-    gf_batch_stop_collecting(batch);
-    while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
+    gf_job_queue_resign(batch);
+    gf_job_queue_take_back(batch);
+    while ((job = gf_job_of(gf_list_pop_front(&batch->ran)))) {
+        if (!job->has_passed_turn)
+            gf_job_queue_add(hold->worker, gf_job_pass_turn(job));
         job->request->caller.hasty &= !job->is_strict;
-        if (job->is_strict || hold->worker->durable.sync)
+        if (awaits_log(hold->worker, job))
             gf_request_wait_for(job->request, batch->position);
         gf_job_finish(hold->worker, job, batch->position);
     }
 }
 
+/* Without `sync`, the keys stay locked until the commit has reached them, so the clients need not
+ * wait for it. The client of a stand-in is on another core, whose messages could overtake it. */
+static bool may_answer_first(struct gf_batch *batch, const struct gf_job *job, bool is_early)
+{
+    struct gf_txn *txn = &batch->hold.txn;
+
+    if (txn->worker->durable.sync || txn->terms.is_strict || job->request->waiter ||
+        !(txn->has_travelled || gf_record_is_replicated(&txn->worker->record)))
+        return false;
+    return !(is_early && gf_cut_is_prepared(txn->worker)) && gf_txn_try_enter_epoch(txn);
+}
+
+/* Commands that have changed nothing keep no lock while their answers wait for other disks. */
+static uint64_t plain_commit(struct gf_batch *batch, const struct gf_job *job)
+{
+    struct gf_hold *hold = &batch->hold;
+    struct gf_worker *worker = hold->worker;
+    struct gf_txn_terms *terms = &hold->txn.terms;
+    uint64_t position;
+    bool is_early; /* as in log/cut.h */
+
+    terms->is_logged = worker->record.on && !gf_batch_only_answers(batch);
+    terms->waits = !terms->is_logged && hold->txn.has_travelled &&
+                   (batch->has_company || !job->request->caller.hasty);
+    is_early = terms->is_logged && !gf_epochs_are_on(worker);
+    if (may_answer_first(batch, job, is_early))
+        gf_hold_await(hold, jobs_finish);
+    else
+        is_early = false;
+    worker->durable.early_count += is_early;
+    position = gf_hold_commit(hold);
+    worker->durable.early_count -= is_early;
+    terms->is_logged = true;
+    terms->waits = false;
+    return position;
+}
+
 static uint64_t batch_commit(struct gf_batch *batch)
 {
-    if (GF_LIKELY(!batch->changes.scope.has_libraries && !batch->changes.scope.awaits_commit))
-        return gf_hold_commit(&batch->hold);
-    gf_batch_stop_collecting(batch);
-    return gf_batch_changes_commit(batch);
+    const struct gf_job *first = gf_job_of(gf_list_peek_front(&batch->ran));
+
+    if (GF_UNLIKELY(batch->changes.scope.has_libraries || batch->changes.scope.awaits_commit)) {
+        gf_job_queue_resign(batch);
+        return gf_batch_changes_commit(batch);
+    }
+    return first && first->is_plain ? plain_commit(batch, first) : gf_hold_commit(&batch->hold);
 }
 
 static void batch_main(void *context)
@@ -284,7 +338,7 @@ static void batch_main(void *context)
         if (!batch->job)
             return;
         gf_hold_await(hold, jobs_finish);
-        gf_hold_sleep(hold, batch->job->is_hot ? 0 : gf_worker_seed(hold->worker) % pause_ns);
+        gf_hold_sleep(hold, batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
     }
 }
 
@@ -295,6 +349,7 @@ static void batch_destroy(struct gf_batch *batch)
     if (!batch)
         return;
     gf_call_conn_destroy(batch->lua_conn);
+    gf_buf_deinit(&batch->keys);
     gf_hold_deinit(&batch->hold);
     gf_free(GF_MEMORY_OTHER, batch);
 }
@@ -310,7 +365,7 @@ static void batch_ended(struct gf_hold *hold)
     scripts->spare = batch;
 }
 
-static void batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
+void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
 {
     struct gf_scripts *scripts = worker->scripts;
     struct gf_batch *batch = scripts->spare;
@@ -321,41 +376,23 @@ static void batch_start(struct gf_worker *worker, struct gf_job *job, bool colle
         gf_hold_init(&batch->hold, worker);
         batch->hold.slice.yield = gf_eval_yield;
         gf_list_init(&batch->ran);
+        gf_list_init(&batch->chosen);
     }
     batch->job = job;
     batch->position = 0;
+    batch->has_company = false;
     gf_list_push_back(&scripts->batches, &batch->link);
-    if (collects) {
-        scripts->collector = batch;
-        gf_timer_start(worker->core, &scripts->patience, PATIENCE_NS);
-    }
+    if (collects)
+        gf_job_queue_collect(batch);
     if (gf_hold_start(&batch->hold, batch_main, batch_ended))
         return;
-    gf_request_refuse(worker, job->request, GF_MSG_SCRIPT_NO_STACK);
-    gf_list_push_back(&batch->ran, &job->link);
-    job_queue(worker, gf_job_ran(job));
+    if (job->request->waiter) { /* only with its keys could it answer its client */
+        gf_job_queue_add(worker, job);
+    } else {
+        gf_request_refuse(worker, job->request, GF_MSG_SCRIPT_NO_STACK);
+        gf_list_push_back(&batch->ran, &job->link);
+    }
     batch_ended(&batch->hold);
-}
-
-static void start_done(struct gf_op *op, int result)
-{
-    struct gf_scripts *scripts = gf_container(op, struct gf_scripts, start);
-    struct gf_worker *worker = scripts->worker;
-
-    (void)result; /* always GF_OK */
-    for (uint32_t i = 0; i < STARTS_MAX && !gf_list_empty(&scripts->ready); i++)
-        batch_start(worker, job_of(gf_list_pop_front(&scripts->ready)), false);
-    if (scripts->queue_count > 0 && !scripts->collector)
-        batch_start(worker, queue_pop(scripts), true);
-    start_soon(worker);
-}
-
-void gf_batch_submit(struct gf_worker *worker, struct gf_job *job)
-{
-    if (job->shares)
-        job_queue(worker, job);
-    else
-        batch_start(worker, job, false);
 }
 
 void gf_scripts_init(struct gf_worker *worker)
@@ -368,10 +405,7 @@ void gf_scripts_init(struct gf_worker *worker)
     scripts->fibers.stack_size = GF_LUA_STACK_SIZE;
     scripts->fibers.free_max = STACKS_KEPT;
     gf_list_init(&scripts->batches);
-    gf_list_init(&scripts->queue);
-    gf_list_init(&scripts->ready);
-    scripts->patience.fired = patience_fired;
-    scripts->start.done = start_done;
+    gf_job_queue_init(worker);
 }
 
 void gf_scripts_deinit(struct gf_worker *worker)
@@ -379,8 +413,7 @@ void gf_scripts_deinit(struct gf_worker *worker)
     struct gf_scripts *scripts = worker->scripts;
 
     GF_ASSERT(gf_list_empty(&scripts->batches));
-    GF_ASSERT(scripts->queue_count == 0);
-    gf_core_defer_cancel(worker->core, &scripts->start);
+    gf_job_queue_deinit(worker);
     batch_destroy(scripts->spare);
     gf_fibers_deinit(&scripts->fibers);
     gf_free(GF_MEMORY_OTHER, scripts);

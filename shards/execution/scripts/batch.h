@@ -1,8 +1,10 @@
 /* A batch: the jobs that one hold runs, one after the other, and commits together.
  *
  * A job with all its keys on this core gets a batch of its own, at once. Jobs that need other cores
- * queue up while one batch, the collector, is under way. The next one takes as many as fit into its
- * time, so that fifty scripts or commands on a hot key cost one loan and one wait for the disk.
+ * share one (job_queue.h), so that fifty of them cost one loan and one wait for the disk.
+ *
+ * A batch is *closed* if its jobs can use no undeclared key. Its hold then names the keys of all in
+ * its first lock, and never asks for more. Otherwise it is *open*.
  */
 #pragma once
 
@@ -13,6 +15,8 @@ struct gf_coordinator;
 struct gf_job;
 struct gf_eval_run;
 
+#define GF_BATCH_KEYS_MAX 1024u /* of jobs that share a closed batch */
+
 struct gf_batch {
     struct gf_hold hold;     /* first                                                     */
     struct gf_link link;     /* gf_scripts.batches                                        */
@@ -20,6 +24,9 @@ struct gf_batch {
     uint64_t now_us;         /* when it got them: the time of all its commands            */
     struct gf_eval_run *run; /* the script that runs; or NULL                             */
     struct gf_list ran;      /* gf_job.link: jobs that wait for the commit                */
+    struct gf_list chosen;   /* gf_job.link: closed, and yet to run; the first of each connection */
+    struct gf_buf keys;      /* gf_hold_key of all that were chosen */
+    bool has_company;        /* it is closed, and has chosen more than one job */
     uint64_t position;       /* of the log, that their answers wait for                   */
     uint64_t cold_size;      /* bytes that its job has read from disk; then no other joins */
     uint64_t kept_size;      /* those since it last let values go (cold_keys.c)           */
@@ -31,11 +38,11 @@ struct gf_batch {
     struct gf_conn *call_conn;  /* ... and for whom                                          */
 };
 
-/* gf_batch_submit - on the core's stack. The job may be finished within this call. */
-void gf_batch_submit(struct gf_worker *worker, struct gf_job *job);
-
-/* gf_batch_stop_collecting - it is about to wait, and the queue need not wait with it. */
-void gf_batch_stop_collecting(struct gf_batch *batch);
+/* gf_batch_start - on the core's stack. The job may be finished within this call.
+ *
+ * collects   other jobs of the queue may join it
+ */
+void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects);
 
 /* gf_batch_want_token - gf_hold_want_token, before the job has used a key. Its time begins then. */
 enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch);

@@ -38,7 +38,7 @@ struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8
 
 /* ---- on keys ------------------------------------------------------------------------------- */
 
-/* A hot command or a SORT is checked for room again, because it can still be refused whole.
+/* A command job or a SORT is checked for room again, because it can still be refused whole.
  *
  * first      its first key; or NULL
  */
@@ -56,11 +56,15 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         run.key_hash = first->hash;
     }
     run.in_script = call->in_script;
+    run.may_postpone = call->may_postpone;
+    run.postponed = call->postponed;
+    call->postponed = false;
     if (call->is_probe)
         gf_run_make_probe(&run);
-    run.staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL;
+    run.staged = gf_hold_staged(&batch->hold);
+    run.own_log = batch->job->has_own_log;
     run.slice = &batch->hold.slice;
-    run.admitted = !(batch->job->is_hot || batch->job->is_sort) || batch->job->transaction;
+    run.admitted = !(batch->job->is_plain || batch->job->is_sort) || batch->job->transaction;
     gf_caller_reply(&call->caller, &reply, call->reply);
     if ((batch->run && (call->command->flags & GF_WRITE) &&
          !gf_headroom_admits(worker, call->words, call->words_count, 0)) ||
@@ -77,6 +81,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     if (late)
         gf_late_keys_after(&batch->hold, call);
     call->duration_ns = run.duration_ns;
+    call->postponed = run.postponed;
 }
 
 void gf_call_on_held_keys(struct gf_batch *batch, struct gf_call *call,
@@ -185,7 +190,8 @@ static enum gf_txn_verdict run_anywhere(struct gf_batch *batch, struct gf_call *
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
     enum gf_txn_verdict verdict;
 
-    if (GF_UNLIKELY(hooks != NULL) && hooks->on_keys(batch, call, &verdict))
+    if (GF_UNLIKELY(hooks != NULL) && !batch->job->is_plain &&
+        hooks->on_keys(batch, call, &verdict))
         return verdict;
     return gf_call_on_keys_here(batch, call);
 }
@@ -301,14 +307,16 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
     return count == 1;
 }
 
-/* A hold that wanted all keys of this node could wait for its own participant. */
+/* A hold that wanted all keys of this node could wait for its own participant. A plain EXEC counts
+ * keys as a command outside a transaction does, without a lock. */
 enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
                                          struct gf_conn *conn)
 {
     enum gf_txn_verdict verdict;
     struct gf_late_view view;
 
-    if (batch->coordinator || !gf_call_counts_keys(call->command, call->words, call->words_count)) {
+    if (batch->coordinator || batch->job->is_plain ||
+        !gf_call_counts_keys(call->command, call->words, call->words_count)) {
         run_on_conn(batch, call, conn);
         return GF_TXN_GO;
     }
@@ -328,7 +336,7 @@ enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call
 
     if (call->command->traits & GF_COMPOUND)
         return gf_compound_run(batch, call, conn);
-    if (hooks && hooks->on_conn(batch, call, conn))
+    if (hooks && !batch->job->is_plain && hooks->on_conn(batch, call, conn))
         return GF_TXN_GO;
     return gf_call_on_conn_here(batch, call, conn);
 }

@@ -1,4 +1,4 @@
-/* One command within a batch, on its fiber: a redis.call, a command of an EXEC, or a hot job. */
+/* One command within a batch, on its fiber: a redis.call, a command of an EXEC, or a job's own. */
 #pragma once
 
 #include "shards/base/partitions/caller.h"
@@ -13,7 +13,9 @@ struct gf_call {
     uint32_t words_count;
     struct gf_caller caller; /* its budget is that of `reply` */
     bool in_script;
-    bool is_probe;    /* as in struct gf_run */
+    bool is_probe; /* these three as in struct gf_run */
+    bool may_postpone;
+    bool postponed;
     bool in_compound; /* compound.h */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */

@@ -66,8 +66,7 @@ static bool logs_keep_order(const struct gf_worker *worker)
     return !worker->durable.replicas && (worker->core->count == 1 || gf_epochs_are_on(worker));
 }
 
-/* Nothing but the answers tells of what it has read, so no log need confirm that under locks. */
-static bool only_answers(const struct gf_batch *batch)
+bool gf_batch_only_answers(const struct gf_batch *batch)
 {
     for (struct gf_link *link = gf_list_peek_front(&batch->ran); link;
          link = gf_list_next(&batch->ran, link)) {
@@ -91,7 +90,7 @@ uint64_t gf_batch_changes_commit(struct gf_batch *batch)
         step_await(batch, logs_start);
         scope.awaits_commit = false;
     }
-    hold->txn.terms.is_logged = !only_answers(batch);
+    hold->txn.terms.is_logged = !gf_batch_only_answers(batch);
     position = gf_hold_commit(hold);
     hold->txn.terms.is_logged = true;
     if (scope.has_libraries) {

@@ -20,5 +20,9 @@ struct gf_batch_changes {
     bool is_waiting; /* for one of those two */
 };
 
+/* gf_batch_only_answers - nothing but the answers tells of what it has read, so no log need confirm
+ * that under locks. */
+bool gf_batch_only_answers(const struct gf_batch *batch);
+
 /* gf_batch_changes_commit - on the fiber, in place of gf_hold_commit. */
 uint64_t gf_batch_changes_commit(struct gf_batch *batch);

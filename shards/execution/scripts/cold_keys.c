@@ -9,6 +9,7 @@
 #include "shards/execution/scripts/job.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
+#include "shards/execution/scripts/job_queue.h"
 
 #define KEPT_SIZE_MAX (2u << 20)
 #define KEPT_SIZE_EAGER 100u
@@ -67,7 +68,7 @@ static void wait_run(struct wait *wait)
 
     batch->cold_size += wait->in.size;
     while (!gf_page_in_step(&wait->in)) {
-        gf_batch_stop_collecting(batch);
+        gf_job_queue_resign(batch);
         while (gf_page_in_is_waiting(&wait->in))
             gf_hold_wait(&batch->hold);
     }
@@ -92,11 +93,11 @@ static void values_let_go(struct gf_batch *batch)
         hold->txn.terms.reads)
         return;
     batch->kept_size = 0;
-    gf_batch_stop_collecting(batch);
+    gf_job_queue_resign(batch);
     gf_hold_offer(hold);
 }
 
-bool gf_job_page_in(struct gf_batch *batch)
+enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch)
 {
     const struct gf_job *job = batch->job;
     const struct gf_call call = gf_job_call(job);
@@ -104,20 +105,23 @@ bool gf_job_page_in(struct gf_batch *batch)
 
     batch->cold_size = batch->kept_size = 0;
     if (job->is_over_nodes) /* its participants have the keys */
-        return true;
+        return GF_TXN_GO;
     if (job->transaction) {
         gf_transaction_find_cold(job->transaction, call.caller.db, &wait.in);
-    } else if (job->is_hot || job->is_sort) {
+    } else if (job->is_plain || job->is_sort) {
         wait_add_call(&wait, &call);
     } else {
         for (uint32_t i = 0; i < job->keys_count; i++)
             gf_page_in_add(&wait.in, call.caller.db, job->keys[i].partition, job->keys[i].hash);
     }
     wait.in.must_run = false;
-    if (!wait_fits(&wait)) /* if it must run, each of its calls reads for itself */
-        return gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE);
-    wait_run(&wait);
-    return true;
+    if (batch->has_company && gf_page_in_trim(&wait.in, 0))
+        return GF_TXN_RESTART;
+    if (wait_fits(&wait))
+        wait_run(&wait);
+    else if (!gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE))
+        return GF_TXN_NO_MEMORY; /* if it must run, each of its calls reads for itself */
+    return GF_TXN_GO;
 }
 
 /* On a participant, a write or a script's call may be the second half of a transaction. */

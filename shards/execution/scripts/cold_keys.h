@@ -10,12 +10,14 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
+#include "shards/execution/txn/participant.h"
 
 struct gf_batch;
 struct gf_call;
 
-/* gf_job_page_in - the declared keys of the job that is about to run. */
-bool gf_job_page_in(struct gf_batch *batch);
+/* gf_job_page_in - the declared keys of the job that is about to run. Returns GO or NO_MEMORY; or
+ * RESTART, if other jobs of a closed batch would have to wait for the disk with it. */
+enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch);
 
 /* gf_call_page_in - the values that the call needs. */
 bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call);

@@ -1,7 +1,5 @@
-/* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
- * So is one with strict commands or logged session commands, and one that must pause although it
- * has a session command (requests/transaction_start.c).
- */
+/* EXEC as a job: how it runs each of its commands, and what it locks if it has more than plain
+ * commands with declared keys. Such an EXEC runs on its connection's core. */
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/row.h"
@@ -12,7 +10,6 @@
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/session.h"
-#include "shards/execution/requests/source_mode.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/script_store/caseless.h"
 #include "shards/execution/script_store/catalog.h"
@@ -20,6 +17,7 @@
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/worker.h"
+#include "modules/keys/sort.h"
 
 #define LIBRARIES_HASH UINT64_C(0x6c69627261726965) /* of a key that stands for them (changes.h) */
 
@@ -35,6 +33,12 @@ static bool is_script(const struct gf_queued *queued)
 }
 
 /* ---- on the fiber -------------------------------------------------------------------------- */
+
+struct runner {
+    struct gf_transaction_runner runner;
+    struct gf_batch *batch;
+    bool admitted; /* as in struct gf_eval */
+};
 
 static void script_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
                        bool admitted)
@@ -60,60 +64,62 @@ static void script_run(struct gf_batch *batch, struct gf_job *job, const struct 
     gf_program_release(script.program);
 }
 
-static void command_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
+/* Without GF_HOME, the job may be on another core, where its connection must not be read. */
+static bool needs_conn(const struct gf_job *job, const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) || ((job->transaction->flags & GF_HOME) &&
+                                          gf_session_is_subscribed_ping(job->conn, command));
+}
+
+/* The client has gone, and this session command matters to nobody else. */
+static bool is_skipped(const struct gf_conn *conn, const struct gf_command *command)
+{
+    return !gf_conn_is_open(conn) && !(command->flags & (GF_WRITE | GF_MAY_REPLICATE)) &&
+           !(command->traits & GF_SELECTS);
+}
+
+/* A session command may change what holds for the commands behind it. */
+static enum gf_txn_verdict session_run(struct gf_batch *batch, const struct gf_call *call)
+{
+    struct gf_caller *caller = &batch->job->request->caller;
+    struct gf_conn *conn = batch->job->conn;
+    enum gf_txn_verdict verdict;
+
+    gf_readers_begin_queued(conn, caller->tracks);
+    verdict = gf_call_on_conn(batch, call, conn);
+    caller->db = conn->session.db;
+    caller->resp = conn->session.resp;
+    caller->budget = gf_conn_budget(conn);
+    caller->tracks = gf_readers_end_queued(conn);
+    return verdict;
+}
+
+static void command_run(struct gf_transaction_runner *base, struct gf_queued *queued,
                         struct gf_chain *reply)
 {
-    struct gf_request *request = job->request;
-    struct gf_conn *conn = job->conn;
+    const struct runner *runner = gf_container(base, struct runner, runner);
+    struct gf_batch *batch = runner->batch;
+    struct gf_job *job = batch->job;
+    enum gf_txn_verdict verdict = GF_TXN_GO;
     struct gf_call call = {
         .command = queued->command,
         .words = queued->words,
         .words_count = queued->words_count,
-        .caller = request->caller,
+        .caller = job->request->caller,
         .reply = reply,
     };
-    enum gf_txn_verdict verdict = GF_TXN_GO;
 
-    if (!(call.command->flags & GF_HOME) && !gf_session_is_subscribed_ping(conn, call.command)) {
+    if (queued != job->transaction->commands && gf_slice_is_over(&batch->hold.slice))
+        gf_eval_yield(&batch->hold.slice, 0);
+    if (is_script(queued)) {
+        script_run(batch, job, queued, runner->admitted);
+    } else if (!needs_conn(job, call.command)) {
         verdict = gf_call_on_keys(batch, &call);
-        gf_call_report(&call, conn);
-    } else if (!gf_transaction_skips(conn, call.command)) {
-        gf_readers_begin_queued(conn, request->caller.tracks);
-        verdict = gf_call_on_conn(batch, &call, conn);
-        gf_transaction_follow_conn(request, conn);
+        gf_transaction_report(batch->hold.worker, job->transaction, queued, call.duration_ns);
+    } else if (!is_skipped(job->conn, call.command)) {
+        verdict = session_run(batch, &call);
     }
     GF_ASSERT(verdict == GF_TXN_GO); /* it has the keys, or the token */
-}
-
-/* The reply tells whether it has passed, because it may come from another node. */
-static bool guard_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
-{
-    struct gf_chain reply = {0};
-    bool has_passed;
-
-    command_run(batch, job, queued, &reply);
-    gf_chain_seal(&reply);
-    has_passed = reply.first && gf_bytes_equal(gf_chunk_bytes(reply.first), GF_BYTES("+OK\r\n"));
-    gf_chain_splice(&job->request->reply, &reply);
-    gf_chain_clear(&reply);
-    return has_passed;
-}
-
-/* The source has had no error, so its later commands build on what this one was to do. */
-static void source_command_run(struct gf_batch *batch, struct gf_job *job,
-                               const struct gf_queued *queued)
-{
-    struct gf_chain reply = {0};
-
-    if (job->is_halted) {
-        gf_chain_append(&job->request->reply,
-                        GF_BYTES("-ERR not run, because of an earlier error\r\n"));
-        return;
-    }
-    command_run(batch, job, queued, &reply);
-    job->is_halted = gf_source_mode_has_failed(queued->command, &reply);
-    gf_chain_splice(&job->request->reply, &reply);
-    gf_chain_clear(&reply);
 }
 
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
@@ -135,30 +141,16 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
     enum gf_txn_verdict verdict =
         job->roams && !job->is_over_nodes ? gf_batch_want_token(batch) : GF_TXN_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
-    bool admitted = exec_has_room(hold->worker, transaction);
-    bool is_fenced = false;
+    struct runner runner = {
+        .runner = {.run = command_run, .is_of_source = GF_USER_IS_SOURCE(job->user)},
+        .batch = batch,
+        .admitted = transaction->has_scripts && exec_has_room(hold->worker, transaction),
+    };
 
-    if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction, job->request))
+    if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction))
         return verdict;
     hold->may_restart = false;
-    job->is_halted = false;
-    for (uint32_t i = 0; i < transaction->commands_count; i++) {
-        const struct gf_queued *queued = &transaction->commands[i];
-
-        if (gf_slice_is_over(&hold->slice))
-            gf_eval_yield(&hold->slice, 0);
-        if (is_fenced)
-            gf_chain_append(&job->request->reply,
-                            GF_BYTES("-FENCED not run, because a REV.CHECK has failed\r\n"));
-        else if (is_script(queued))
-            script_run(batch, job, queued, admitted);
-        else if (queued->command->traits & GF_GUARDS)
-            is_fenced = !guard_run(batch, job, queued);
-        else if (GF_USER_IS_SOURCE(job->user))
-            source_command_run(batch, job, queued);
-        else
-            command_run(batch, job, queued, &job->request->reply);
-    }
+    gf_transaction_run(transaction, &runner.runner);
     transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
     return GF_TXN_GO;
 }
@@ -243,43 +235,73 @@ static bool changes_libraries(const struct gf_command *command)
            strcmp(command->group, "scripting") == 0;
 }
 
-static void job_add_command(struct gf_job *job, struct gf_queued *queued)
+/* What the commands of an EXEC need beyond their keys. */
+struct needs {
+    bool all_keys;
+    bool token; /* even without a script */
+};
+
+static void job_add_keys(struct gf_job *job, const struct gf_queued *queued, struct needs *needs)
 {
+    struct gf_worker *worker = job->conn->worker;
+    const uint64_t *hashes;
     struct gf_plan plan;
 
-    queued->keys_index = job->keys_count;
-    gf_plan_init(&plan, job->conn->worker, queued->command);
+    gf_plan_init(&plan, worker, queued->command);
     if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
-        const uint64_t *hashes = gf_plan_hashes(&plan);
-
+        hashes = gf_plan_hashes(&plan);
         for (uint32_t i = 0; i < plan.keys_count; i++)
             job->keys[job->keys_count++] =
                 (struct gf_hold_key){.hash = hashes[i], .partition = plan.partitions[i]};
-        job->roams |= plan.keys_count == 0;
+        needs->all_keys |= plan.keys_count == 0;
+        needs->token |= worker->cold && /* sort_job.h */
+                        gf_sort_has_patterns(queued->command, queued->words, queued->words_count);
     }
     gf_plan_deinit(&plan);
-    if (changes_libraries(queued->command) && job->conn->worker->layout.logs_shared_state)
-        job->keys[job->keys_count++] =
-            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
-    job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);
-    if (is_script(queued))
-        job_add_script(job, queued);
-    else if (!(queued->command->traits & GF_SEARCHES)) /* it may replace a function */
-        job->roams |= (queued->command->flags & GF_NOSCRIPT) != 0;
 }
 
-void gf_scripts_exec(struct gf_request *request)
+static void job_add_command(struct gf_job *job, struct gf_queued *queued, struct needs *needs)
 {
+    queued->keys_index = job->keys_count;
+    if (gf_command_has_keys(queued->command))
+        job_add_keys(job, queued, needs);
+    if (changes_libraries(queued->command) && job->conn->worker->layout.logs_shared_state) {
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
+        needs->token = true;
+    }
+    if (is_script(queued))
+        job_add_script(job, queued);
+}
+
+/* Beside a script, or over nodes: it counts keys, or may replace a function. */
+static bool any_roams(const struct gf_transaction *transaction)
+{
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_command *command = queued->command;
+
+        if (gf_call_counts_keys(command, queued->words, queued->words_count) ||
+            ((command->flags & GF_NOSCRIPT) && !(command->traits & (GF_RUNS_SCRIPT | GF_SEARCHES))))
+            return true;
+    }
+    return false;
+}
+
+void gf_scripts_start_exec(struct gf_request *request)
+{
+    struct gf_worker *worker = request->conn->worker;
     struct gf_transaction *transaction = gf_transaction_of(request->errand);
     const struct gf_list *watches = &transaction->watches;
     struct gf_job *job = gf_job_create(request, gf_transaction_keys_max(transaction));
+    struct needs needs = {0};
 
     job->transaction = transaction;
     job->run = gf_job_run_exec;
     job->script.read_only = !(transaction->flags & (GF_WRITE | GF_MAY_REPLICATE));
-    job->conn->worker->scripts->writers += !job->script.read_only;
+    worker->scripts->writers += !job->script.read_only;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
-        job_add_command(job, &transaction->commands[i]);
+        job_add_command(job, &transaction->commands[i], &needs);
     for (struct gf_link *link = gf_list_peek_front(watches); link;
          link = gf_list_next(watches, link)) {
         const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
@@ -289,7 +311,11 @@ void gf_scripts_exec(struct gf_request *request)
     }
     job->is_over_nodes = transaction->is_over_nodes;
     if (job->is_over_nodes)
-        gf_request_retire(job->conn->worker, request);
-    gf_conn_hold(job->conn);
-    gf_request_start(job->conn->worker, request);
+        gf_request_retire(worker, request);
+    if (transaction->has_scripts || job->is_over_nodes || needs.token)
+        job->roams |= needs.all_keys || needs.token || any_roams(transaction);
+    else
+        gf_job_make_plain(worker, job,
+                          (struct gf_hold_use){.is_whole = needs.all_keys, .changes = true});
+    gf_request_start(worker, request);
 }

@@ -11,22 +11,31 @@
 
 /* ---- the fiber ----------------------------------------------------------------------------- */
 
+static int64_t data_size(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
+
 /* end_ns: of the slice that goes on; 0: a new one begins. */
 static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
 {
     struct gf_worker *worker = hold->worker;
     bool borrows = hold->txn.has_travelled;
 
-    if (borrows)
+    if (borrows) {
         gf_events_lend(&worker->events);
+        hold->grown -= data_size(worker);
+    }
     gf_slice_begin(&hold->slice);
     if (end_ns != 0)
         hold->slice.end_ns = end_ns;
     if (gf_fiber_enter(&worker->scripts->fibers, hold->fiber))
         hold->fiber = NULL;
     gf_slice_end(&hold->slice);
-    if (borrows)
+    if (borrows) {
+        hold->grown += data_size(worker);
         gf_events_return(&worker->events);
+    }
 }
 
 /* The fiber has left or ended. It is entered again as long as its actions are done at once. */
@@ -49,6 +58,7 @@ bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
     bool started;
 
     hold->ended = ended;
+    hold->grown = 0;
     hold->slice.duration_ns = 0;
     gf_slice_begin(&hold->slice);
     started = gf_fiber_start(&hold->worker->scripts->fibers, main, hold, &hold->fiber);
@@ -110,8 +120,27 @@ static void call_done(struct gf_txn *txn)
     fiber_wake(gf_container(txn, struct gf_hold, txn));
 }
 
+/* A core's log is sized by the data in its account. So each books its keys' share of the growth. */
+static void growth_share(struct gf_hold *hold)
+{
+    struct gf_participant *first = hold->txn.participants, *end = first + hold->txn.count;
+    int64_t keys_count = 0;
+
+    for (const struct gf_participant *p = first; p < end; p++)
+        keys_count += p->keys_had;
+    for (struct gf_participant *p = first; p < end; p++) {
+        if (!gf_participant_is_remote(p) || p->keys_had == 0)
+            continue;
+        p->grown = hold->grown * p->keys_had / keys_count;
+        gf_memory_add(GF_MEMORY_DATA, -p->grown);
+    }
+    hold->grown = 0;
+}
+
 static void call_begin(struct gf_hold *hold)
 {
+    if (hold->call == gf_txn_commit && hold->grown != 0)
+        growth_share(hold);
     hold->pending++;
     hold->call(&hold->txn, call_done);
 }
@@ -124,6 +153,11 @@ enum gf_txn_verdict gf_hold_call(struct gf_hold *hold, gf_txn_call *call)
     hold->call = call;
     gf_hold_await(hold, call_begin);
     return hold->txn.verdict;
+}
+
+struct gf_staged_entry **gf_hold_staged(struct gf_hold *hold)
+{
+    return hold->worker->record.on ? &hold->txn.terms.joint.staged : NULL;
 }
 
 /* ---- memory -------------------------------------------------------------------------------- */

@@ -35,6 +35,14 @@ struct gf_hold_key {
 
 struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_bytes key);
 
+/* What a job does with the keys that it locks first; as in struct gf_txn_terms. */
+struct gf_hold_use {
+    bool is_whole;
+    bool names;
+    bool reads;
+    bool changes;
+};
+
 /* Belongs to the core that runs the fiber. */
 struct gf_hold {
     struct gf_slice slice;
@@ -59,6 +67,7 @@ struct gf_hold {
     uint32_t pending; /* the fiber goes on when so many things are over */
     struct gf_op turn;
     struct gf_timer timer;
+    int64_t grown;   /* bytes of data, while it has borrowed */
     bool is_waiting; /* for gf_hold_wake ... */
     bool is_woken;   /* ... which has come before */
     bool is_long;    /* counted for gf_slices_anywhere                                    */
@@ -108,6 +117,12 @@ void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
 /* gf_hold_lock - get the first keys, waiting in order. Returns GO, or BUSY and has nothing. */
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count);
+
+/* gf_hold_lock_whole - the same for all partitions of the node, with terms.is_whole. */
+enum gf_txn_verdict gf_hold_lock_whole(struct gf_hold *hold);
+
+/* gf_hold_staged - where its commands write down what they change; NULL: there is no log. */
+struct gf_staged_entry **gf_hold_staged(struct gf_hold *hold);
 
 /* gf_hold_try - get more keys if they are free. gf_hold_try_each - get those of them that are. */
 bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);

@@ -80,6 +80,8 @@ static void keys_settle(struct gf_hold *hold)
 
 static void keys_forget(struct gf_hold *hold)
 {
+    if (hold->txn.terms.is_whole)
+        gf_hold_forget_whole(hold);
     for (uint32_t i = 0; i < hold->txn.count; i++) {
         struct gf_participant *p = &hold->txn.participants[i];
 
@@ -101,6 +103,7 @@ static void keys_forget(struct gf_hold *hold)
 
 static bool keys_try(struct gf_hold *hold)
 {
+    GF_ASSERT(!hold->txn.terms.is_closed);
     if (!gf_txn_try_here(&hold->txn))
         return false;
     if (gf_txn_wants(&hold->txn)) {
@@ -215,6 +218,18 @@ struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hol
     return &pace->pace;
 }
 
+/* Then this core's partitions are taken last, so that its other clients need not wait. */
+static bool asks_others(const struct gf_hold *hold)
+{
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        const struct gf_participant *p = &hold->txn.participants[i];
+
+        if (gf_participant_is_remote(p) && (hold->wide || gf_participant_wants(p)))
+            return true;
+    }
+    return false;
+}
+
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count)
 {
@@ -222,8 +237,7 @@ enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key 
 
     GF_ASSERT(hold->touched.count == 0);
     (void)keys_add(hold, keys, count);
-    if ((hold->wide && hold->txn.count > 1) || !gf_txn_try_here(&hold->txn) ||
-        gf_txn_wants(&hold->txn)) {
+    if (asks_others(hold) || !gf_txn_try_here(&hold->txn)) {
         while ((verdict = gf_hold_call(hold, gf_txn_lock)) == GF_TXN_RESTART)
             gf_hold_sleep(hold, BACK_OFF_NS);
         hold->round_trips++;

@@ -15,4 +15,7 @@ void gf_hold_resume(struct gf_hold *hold);
 /* gf_hold_ask - gf_hold_try, but refused keys stay wanted. */
 bool gf_hold_ask(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
 
+/* gf_hold_forget_whole - after the commit of a hold with terms.is_whole. */
+void gf_hold_forget_whole(struct gf_hold *hold);
+
 void gf_hold_release_token(struct gf_hold *hold);

@@ -243,6 +243,7 @@ enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold)
 
     if (hold->all_since_ms != 0)
         return GF_TXN_GO;
+    GF_ASSERT(!hold->txn.terms.is_closed);
     atomic_fetch_add(&hold->worker->server->holds.all_wanted, 1);
     verdict = grab_wanted(hold, GF_STEP_GRAB_ALL);
     if (verdict == GF_TXN_GO)

@@ -17,29 +17,33 @@
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/execution/scripts/job_queue.h"
 
 /* ---- on the core that runs it -------------------------------------------------------------- */
 
 static bool job_arrive(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_job *job = gf_container(request->errand, struct gf_job, errand);
-    struct gf_job *before = job->conn->last_job;
+    struct gf_job *before = job->conn ? job->conn->last_job : NULL;
 
-    job->conn->last_job = job;
+    if (job->conn)
+        job->conn->last_job = job;
     job->arriving = true;
     if (before)
         before->behind = job;
     else
-        gf_batch_submit(worker, job);
+        gf_job_queue_submit(worker, job);
     job->arriving = false;
     if (!job->finished)
         gf_detached_begin(worker, &request->message);
     return job->finished;
 }
 
-struct gf_job *gf_job_ran(struct gf_job *job)
+struct gf_job *gf_job_pass_turn(struct gf_job *job)
 {
-    if (!job->behind)
+    GF_ASSERT(!job->has_passed_turn);
+    job->has_passed_turn = true;
+    if (!job->behind && job->conn)
         job->conn->last_job = NULL;
     return job->behind;
 }
@@ -102,9 +106,9 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
     struct gf_job *job = gf_container(errand, struct gf_job, errand);
     struct gf_conn *conn = job->conn;
 
-    conn->is_in_doubt |= job->is_in_doubt;
-    if (job->is_hot)
-        gf_hot_keys_leave(worker, &job->hot);
+    if (job->is_in_doubt)
+        conn->is_in_doubt = true;
+    worker->plain_jobs_live -= job->is_plain;
     if (job->transaction)
         job->transaction->errand.done(worker, &job->transaction->errand);
     else if (job->script.program)
@@ -113,6 +117,8 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
         job->ended(job->owner);
     worker->scripts->writers -= !job->script.read_only;
     gf_free(GF_MEMORY_OTHER, job);
+    if (!conn)
+        return;
     if (--conn->jobs_count == 0)
         conn->attention &= ~(uint32_t)GF_ATTENTION_SCRIPTS;
     gf_conn_unpin(conn);
@@ -126,13 +132,23 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     *job = (struct gf_job){.errand = {.run = job_arrive, .done = job_done},
                            .request = request,
                            .conn = conn,
-                           .user = conn->session.user};
+                           .use.changes = true};
     request->errand = &job->errand;
+    if (!conn)
+        return job;
+    job->user = conn->session.user;
     conn->jobs_count++;
     conn->jobs_core = request->owner;
     conn->attention |= GF_ATTENTION_SCRIPTS;
     gf_conn_pin(conn);
     return job;
+}
+
+void gf_job_make_plain(struct gf_worker *worker, struct gf_job *job, struct gf_hold_use use)
+{
+    job->is_plain = true;
+    job->use = use;
+    worker->plain_jobs_live++;
 }
 
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script)

@@ -1,13 +1,11 @@
-/* A job: one EVAL or FCALL, one EXEC with scripts, or one command or EXEC on hot keys, on its way
+/* A job: one EVAL or FCALL, one EXEC, or one command that needs locks on several cores, on its way
  * to the core that runs it and back.
  *
- * Any key may turn out to be a script's. So a job starts when all earlier commands of its
- * connection are answered, and later ones wait for it. Only scripts that go to the same core may be
- * under way together; that core runs them in order.
+ * A job starts when all earlier commands of its connection are answered, and later ones wait for
+ * it. Only jobs that go to the same core may be under way together; that core runs them in order.
  */
 #pragma once
 
-#include "shards/execution/requests/hot_keys.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/scripts/eval.h"
 #include "shards/execution/scripts/hold.h"
@@ -18,7 +16,7 @@ struct gf_batch;
 struct gf_job {
     struct gf_errand errand;
     struct gf_request *request;
-    struct gf_conn *conn; /* pinned */
+    struct gf_conn *conn; /* pinned; NULL: it is a stand-in (requests/wait_run.c) */
     uint64_t user;        /* of the connection */
     /* On the fiber, with the declared keys. Writes the reply, unless it returns RESTART or BUSY. */
     enum gf_txn_verdict (*run)(struct gf_batch *batch, struct gf_job *job);
@@ -26,10 +24,12 @@ struct gf_job {
     struct gf_transaction *transaction; /* ... or this; owned                              */
     bool shares;                        /* it needs other cores, and is known to be quick  */
     bool roams;                         /* it is known to use undeclared keys anywhere     */
-    bool is_hot;                        /* it has no script (hot_job.c) */
-    bool is_sort;                       /* sort_job.h */
-    bool wants_token;                   /* before it begins; over nodes, the cluster's */
-    struct gf_hot_note hot;
+    bool is_plain;    /* it has no script, needs no token, and knows all its keys */
+    bool is_proven;   /* its script can use only its declared keys */
+    bool has_own_log; /* as gf_run.own_log: it is a plain EXEC on the only core of its keys */
+    bool is_sort;     /* sort_job.h */
+    bool wants_token; /* before it begins; over nodes, the cluster's */
+    struct gf_hold_use use;
 
     /* In a spread cluster (over_nodes.h). */
     bool is_over_nodes;
@@ -41,10 +41,11 @@ struct gf_job {
     /* Of the core that runs it. */
     struct gf_link link;
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */
+    uint32_t chosen_count; /* it and the jobs behind it that a closed batch has chosen */
+    bool has_passed_turn;  /* gf_job_pass_turn */
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;
     bool has_published;
-    bool is_halted;          /* a transaction of REPLICAOF's source has ended at an error */
     struct gf_op delivery;   /* waits until the other nodes have its messages */
     bool is_strict;          /* it has called a strict command (modules/strict.h) on this node */
     uint32_t denials_logged; /* by attempts of its script that began again */
@@ -53,8 +54,22 @@ struct gf_job {
     struct gf_hold_key keys[]; /* declared */
 };
 
+static inline struct gf_job *gf_job_of(struct gf_link *link)
+{
+    return link ? gf_container(link, struct gf_job, link) : NULL;
+}
+
+/* gf_job_is_closed - it asks for no key beyond those that it has declared. */
+static inline bool gf_job_is_closed(const struct gf_job *job)
+{
+    return (job->is_plain || job->is_proven) && !job->is_over_nodes;
+}
+
 /* gf_job_create - as the errand of `request`, with room for so many keys. */
 struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
+
+/* gf_job_make_plain - before it starts. */
+void gf_job_make_plain(struct gf_worker *worker, struct gf_job *job, struct gf_hold_use use);
 
 /* gf_job_add_tag - one more key, which stands for the script's hash tag, if it has one and may
  * write. So two scripts of one tag never come to want each other's keys. */
@@ -70,8 +85,8 @@ struct gf_call gf_job_call(const struct gf_job *job);
 /* gf_job_run_exec - the `run` of a job with a transaction. */
 enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job);
 
-/* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
-struct gf_job *gf_job_ran(struct gf_job *job);
+/* gf_job_pass_turn - it has run. Returns the job of its connection that may run now; or NULL. */
+struct gf_job *gf_job_pass_turn(struct gf_job *job);
 
 /* gf_job_finish - it is committed, at that position of the log: its request goes home. */
 void gf_job_finish(struct gf_worker *worker, struct gf_job *job, uint64_t position);

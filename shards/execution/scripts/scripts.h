@@ -31,7 +31,7 @@ struct gf_holds_shared {
     _Atomic bool waiters_locked;
 };
 
-/* Of one core (batch.c). */
+/* Of one core (batch.c, job_queue.c). */
 struct gf_scripts {
     struct gf_worker *worker;
     struct gf_fibers fibers;
@@ -56,12 +56,14 @@ void gf_scripts_deinit(struct gf_worker *worker);
 bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
 
-/* gf_scripts_exec - start the request of an EXEC that has a script among its commands. */
-void gf_scripts_exec(struct gf_request *request);
+/* gf_scripts_start_exec - start the request of an EXEC with gf_transaction.needs_job, or over
+ * nodes. Its connection is held. */
+void gf_scripts_start_exec(struct gf_request *request);
 
-/* gf_scripts_take_hot - start the request of a command or EXEC as a job that shares a batch.
- * Earlier requests of its connection are answered, or are jobs of this core. */
-void gf_scripts_take_hot(struct gf_request *request, struct gf_plan *plan);
+/* gf_scripts_start_command - start a request as a job that locks what the plan says: a command, a
+ * stand-in, or any other EXEC. Earlier requests of its connection are answered, or are jobs of this
+ * core. The connection of an EXEC is held. */
+void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan);
 
 /* gf_scripts_is_missing - the connection's transaction has an EVALSHA whose script is neither
  * cached nor added by an earlier command of it. */

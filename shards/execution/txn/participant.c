@@ -10,6 +10,7 @@
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/open_joints.h"
 #include "shards/worker.h"
+#include "core/alloc.h"
 
 /* Once it is home, the transaction may be gone. */
 static void step_end(struct gf_worker *worker, struct gf_participant *p, bool is_done)
@@ -157,6 +158,8 @@ static uint64_t keys_mark(struct gf_worker *worker, const struct gf_participant 
 
 static bool commit(struct gf_worker *worker, struct gf_participant *p)
 {
+    gf_memory_add(GF_MEMORY_DATA, p->grown);
+    p->grown = 0;
     if (p->is_prepared) {
         staged_confirm(worker, p);
         gf_embargo_lift(worker, &p->staged);

@@ -62,6 +62,7 @@ struct gf_txn_terms {
     bool waits;      /* with `sync`, a participant comes back when the disk has what it has seen */
     bool is_strict;  /* it has run a strict command (modules/strict.h) */
     bool is_patient; /* no BUSY while it holds nothing */
+    bool is_closed;  /* it names all its keys in its first lock, and never asks for more */
     bool is_wide;    /* other cores lend all their free partitions when asked */
     bool may_restart;
     uint64_t since_ms;                   /* when it began to look at keys */
@@ -117,6 +118,7 @@ struct gf_participant {
     uint64_t sent_us;               /* the coordinator's when this step left */
     uint64_t dated_ms;              /* its locks keep at least what was alive then */
     uint64_t position;              /* COMMIT: of the log, for what was seen or changed */
+    int64_t grown;                  /* COMMIT: bytes of data that its core is to book */
     struct gf_staged_entry *staged; /* for this core's log; owned */
     struct gf_claim claim;          /* while it waits */
     struct gf_timer timer;

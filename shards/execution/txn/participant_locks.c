@@ -148,8 +148,10 @@ static void wanted_locked(struct gf_worker *worker, struct gf_participant *p)
         return;
     }
     p->has_whole = true;
-    if (p->terms->lends)
-        loan_begin(worker, p, 0);
+    if (!p->terms->lends || p->terms->names) /* names are taken later, like keys */
+        return;
+    gf_archive_note_ends(worker);
+    loan_begin(worker, p, 0);
 }
 
 /* The locks hold its partitions from the index `from` on for it. */
@@ -334,7 +336,7 @@ static bool offer_step(struct gf_worker *worker, struct gf_participant *p)
         return false;
     }
     gf_cold_offer_close(p->offer);
-    if (p->has_all)
+    if (p->offer->has_all)
         loan_begin(worker, p, 0);
     return true;
 }
@@ -353,9 +355,9 @@ bool gf_participant_offer(struct gf_worker *worker, struct gf_participant *p)
 {
     GF_ASSERT(!p->terms->reads);
     GF_ASSERT(p->has_taken == p->has_all);
-    if (p->has_all)
+    p->offer->has_all = p->has_all || p->has_whole;
+    if (p->offer->has_all)
         loan_end(worker, p);
-    p->offer->has_all = p->has_all;
     p->timer.fired = offer_fired;
     gf_cold_offer_open(worker, p->offer);
     return offer_step(worker, p);
@@ -384,8 +386,10 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
     p->offer = NULL;
     if (p->has_taken)
         partitions_return(worker, p, 0);
-    else if (p->has_whole && p->terms->lends && !p->is_shared)
+    else if (p->has_whole && p->terms->lends && !p->is_shared && !p->terms->names)
         loan_end(worker, p);
+    if (p->has_whole && !p->terms->reads && !p->terms->names)
+        gf_background_poke(worker); /* a flush leaves memory to free */
     if (holds)
         locks_release(worker, &held);
     p->keys_locked = 0;

@@ -142,7 +142,8 @@ static void take_next(struct gf_txn *txn)
     for (uint32_t i = 0; i < txn->count; i++) {
         struct gf_participant *p = &txn->participants[i];
 
-        if (!p->has_taken && (p->keys_locked > 0 || p->is_shared)) {
+        if (!p->has_taken &&
+            (p->keys_locked > 0 || p->is_shared || (p->has_whole && txn->terms.names))) {
             p->next = GF_STEP_TAKE;
             gf_txn_send(txn, take_next);
             return;

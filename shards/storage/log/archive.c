@@ -26,29 +26,30 @@ struct gf_archive_reader {
 
 void gf_archive_note_ends(struct gf_worker *worker)
 {
-    struct gf_serving *serving = worker->durable.serving;
+    struct gf_durable *durable = &worker->durable;
 
-    for (uint32_t i = 0; worker->layout.mixes_leaders && i < worker->owned_count; i++) {
+    if (!durable->ends)
+        durable->ends = gf_alloc(GF_MEMORY_OTHER,
+                                 worker->server->router.partitions_count * sizeof(*durable->ends));
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
+        bool has_log =
+            worker->layout.mixes_leaders ? gf_serving_has(durable->serving, id) : worker->record.on;
 
-        serving->partitions[id].end = gf_serving_has(serving, id)
-                                          ? gf_tail_end_of(worker->durable.journal, id)
-                                          : (struct gf_log_place){0};
+        durable->ends[id] =
+            has_log ? gf_tail_end_of(durable->journal, id) : (struct gf_log_place){0};
     }
 }
 
-void gf_archive_cut(const struct gf_worker *worker, struct gf_chain *places)
+void gf_archive_cut(struct gf_worker *worker, struct gf_chain *places)
 {
     const struct gf_server *server = worker->server;
 
+    if (worker->core->count == 1) /* it has run without a loan */
+        gf_archive_note_ends(worker);
     for (uint32_t id = 0; id < server->router.partitions_count; id++) {
-        const struct gf_worker *owner = &server->workers[server->router.owners[id]];
-        struct gf_log_place end = {0};
+        struct gf_log_place end = server->workers[server->router.owners[id]].durable.ends[id];
 
-        if (worker->layout.mixes_leaders)
-            end = owner->durable.serving->partitions[id].end;
-        else if (owner == worker && worker->record.on)
-            end = gf_tail_end_of(worker->durable.journal, (uint16_t)id);
         if (end.index != 0)
             gf_archive_save_place(&(struct gf_saver){.chain = places}, (uint16_t)id, end);
     }

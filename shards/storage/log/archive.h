@@ -19,12 +19,12 @@ struct gf_worker;
 #define GF_ARCHIVE_READERS_MAX 16u
 #define GF_ARCHIVE_SILENCE_S_MAX 3600
 
-/* gf_archive_note_ends - in a spread cluster, the command for a cut under locks runs on one core
- * of a node. So each core notes its ends when it lends all its partitions. */
+/* gf_archive_note_ends - the command for a cut under locks runs on one core of a node. So each core
+ * notes its ends when it lends all its partitions. */
 void gf_archive_note_ends(struct gf_worker *worker);
 
-/* gf_archive_cut - from that command: the places of the served partitions that it was given. */
-void gf_archive_cut(const struct gf_worker *worker, struct gf_chain *places);
+/* gf_archive_cut - from that command: the places of the served partitions. */
+void gf_archive_cut(struct gf_worker *worker, struct gf_chain *places);
 
 /* gf_archive_open - replaces a reader with this id. false: there are too many. */
 bool gf_archive_open(struct gf_worker *worker, uint64_t id, uint64_t silence_s,

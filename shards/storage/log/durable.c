@@ -637,6 +637,7 @@ void gf_durable_stop(struct gf_worker *worker)
     gf_archive_leave(worker);
     gf_cut_stop(worker);
     gf_free(GF_MEMORY_OTHER, durable->readers);
+    gf_free(GF_MEMORY_OTHER, durable->ends);
     gf_journal_close(durable->journal);
     durable->journal = NULL;
 }

@@ -102,6 +102,7 @@ struct gf_durable {
     struct gf_promise promise;         /* in a cluster */
     struct gf_archive_reader *readers; /* of backups (archive.h); or NULL; owned */
     struct gf_cuts *cuts;              /* ... and their cuts (cut.h); or NULL; owned */
+    struct gf_log_place *ends;         /* by partition, at gf_archive_note_ends; or NULL; owned */
     uint64_t cut_number;               /* the last one that this core has seen */
     uint32_t early_count;              /* changes that were answered early, and have not ended */
 };

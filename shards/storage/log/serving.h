@@ -32,10 +32,9 @@ enum gf_serving_state { GF_SERVING_FOLLOWED, GF_SERVING_SERVED, GF_SERVING_ENDIN
 
 struct gf_serving_partition {
     enum gf_serving_state state;
-    bool is_fresh;           /* it has begun to be served since the outcomes last aged */
-    uint64_t position;       /* of the journal: SERVED, of its first entry; ENDING, of its last */
-    uint64_t freed_ms;       /* ENDING: of the latest expiry that the log may not cover (ahead.h) */
-    struct gf_log_place end; /* for the transaction that has borrowed all keys (archive.h) */
+    bool is_fresh;     /* it has begun to be served since the outcomes last aged */
+    uint64_t position; /* of the journal: SERVED, of its first entry; ENDING, of its last */
+    uint64_t freed_ms; /* ENDING: of the latest expiry that the log may not cover (ahead.h) */
     struct gf_idle_mark announced; /* SERVED: at its last gf_upkeep_announce */
 };
 

@@ -396,30 +396,10 @@ Test(tracking, a_flush_is_not_told_to_who_tracks_since)
     node_client_expect(&tracker, "+OK\r\n");
     node_client_expect(&writer, "+OK\r\n");
     ok(&tracker, "CLIENT TRACKING ON");
-    for (uint16_t core = 0; core < 2; core++) {
-        gf_tracking_settle(node_enter(&node, core));
-        gf_tracking_settle(node_enter(&node, core));
-    }
+    node_turn_all(&node, 10);
     expect_silence(&tracker);
     node_client_close(&tracker);
     node_client_close(&writer);
-}
-
-/* The other core could not tell. */
-Test(tracking, a_flush_is_told_though_a_core_does_not_tell)
-{
-    const struct gf_publication told = {.kind = GF_PUBLICATION_FLUSH,
-                                        .tells = {.command = 1u << 16, .cores = 2}};
-    struct node_client tracker;
-
-    tracker_open(&tracker, 0, "");
-    for (unsigned i = 0; i < 2 * GF_TRACKING_FLUSHES; i++) {
-        cr_assert_eq(gf_tracking_deliver(node_enter(&node, 0), &told), 0);
-        gf_tracking_settle(node_enter(&node, 0));
-        gf_tracking_settle(node_enter(&node, 0));
-        node_client_expect(&tracker, ">2\r\n$10\r\ninvalidate\r\n_\r\n");
-    }
-    node_client_close(&tracker);
 }
 
 Test(tracking, redirects_to_a_subscriber_until_that_is_gone)

@@ -136,7 +136,7 @@ Test(batching, a_split_read_waits_for_earlier_requests_rather_than_lock)
 }
 
 /* The first read holds the key of core 0, and waits for that of core 2. */
-Test(batching, a_split_read_passes_the_locks_of_another)
+Test(batching, a_split_read_passes_no_write_that_waits_for_another_read)
 {
     struct node_lock lock;
 
@@ -144,8 +144,7 @@ Test(batching, a_split_read_passes_the_locks_of_another)
     node_client_play(&clients[0], "EXISTS @0 @2\n");
     node_turn_all(&three, 10);
     cr_assert_not(gf_locks_idle(&node_worker(&three, 0)->locks));
-    ask(1, "EXISTS @0 @1\n", ":0\r\n");
-    node_client_play(&clients[1], "SET @0 x\nEXISTS @0 @1\n"); /* but not a write that waits */
+    node_client_play(&clients[1], "SET @0 x\nEXISTS @0 @1\n");
     node_turn_all(&three, 10);
     node_unlock(&three, &lock);
     node_client_expect(&clients[1], "+OK\r\n:1\r\n");
@@ -270,20 +269,6 @@ Test(batching, a_split_write_waits_for_the_latch_first)
     node_unlock(&three, &lock);
     node_client_expect(&clients[0], "+OK\r\n");
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
-}
-
-/* If it gave up, the transactions would refill, and keep the latch away for good. */
-Test(batching, a_split_write_waits_longer_while_earlier_ones_have_locks)
-{
-    atomic_store(&three.server.latch.rest_until_ns, UINT64_MAX);
-    node_client_play(&clients[0], "MSET @0 a @1 b\n");
-    atomic_store(&three.server.latch.rest_until_ns, 0);
-    node_client_play(&clients[2], "MSET @1 c @2 d\n");
-    node_worker(&three, 2)->latch.wait_since_ns -= 5000000;
-    node_turn(&three, 2);
-    node_client_expect(&clients[0], "+OK\r\n");
-    node_client_expect(&clients[2], "+OK\r\n");
-    cr_assert_eq(node_worker(&three, 2)->counters.lock_rounds, 0);
 }
 
 /* LPOP asks for slices, and so has not run when the parts behind it come. */

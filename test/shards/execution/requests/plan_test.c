@@ -3,11 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/alloc.h"
 #include "modules/registry.h"
-#include "shards/execution/requests/multi.h"
 #include "shards/execution/requests/plan.h"
-#include "shards/execution/requests/request.h"
 #include "support/node_fixture.h"
 #include "support/random.h"
 
@@ -91,57 +88,6 @@ static void expect_keys(struct gf_plan *plan, uint32_t words_count)
         cr_assert_eq(plan->core, core_of(indexes[0]));
 }
 
-static void expect_partitions(const struct gf_part *part)
-{
-    bool seen[64] = {false};
-
-    for (uint32_t i = 0; i < part->partitions_count; i++) {
-        cr_assert_eq(node.server.router.owners[part->partitions[i]], part->core);
-        cr_assert(!seen[part->partitions[i]], "named twice");
-        seen[part->partitions[i]] = true;
-    }
-}
-
-/* Each key and what belongs to it is in its core's part, in order; nothing else is. */
-static void expect_split_words(struct gf_plan *plan, const struct gf_part *parts,
-                               const uint32_t *key_parts)
-{
-    uint32_t step = (uint32_t)plan->command->key_step;
-    uint32_t used[CORES] = {1, 1, 1};
-
-    for (uint32_t i = 0; i < plan->keys_count; i++) {
-        const struct gf_part *part = &parts[key_parts[i]];
-
-        cr_assert_eq(part->core, core_of(plan->key_words[i]));
-        for (uint32_t k = 0; k < step; k++)
-            cr_assert_eq(part->words[used[key_parts[i]]++].data,
-                         words[plan->key_words[i] + k].data);
-    }
-    for (uint32_t i = 0; i < plan->cores_count; i++) {
-        cr_assert_eq(parts[i].words_count, used[i]);
-        cr_assert_eq(parts[i].words[0].data, words[0].data);
-    }
-}
-
-static void expect_parts(struct gf_plan *plan, uint32_t words_count)
-{
-    struct gf_request request = {.words = words, .words_count = words_count};
-    struct gf_part parts[CORES] = {0};
-    uint32_t *key_parts;
-    void *block = gf_plan_parts(plan, &request, parts, &key_parts);
-
-    for (uint32_t i = 0; i < plan->cores_count; i++) {
-        cr_assert(i == 0 || parts[i].core > parts[i - 1].core);
-        cr_assert_gt(parts[i].partitions_count, 0);
-        expect_partitions(&parts[i]);
-    }
-    if (plan->command->merge != GF_MERGE_NONE && plan->keys_count > 0)
-        expect_split_words(plan, parts, key_parts);
-    else
-        cr_assert_eq(parts[0].words, request.words);
-    gf_free(GF_MEMORY_OTHER, block);
-}
-
 /* Plans it; Returns whether there is a plan. */
 static bool plan_words(const struct gf_command *row, uint32_t count)
 {
@@ -152,8 +98,6 @@ static bool plan_words(const struct gf_command *row, uint32_t count)
     planned = gf_plan_keys(&plan, words, count);
     if (planned && !(row->flags & (GF_ALL_KEYS | GF_CURSOR)))
         expect_keys(&plan, count);
-    if (planned)
-        expect_parts(&plan, count);
     gf_plan_deinit(&plan);
     return planned;
 }
@@ -249,7 +193,6 @@ Test(plan, takes_every_partition_for_a_command_over_all_keys)
     cr_assert_eq(plan.cores_count, CORES);
     cr_assert_eq(plan.partitions_count, node.server.router.partitions_count);
     cr_assert_eq(plan.keys_count, 0);
-    expect_parts(&plan, 1);
     gf_plan_deinit(&plan);
 }
 

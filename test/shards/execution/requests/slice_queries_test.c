@@ -52,15 +52,10 @@ static void setup_two(void)
 
 TestSuite(slice_queries, .init = setup, .fini = teardown, .timeout = 120);
 
-/* A command pauses, on whatever core it runs. (Between two slices of one over several cores its
- * partitions may be on their way: then it is in no list, but on its fiber.) */
+/* A command pauses, on whatever core it runs. */
 static bool is_suspended(void)
 {
-    for (uint16_t core = 0; core < node.server.cores_count; core++) {
-        if (node_worker(&node, core)->slicing.fibers.busy_count > 0)
-            return true;
-    }
-    return false;
+    return gf_slices_anywhere(node_worker(&node, 0));
 }
 
 /* Everything that is answered up to a PING behind it. */

@@ -63,7 +63,7 @@ static void set_make(const char *key)
 
 static bool is_suspended(void)
 {
-    return !gf_list_empty(&node_worker(&node, 0)->slicing.waiting);
+    return gf_slices_anywhere(node_worker(&node, 0));
 }
 
 /* Sends a transaction, and leaves it in the middle. */
@@ -139,13 +139,15 @@ Test(slice_transaction, leaves_the_access_times_of_others_alone)
         cr_assert_not(node_worker(&node, 0)->partitions[i]->context.untouched, "partition %u", i);
 }
 
-/* Whole partitions are kept from everybody: not for long. */
-Test(slice_transaction, goes_in_one_go_when_it_may_look_at_any_key)
+Test(slice_transaction, keeps_all_keys_when_it_may_look_at_any)
 {
     set_make("a");
-    node_client_send(&client, "MULTI\r\nSORT a BY w_* LIMIT 0 1\r\nEXEC\r\n");
+    begin("SORT a BY w_* LIMIT 0 0\r\nEXISTS w_x\r\n");
+    node_client_send(&other, "SET w_x 1\r\n");
     node_turn(&node, 0);
-    cr_assert_not(is_suspended());
+    expect_nothing(&other);
+    node_client_expect(&client, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n*0\r\n:0\r\n");
+    node_client_expect(&other, "+OK\r\n");
 }
 
 /* It has the keys of both cores until its end. */

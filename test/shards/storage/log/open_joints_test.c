@@ -9,6 +9,7 @@
 
 #include "support/folder.h"
 #include "support/pair_fixture.h"
+#include "shards/execution/scripts/scripts.h"
 
 #define ROUNDS 50 /* more than anything needs that does not wait for the disk */
 #define CORES 2
@@ -122,7 +123,8 @@ static bool has_commands(void)
 {
     const struct gf_worker *worker = node_worker(&node, 0);
 
-    return !gf_list_empty(&worker->conns) || worker->requests_live > 0 || worker->multis_live > 0;
+    return !gf_list_empty(&worker->conns) || worker->requests_live > 0 ||
+           !gf_list_empty(&worker->scripts->batches);
 }
 
 static void teardown(void)

@@ -30,7 +30,7 @@ static void teardown(void)
     pair_end();
 }
 
-TestSuite(hot_keys, .init = setup, .fini = teardown, .timeout = 60);
+TestSuite(command_job, .init = setup, .fini = teardown, .timeout = 60);
 
 static uint64_t rounds(void)
 {
@@ -52,7 +52,7 @@ static void pile_up(const char *commands)
         ask(i, commands);
 }
 
-Test(hot_keys, commands_behind_the_first_lock_once)
+Test(command_job, commands_behind_the_first_lock_once)
 {
     node_stop_clock(&node);
     node_lock(&node, &hot, near);
@@ -68,7 +68,7 @@ Test(hot_keys, commands_behind_the_first_lock_once)
     node_client_expect(&clients[0], "*2\r\n$1\r\n7\r\n$1\r\n7\r\n");
 }
 
-Test(hot_keys, one_shared_key_is_enough_and_a_client_may_hang_up)
+Test(command_job, one_shared_key_is_enough_and_a_client_may_hang_up)
 {
     pile_up("MSET %s 1 %s 2\r\nPING\r\n");
     node_client_close(&clients[3]);
@@ -84,7 +84,7 @@ Test(hot_keys, one_shared_key_is_enough_and_a_client_may_hang_up)
     node_client_expect(&clients[3], ":9\r\n");
 }
 
-Test(hot_keys, transactions_run_in_order_of_arrival)
+Test(command_job, transactions_run_in_order_of_arrival)
 {
     char answer[64];
 
@@ -97,7 +97,7 @@ Test(hot_keys, transactions_run_in_order_of_arrival)
     cr_assert_eq(rounds(), 2);
 }
 
-Test(hot_keys, a_watch_sees_the_change_of_an_earlier_job)
+Test(command_job, a_watch_sees_the_change_of_an_earlier_job)
 {
     for (uint32_t i = 1; i < CLIENTS; i++) {
         ask(i, "WATCH %s %s\r\n");
@@ -113,7 +113,7 @@ Test(hot_keys, a_watch_sees_the_change_of_an_earlier_job)
         node_client_expect(&clients[i], QUEUED_TWO "*-1\r\n");
 }
 
-Test(hot_keys, only_the_job_that_needs_a_busy_key_is_refused)
+Test(command_job, only_the_job_that_needs_a_busy_key_is_refused)
 {
     struct node_lock script;
 
@@ -147,7 +147,7 @@ static void finish_long(void)
         node_turn_all(&node, TURNS);
 }
 
-Test(hot_keys, nobody_waits_for_a_command_that_is_stuck_behind_a_long_one)
+Test(command_job, nobody_waits_for_a_command_that_is_stuck_behind_a_long_one)
 {
     make_long(0);
     ask(0, "SUNION %s\r\n");
@@ -159,7 +159,7 @@ Test(hot_keys, nobody_waits_for_a_command_that_is_stuck_behind_a_long_one)
     node_client_expect(&clients[1], ":1\r\n");
 }
 
-Test(hot_keys, a_long_job_does_not_delay_the_answer_of_an_earlier_one)
+Test(command_job, a_long_job_does_not_delay_the_answer_of_an_earlier_one)
 {
     make_long(2);
     node_lock(&node, &hot, far);
@@ -175,7 +175,7 @@ Test(hot_keys, a_long_job_does_not_delay_the_answer_of_an_earlier_one)
 
 /* Clients 0 and 1 meet at `far`, for which a long command seems to keep them waiting. Clients 2 and
  * 3 meet at other keys. */
-Test(hot_keys, jobs_on_other_keys_do_not_wait_for_a_collector_that_is_stuck)
+Test(command_job, jobs_on_other_keys_do_not_wait_for_a_collector_that_is_stuck)
 {
     struct node_lock other;
     char far_too[16];
@@ -199,7 +199,7 @@ Test(hot_keys, jobs_on_other_keys_do_not_wait_for_a_collector_that_is_stuck)
     node_client_expect(&clients[1], "$-1\r\n");
 }
 
-Test(hot_keys, a_pipeline_of_jobs_keeps_its_order)
+Test(command_job, a_pipeline_of_jobs_keeps_its_order)
 {
     node_lock(&node, &hot, far);
     ask(0, "MSET %s 0 %s 0\r\n");
@@ -212,7 +212,7 @@ Test(hot_keys, a_pipeline_of_jobs_keeps_its_order)
     node_client_expect(&clients[1], "+OK\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n");
 }
 
-Test(hot_keys, a_job_is_refused_if_memory_has_filled_while_it_waited)
+Test(command_job, a_job_is_refused_if_memory_has_filled_while_it_waited)
 {
     struct node_client admin;
 
@@ -225,7 +225,7 @@ Test(hot_keys, a_job_is_refused_if_memory_has_filled_while_it_waited)
     node_client_close(&admin);
 }
 
-Test(hot_keys, a_pause_of_writes_does_not_wait_for_jobs_that_read)
+Test(command_job, a_pause_of_writes_does_not_wait_for_jobs_that_read)
 {
     pile_up("SINTER %s %s\r\n");
     cr_assert_eq(clients[1].conn->jobs_count, 1);
@@ -234,7 +234,7 @@ Test(hot_keys, a_pause_of_writes_does_not_wait_for_jobs_that_read)
     node_client_expect(&clients[CLIENTS - 1], "*0\r\n");
 }
 
-Test(hot_keys, a_job_does_not_overtake_its_own_connection)
+Test(command_job, a_job_does_not_overtake_its_own_connection)
 {
     node_lock(&node, &hot, near);
     node_client_format(&clients[0], "MSET %s a %s a\r\n", near, far);
@@ -246,7 +246,7 @@ Test(hot_keys, a_job_does_not_overtake_its_own_connection)
     node_client_expect(&clients[1], "+OK\r\n+OK\r\n$3\r\nnew\r\n");
 }
 
-Test(hot_keys, a_blocked_client_comes_before_the_next_job)
+Test(command_job, a_blocked_client_comes_before_the_next_job)
 {
     node_client_format(&clients[2], "RPUSH %s j\r\nBLPOP %s 0\r\n", far, near);
     node_turn_all(&node, TURNS);
@@ -261,7 +261,7 @@ Test(hot_keys, a_blocked_client_comes_before_the_next_job)
 }
 
 /* The script is quick once, so it may share a batch. Its next run writes, and is long. */
-Test(hot_keys, a_script_that_turns_long_does_not_delay_the_commands_before_it)
+Test(command_job, a_script_that_turns_long_does_not_delay_the_commands_before_it)
 {
     static const char script[] =
         "EVAL \"redis.call('set', KEYS[1], 1) "

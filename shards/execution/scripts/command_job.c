@@ -1,0 +1,110 @@
+/* A command as a job: one on several cores or over all keys, a blocked client's stand-in, or an
+ * EXEC of plain commands that cannot run at once. All its keys are known, so it is closed. */
+#include "modules/row.h"
+#include "shards/execution/requests/plan.h"
+#include "shards/execution/requests/transaction_run.h"
+#include "shards/execution/requests/waiter.h"
+#include "shards/execution/scripts/call.h"
+#include "shards/execution/scripts/job.h"
+#include "shards/execution/scripts/scripts.h"
+#include "shards/worker.h"
+
+/* ---- on the fiber -------------------------------------------------------------------------- */
+
+static enum gf_txn_verdict stand_in_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_hold *hold = &batch->hold;
+
+    hold->may_restart = false;
+    gf_waiter_run_held(job->request, &hold->slice, gf_hold_staged(hold));
+    return GF_TXN_GO;
+}
+
+/* In company, a long one begins again, so that the others need not wait for it. */
+static enum gf_txn_verdict transaction_run(struct gf_batch *batch, struct gf_job *job)
+{
+    if (batch->has_company &&
+        gf_transaction_is_long(batch->hold.worker, job->transaction, job->request->caller.db))
+        return GF_TXN_RESTART;
+    return gf_job_run_exec(batch, job);
+}
+
+static enum gf_txn_verdict command_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_request *request = job->request;
+    struct gf_call call = gf_job_call(job);
+
+    if (batch->has_company && gf_request_is_worth_slices(batch->hold.worker, request))
+        return GF_TXN_RESTART;
+    call.may_postpone = batch->has_company && gf_command_may_postpone(call.command);
+    call.postponed = request->is_counted;
+    batch->hold.may_restart = false;
+    if (job->use.is_whole)
+        (void)gf_call_on_keys_here(batch, &call); /* it has them all */
+    else
+        gf_call_on_held_keys(batch, &call, job->keys);
+    request->is_counted = call.postponed;
+    request->duration_ns = call.duration_ns;
+    return call.postponed ? GF_TXN_RESTART : GF_TXN_GO;
+}
+
+/* ---- at home ------------------------------------------------------------------------------- */
+
+/* What runs in slices changes one key, in the end. RENAME also deletes another. */
+static bool changes_several(const struct gf_command *command)
+{
+    bool moves = command->key_specs_count > 1 && (command->key_specs[0].flags & GF_KEY_DELETE);
+
+    return (command->flags & GF_WRITE) && (!(command->flags & GF_SLICED) || moves);
+}
+
+static struct gf_hold_use use_of(const struct gf_request *request, const struct gf_plan *plan)
+{
+    const struct gf_command *command = request->command;
+
+    if (plan->keys_count == 0)
+        return (struct gf_hold_use){
+            .is_whole = true,
+            .names = command->merge != GF_MERGE_NONE && gf_command_sees_names(command),
+            .reads = gf_request_only_reads(request),
+        };
+    return (struct gf_hold_use){.reads = (command->flags & GF_READ) != 0,
+                                .changes = changes_several(command)};
+}
+
+/* A caching client must get its answer before a later job's invalidation. A read that need not wait
+ * for the disk does not wait with those that must. */
+static bool may_share(const struct gf_job *job)
+{
+    const struct gf_conn *conn = job->conn;
+
+    return conn && !conn->tracking && !job->use.is_whole && job->keys_count <= GF_BATCH_KEYS_MAX &&
+           !(job->use.reads && conn->session.hasty && conn->worker->durable.sync);
+}
+
+void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_transaction *transaction =
+        request->errand ? gf_transaction_of(request->errand) : NULL;
+    uint32_t flags = transaction ? transaction->flags : request->command->flags;
+    bool spans = !transaction || gf_plan_spans(plan, flags);
+    struct gf_hold_use use =
+        transaction ? (struct gf_hold_use){.changes = true} : use_of(request, plan);
+    struct gf_job *job = gf_job_create(request, plan->keys_count);
+    const uint64_t *hashes = gf_plan_hashes(plan);
+
+    for (uint32_t i = 0; i < plan->keys_count; i++)
+        job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
+    job->keys_count = plan->keys_count;
+    job->transaction = transaction;
+    job->errand.pipelined = !transaction;
+    job->run = transaction ? transaction_run : request->waiter ? stand_in_run : command_run;
+    job->script.read_only = !(flags & (GF_WRITE | GF_MAY_REPLICATE));
+    gf_job_make_plain(worker, job, use);
+    job->shares = spans && may_share(job);
+    job->has_own_log = !spans && (plan->keys_count == 0 || plan->core == request->owner);
+    worker->scripts->writers += !job->script.read_only;
+    worker->counters.commands_multi += spans;
+    gf_request_start(worker, request);
+}
