@@ -260,6 +260,7 @@ static void session_run(struct gf_hold *hold)
 {
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_conn *conn = batch->call_conn;
+    uint64_t since_ns = hold->worker->timing.since_ns; /* the end of the slice */
 
     conn->held = false;
     hold->worker->scripts->calling = batch;
@@ -269,6 +270,7 @@ static void session_run(struct gf_hold *hold)
     hold->worker->embargo.cause = NULL;
     hold->worker->catalog->scope = NULL;
     hold->worker->scripts->calling = NULL;
+    hold->slice.duration_ns += hold->worker->timing.since_ns - since_ns;
     if (conn->held) { /* it asks other cores */
         conn->executing = &hold->turn;
         hold->pending++;

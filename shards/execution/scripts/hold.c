@@ -8,12 +8,15 @@
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/storage/cold/cold.h"
 
 /* ---- the fiber ----------------------------------------------------------------------------- */
 
+/* Values from disk are booked at their own cores anyway. */
 static int64_t data_size(const struct gf_worker *worker)
 {
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) -
+           gf_cold_loaded_size(worker);
 }
 
 /* end_ns: of the slice that goes on; 0: a new one begins. */

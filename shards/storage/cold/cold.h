@@ -52,6 +52,9 @@ void gf_cold_tick(struct gf_worker *worker);
 /* gf_cold_spill - gf_memory_hooks.spill. Objects of keys that are not locked may move. */
 enum gf_spill gf_cold_spill(struct gf_worker *worker);
 
+/* gf_cold_loaded_size - bytes of data that this core has read from its disk so far. */
+int64_t gf_cold_loaded_size(const struct gf_worker *worker);
+
 /* gf_cold_keep_guests - meanwhile no value that is in memory comes to need a read: those that go
  * out are still in the write buffer. */
 void gf_cold_keep_guests(struct gf_worker *worker, bool keeps);

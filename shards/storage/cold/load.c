@@ -162,11 +162,18 @@ static void store_loaded(struct gf_stub_store *store)
     const struct gf_cold *here = gf_worker_of(gf_core_here())->cold;
     int64_t size = data_size_here() - here->data_size_before;
 
-    if (here == cold)
+    if (here == cold) {
+        cold->loaded_size += size;
         return;
+    }
     gf_memory_add(GF_MEMORY_DATA, -size);
     gf_memory_add(GF_MEMORY_BUFFERS, size);
     atomic_fetch_add_explicit(&cold->unbooked_size, size, memory_order_relaxed);
+}
+
+int64_t gf_cold_loaded_size(const struct gf_worker *worker)
+{
+    return worker->cold ? worker->cold->loaded_size : 0;
 }
 
 static void loads_book(struct gf_cold *cold)

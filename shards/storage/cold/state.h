@@ -63,6 +63,7 @@ struct gf_cold {
 
     /* load.c */
     int64_t data_size_before;      /* this core's account when its present load began */
+    int64_t loaded_size;           /* what loads of its own values have added to that account */
     uint64_t guests_out;           /* how often a guest was taken from its list */
     bool keeps_guests;             /* gf_cold_keep_guests */
     _Atomic int64_t unbooked_size; /* bytes of its values that other cores have loaded */
