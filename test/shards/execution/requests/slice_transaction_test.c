@@ -144,8 +144,10 @@ Test(slice_transaction, keeps_all_keys_when_it_may_look_at_any)
     set_make("a");
     begin("SORT a BY w_* LIMIT 0 0\r\nEXISTS w_x\r\n");
     node_client_send(&other, "SET w_x 1\r\n");
-    node_turn(&node, 0);
-    expect_nothing(&other);
+    while (is_suspended()) {
+        expect_nothing(&other);
+        node_turn(&node, 0);
+    }
     node_client_expect(&client, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n*0\r\n:0\r\n");
     node_client_expect(&other, "+OK\r\n");
 }
