@@ -16,6 +16,7 @@
 #include "shards/execution/requests/waiter.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/storage/log/cut.h"
+#include "modules/keyspace/keyspace.h"
 
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
 #define OPEN_JOBS_MAX 256u
@@ -23,6 +24,7 @@
 #define LEARNT_RESTARTS 2u        /* then a job locks the keys that it has learnt */
 #define TOKEN_LOSSES_MAX 3u       /* then a job takes the token before its keys ... */
 #define TOKEN_FIRST_NS 100000000u /* ... and waits so long for them */
+#define PREFETCH_KEYS 32u
 #define STACKS_KEPT 64u
 
 /* ---- one job --------------------------------------------------------------------------------- */
@@ -67,6 +69,18 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
     bool is_of_source = job && (GF_USER_IS_SOURCE(job->user) || job->request->caller.imports);
 
     return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
+}
+
+void gf_batch_set_long(struct gf_batch *batch)
+{
+    bool has_others = batch->has_company && !batch->hold.is_long;
+
+    gf_hold_set_long(&batch->hold, true);
+    gf_job_queue_release(batch); /* at the locks, they can get BUSY */
+    if (!has_others)
+        return;
+    gf_job_queue_take_back(batch);
+    gf_hold_keep_first(&batch->hold, gf_batch_keys(batch), batch->job->keys_end);
 }
 
 /* ---- locking --------------------------------------------------------------------------------- */
@@ -120,8 +134,7 @@ static enum gf_txn_verdict batch_lock(struct gf_batch *batch)
     if (terms->is_whole)
         verdict = gf_hold_lock_whole(hold);
     else if (batch->has_company)
-        verdict = gf_hold_lock(hold, (const struct gf_hold_key *)(void *)batch->keys.data,
-                               (uint32_t)(batch->keys.size / sizeof(struct gf_hold_key)));
+        verdict = gf_hold_lock(hold, gf_batch_keys(batch), gf_batch_keys_count(batch));
     else
         verdict = gf_hold_lock(hold, job->keys, job->keys_count);
     hold->worker->counters.lock_rounds += job->is_plain && (job->shares || hold->txn.has_travelled);
@@ -209,10 +222,34 @@ static struct gf_job *chosen_next(struct gf_batch *batch, struct gf_job *job, bo
     return next;
 }
 
+/* As requests/prefetch.h does. Other jobs are likely to use the database of the present one.
+ *
+ * Returns    the index behind the last of these keys
+ */
+static uint32_t keys_prefetch(const struct gf_batch *batch, uint32_t from)
+{
+    const struct gf_hold_key *keys = gf_batch_keys(batch) + from;
+    const struct gf_keyspace *keyspaces[PREFETCH_KEYS];
+    uint32_t db = batch->job->request->caller.db;
+    uint32_t count = 0;
+
+    for (; count < PREFETCH_KEYS && from + count < gf_batch_keys_count(batch); count++) {
+        keyspaces[count] = batch->hold.worker->partitions[keys[count].partition]->databases[db];
+        if (keyspaces[count])
+            gf_keyspace_prefetch_bucket(keyspaces[count], keys[count].hash);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (keyspaces[i])
+            gf_keyspace_prefetch_object(keyspaces[i], keys[i].hash);
+    }
+    return from + count;
+}
+
 /* A job that would keep the others waiting gets a batch of its own. After a refusal all do, because
  * it may concern only one of them. */
 static void company_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
 {
+    uint32_t prefetched = 0;
     struct gf_list alone;
     struct gf_link *link;
 
@@ -220,17 +257,24 @@ static void company_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
     while (batch->job) {
         uint32_t readied = batch->hold.worker->waiting.readied;
         struct gf_job *job = batch->job;
-        bool has_run = verdict == GF_TXN_GO && job_try(batch, verdict) != GF_TXN_RESTART;
+        bool has_run;
 
+        if (verdict == GF_TXN_GO && prefetched < job->keys_end)
+            prefetched = keys_prefetch(batch, job->keys_end - job->keys_count);
+        has_run = verdict == GF_TXN_GO && job_try(batch, verdict) != GF_TXN_RESTART;
         if (!has_run) {
             job->shares = false;
             gf_list_push_back(&alone, &job->link);
         }
-        batch->job = verdict != GF_TXN_GO || may_go_on(batch, readied)
-                         ? chosen_next(batch, job, has_run)
-                         : NULL;
+        if (verdict == GF_TXN_GO && !may_go_on(batch, readied)) {
+            if (job->keys_end < gf_batch_keys_count(batch)) /* the others were locked in vain */
+                batch->hold.worker->scripts->keys_limit = job->keys_end;
+            break;
+        }
+        batch->job = chosen_next(batch, job, has_run);
         gf_slice_extend(&batch->hold.slice);
     }
+    batch->job = NULL;
     while ((link = gf_list_pop_front(&alone)))
         gf_list_push_back(&batch->chosen, link);
 }
@@ -315,7 +359,10 @@ static uint64_t plain_commit(struct gf_batch *batch, const struct gf_job *job)
 static uint64_t batch_commit(struct gf_batch *batch)
 {
     const struct gf_job *first = gf_job_of(gf_list_peek_front(&batch->ran));
+    const struct gf_worker *worker = batch->hold.worker;
 
+    if (batch->hold.txn.terms.is_closed && worker->record.on && !gf_epochs_are_on(worker))
+        gf_job_queue_step_aside(batch); /* it keeps its keys until the disks have its changes */
     if (GF_UNLIKELY(batch->changes.scope.has_libraries || batch->changes.scope.awaits_commit)) {
         gf_job_queue_resign(batch);
         return gf_batch_changes_commit(batch);
@@ -337,6 +384,7 @@ static void batch_main(void *context)
         batch->committing = false;
         if (!batch->job)
             return;
+        gf_job_queue_release(batch);
         gf_hold_await(hold, jobs_finish);
         gf_hold_sleep(hold, batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
     }
@@ -350,6 +398,7 @@ static void batch_destroy(struct gf_batch *batch)
         return;
     gf_call_conn_destroy(batch->lua_conn);
     gf_buf_deinit(&batch->keys);
+    gf_touched_deinit(&batch->busy);
     gf_hold_deinit(&batch->hold);
     gf_free(GF_MEMORY_OTHER, batch);
 }
@@ -359,6 +408,7 @@ static void batch_ended(struct gf_hold *hold)
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_scripts *scripts = hold->worker->scripts;
 
+    gf_job_queue_release(batch);
     jobs_finish(hold);
     gf_list_remove(&batch->link);
     batch_destroy(scripts->spare);
@@ -377,10 +427,12 @@ void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
         batch->hold.slice.yield = gf_eval_yield;
         gf_list_init(&batch->ran);
         gf_list_init(&batch->chosen);
+        gf_list_init(&batch->held_up);
     }
     batch->job = job;
     batch->position = 0;
     batch->has_company = false;
+    batch->keys.size = 0;
     gf_list_push_back(&scripts->batches, &batch->link);
     if (collects)
         gf_job_queue_collect(batch);

@@ -85,12 +85,13 @@ static bool wait_fits(struct wait *wait)
     return false;
 }
 
+/* A batch with company may have given up keys that it has touched (gf_hold_keep_first). */
 static void values_let_go(struct gf_batch *batch)
 {
     struct gf_hold *hold = &batch->hold;
 
     if (batch->kept_size < (hold->worker->settings.cold_eager ? KEPT_SIZE_EAGER : KEPT_SIZE_MAX) ||
-        hold->txn.terms.reads)
+        hold->txn.terms.reads || batch->has_company)
         return;
     batch->kept_size = 0;
     gf_job_queue_resign(batch);

@@ -62,7 +62,7 @@ bool gf_compound_begin_effects(struct gf_compound *compound)
     if (compound->verdict != GF_TXN_GO)
         return false;
     batch->hold.may_restart = false;
-    gf_hold_set_long(&batch->hold, true);
+    gf_batch_set_long(batch);
     return true;
 }
 

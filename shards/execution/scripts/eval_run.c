@@ -49,7 +49,7 @@ static void run_watch_time(struct gf_eval_run *run)
 
     if (++run->pauses == QUICK_PAUSES) {
         gf_eval_unlearn(run->script, GF_HABIT_QUICK);
-        gf_hold_set_long(hold, true);
+        gf_batch_set_long(run->batch);
         if (hold->may_restart && !gf_list_empty(&run->batch->ran))
             run_abort_unless_go(run, GF_TXN_RESTART); /* the jobs before it need not wait */
     }
@@ -69,7 +69,7 @@ void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns)
     if (run)
         run_watch_time(run);
     else
-        gf_hold_set_long(hold, true);
+        gf_batch_set_long(gf_container(hold, struct gf_batch, hold));
     gf_hold_yield(hold, rest_ns);
     gf_catalog_limit_lua(hold->worker);
     if (run && hold->killed)

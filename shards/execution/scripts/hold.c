@@ -158,6 +158,19 @@ enum gf_txn_verdict gf_hold_call(struct gf_hold *hold, gf_txn_call *call)
     return hold->txn.verdict;
 }
 
+void gf_hold_keep_first(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
+{
+    const uint16_t *owners = hold->worker->server->router.owners;
+
+    GF_ASSERT(hold->txn.terms.is_closed);
+    for (uint32_t i = 0; i < hold->txn.count; i++)
+        hold->txn.participants[i].keys_count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        hold->txn.participants[owners[keys[i].partition]].keys_count++;
+    (void)gf_hold_call(hold, gf_txn_pause);
+    gf_hold_resume(hold);
+}
+
 struct gf_staged_entry **gf_hold_staged(struct gf_hold *hold)
 {
     return hold->worker->record.on ? &hold->txn.terms.joint.staged : NULL;

@@ -121,6 +121,10 @@ enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key 
 /* gf_hold_lock_whole - the same for all partitions of the node, with terms.is_whole. */
 enum gf_txn_verdict gf_hold_lock_whole(struct gf_hold *hold);
 
+/* gf_hold_keep_first - a closed hold pauses, and gives up all but the first `count` of the keys
+ * that it has locked. It has not used the others. */
+void gf_hold_keep_first(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
+
 /* gf_hold_staged - where its commands write down what they change; NULL: there is no log. */
 struct gf_staged_entry **gf_hold_staged(struct gf_hold *hold);
 

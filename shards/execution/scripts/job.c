@@ -272,6 +272,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
         spread |= is_replicated && job->keys[i].partition != job->keys[0].partition;
     }
     gf_job_add_tag(job, script);
+    job->is_proven = gf_program_is_proven(script->program, worker->plugins->registry);
     job->roams = (habits & GF_HABIT_ROAMS) && (worker->core->count > 1 || is_replicated);
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
     if (is_over_nodes)

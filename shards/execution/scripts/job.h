@@ -42,6 +42,7 @@ struct gf_job {
     struct gf_link link;
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */
     uint32_t chosen_count; /* it and the jobs behind it that a closed batch has chosen */
+    uint32_t keys_end;     /* in gf_batch.keys, behind its own */
     bool has_passed_turn;  /* gf_job_pass_turn */
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;

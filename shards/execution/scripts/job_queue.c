@@ -60,14 +60,73 @@ void gf_job_queue_submit(struct gf_worker *worker, struct gf_job *job)
         gf_batch_start(worker, job, false);
 }
 
-void gf_job_queue_take_back(struct gf_batch *batch)
+/* They have waited longest. */
+static void jobs_return(struct gf_worker *worker, struct gf_list *jobs)
 {
-    while (!gf_list_empty(&batch->chosen)) {
-        struct gf_link *last = batch->chosen.head.prev;
+    while (!gf_list_empty(jobs)) {
+        struct gf_link *last = jobs->head.prev;
 
         gf_list_remove(last);
-        job_insert(batch->hold.worker, gf_job_of(last), true);
+        job_insert(worker, gf_job_of(last), true);
     }
+}
+
+void gf_job_queue_take_back(struct gf_batch *batch)
+{
+    jobs_return(batch->hold.worker, &batch->chosen);
+}
+
+/* ---- batches that have stepped aside --------------------------------------------------------- */
+
+void gf_job_queue_step_aside(struct gf_batch *batch)
+{
+    struct gf_scripts *scripts = batch->hold.worker->scripts;
+
+    GF_ASSERT(batch->hold.txn.terms.is_closed);
+    if (scripts->collector != batch)
+        return;
+    gf_job_queue_resign(batch);
+    if (batch->hold.txn.terms.reads || batch->keys.size == 0)
+        return;
+    for (uint32_t i = 0; i < gf_batch_keys_count(batch); i++)
+        gf_touched_add(&batch->busy, gf_batch_keys(batch)[i].hash, 1);
+    gf_list_push_back(&scripts->aside, &batch->aside_link);
+}
+
+void gf_job_queue_release(struct gf_batch *batch)
+{
+    if (gf_link_is_free(&batch->aside_link))
+        return;
+    gf_list_remove(&batch->aside_link);
+    gf_touched_clear(&batch->busy);
+    jobs_return(batch->hold.worker, &batch->held_up);
+}
+
+/* A batch that has stepped aside with one of the job's keys; or NULL. */
+static struct gf_batch *holder_of(const struct gf_scripts *scripts, const struct gf_job *job)
+{
+    for (struct gf_link *link = gf_list_peek_front(&scripts->aside); link;
+         link = gf_list_next(&scripts->aside, link)) {
+        struct gf_batch *batch = gf_container(link, struct gf_batch, aside_link);
+
+        for (uint32_t i = 0; i < job->keys_count; i++) {
+            if (gf_touched_find(&batch->busy, job->keys[i].hash))
+                return batch;
+        }
+    }
+    return NULL;
+}
+
+/* Takes the job from the queue. NULL: it is held up. */
+static struct gf_job *job_take(struct gf_scripts *scripts, struct gf_link *link)
+{
+    struct gf_job *job = job_remove(scripts, link);
+    struct gf_batch *holder = holder_of(scripts, job);
+
+    if (!holder)
+        return job;
+    gf_list_push_back(&holder->held_up, link);
+    return NULL;
 }
 
 /* ---- who shares a batch ---------------------------------------------------------------------- */
@@ -88,22 +147,24 @@ static bool may_follow(const struct gf_job *first, const struct gf_job *job)
 
 static bool has_room(const struct gf_batch *batch, const struct gf_job *job)
 {
-    return batch->keys.size / sizeof(*job->keys) + job->keys_count <= GF_BATCH_KEYS_MAX;
+    return gf_batch_keys_count(batch) + job->keys_count <= batch->hold.worker->scripts->keys_limit;
 }
 
 /* The job, and as many of its connection's later ones as fit. */
 static void chain_choose(struct gf_batch *batch, struct gf_job *head)
 {
-    const struct gf_job *job = head;
+    struct gf_job *job = head;
 
     head->chosen_count = 0;
     do {
         batch->has_company |= job != batch->job;
         gf_buf_add(&batch->keys, (struct gf_bytes){.data = (const char *)job->keys,
                                                    .size = job->keys_count * sizeof(*job->keys)});
+        job->keys_end = gf_batch_keys_count(batch);
         head->chosen_count++;
         job = job->behind;
-    } while (job && may_follow(batch->job, job) && has_room(batch, job));
+    } while (job && may_follow(batch->job, job) && has_room(batch, job) &&
+             !holder_of(batch->hold.worker->scripts, job));
 }
 
 static void jobs_choose(struct gf_batch *batch)
@@ -111,14 +172,16 @@ static void jobs_choose(struct gf_batch *batch)
     struct gf_scripts *scripts = batch->hold.worker->scripts;
     struct gf_link *link = gf_list_peek_front(&scripts->queue);
 
-    batch->keys.size = 0;
+    scripts->keys_limit += scripts->keys_limit / 4 + 2;
+    if (scripts->keys_limit > GF_BATCH_KEYS_MAX)
+        scripts->keys_limit = GF_BATCH_KEYS_MAX;
     chain_choose(batch, batch->job);
     for (uint32_t looks = 0; link && looks < LOOKS_MAX && has_room(batch, gf_job_of(link));
          looks++) {
         struct gf_link *next = gf_list_next(&scripts->queue, link);
 
-        if (are_alike(batch->job, gf_job_of(link))) {
-            chain_choose(batch, job_remove(scripts, link));
+        if (are_alike(batch->job, gf_job_of(link)) && job_take(scripts, link)) {
+            chain_choose(batch, gf_job_of(link));
             gf_list_push_back(&batch->chosen, link);
         }
         link = next;
@@ -174,14 +237,18 @@ static void patience_fired(struct gf_timer *timer)
 {
     struct gf_scripts *scripts = gf_container(timer, struct gf_scripts, patience);
     struct gf_worker *worker = scripts->worker;
+    struct gf_batch *collector = scripts->collector;
 
-    if (scripts->collector->committing || !gf_slices_anywhere(worker)) {
+    if (gf_slices_anywhere(worker) && !collector->committing) {
+        while (scripts->queue_count > 0)
+            gf_list_push_back(&scripts->ready,
+                              &job_remove(scripts, scripts->queue.head.next)->link);
+        gf_job_queue_resign(collector);
+    } else if (collector->hold.txn.terms.is_closed) {
+        gf_job_queue_step_aside(collector);
+    } else {
         gf_timer_start(worker->core, timer, PATIENCE_NS);
-        return;
     }
-    while (scripts->queue_count > 0)
-        gf_list_push_back(&scripts->ready, &job_remove(scripts, scripts->queue.head.next)->link);
-    gf_job_queue_resign(scripts->collector);
 }
 
 static void start_done(struct gf_op *op, int result)
@@ -192,8 +259,14 @@ static void start_done(struct gf_op *op, int result)
     (void)result; /* always GF_OK */
     for (uint32_t i = 0; i < STARTS_MAX && !gf_list_empty(&scripts->ready); i++)
         gf_batch_start(worker, gf_job_of(gf_list_pop_front(&scripts->ready)), false);
-    if (scripts->queue_count > 0 && !scripts->collector)
-        gf_batch_start(worker, job_remove(scripts, scripts->queue.head.next), true);
+    if (!scripts->collector) {
+        struct gf_job *job = NULL;
+
+        while (scripts->queue_count > 0 && !job)
+            job = job_take(scripts, scripts->queue.head.next);
+        if (job)
+            gf_batch_start(worker, job, true);
+    }
     start_soon(worker);
 }
 
@@ -203,6 +276,8 @@ void gf_job_queue_init(struct gf_worker *worker)
 
     gf_list_init(&scripts->queue);
     gf_list_init(&scripts->ready);
+    gf_list_init(&scripts->aside);
+    scripts->keys_limit = GF_BATCH_KEYS_MAX;
     scripts->patience.fired = patience_fired;
     scripts->start.done = start_done;
 }

@@ -7,6 +7,10 @@
  *
  * An open batch takes one job after the other from the queue, and tries for the keys of each. A
  * closed batch chooses all its jobs before it locks, so one round gets the keys of all.
+ *
+ * A closed collector that waits for long *steps aside*, and the next one begins. Jobs that need one
+ * of its keys are *held up* until it has ended. So they share the next wait for the disk, and no
+ * job on other keys waits with them.
  */
 #pragma once
 
@@ -29,6 +33,11 @@ void gf_job_queue_collect(struct gf_batch *batch);
 
 /* gf_job_queue_resign - the queue does not wait for this batch any longer. */
 void gf_job_queue_resign(struct gf_batch *batch);
+
+/* gf_job_queue_step_aside - the same for a closed batch, which keeps its keys for a while.
+ * gf_job_queue_release - it has ended or turned long, and holds no job up any more. */
+void gf_job_queue_step_aside(struct gf_batch *batch);
+void gf_job_queue_release(struct gf_batch *batch);
 
 /* gf_job_queue_try_next - for an open batch: a job of the queue, whose keys it has got; or NULL. */
 struct gf_job *gf_job_queue_try_next(struct gf_batch *batch);

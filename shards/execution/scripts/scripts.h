@@ -41,6 +41,8 @@ struct gf_scripts {
     uint32_t queue_count;
     struct gf_batch *collector;     /* the batch that `queue` waits for; or NULL             */
     struct gf_timer patience;       /* ... unless a long command holds it up                 */
+    uint32_t keys_limit;            /* of the next closed one: about what fits into its time */
+    struct gf_list aside;           /* gf_batch.aside_link (job_queue.h) */
     struct gf_list ready;           /* gf_job.link: each gets a batch of its own             */
     struct gf_op start;             /* deferred while a batch can be started                 */
     const struct gf_batch *calling; /* whose session command runs now; or NULL */

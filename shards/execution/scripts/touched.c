@@ -7,6 +7,7 @@
 #include "core/assert.h"
 
 #define CAPACITY_FIRST 32u
+#define CAPACITY_KEPT 2048u /* for the next use, if this one has needed it */
 
 static struct gf_touched_key *slot_of(const struct gf_touched *touched, uint64_t hash)
 {
@@ -54,7 +55,8 @@ void gf_touched_add(struct gf_touched *touched, uint64_t hash, uint64_t since_ms
 
 void gf_touched_clear(struct gf_touched *touched)
 {
-    if (touched->capacity > CAPACITY_FIRST)
+    if (touched->capacity > CAPACITY_KEPT ||
+        (touched->capacity > CAPACITY_FIRST && touched->count < touched->capacity / 16))
         gf_touched_deinit(touched);
     if (touched->count > 0)
         memset(touched->slots, 0, touched->capacity * sizeof(*touched->slots));

@@ -315,8 +315,26 @@ static void whole_share(struct gf_worker *worker, struct gf_participant *p)
     gf_locks_keep_keys(&worker->locks, &whole, &shared);
 }
 
+/* The transaction has lowered keys_count: it will not use the keys behind that. */
+static void keys_drop(struct gf_worker *worker, struct gf_participant *p)
+{
+    struct gf_claim unused;
+
+    if (p->keys_count == 0)
+        gf_participant_release(worker, p);
+    p->keys_had = p->keys_count;
+    if (p->keys_locked <= p->keys_count)
+        return;
+    unused = keys_claim(p, p->keys_count, p->keys_locked);
+    while (p->keys_locked > p->keys_count)
+        p->uses[p->key_partitions[--p->keys_locked]].keys_locked--;
+    locks_release(worker, &unused);
+}
+
 void gf_participant_pause(struct gf_worker *worker, struct gf_participant *p)
 {
+    if (p->keys_count < p->keys_had)
+        keys_drop(worker, p);
     if (!p->is_pinned && (p->has_all || p->has_whole || p->keys_had > 0)) {
         p->is_pinned = true;
         gf_heap_pin(worker->heap);

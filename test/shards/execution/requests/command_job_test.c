@@ -288,3 +288,76 @@ Test(command_job, a_script_that_turns_long_does_not_delay_the_commands_before_it
     finish_long();
     node_client_expect(&clients[2], "$-1\r\n");
 }
+
+/* The scripts are proven, so one lock names the keys of both. The first writes, and is long. */
+Test(command_job, a_script_that_turns_long_lets_the_jobs_behind_it_go)
+{
+    static const char script[] =
+        "EVAL \"redis.call('set', KEYS[1], 1) "
+        "for i = 1, ARGV[1] do redis.call('get', KEYS[2]) end\" 2 %s %s %u\r\n";
+    char far_too[16];
+
+    node_key(&node, 1, 1, far_too);
+    node_stop_clock(&node);
+    node_client_format(&clients[1], script, own[1], far, 1);
+    node_client_expect(&clients[1], "$-1\r\n");
+    node_client_send(&clients[1], "CONFIG SET command-slice-elements 1\r\n");
+    node_client_expect(&clients[1], "+OK\r\n");
+    node_lock(&node, &hot, far);
+    ask(0, "RPOPLPUSH %s %s\r\n");
+    node_client_format(&clients[1], script, own[1], far, 2000);
+    node_turn_all(&node, TURNS);
+    node_client_format(&clients[2], script, own[2], far_too, 0);
+    node_turn_all(&node, TURNS);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[2], "$-1\r\n");
+    finish_long();
+    node_client_expect(&clients[1], "$-1\r\n");
+}
+
+/* No long command keeps the first waiting, but something like a disk. */
+Test(command_job, only_jobs_on_its_keys_wait_for_a_batch_that_waits)
+{
+    char far_too[16];
+
+    node_key(&node, 1, 1, far_too);
+    node_lock(&node, &hot, far);
+    for (uint32_t i = 0; i < 3; i++)
+        ask(i, "RPOPLPUSH %s %s\r\n");
+    node_client_format(&clients[3], "RPOPLPUSH %s %s\r\n", own[3], far_too);
+    while (clients[3].in_size == 0) {
+        node_turn_all(&node, 1);
+        node_client_read(&clients[3]);
+    }
+    node_client_expect(&clients[3], "$-1\r\n");
+    node_stop_clock(&node);
+    node_unlock(&node, &hot);
+    for (uint32_t i = 0; i < 3; i++)
+        node_client_expect(&clients[i], "$-1\r\n");
+    cr_assert_eq(rounds(), 3);
+}
+
+Test(command_job, a_pipeline_locks_once_wherever_its_later_keys_are)
+{
+    node_stop_clock(&node);
+    node_lock(&node, &hot, far);
+    node_client_format(&clients[0], "SET %s x\r\n", near);
+    node_client_expect(&clients[0], "+OK\r\n");
+    node_client_format(&clients[0], "COPY %1$s %2$s\r\nCOPY %1$s %3$s\r\nRENAME %2$s %4$s\r\n",
+                       near, far, own[0], own[1]);
+    node_turn_all(&node, TURNS);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[0], ":1\r\n:1\r\n+OK\r\n");
+    cr_assert_eq(rounds(), 1);
+}
+
+Test(command_job, an_exec_with_session_commands_needs_no_token_and_no_other_key)
+{
+    atomic_store(&node.server.holds.token, true);
+    node_lock(&node, &hot, far);
+    node_client_format(
+        &clients[0], "MULTI\r\nSET %s 1\r\nCONFIG GET nothing\r\nINFO keyspace\r\nEXEC\r\n", near);
+    node_client_expect(&clients[0], QUEUED_TWO "+QUEUED\r\n*3\r\n+OK\r\n*0\r\n$");
+    node_unlock(&node, &hot);
+    atomic_store(&node.server.holds.token, false);
+}
