@@ -95,6 +95,17 @@ void gf_core_raise_clock_soon(struct gf_core *core, uint64_t floor_us)
         core->wall_us = before_us;
 }
 
+bool gf_core_try_advance(struct gf_core *core)
+{
+    uint64_t before_us = core->wall_us;
+
+    gf_core_read_clocks(core);
+    if (gf_multicast_has_caught_up(core) || before_us / 1000 >= gf_core_now_ms(core))
+        return true;
+    core->wall_us = before_us;
+    return false;
+}
+
 /* A multicast runs at the time of its number, so the core takes the new time only afterwards. */
 void gf_core_advance(struct gf_core *core)
 {

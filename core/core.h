@@ -85,6 +85,10 @@ static inline struct gf_clock *gf_core_node_clock(const struct gf_core *core)
 /* gf_core_advance - catch up (multicast.h), and set now_ns and wall_us. Each turn begins so. */
 void gf_core_advance(struct gf_core *core);
 
+/* gf_core_try_advance - the same where it cannot catch up. false: a multicast needs the earlier
+ * time, so wall_us stays. */
+bool gf_core_try_advance(struct gf_core *core);
+
 /* The next two do not catch up. So no multicast may be under way that needs the earlier time.
  *
  * gf_core_read_clocks - set now_ns and wall_us; also before the first turn.

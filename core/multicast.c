@@ -133,11 +133,10 @@ void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
     gf_list_push_back(&multicast->parts, &part->link);
 }
 
-uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
+void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
 {
     const struct gf_multicast_part *lent[GF_CORES_MAX];
     uint32_t count = 0;
-    uint64_t number;
 
     gf_core_assert_here(core->id);
     GF_ASSERT(atomic_load(&multicast->number) == PUSHING);
@@ -152,10 +151,9 @@ uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast)
         }
     }
     atomic_store(&multicast->number, PUSHED);
-    number = number_of(core, multicast);
+    (void)number_of(core, multicast);
     for (uint32_t i = 0; i < count; i++)
         gf_mesh_alert(core, lent[i]->to, lent[i]->weight, false);
-    return number;
 }
 
 /* ---- receiving ------------------------------------------------------------------------------- */
@@ -216,6 +214,7 @@ static void part_run(struct gf_core *core, struct gf_multicast_part *part, struc
 
     if (time_us > core->wall_us)
         core->wall_us = time_us;
+    core->multicasts->reached = atomic_load(&part->multicast->number);
     core->multicast_hooks->run(core, part);
     if (home == core->id) {
         gf_list_push_back(returned, &part->link);
@@ -264,9 +263,19 @@ uint32_t gf_multicast_catch_up(struct gf_core *core)
     return count;
 }
 
-bool gf_multicast_has_reached(const struct gf_core *core, uint64_t number)
+bool gf_multicast_has_caught_up(const struct gf_core *core)
 {
-    return core->multicasts->reached >= number;
+    return !core->multicasts->is_catching_up && gf_multicast_is_idle(core);
+}
+
+uint64_t gf_multicast_position(const struct gf_core *core)
+{
+    return core->multicasts->reached;
+}
+
+bool gf_multicast_is_latest(const struct gf_core *core, uint64_t position)
+{
+    return atomic_load(counter_of(core)) == position;
 }
 
 bool gf_multicast_level(const struct gf_core *core, struct gf_core *peer)

@@ -59,8 +59,8 @@ bool gf_multicast_can_add(const struct gf_core *core, uint16_t to);
 void gf_multicast_add(struct gf_core *core, struct gf_multicast *multicast,
                       struct gf_multicast_part *part, uint16_t to);
 
-/* gf_multicast_post - lends the parts, and returns their number. The sender catches up next. */
-uint64_t gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
+/* gf_multicast_post - lends the parts, and draws their number. The sender catches up next. */
+void gf_multicast_post(struct gf_core *core, struct gf_multicast *multicast);
 
 /* gf_multicast_time_ms - Unix time, of one that has a number. */
 uint64_t gf_multicast_time_ms(const struct gf_core *core, const struct gf_multicast *multicast);
@@ -73,8 +73,13 @@ void gf_multicast_forget_time(struct gf_core *core);
  * that have returned. Returns how many of both. */
 uint32_t gf_multicast_catch_up(struct gf_core *core);
 
-/* gf_multicast_has_reached - this core has run its parts of all up to that number. */
-bool gf_multicast_has_reached(const struct gf_core *core, uint64_t number);
+/* gf_multicast_has_caught_up - no part that has a number has yet to run here. */
+bool gf_multicast_has_caught_up(const struct gf_core *core);
+
+/* gf_multicast_position - this core has begun its parts of all up to that number.
+ * gf_multicast_is_latest - on any core: no number has been drawn since that position. */
+uint64_t gf_multicast_position(const struct gf_core *core);
+bool gf_multicast_is_latest(const struct gf_core *core, uint64_t position);
 
 /* The rest is the reactor's. */
 

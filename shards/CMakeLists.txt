@@ -369,19 +369,20 @@ gf_library(shards
   execution/requests/balance.c
   execution/requests/batch_answer.c
   execution/requests/batch_exec.c
+  execution/requests/batch_intents.c
   execution/requests/batch_merge.c
+  execution/requests/batch_riders.c
   execution/requests/batch_run.c
   execution/requests/batch_split.c
   execution/requests/batching.c
-  execution/requests/row_queue.c
   execution/requests/borrow.c
   execution/requests/dispatch.c
   execution/requests/draft_send.c
+  execution/requests/exec_rows.c
   execution/requests/execute.c
   execution/requests/fanout_command.c
   execution/requests/handover.c
   execution/requests/hints_mode.c
-  execution/requests/latch.c
   execution/requests/loan.c
   execution/requests/merge.c
   execution/requests/order.c
@@ -487,6 +488,7 @@ gf_library(shards
   execution/txn/stamps.c
   execution/txn/txn.c
   execution/txn/txn_commit.c
+  execution/txn/txn_lock.c
 
   execution/clients/access.c
   execution/clients/access_file.c
@@ -590,11 +592,11 @@ gf_library(shards
   base/partitions/key_table.c
   base/partitions/keys.c
   base/partitions/lifecycle.c
+  base/partitions/intent.c
   base/partitions/lock.c
   base/partitions/lock_check.c
   base/partitions/lock_key.c
   base/partitions/lock_refuse.c
-  base/partitions/lock_suspend.c
   base/partitions/lock_wait.c
   base/partitions/name_table.c
   base/partitions/outbox.c

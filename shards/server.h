@@ -15,6 +15,7 @@
 #include "core/thread.h"
 #include "modules/keyspace/heap.h"
 #include "modules/registry.h"
+#include "shards/base/partitions/intent.h"
 #include "shards/base/partitions/plugin.h"
 #include "shards/base/partitions/router.h"
 #include "shards/base/settings/destinations.h"
@@ -108,7 +109,7 @@ struct gf_server {
     _Atomic uint32_t feeding_count;     /* sets that may serve a blocked pop at several keys */
     _Atomic uint32_t garbage_count;     /* flushed keyspaces that wait to be freed, all cores */
     _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, of all cores (hints/survey.h) */
-    struct gf_latch latch;
+    struct gf_intents intents;
     struct gf_epochs epochs;               /* of all logs                                      */
     _Atomic uint32_t reading;              /* cores that still read their logs                 */
     _Atomic uint32_t loading;              /* ... or do not serve yet                          */

@@ -36,6 +36,7 @@
 static void tell_locks_time(struct gf_worker *worker)
 {
     worker->locks.now_ms = gf_core_now_ms(worker->core);
+    gf_locks_tick(&worker->locks);
 }
 
 static void trim_requests(struct gf_worker *worker)

@@ -357,6 +357,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_monitors_init(worker);
     gf_pubsub_init(worker);
     gf_locks_init(&worker->locks, server->router.partitions_count);
+    worker->locks.intents = &server->intents;
     core->driver->ops->random(core->driver, &worker->seed, sizeof(worker->seed));
     worker->commands =
         gf_alloc_zero(GF_MEMORY_OTHER,

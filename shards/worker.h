@@ -46,7 +46,6 @@
 #include "shards/execution/requests/balance.h"
 #include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/hooks.h"
-#include "shards/execution/requests/latch.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/slice.h"
@@ -172,8 +171,7 @@ struct gf_worker {
 
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
-    struct gf_batching *batching; /* NULL: commands travel as requests; owned */
-    struct gf_latch_core latch;
+    struct gf_batching *batching; /* owned */
     struct gf_stamps stamps; /* when keys have changed, for reads without locks */
     struct gf_users users;
     struct gf_denials denials;

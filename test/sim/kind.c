@@ -137,6 +137,7 @@ static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
     kind->splits = true;
     kind->evicts = kind->evicts_all = kind->fills = false;
     kind->is_strict = sim_one_in(world, 2);
+    kind->roams = sim_one_in(world, 2);
     if (kind->is_strict)
         settings->pipeline_order = GF_PIPELINE_STRICT;
 }

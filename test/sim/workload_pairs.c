@@ -74,6 +74,21 @@ static void send_word(const struct turn *turn, const char *name, check *is_good)
     send_checked(turn, &command, is_good, "a pair is torn in EXEC");
 }
 
+/* Answers as MGET does. It asks for its keys one by one, in either order. */
+static void script_read(const struct turn *turn, check *is_good, const char *complaint)
+{
+    struct sim_command command = {0};
+
+    sim_command_print(&command, "EVAL");
+    sim_command_print(&command, "local r,i={},ARGV[3]+0 r[i]=redis.call('get',ARGV[i]) "
+                                "r[3-i]=redis.call('get',ARGV[3-i]) return r");
+    sim_command_print(&command, "0");
+    key_print(&command, turn, 0);
+    key_print(&command, turn, 1);
+    sim_command_print(&command, "%d", 1 + (int)sim_below(turn->world, 2));
+    send_checked(turn, &command, is_good, complaint);
+}
+
 /* ---- pairs ----------------------------------------------------------------------------------- */
 
 /* The first half of the array is like the second. */
@@ -96,7 +111,8 @@ static void pair_exec(const struct turn *turn)
 {
     uint32_t first = (uint32_t)sim_below(turn->world, 2);
     int bit = (int)sim_below(turn->world, BITS);
-    int life_ms = sim_one_in(turn->world, 3) ? 1 + (int)sim_below(turn->world, LIFE_MAX_MS) : -1;
+    bool expires = !turn->world->kind.roams; /* a script may ask for its second key too late */
+    int life_ms = expires && sim_one_in(turn->world, 3) ? 1 + (int)sim_below(turn->world, LIFE_MAX_MS) : -1;
     bool writes = !sim_one_in(turn->world, 3);
 
     send_on_key(turn, "BITCOUNT", first, -1);
@@ -130,6 +146,19 @@ static void pair_split(const struct turn *turn)
     send_checked(turn, &command, lot < 3 ? halves_are_alike : NULL, "a pair is torn in MGET");
 }
 
+/* It changes nothing, unless it runs out of turn. */
+static void pair_copy(const struct turn *turn)
+{
+    uint32_t from = (uint32_t)sim_below(turn->world, 2);
+    struct sim_command command = {0};
+
+    sim_command_print(&command, "COPY");
+    key_print(&command, turn, from);
+    key_print(&command, turn, !from);
+    sim_command_print(&command, "REPLACE");
+    send_checked(turn, &command, NULL, NULL);
+}
+
 /* ---- ladders --------------------------------------------------------------------------------- */
 
 static bool is_in_order(const struct sim_reply *reply)
@@ -153,6 +182,10 @@ static void ladder_play(const struct turn *turn)
         send_on_key(turn, "INCR", 1, -1);
         return;
     }
+    if (turn->world->kind.roams && sim_one_in(turn->world, 2)) {
+        script_read(turn, is_in_order, "a pipeline has not kept its order for a script");
+        return;
+    }
     sim_command_print(&command, "MGET");
     key_print(&command, turn, 0);
     key_print(&command, turn, 1);
@@ -161,12 +194,16 @@ static void ladder_play(const struct turn *turn)
 
 void sim_pairs_play(struct sim_world *world, struct sim_client *client)
 {
-    bool is_ladder = world->kind.is_strict && sim_one_in(world, 2);
+    bool is_ladder = (world->kind.is_strict || !world->kind.crashes) && sim_one_in(world, 2);
     const struct turn turn = {world, client, is_ladder ? "ladder" : "pair",
                               (uint32_t)sim_below(world, is_ladder ? LADDERS : PAIRS)};
 
     if (is_ladder)
         ladder_play(&turn);
+    else if (world->kind.roams && sim_one_in(world, 3))
+        script_read(&turn, halves_are_alike, "a pair is torn in a script");
+    else if (sim_one_in(world, 8))
+        pair_copy(&turn);
     else if (sim_one_in(world, 2))
         pair_exec(&turn);
     else

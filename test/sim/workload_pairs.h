@@ -2,9 +2,9 @@
  * commands behind it on its key are queued, while those on other keys run.
  *
  *   pairs    two strings that EXEC, MSET and DEL always change alike, and that expire together.
- *            Every EXEC and MGET finds them equal, also after a crash
- *   ladders  with `pipeline-order strict`, a pipeline adds to one counter and then to another.
- *            Nobody finds the second one ahead
+ *            Every EXEC, MGET and script finds them equal, also after a crash
+ *   ladders  a pipeline adds to one counter and then to another. Nobody finds the second one
+ *            ahead; with `pipeline-order strict`, not after a crash either
  */
 #pragma once
 

@@ -92,9 +92,10 @@ struct sim_kind {
     bool listens;          /* somebody is subscribed to what others publish               */
     bool waits;            /* many wait for keys, and for long                            */
     bool pushes;           /* pipelines store jobs, and push their numbers */
-    bool splits;           /* few commands take locks, so most sets of batches have the latch */
+    bool splits;           /* few commands take locks, so most commands are rows */
     bool pairs;            /* the same, and rows of EXEC and of split commands have to wait */
     bool is_strict;        /* ... with `pipeline-order strict` */
+    bool roams;            /* ... beside scripts that declare no keys */
     bool counts;           /* clients only add to the counters, or only read them all */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */

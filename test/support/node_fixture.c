@@ -54,12 +54,6 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
     }
 }
 
-void node_stop_batching(struct node *node)
-{
-    for (uint16_t id = 0; id < node->server.cores_count; id++)
-        gf_batching_deinit(node_enter(node, id));
-}
-
 struct gf_worker *node_enter(struct node *node, uint16_t core)
 {
     gf_core_enter(&node->server.cores[core]);
@@ -234,6 +228,7 @@ static void lock_granted(struct gf_claim *claim)
 
 void node_lock(struct node *node, struct node_lock *lock, const char *key)
 {
+    lock->intents = (struct gf_intent_list){0};
     lock->hash = gf_keyspace_hash(node->server.hash_seed, gf_bytes_of(key));
     lock->partition = (uint16_t)gf_router_partition(&node->server.router, gf_bytes_of(key));
     lock->core = node->server.router.owners[lock->partition];
@@ -246,13 +241,20 @@ void node_lock(struct node *node, struct node_lock *lock, const char *key)
         .granted = lock_granted,
     };
     lock->held = gf_locks_claim(&node_enter(node, lock->core)->locks, &lock->claim);
-    atomic_store(&node->server.latch.rest_until_ns, UINT64_MAX);
+}
+
+void node_lock_open(struct node *node, struct node_lock *lock, const char *key)
+{
+    node_lock(node, lock, key);
+    gf_intents_add(&node->server.intents, &lock->intents, lock->hash);
 }
 
 void node_unlock(struct node *node, struct node_lock *lock)
 {
     cr_assert(lock->held);
     gf_locks_release(&node_enter(node, lock->core)->locks, &lock->claim);
+    gf_intents_withdraw(&node->server.intents, &lock->intents);
+    gf_intent_list_deinit(&lock->intents);
 }
 
 void node_client_open(struct node_client *client, struct node *node, uint16_t core)

@@ -58,24 +58,23 @@ struct gf_worker *node_enter(struct node *node, uint16_t core);
  * time goes on. */
 void node_stop_clock(struct node *node);
 
-/* node_stop_batching - commands travel as requests, as in a spread cluster. */
-void node_stop_batching(struct node *node);
-
 /* node_key - the index-th key of `core`: "k<number>". */
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16]);
 
 /* A lock that the test holds on a key, as a long script would. */
 struct node_lock {
     struct gf_claim claim;
+    struct gf_intent_list intents;
     uint64_t hash;
     uint16_t partition;
     uint16_t core;
     bool held;
 };
 
-/* node_lock - claims the key; `held` is set now, or when it is granted. From then on, split
- * writes take locks without waiting for the latch. */
+/* node_lock - claims the key; `held` is set now, or when it is granted.
+ * node_lock_open - the same as a script would, which may ask for more keys. */
 void node_lock(struct node *node, struct node_lock *lock, const char *key);
+void node_lock_open(struct node *node, struct node_lock *lock, const char *key);
 void node_unlock(struct node *node, struct node_lock *lock);
 
 void node_client_open(struct node_client *client, struct node *node, uint16_t core);

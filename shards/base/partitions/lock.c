@@ -3,8 +3,8 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "shards/base/partitions/intent.h"
 #include "shards/base/partitions/lock_key.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/partitions/lock_wait.h"
 
 void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
@@ -25,9 +25,28 @@ void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
 void gf_locks_deinit(struct gf_locks *locks)
 {
     GF_ASSERT(locks->keys_count == 0);
+    gf_locks_tick(locks);
     gf_free(GF_MEMORY_OTHER, locks->partitions);
     gf_free(GF_MEMORY_OTHER, locks->keys);
     *locks = (struct gf_locks){0};
+}
+
+void gf_locks_tick(struct gf_locks *locks)
+{
+    const struct gf_link *head = &locks->waiting.head;
+    bool is_starving = false;
+
+    for (const struct gf_link *link = head->prev; link && link != head; link = link->prev) {
+        const struct gf_lock_wait *wait = gf_container(link, struct gf_claim, link)->wait;
+
+        is_starving = !gf_lock_is_placed(wait) && wait->order <= GF_LOCK_UNPLACED + locks->tick_arrivals;
+        if (is_starving || gf_lock_is_placed(wait))
+            break;
+    }
+    if (locks->intents && is_starving != locks->is_starving)
+        atomic_fetch_add(&locks->intents->starving_count, is_starving ? 1u : -1u);
+    locks->is_starving = is_starving;
+    locks->tick_arrivals = locks->arrivals;
 }
 
 /* ---- may it go? ---------------------------------------------------------------------------- */
@@ -38,10 +57,11 @@ enum verdict {
     BLOCKED, /* anything else is in the way, too                               */
 };
 
-/* A claim, and its place among those who wait: one that has just come is behind all of them. */
+/* A claim, and its place among those who wait: one that has just come is the last of its kind. */
 struct turn {
     const struct gf_claim *claim;
     int64_t order;
+    int64_t due_order;
 };
 
 /* Nobody holds all of it, or waits for that. */
@@ -60,23 +80,6 @@ bool gf_locks_free_key(const struct gf_locks *locks, uint32_t id, uint64_t hash)
     return has_only_key_claims(partition) && !gf_lock_key_find(locks, hash);
 }
 
-bool gf_locks_only_read(const struct gf_locks *locks, uint32_t id, uint64_t hash)
-{
-    const struct gf_lock_key *key = gf_lock_key_find(locks, hash);
-
-    if (!has_only_key_claims(&locks->partitions[id]) ||
-        (key && key->held > 0 && !key->is_split_read))
-        return false;
-    for (struct gf_link *link = key ? gf_list_peek_front(&key->queue) : NULL; link;
-         link = gf_list_next(&key->queue, link)) {
-        const struct gf_claim *claim = gf_container(link, struct gf_lock_place, link)->wait->claim;
-
-        if (claim->holds ? !claim->is_split_read : !claim->reads)
-            return false;
-    }
-    return true;
-}
-
 bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash)
 {
     const struct gf_lock_key *key = gf_locks_idle(locks) ? NULL : gf_lock_key_find(locks, hash);
@@ -87,6 +90,19 @@ bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash)
 bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t id, uint64_t hash)
 {
     return !gf_locks_let_tidy(locks, id) || gf_locks_has_holder(locks, hash);
+}
+
+bool gf_locks_has_placed(const struct gf_locks *locks, uint32_t id, const uint64_t *hash)
+{
+    const struct gf_lock_partition *partition = &locks->partitions[id];
+    const struct gf_lock_key *key;
+
+    if (!hash || partition->wanted == 0)
+        return gf_lock_first_placed(partition) != NULL;
+    if (gf_lock_is_placed(gf_lock_first(&partition->whole)))
+        return true;
+    key = gf_lock_key_find(locks, *hash);
+    return key && gf_lock_is_placed(gf_lock_first(&key->queue));
 }
 
 bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from,
@@ -108,9 +124,11 @@ bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from
 
 uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t id, uint64_t now_ms)
 {
-    struct gf_link *oldest = gf_list_peek_front(&locks->partitions[id].keys);
+    struct gf_link *held = gf_list_peek_front(&locks->partitions[id].keys);
+    const struct gf_lock_wait *placed = gf_lock_first_placed(&locks->partitions[id]);
+    uint64_t since_ms = held ? gf_container(held, struct gf_lock_key, held_link)->since_ms : now_ms;
 
-    return oldest ? gf_container(oldest, struct gf_lock_key, held_link)->since_ms : now_ms;
+    return placed && placed->since_ms < since_ms ? placed->since_ms : since_ms;
 }
 
 void gf_locks_backdate(struct gf_locks *locks, uint32_t id, uint64_t hash, uint64_t since_ms)
@@ -136,13 +154,15 @@ static bool is_behind(const struct turn *turn, const struct gf_lock_wait *other)
 }
 
 /* Whether keys that change must let names have their turn. Who is due is not passed: he would not
- * be due any more. */
+ * be due any more. Who has come before their patience ended is not stopped: a later one may have
+ * passed, and wait for him on another core. */
 static bool is_behind_patience(const struct gf_locks *locks, const struct turn *turn,
                                const struct gf_lock_partition *partition)
 {
     const struct gf_lock_wait *names = gf_lock_first(&partition->names);
 
-    return is_behind(turn, names) && (names->claim->due || locks->passes >= GF_LOCK_PASSES);
+    return is_behind(turn, names) && 
+           (names->claim->due || (locks->passes >= GF_LOCK_PASSES && turn->order > locks->passes_end));
 }
 
 static bool key_is_free(const struct gf_locks *locks, const struct turn *turn, uint32_t i)
@@ -152,24 +172,57 @@ static bool key_is_free(const struct gf_locks *locks, const struct turn *turn, u
     return !key || (key->held == 0 && !is_behind(turn, gf_lock_first(&key->queue)));
 }
 
+static bool is_behind_due(const struct turn *turn, const struct gf_lock_partition *partition)
+{
+    const struct gf_lock_wait *first = gf_lock_first_due(partition);
+
+    return first && first->due_order < turn->due_order;
+}
+
+/* A placed change may have taken effect on other cores. One that is unplaced may hold keys there,
+ * which matters to names that are to be held, too. */
+static bool names_must_wait(const struct turn *turn, const struct gf_lock_partition *partition)
+{
+    const struct gf_list *wants = &partition->wants;
+
+    if (partition->held_changes > 0)
+        return true;
+    if (!turn->claim->holds)
+        return partition->wanted_changes > 0 || is_behind(turn, gf_lock_first(&partition->names));
+    for (struct gf_link *link = gf_list_peek_front(wants); link; link = gf_list_next(wants, link)) {
+        const struct gf_lock_wait *other = gf_container(link, struct gf_lock_place, want_link)->wait;
+
+        if (!is_behind(turn, other) || other->claim->changes)
+            return is_behind(turn, other);
+    }
+    return false;
+}
+
+/* Who has waited there before them goes on: the holder may be waiting for him on another core. */
+static bool is_behind_held_names(const struct turn *turn, const struct gf_lock_partition *partition)
+{
+    const struct gf_claim *claim = turn->claim;
+
+    return partition->held_names > 0 &&
+           !(claim->hashes && !claim->changes && (claim->wait || claim->is_first) &&
+             turn->order < partition->names_order);
+}
+
 static enum verdict entry_verdict(const struct gf_locks *locks, const struct turn *turn, uint32_t i)
 {
     const struct gf_claim *claim = turn->claim;
     const struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
     bool blocked;
 
-    if (gf_locks_suspend_claim(locks, claim))
-        return claim->takes ? DUE : BLOCKED;
     if (claim->takes)
-        return partition->held_whole > 0 || is_behind(turn, gf_lock_first_due(partition)) ? DUE
-                                                                                          : FREE;
-    blocked = partition->held_names > 0 || partition->held_whole > partition->held_takes ||
+        return partition->held_whole > 0 || is_behind_due(turn, partition) ? DUE : FREE;
+    blocked = is_behind_held_names(turn, partition) || partition->held_whole > partition->held_takes ||
               is_behind(turn, gf_lock_first(&partition->whole));
     if (claim->hashes)
         blocked |= !key_is_free(locks, turn, i) || (partition->held_reads > 0 && !claim->reads) ||
                    (claim->changes && is_behind_patience(locks, turn, partition));
     else if (claim->names)
-        blocked |= partition->held_changes > 0 || is_behind(turn, gf_lock_first(&partition->names));
+        blocked |= names_must_wait(turn, partition);
     else
         blocked |= partition->held > 0 || is_behind(turn, gf_lock_first_want(partition));
     if (blocked)
@@ -200,20 +253,45 @@ static enum verdict turn_verdict(const struct gf_locks *locks, const struct turn
     return worst;
 }
 
-static enum verdict claim_verdict(const struct gf_locks *locks, const struct gf_claim *claim,
-                                  uint32_t *ret_stuck)
+/* An open transaction may use any key of a partition that it has taken, unless a set has come. */
+static bool may_meet_intent(const struct gf_locks *locks, const struct gf_claim *claim)
 {
-    struct turn turn = {.claim = claim, .order = claim->is_first ? INT64_MIN : INT64_MAX};
+    if (!locks->intents || !gf_intents_exist(locks->intents))
+        return false;
+    for (uint32_t i = 0; i < claim->count; i++) {
+        if (locks->partitions[claim->partitions[i]].held_takes > 0)
+            return true;
+    }
+    return gf_intents_meet(locks->intents, claim->hashes, claim->count);
+}
 
-    *ret_stuck = 0;
-    return turn_verdict(locks, &turn, ret_stuck);
+/* Names that are only looked at let everybody pass. */
+static bool claim_has_place(const struct gf_locks *locks, const struct gf_claim *claim)
+{
+    if (claim->is_placed || claim->takes)
+        return true;
+    return (claim->holds || !claim->names) && !may_meet_intent(locks, claim);
+}
+
+static struct turn turn_of_newcomer(const struct gf_locks *locks, const struct gf_claim *claim)
+{
+    int64_t order = locks->arrivals + 1;
+
+    if (claim->is_first)
+        order = -order;
+    else if (!claim_has_place(locks, claim))
+        order += GF_LOCK_UNPLACED;
+    return (struct turn){.claim = claim, .order = order, .due_order = INT64_MAX};
 }
 
 bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 {
-    uint32_t stuck;
+    struct turn turn;
 
-    return gf_locks_idle(locks) || claim_verdict(locks, claim, &stuck) == FREE;
+    if (gf_locks_idle(locks))
+        return true;
+    turn = turn_of_newcomer(locks, claim);
+    return turn_verdict(locks, &turn, &(uint32_t){0}) == FREE;
 }
 
 /* ---- claims -------------------------------------------------------------------------------- */
@@ -221,12 +299,16 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key,
                      const struct gf_claim *claim, uint64_t since_ms)
 {
-    key->is_split_read = claim->is_split_read && (key->held == 0 || key->is_split_read);
+    struct gf_link *behind = &partition->keys.head;
+
     key->has_writer = !claim->reads || (key->held > 0 && key->has_writer);
     if (key->held++ > 0)
         return;
     key->since_ms = since_ms;
-    gf_list_push_back(&partition->keys, &key->held_link);
+    while (behind->prev != &partition->keys.head &&
+           gf_container(behind->prev, struct gf_lock_key, held_link)->since_ms > since_ms)
+        behind = behind->prev;
+    gf_list_insert_before(behind, &key->held_link);
 }
 
 static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uint64_t since_ms)
@@ -246,11 +328,13 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
             partition->held_whole++;
         if (partition->held_whole > 0 && !claim->hashes)
             partition->whole_ms = since_ms;
+        if (claim->names)
+            partition->names_order =
+                claim->wait ? claim->wait->order : turn_of_newcomer(locks, claim).order;
         partition->held_takes += claim->takes;
         partition->held_changes += claim->changes;
     }
     locks->busy += claim->count;
-    locks->rows_busy += claim->is_row ? claim->count : 0;
 }
 
 /* Does it come before names that wait? */
@@ -265,18 +349,18 @@ static bool claim_passes_names(const struct gf_locks *locks, const struct gf_cla
 
 bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
 {
-    enum verdict verdict;
-    uint32_t stuck;
-
     GF_ASSERT(claim->count > 0);
     GF_ASSERT(gf_link_is_free(&claim->link));
 
-    if (claim->holds || (locks->hooks && !gf_locks_would(locks, claim)))
-        (void)gf_locks_may_hold(locks);
-    verdict = gf_locks_idle(locks) ? FREE : claim_verdict(locks, claim, &stuck);
-    if (verdict != FREE) {
-        gf_lock_wait_begin(locks, claim, stuck, verdict == DUE);
-        return false;
+    if (!gf_locks_idle(locks)) {
+        struct turn turn = turn_of_newcomer(locks, claim);
+        uint32_t stuck = 0;
+        enum verdict verdict = turn_verdict(locks, &turn, &stuck);
+
+        if (verdict != FREE) {
+            gf_lock_wait_begin(locks, claim, turn.order, stuck, verdict == DUE);
+            return false;
+        }
     }
     gf_locks_pass_names(locks, claim);
     if (claim->holds)
@@ -284,16 +368,20 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
     return true;
 }
 
+bool gf_claim_is_placed(const struct gf_claim *claim)
+{
+    return gf_lock_is_placed(claim->wait);
+}
+
 void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim)
 {
-    locks->passes += claim_passes_names(locks, claim);
+    if (claim_passes_names(locks, claim) && ++locks->passes == GF_LOCK_PASSES)
+        locks->passes_end = GF_LOCK_UNPLACED + locks->arrivals;
 }
 
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
-    if (!claim->is_row && !gf_locks_may_hold(locks))
-        GF_ASSERT(claim->hashes);
     claim_take(locks, claim, locks->now_ms);
 }
 
@@ -304,7 +392,7 @@ static void wait_grant(struct gf_locks *locks, struct gf_lock_wait *wait)
     struct gf_claim *claim = wait->claim;
 
     if (claim->holds)
-        claim_take(locks, claim, locks->now_ms);
+        claim_take(locks, claim, gf_lock_is_placed(wait) ? wait->since_ms : locks->now_ms);
     gf_lock_wait_end(locks, wait);
     gf_locks_pass_names(locks, claim);
     claim->granted(claim);
@@ -332,7 +420,7 @@ void gf_lock_grant_ready(struct gf_locks *locks)
         return;
     locks->granting = true;
     while ((wait = gf_lock_wait_next(locks))) {
-        struct turn turn = {.claim = wait->claim, .order = wait->order};
+        struct turn turn = {wait->claim, wait->order, wait->due_order};
         enum verdict verdict = turn_verdict(locks, &turn, &wait->stuck);
 
         if (verdict == FREE)
@@ -341,8 +429,6 @@ void gf_lock_grant_ready(struct gf_locks *locks)
             gf_lock_wait_more(locks, wait, verdict == DUE);
     }
     locks->granting = false;
-    if (locks->hooks && gf_locks_have_only_rows(locks))
-        locks->hooks->left(locks);
 #ifdef GF_VERIFY_ENABLED
     locks_check_sometimes(locks);
 #endif
@@ -382,7 +468,6 @@ static void claim_drop(struct gf_locks *locks, const struct gf_claim *claim)
     for (uint32_t i = 0; i < claim->count; i++)
         entry_drop(locks, claim, i);
     locks->busy -= claim->count;
-    locks->rows_busy -= claim->is_row ? claim->count : 0;
 }
 
 void gf_locks_release(struct gf_locks *locks, struct gf_claim *claim)

@@ -3,7 +3,6 @@
 #include "core/assert.h"
 #include "shards/base/partitions/lock.h"
 #include "shards/base/partitions/lock_key.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/partitions/lock_wait.h"
 
 static uint32_t held_of_key(const struct gf_locks *locks, uint64_t hash)
@@ -39,13 +38,11 @@ static bool claim_meets_held(const struct gf_locks *locks, const struct gf_claim
 static bool entries_overlap(const struct gf_claim *claim, uint32_t i, const struct gf_claim *older,
                             uint32_t k)
 {
-    if (claim->takes)
-        return older->due;
     if (older->takes)
         return false; /* but for the keys that he holds */
     if (older->hashes)
-        return claim->hashes ? claim->hashes[i] == older->hashes[k] : !claim->names;
-    return !older->names || !claim->hashes || claim->changes;
+        return claim->hashes ? claim->hashes[i] == older->hashes[k] : !claim->names || older->changes;
+    return !older->names || older->holds || !claim->hashes || claim->changes;
 }
 
 static bool claims_overlap(const struct gf_claim *claim, const struct gf_claim *older)
@@ -63,9 +60,13 @@ static bool claim_must_wait(const struct gf_locks *locks, const struct gf_claim 
 {
     const struct gf_link *link = gf_list_peek_front(&locks->waiting);
 
-    if (claim_meets_held(locks, claim) || gf_locks_suspend_claim(locks, claim))
+    if (claim_meets_held(locks, claim))
         return true;
-    for (; link != &claim->link; link = gf_list_next(&locks->waiting, link)) {
+    for (uint32_t i = 0; claim->takes && i < claim->count; i++) {
+        if (gf_lock_first_due(&locks->partitions[claim->partitions[i]]) != claim->wait)
+            return true;
+    }
+    for (; !claim->takes && link != &claim->link; link = gf_list_next(&locks->waiting, link)) {
         if (claims_overlap(claim, gf_container(link, struct gf_claim, link)))
             return true;
     }
@@ -82,10 +83,11 @@ static uint32_t queue_check(const struct gf_list *queue, bool is_due)
         const struct gf_lock_wait *wait =
             is_due ? gf_container(link, struct gf_lock_place, due_link)->wait
                    : gf_container(link, struct gf_lock_place, link)->wait;
+        int64_t order = is_due ? wait->due_order : wait->order;
 
         GF_ASSERT(!is_due || wait->claim->due);
-        GF_ASSERT(wait->order >= last); /* the same: it names the key twice */
-        last = wait->order;
+        GF_ASSERT(order >= last); /* the same: it names the key twice */
+        last = order;
         count++;
     }
     return count;
@@ -115,6 +117,8 @@ static void keys_check(const struct gf_locks *locks, uint32_t held, uint32_t wan
 struct expected {
     uint32_t keys;
     uint32_t names;
+    uint32_t held_names; /* those of them that are to hold */
+    uint32_t changes;
     uint32_t whole;
     uint32_t due;
 };
@@ -125,8 +129,9 @@ static void partition_check(const struct gf_lock_partition *partition,
     GF_ASSERT(expected->keys + expected->names + expected->whole == partition->wanted);
     GF_ASSERT(gf_list_empty(&partition->wants) == (partition->wanted == 0));
     GF_ASSERT(expected->names == partition->wanted_names);
-    GF_ASSERT(expected->names == queue_check(&partition->names, false));
-    GF_ASSERT(expected->whole == queue_check(&partition->whole, false));
+    GF_ASSERT(expected->changes == partition->wanted_changes);
+    GF_ASSERT(expected->names - expected->held_names == queue_check(&partition->names, false));
+    GF_ASSERT(expected->whole + expected->held_names == queue_check(&partition->whole, false));
     GF_ASSERT(expected->due == queue_check(&partition->due, true));
     GF_ASSERT(partition->held_whole <= 1);
     GF_ASSERT(partition->held_names <= 1);
@@ -142,6 +147,8 @@ static void claim_count(const struct gf_locks *locks, const struct gf_claim *cla
 
         GF_ASSERT(claim->partitions[i] < locks->partitions_count);
         here->due += claim->due;
+        here->held_names += claim->names && claim->holds;
+        here->changes += claim->changes && gf_claim_is_placed(claim);
         if (claim->hashes)
             here->keys++;
         else if (claim->names)
@@ -155,7 +162,7 @@ void gf_locks_check(const struct gf_locks *locks)
 {
     struct expected *expected =
         gf_alloc_zero(GF_MEMORY_OTHER, locks->partitions_count * sizeof(*expected));
-    uint32_t busy = locks->is_suspended, keys_held = 0, keys_wanted = 0;
+    uint32_t busy = 0, keys_held = 0, keys_wanted = 0;
 
     GF_ASSERT(locks->granting || !locks->ready);
     for (struct gf_link *link = gf_list_peek_front(&locks->waiting); link;

@@ -44,16 +44,11 @@ static void keys_grow(struct gf_locks *locks)
     gf_free(GF_MEMORY_OTHER, old);
 }
 
-bool gf_locks_has_plain_waiter(const struct gf_locks *locks, uint64_t hash)
+bool gf_locks_has_writer(const struct gf_locks *locks, uint64_t hash)
 {
     const struct gf_lock_key *key = gf_lock_key_find(locks, hash);
 
-    for (struct gf_link *link = key ? gf_list_peek_front(&key->queue) : NULL; link;
-         link = gf_list_next(&key->queue, link)) {
-        if (!gf_container(link, struct gf_lock_place, link)->wait->claim->holds)
-            return true;
-    }
-    return false;
+    return key && ((key->held > 0 && key->has_writer) || gf_lock_is_placed(gf_lock_first(&key->queue)));
 }
 
 struct gf_lock_key *gf_lock_key_use(struct gf_locks *locks, uint64_t hash)

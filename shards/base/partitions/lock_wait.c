@@ -93,18 +93,33 @@ static void look_at(struct gf_locks *locks, struct gf_lock_wait *first)
     heap_push(&locks->ready, first);
 }
 
+/* Even if it sleeps: a placed claim may have passed it, and then it is not due any more. */
+static void look_at_due(struct gf_locks *locks, const struct gf_lock_partition *partition)
+{
+    struct gf_lock_wait *first = gf_lock_first_due(partition);
+
+    if (first && first->listed) {
+        heap_remove(first);
+        first->listed = false;
+    }
+    look_at(locks, first);
+}
+
 /* Something has changed for those who want keys there: but not while nobody gets at any, or only
  * who reads, nor for who is behind a claim on all of them. */
 static void partition_wake(struct gf_locks *locks, struct gf_lock_partition *partition)
 {
     const struct gf_lock_wait *whole = gf_lock_first(&partition->whole);
+    int64_t end = whole ? whole->order : INT64_MAX;
 
-    if (partition->held_names > 0 || partition->held_whole > partition->held_takes)
+    if (partition->held_whole > partition->held_takes)
         return;
+    if (partition->held_names > 0 && partition->names_order < end)
+        end = partition->names_order;
     for (uint32_t reads = partition->held_reads; reads <= 1; reads++) {
         struct gf_lock_wait **asleep = &partition->asleep[reads];
 
-        while (*asleep && (!whole || (*asleep)->order < whole->order))
+        while (*asleep && (*asleep)->order < end)
             heap_push(&locks->ready, heap_pop(asleep));
     }
 }
@@ -112,16 +127,18 @@ static void partition_wake(struct gf_locks *locks, struct gf_lock_partition *par
 void gf_lock_left(struct gf_locks *locks, struct gf_lock_partition *partition,
                   const struct gf_claim *claim)
 {
+    struct gf_lock_wait *whole = gf_lock_first(&partition->whole);
+
     if (gf_list_empty(&locks->waiting))
         return;
-    if (partition->held == 0)
-        look_at(locks, gf_lock_first(&partition->whole));
+    if (partition->held == 0 || (whole && whole->claim->names))
+        look_at(locks, whole);
     if (claim->hashes && !claim->changes)
         return;
     look_at(locks, gf_lock_first(&partition->names));
     if (claim->hashes)
         return;
-    look_at(locks, gf_lock_first_due(partition));
+    look_at_due(locks, partition);
     partition_wake(locks, partition);
 }
 
@@ -145,17 +162,6 @@ struct gf_lock_wait *gf_lock_wait_next(struct gf_locks *locks)
 
 /* ---- due ----------------------------------------------------------------------------------- */
 
-/* Behind who came before; nearly always that is everybody. */
-static void due_push(struct gf_lock_partition *partition, struct gf_lock_place *place)
-{
-    struct gf_link *behind = partition->due.head.prev;
-
-    while (behind != &partition->due.head &&
-           gf_container(behind, struct gf_lock_place, due_link)->wait->order > place->wait->order)
-        behind = behind->prev;
-    gf_list_insert_before(behind->next, &place->due_link);
-}
-
 static void wait_set_due(struct gf_locks *locks, struct gf_lock_wait *wait, bool due)
 {
     struct gf_claim *claim = wait->claim;
@@ -163,15 +169,17 @@ static void wait_set_due(struct gf_locks *locks, struct gf_lock_wait *wait, bool
     if (claim->due == due)
         return;
     claim->due = due;
+    wait->due_order = due ? ++locks->arrivals : INT64_MAX;
     for (uint32_t i = 0; i < claim->count; i++) {
+        if (due)
+            gf_list_push_back(&locks->partitions[claim->partitions[i]].due, &wait->places[i].due_link);
+        else
+            gf_list_remove(&wait->places[i].due_link);
+    }
+    for (uint32_t i = 0; i < claim->count && !due; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
-        if (due) {
-            due_push(partition, &wait->places[i]);
-            continue;
-        }
-        gf_list_remove(&wait->places[i].due_link);
-        look_at(locks, gf_lock_first_due(partition));
+        look_at_due(locks, partition);
         if (claim->names)
             partition_wake(locks, partition); /* changes let due names go first */
     }
@@ -186,17 +194,49 @@ static struct gf_list *entry_queue(struct gf_locks *locks, const struct gf_claim
 
     if (claim->hashes)
         return &gf_lock_key_use(locks, claim->hashes[i])->queue;
-    if (claim->names)
+    if (claim->names && !claim->holds)
         return &partition->names;
     return claim->takes ? NULL : &partition->whole;
 }
 
-static void queue_join(struct gf_list *queue, struct gf_link *link, const struct gf_claim *claim)
+static const struct gf_lock_wait *wait_of_queued(const struct gf_link *link)
 {
-    if (claim->is_first)
-        gf_list_push_front(queue, link);
-    else
-        gf_list_push_back(queue, link);
+    return gf_container(link, struct gf_lock_place, link)->wait;
+}
+
+static const struct gf_lock_wait *wait_of_want(const struct gf_link *link)
+{
+    return gf_container(link, struct gf_lock_place, want_link)->wait;
+}
+
+static const struct gf_lock_wait *wait_of_claim(const struct gf_link *link)
+{
+    return gf_container(link, struct gf_claim, link)->wait;
+}
+
+/* A placed claim goes between the placed ones and the others. Either may be a crowd, so that point
+ * is sought from both ends. */
+static void queue_join(struct gf_list *queue, struct gf_link *link,
+                       const struct gf_lock_wait *(*wait_of)(const struct gf_link *link))
+{
+    int64_t order = wait_of(link)->order;
+    struct gf_link *front = queue->head.next, *back = queue->head.prev;
+
+    while (back != &queue->head && wait_of(back)->order > order && wait_of(front)->order <= order) {
+        front = front->next;
+        back = back->prev;
+    }
+    gf_list_insert_before(back != &queue->head && wait_of(back)->order > order ? front : back->next,
+                          link);
+}
+
+const struct gf_lock_wait *gf_lock_first_placed(const struct gf_lock_partition *partition)
+{
+    struct gf_link *link = gf_list_peek_front(&partition->wants);
+
+    while (link && wait_of_want(link)->claim->is_first)
+        link = gf_list_next(&partition->wants, link);
+    return link && gf_lock_is_placed(wait_of_want(link)) ? wait_of_want(link) : NULL;
 }
 
 static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
@@ -208,10 +248,11 @@ static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
     for (uint32_t i = 0; i < claim->count && !claim->takes; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
-        queue_join(entry_queue(locks, claim, i), &wait->places[i].link, claim);
-        queue_join(&partition->wants, &wait->places[i].want_link, claim);
+        queue_join(entry_queue(locks, claim, i), &wait->places[i].link, wait_of_queued);
+        queue_join(&partition->wants, &wait->places[i].want_link, wait_of_want);
         partition->wanted++;
         partition->wanted_names += claim->names;
+        partition->wanted_changes += claim->changes && gf_lock_is_placed(wait);
     }
 }
 
@@ -227,6 +268,7 @@ static void wait_dequeue(struct gf_locks *locks, struct gf_lock_wait *wait)
         gf_list_remove(&wait->places[i].want_link);
         partition->wanted--;
         partition->wanted_names -= claim->names;
+        partition->wanted_changes -= claim->changes && gf_lock_is_placed(wait);
         if (claim->hashes)
             gf_lock_left_key(locks, gf_lock_key_find(locks, claim->hashes[i]));
         gf_lock_left(locks, partition, claim);
@@ -253,19 +295,21 @@ void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool d
         heap_push(&locks->partitions[claim->partitions[wait->stuck]].asleep[claim->reads], wait);
 }
 
-void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t stuck, bool due)
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order, uint32_t stuck, bool due)
 {
     struct gf_lock_wait *wait =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*wait) + claim->count * sizeof(wait->places[0]));
 
     wait->claim = claim;
     locks->arrivals++;
-    wait->order = claim->is_first ? -locks->arrivals : locks->arrivals;
+    wait->order = order;
+    wait->due_order = INT64_MAX;
+    wait->since_ms = locks->now_ms;
     wait->stuck = stuck;
     claim->wait = wait;
     claim->due = false;
     wait_enqueue(locks, wait);
-    queue_join(&locks->waiting, &claim->link, claim);
+    queue_join(&locks->waiting, &claim->link, wait_of_claim);
     locks->busy++;
     gf_lock_wait_more(locks, wait, due);
 }

@@ -21,6 +21,8 @@
 
 struct gf_lock_key;
 
+#define GF_LOCK_UNPLACED (INT64_C(1) << 62)
+
 /* Of one entry of a claim that waits. */
 struct gf_lock_place {
     struct gf_link link;       /* in the queue of its key, or of its kind in the partition */
@@ -32,7 +34,9 @@ struct gf_lock_place {
 /* One claim that waits. Lives from then until it is granted or withdrawn. */
 struct gf_lock_wait {
     struct gf_claim *claim;
-    int64_t order;                 /* of arrival; negated, if its claim `is_first`      */
+    int64_t order;                 /* of arrival; negated if `is_first`; plus GF_LOCK_UNPLACED */
+    int64_t due_order;             /* in which it has become due; INT64_MAX: it is not */
+    uint64_t since_ms;             /* gf_locks.now_ms when it came */
     struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
     struct gf_lock_wait *sibling;  /* ... and the next of them                          */
     struct gf_lock_wait **from;    /* ... and the pointer that leads to this one */
@@ -66,8 +70,17 @@ static inline struct gf_lock_wait *gf_lock_first_want(const struct gf_lock_parti
     return link ? gf_container(link, struct gf_lock_place, want_link)->wait : NULL;
 }
 
+/* gf_lock_is_placed - false for NULL. */
+static inline bool gf_lock_is_placed(const struct gf_lock_wait *wait)
+{
+    return wait && wait->order < GF_LOCK_UNPLACED;
+}
+
+/* gf_lock_first_placed - the placed claim that has come first to a partition; or NULL. */
+const struct gf_lock_wait *gf_lock_first_placed(const struct gf_lock_partition *partition);
+
 /* gf_lock_wait_begin - a claim must wait, because of its entry `stuck`. */
-void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t stuck, bool due);
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order, uint32_t stuck, bool due);
 
 /* gf_lock_wait_next - the oldest that is ready, to be looked at, or NULL. One of the two below
  * follows. */

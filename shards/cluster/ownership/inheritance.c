@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "raft/spread.h"
 #include "shards/base/partitions/command_run.h"
+#include "shards/base/partitions/intent.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/copies.h"
@@ -20,6 +21,7 @@
 struct key_lock {
     struct gf_link link;
     struct gf_claim claim;
+    struct gf_intent_list intent; /* a row could not be told that the partition is down */
     uint64_t hash;
     uint16_t partition;
 };
@@ -90,6 +92,7 @@ static void key_lock(struct inherited *it, uint16_t partition, uint64_t hash, ui
                                         .changes = true},
                               .hash = hash,
                               .partition = partition};
+    gf_intents_add(locks->intents, &lock->intent, hash);
     gf_locks_take(locks, &lock->claim);
     gf_locks_backdate(locks, partition, hash, since_ms); /* the part may have seen what expires */
     gf_list_push_back(&it->locks, &lock->link);
@@ -107,6 +110,8 @@ static void keys_unlock(struct inherited *it, uint32_t partition)
         gf_list_remove(link);
         gf_durable_changed(it->worker, &lock->hash);
         gf_locks_release(&it->worker->locks, &lock->claim);
+        gf_intents_withdraw(it->worker->locks.intents, &lock->intent);
+        gf_intent_list_deinit(&lock->intent);
         gf_free(GF_MEMORY_OTHER, lock);
     }
 }

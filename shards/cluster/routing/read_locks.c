@@ -1,7 +1,6 @@
 /* One claim that grows, and its timer. See read_locks.h. */
 #include "shards/cluster/routing/read_locks.h"
 
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/worker.h"
@@ -64,7 +63,7 @@ void gf_read_locks_take(struct gf_worker *worker, const uint16_t *partitions,
 {
     struct gf_read_locks *locks = &worker->spread->read_locks;
 
-    if (worker->shutdown.since_ms != 0 || !gf_locks_may_hold(&worker->locks))
+    if (worker->shutdown.since_ms != 0)
         return;
     timer_extend(worker, locks, lock_us);
     GF_ASSERT(!gf_timer_is_idle(&locks->timer));

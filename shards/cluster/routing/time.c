@@ -53,11 +53,11 @@ bool gf_txn_time_adopt(struct gf_hold *hold, const struct gf_bytes *words, uint3
     if (count != 3 || !gf_bytes_parse_u64(words[1], &time_ms) ||
         !gf_bytes_parse_u64(words[2], &sent_ms) || time_ms == 0 || time_ms > sent_ms)
         return false;
-    gf_core_read_clocks(core); /* it has locks, so all sets with the latch have run */
-    if (has_own_clock(hold->worker) || sent_ms > gf_core_now_ms(core) + SKEW_MS_MAX ||
+    (void)gf_core_try_advance(core);
+    if (has_own_clock(hold->worker) || sent_ms > gf_core_clock_ms(core) + SKEW_MS_MAX ||
         sent_ms + SKEW_MS_MAX < hold->slice.now_ms)
         return true;
-    gf_core_raise_clock(core, time_ms * 1000);
+    gf_core_raise_clock_soon(core, time_ms * 1000);
     hold->slice.now_ms = time_ms;
     return true;
 }

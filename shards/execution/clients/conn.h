@@ -109,7 +109,6 @@ struct gf_conn {
     struct gf_conn_order order;
     uint32_t requests_count;
     uint32_t batched_count;             /* keys of its commands in batches (batching.h) */
-    uint64_t batches_from;              /* session.commands, before which none joins a batch */
     uint32_t requests_max;              /* then reading stops; client_memory.h may lower it */
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */

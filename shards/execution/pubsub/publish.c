@@ -304,9 +304,9 @@ static bool has_write_under_way(const struct gf_conn *conn)
 
         if (request->answered)
             continue;
-        if (request->command->traits & GF_PUBLISHES)
+        if (request->command && (request->command->traits & GF_PUBLISHES))
             return false;
-        if (gf_request_writes(request))
+        if (!request->command || gf_request_writes(request)) /* rows have no command */
             return true;
     }
     return false;

@@ -6,18 +6,22 @@
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/pipeline.h"
-#include "shards/execution/requests/row_queue.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
-                                  struct gf_bytes result)
+static struct gf_request *request_of(struct gf_bytes result)
 {
     struct gf_request *request;
 
     memcpy(&request, result.data, sizeof(struct gf_request *));
-    gf_request_adopt(worker, request, place->generation);
     return request;
+}
+
+struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
+                                  struct gf_bytes result)
+{
+    gf_request_adopt(worker, request_of(result), place->generation);
+    return request_of(result);
 }
 
 struct gf_chain *gf_batch_out(struct gf_request *place)
@@ -66,14 +70,13 @@ request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_byt
     }
 }
 
-/* The commands whose batches are back, up to the first one that may have to run again. */
+/* The commands whose batches are back. */
 static void span_advance(struct gf_worker *worker, const struct gf_batch_set *set,
                          struct gf_batch_span *span)
 {
     const union gf_batch_slot *slots = (const void *)set->slots.data;
     const union gf_batch_slot *slot = slots + span->first;
-    const union gf_batch_slot *end =
-        slots + (span->awaited < span->held ? span->awaited : span->held);
+    const union gf_batch_slot *end = slots + span->awaited;
     struct gf_request *place = span->place;
     struct gf_conn *conn = place->conn;
     struct gf_chain *out = conn ? gf_batch_out(place) : NULL;
@@ -97,18 +100,12 @@ static void span_advance(struct gf_worker *worker, const struct gf_batch_set *se
     span->first = (uint32_t)(slot - slots);
 }
 
-static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set,
-                        struct gf_batch_span *span)
+void gf_batch_span_end(struct gf_worker *worker, struct gf_batch_span *span)
 {
     struct gf_request *place = span->place;
     struct gf_conn *conn = place->conn;
 
-    span->awaited = span->end;
-    span_advance(worker, set, span);
-    GF_ASSERT(span->holds == (span->first < span->end));
-    if (span->holds)
-        gf_batch_merge_held(worker, set, span);
-    GF_ASSERT(place->conn == conn);
+    GF_ASSERT(span->first == span->end);
     span->place = NULL;
     place->state = GF_REQUEST_DONE;
     place->answered = true;
@@ -120,15 +117,16 @@ static void span_answer(struct gf_worker *worker, const struct gf_batch_set *set
     gf_conn_complete(conn, place);
 }
 
-static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot)
+/* A part that has left its batch is needed for the merge. Any other row answers by itself. */
+static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot, bool is_part)
 {
     const struct gf_core_batch *batch = set->batches[slot->core];
-    const struct gf_batch_result *result;
+    struct gf_bytes result;
 
-    if (!batch->is_back)
+    if (!batch->is_back || (batch->is_early && gf_batch_results(batch)[slot->index].is_early))
         return false;
-    result = &gf_batch_results(batch)[slot->index];
-    return result->outcome != GF_BATCH_QUEUED && !(batch->is_early && result->is_early);
+    return !is_part || gf_batch_result_of(set, slot, &result) == GF_BATCH_REPLY ||
+           request_of(result)->answered;
 }
 
 static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *span)
@@ -138,10 +136,11 @@ static bool span_is_back(const struct gf_batch_set *set, struct gf_batch_span *s
     for (; span->awaited < span->end;
          span->awaited += gf_batch_slots_count(slots + span->awaited)) {
         const union gf_batch_slot *slot = slots + span->awaited;
-        uint32_t count = slot->core == GF_BATCH_SPLIT ? slot++->split.parts_count : 1;
+        bool is_split = slot->core == GF_BATCH_SPLIT;
+        uint32_t count = is_split ? slot++->split.parts_count : 1;
 
         for (uint32_t i = 0; i < count; i++) {
-            if (!slot_is_back(set, &slot[i]))
+            if (!slot_is_back(set, &slot[i], is_split))
                 return false;
         }
     }
@@ -158,10 +157,13 @@ static void set_destroy(struct gf_worker *worker, struct gf_batch_set *set)
 
         if (!batch)
             continue;
+        gf_buf_deinit(&batch->riders);
+        gf_buf_deinit(&batch->rider_hashes);
         gf_buf_deinit(&batch->commands);
         gf_buf_deinit(&batch->results);
         gf_free(GF_MEMORY_OTHER, batch);
     }
+    gf_batch_verdict_free(atomic_load(&set->turned_back));
     gf_list_remove(&set->posted_link);
     gf_buf_deinit(&set->spans);
     gf_buf_deinit(&set->slots);
@@ -173,8 +175,11 @@ static void set_answer(struct gf_worker *worker, struct gf_batch_set *set)
     struct gf_batch_span *spans = (void *)set->spans.data;
 
     for (size_t i = 0; i < set->spans.size / sizeof(*spans); i++) {
-        if (spans[i].place && (set->away_count == 0 || span_is_back(set, &spans[i])))
-            span_answer(worker, set, &spans[i]);
+        if (!spans[i].place || (set->away_count > 0 && !span_is_back(set, &spans[i])))
+            continue;
+        spans[i].awaited = spans[i].end;
+        span_advance(worker, set, &spans[i]);
+        gf_batch_span_end(worker, &spans[i]);
     }
     if (set->away_count == 0)
         set_destroy(worker, set);
@@ -218,22 +223,25 @@ static void set_count_written(struct gf_worker *worker, struct gf_batch_set *set
         gf_epochs_end_lingering(worker);
 }
 
-void gf_batching_row_home(struct gf_worker *worker, struct gf_request *request)
+/* A row of this core may end before its batch is counted back. */
+bool gf_batching_row_home(struct gf_worker *worker, struct gf_request *request)
 {
-    struct gf_row_origin origin = request->row->origin;
-    struct gf_batch_result *result = &gf_batch_results(origin.batch)[origin.index];
-    struct gf_batch_set *set = gf_batch_set_of(origin.batch);
+    struct gf_row row = request->row;
+    struct gf_batch_set *set = gf_batch_set_of(row.batch);
 
-    GF_ASSERT(origin.batch->is_back);
-    GF_ASSERT(result->outcome == GF_BATCH_QUEUED);
-    result->outcome = GF_BATCH_REQUEST;
-    gf_free(GF_MEMORY_OTHER, request->row);
-    request->row = NULL;
-    request->answered = true;
-    if (origin.needs_epoch)
+    request->row.batch = NULL;
+    request->answered = row.is_part;
+    if (!row.batch->is_back) {
+        GF_ASSERT(row.batch->part.to == worker->core->id);
+        row.batch->queued_count--;
+        row.batch->writes_count -= row.needs_epoch;
+        return row.is_part;
+    }
+    if (row.needs_epoch)
         set_count_written(worker, set);
     set->away_count--;
     set_answer(worker, set);
+    return row.is_part;
 }
 
 static void batch_count_back(struct gf_worker *worker, struct gf_core_batch *batch)
@@ -259,15 +267,16 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
     struct gf_link *link;
 
     gf_list_init(&sets);
+    gf_timing_turn(worker);
     while ((link = gf_list_pop_front(parts))) {
         struct gf_core_batch *batch = gf_container(link, struct gf_core_batch, part.link);
         struct gf_batch_set *set = gf_batch_set_of(batch);
 
+        gf_batch_riders_home(worker, batch);
         batch_count_back(worker, batch);
         if (gf_link_is_free(&set->link))
             gf_list_push_back(&sets, &set->link);
     }
-    gf_timing_turn(worker);
     while ((link = gf_list_pop_front(&sets)))
         set_answer(worker, gf_container(link, struct gf_batch_set, link));
     (void)gf_timing_batch(worker);

@@ -1,13 +1,13 @@
 /* Puts the commands of an EXEC into batches. See batching.h.
  *
  * Redis has no rollback, so no command of an EXEC depends on the outcome of another. If each also
- * needs only its own core's keys, they are plain rows of one set with the latch.
+ * needs only its own core's keys, they are plain rows of one set.
  */
 #include "modules/registry.h"
-#include "shards/base/stats/timing.h"
 #include "shards/execution/requests/batch_fill.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/execute.h"
+#include "shards/execution/requests/order.h"
 #include "shards/execution/requests/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -91,11 +91,10 @@ static bool owners_find(struct owners *owners, const struct gf_worker *worker,
 
 static void rows_put(struct gf_conn *conn, const struct gf_transaction *transaction)
 {
-    const uint8_t marks = GF_BATCHED_LATCHED | GF_BATCHED_IN_EXEC;
+    const uint8_t marks = GF_BATCHED_TIED | GF_BATCHED_IN_EXEC;
     const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
     struct gf_worker *worker = conn->worker;
     struct gf_batching *batching = worker->batching;
-    uint32_t feeding_count = 0;
     struct gf_reply reply;
 
     gf_batch_span_grow(conn, 0);
@@ -116,20 +115,9 @@ static void rows_put(struct gf_conn *conn, const struct gf_transaction *transact
         batched->key_hash =
             gf_keyspace_hash(worker->server->hash_seed, command.words[command.row->key_first]);
         batched->marks = marks;
-        feeding_count += gf_batch_may_feed(command.row);
+        gf_batch_note_write(conn, command.row, batched->key_hash);
     }
-    if (feeding_count > 1)
-        gf_batch_set_feeding(batching);
     batching->set->requests_size += transaction->size;
-}
-
-/* Locks are quicker than a disk, and one core needs none. */
-static bool should_wait(struct gf_worker *worker, const struct owners *owners, bool writes)
-{
-    if (!owners->are_several || worker->durable.sync ||
-        (writes && !gf_batch_may_latch_writes(worker)))
-        return false;
-    return (writes && gf_epochs_are_closing(worker)) || gf_latch_may_wait(worker);
 }
 
 enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec)
@@ -144,13 +132,15 @@ enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct 
         !owners_find(&owners, worker, transaction) ||
         (!owners.are_several && owners.first == worker->core->id))
         return GF_BATCHING_NEVER;
-    if (!gf_batch_latch(worker->batching, writes))
-        return should_wait(worker, &owners, writes) ? GF_BATCHING_LATER : GF_BATCHING_NEVER;
+    if (writes && !gf_batch_begin_joint_write(worker->batching))
+        return gf_batch_takes_joint_write(worker) ? GF_BATCHING_LATER : GF_BATCHING_NEVER;
     rows_put(conn, transaction);
-    conn->order.is_unlatched = false;
-    gf_timing_ran(worker, exec);
+    if (writes || gf_order_is_strict(conn))
+        gf_order_note(conn, exec);
     worker->counters.commands_multi += owners.are_several;
     worker->counters.commands_remote += !owners.are_several;
-    gf_transaction_end(conn);
+    transaction->exec = exec;
+    worker->batching->span.transaction = gf_transaction_detach(conn);
+    conn->borrow_since_ns = 0;
     return GF_BATCHING_JOINED;
 }

@@ -5,7 +5,6 @@
 #include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/batch_set.h"
-#include "shards/execution/requests/row_queue.h"
 
 struct gf_ahead;
 
@@ -18,8 +17,9 @@ struct gf_batching {
     struct gf_batch_span span; /* that is being filled, if it has a place */
     size_t batch_size;         /* of the last batch; the next ones will be alike */
     struct gf_op post;
+    const struct gf_command *barren; /* the last write that feeds no blocked pop */
     struct gf_list posted; /* gf_batch_set.posted_link, oldest first */
-    struct gf_row_queue rows;
+    uint64_t serial;       /* of the set that is being filled, or will be next */
 };
 
 /* A command that is to join. */
@@ -30,6 +30,9 @@ struct gf_batch_command {
     size_t size; /* bytes of the words, at least */
 };
 
+/* gf_batch_set_open - unless it is open. Something must join it. */
+void gf_batch_set_open(struct gf_batching *batching);
+
 struct gf_core_batch *gf_batch_create(struct gf_batching *batching, uint16_t core);
 
 /* gf_batch_is_allowed - the connection may use batches, those bits of its attention aside.
@@ -39,15 +42,14 @@ bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless);
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead);
 bool gf_batch_fits_at(const struct gf_worker *worker, uint16_t core);
 
-/* gf_batch_latch - with true, the set is open and has the latch, and some command must join it.
- * gf_batch_may_latch_writes - only locks, or the end of an epoch, keep that from writes. */
-bool gf_batch_latch(struct gf_batching *batching, bool writes);
-bool gf_batch_may_latch_writes(const struct gf_worker *worker);
+/* gf_batch_takes_joint_write - rows of one write may go to several cores, unless an epoch ends now.
+ * gf_batch_begin_joint_write - with true, the set is open, and such a write must join it. */
+bool gf_batch_takes_joint_write(const struct gf_worker *worker);
+bool gf_batch_begin_joint_write(struct gf_batching *batching);
 
-/* gf_batch_may_feed - the command may make a key that a blocked pop waits for.
- * gf_batch_set_feeding - the open set has two such, which a pop must not see in another order. */
-bool gf_batch_may_feed(const struct gf_command *command);
-void gf_batch_set_feeding(struct gf_batching *batching);
+/* gf_batch_note_write - it has joined the open set. A blocked pop must not see two keys of one
+ * connection appear in another order. */
+void gf_batch_note_write(struct gf_conn *conn, const struct gf_command *command, uint64_t key_hash);
 
 /* gf_batch_span_grow - the connection's span gets more commands. It is opened if need be. */
 void gf_batch_span_grow(struct gf_conn *conn, uint32_t keys_count);
@@ -61,7 +63,7 @@ void gf_batch_split_put(struct gf_conn *conn, const struct gf_batch_command *com
 /* gf_batch_split_add - returns false: it is no split command, or cannot join now. */
 bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_batch_could_split - it is a split command that could join a set with the latch. */
+/* gf_batch_could_split - it is a split command that could join a set. */
 bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead);
 
 /* Returns where the next bytes go. */

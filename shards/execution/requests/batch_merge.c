@@ -1,8 +1,7 @@
-/* Makes one reply of the parts of a split command, or runs a read again. See batching.h. */
+/* Makes one reply of the parts of a split command. See batching.h. */
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/merge.h"
-#include "shards/execution/requests/plan.h"
 #include "shards/worker.h"
 
 /* A split command whose parts are all back. */
@@ -14,16 +13,13 @@ struct split {
     uint32_t keys_count;
     size_t size;   /* of the results */
     bool is_plain; /* each result is a reply, and none is an error */
-    bool is_disturbed;
     struct gf_bytes results[GF_CORES_MAX];
     enum gf_batch_outcome outcomes[GF_CORES_MAX];
 };
 
 static const struct gf_batched *part_of(const struct split *split, uint32_t index)
 {
-    const union gf_batch_slot *slot = &split->parts[index];
-
-    return (const void *)(split->set->batches[slot->core]->commands.data + slot->offset);
+    return gf_batched_at(split->set, &split->parts[index]);
 }
 
 static void split_init(struct split *split, const struct gf_batch_set *set,
@@ -37,12 +33,10 @@ static void split_init(struct split *split, const struct gf_batch_set *set,
     split->keys_count = slot->split.keys_count;
     split->size = 0;
     split->is_plain = true;
-    split->is_disturbed = false;
     for (uint32_t i = 0; i < split->parts_count; i++) {
         split->outcomes[i] = gf_batch_result_of(set, &split->parts[i], &split->results[i]);
         split->size += split->results[i].size;
         split->is_plain &= split->outcomes[i] == GF_BATCH_REPLY && split->results[i].data[0] != '-';
-        split->is_disturbed |= split->outcomes[i] == GF_BATCH_DISTURBED;
     }
 }
 
@@ -104,33 +98,47 @@ static void merge_plain(struct split *split, struct gf_chain *out)
 
 /* ---- as a request ---------------------------------------------------------------------------- */
 
-/* With the words that the client has sent; it is the next reply of the span. */
-static struct gf_request *request_make(const struct split *split, struct gf_request *place)
+static uint32_t words_read(const struct gf_batch_set *set, const union gf_batch_slot *slot,
+                           struct gf_bytes *ret_words)
 {
-    struct gf_request *request = gf_request_acquire(place->conn->worker, place->conn);
-    struct gf_bytes words[GF_BATCH_WORDS_MAX];
-    uint32_t step = (uint32_t)part_of(split, 0)->command->key_step;
+    const uint8_t *key_parts = (const uint8_t *)(slot + 1 + slot->split.parts_count);
+    uint32_t step = (uint32_t)gf_batched_at(set, slot + 1)->command->key_step;
     const char *next[GF_CORES_MAX];
 
-    for (uint32_t i = 0; i < split->parts_count; i++) {
-        next[i] = gf_batched_words(part_of(split, i));
-        words[0] = gf_batch_word_next(&next[i]);
+    for (uint32_t i = 0; i < slot->split.parts_count; i++) {
+        next[i] = gf_batched_words(gf_batched_at(set, slot + 1 + i));
+        ret_words[0] = gf_batch_word_next(&next[i]);
     }
-    for (uint32_t i = 0; i < split->keys_count * step; i++)
-        words[1 + i] = gf_batch_word_next(&next[split->key_parts[i / step]]);
-    request->command = part_of(split, 0)->command;
-    request->caller = part_of(split, 0)->caller;
-    request->owner = request->message.home;
-    gf_request_backdate(place->conn->worker, request, place->generation);
-    gf_request_set_words(request, words, 1 + split->keys_count * step);
-    gf_batch_insert(place, request);
+    for (uint32_t i = 0; i < slot->split.keys_count * step; i++)
+        ret_words[1 + i] = gf_batch_word_next(&next[key_parts[i / step]]);
+    return 1 + slot->split.keys_count * step;
+}
+
+struct gf_request *gf_batch_request(struct gf_worker *worker, const struct gf_batch_set *set,
+                                    const union gf_batch_slot *slot, struct gf_request *place)
+{
+    const struct gf_batched *first = gf_batched_at(set, slot + (slot->core == GF_BATCH_SPLIT));
+    struct gf_request *request = gf_request_acquire_for(worker, &first->caller);
+    const char *next = gf_batched_words(first);
+    struct gf_bytes words[GF_BATCH_WORDS_MAX];
+    uint32_t count = 0;
+
+    if (slot->core == GF_BATCH_SPLIT)
+        count = words_read(set, slot, words);
+    while (count < first->words_count)
+        words[count++] = gf_batch_word_next(&next);
+    request->command = first->command;
+    gf_request_backdate(worker, request, place->generation);
+    gf_request_set_words(request, words, count);
+    if (place->conn)
+        gf_batch_insert(place, request);
     return request;
 }
 
 static __attribute__((noinline)) void
 merge_long(struct gf_worker *worker, const struct split *split, struct gf_request *place)
 {
-    struct gf_request *request = request_make(split, place);
+    struct gf_request *request = gf_batch_request(worker, split->set, split->parts - 1, place);
     struct gf_chain *replies[GF_CORES_MAX];
     uint32_t key_parts[GF_BATCH_WORDS_MAX];
     struct gf_merge_input input = {
@@ -169,22 +177,6 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
     gf_request_home(worker, request);
 }
 
-/* As a job, which locks its keys. */
-static __attribute__((noinline)) void retry(const struct split *split, struct gf_request *place)
-{
-    struct gf_worker *worker = place->conn->worker;
-    struct gf_request *request = request_make(split, place);
-    struct gf_plan plan;
-
-    for (uint32_t i = 0; i < split->parts_count; i++)
-        request->is_counted |= split->outcomes[i] != GF_BATCH_DISTURBED;
-    split_drop(worker, split, place);
-    gf_plan_init(&plan, worker, request->command);
-    (void)gf_plan_keys(&plan, request->words, request->words_count);
-    worker->request_hooks->start_command(request, &plan);
-    gf_plan_deinit(&plan);
-}
-
 static void split_answer(struct gf_worker *worker, struct split *split, struct gf_request *place)
 {
     if (split->is_plain &&
@@ -206,36 +198,10 @@ void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
     struct split split;
 
     split_init(&split, set, slot);
-    GF_ASSERT(!split.is_disturbed);
     if (place->conn) {
         split_answer(worker, &split, place);
         return;
     }
     split_drop(worker, &split, place);
     gf_timing_ran(worker, part_of(&split, 0)->command);
-}
-
-void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *set,
-                         const struct gf_batch_span *span)
-{
-    const union gf_batch_slot *slots = (const void *)set->slots.data;
-    const union gf_batch_slot *slot = slots + span->first;
-    struct gf_conn *conn = span->place->conn;
-    bool has_retried = false;
-    struct split split;
-
-    for (; slot < slots + span->end; slot += gf_batch_slots_count(slot)) {
-        split_init(&split, set, slot);
-        has_retried |= split.is_disturbed;
-        if (!conn)
-            split_drop(worker, &split, span->place);
-        else if (has_retried)
-            retry(&split, span->place);
-        else
-            split_answer(worker, &split, span->place);
-    }
-    if (conn)
-        gf_conn_release(conn);
-    if (conn && has_retried) /* other requests than jobs may be under way before them */
-        gf_conn_drain(conn);
 }

@@ -5,14 +5,12 @@
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
-#include "shards/base/partitions/lock_key.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batch_set.h"
 #include "shards/execution/requests/batching.h"
+#include "shards/execution/requests/exec_rows.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/prefetch.h"
-#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -29,7 +27,10 @@
 struct runner {
     struct gf_worker *worker;
     struct gf_core_batch *batch;
-    bool is_late;   /* this core has used a later time than the set's, so keys may have expired */
+    const struct gf_buf *turned_back; /* gf_batch_verdict */
+    const struct gf_batched *free_until; /* the rows of an EXEC before this one need not wait */
+    struct gf_exec_rows *exec;           /* takes the rest of an EXEC; or NULL ... */
+    uint64_t exec_client;                /* ... whose */
     uint32_t index; /* of the command that runs */
     uint64_t position;     /* of the log, that some results await; or 0 */
     uint32_t events_count; /* of the core, behind the last command */
@@ -144,71 +145,39 @@ static __attribute__((noinline)) void leave_with_reply(struct runner *runner,
     request->answered = true;
 }
 
-/* A split read passes the locks of others. If it did not, each one that takes locks would send more
- * after it, for as long as the load lasts. It must not delete a key that they still see alive. Nor
- * may it see a key that can expire before a waiting read runs: its client may have sent both. */
-static bool may_read(const struct gf_worker *worker, uint32_t db, struct gf_bytes key)
+size_t gf_batched_hashes(const struct gf_batched *batched, uint64_t seed, uint64_t *ret_hashes)
 {
-    uint32_t partition = gf_router_partition(&worker->server->router, key);
-    const struct gf_keyspace *keyspace;
-    uint64_t hash, until_ms;
+    const char *at = gf_batched_words(batched);
+    uint32_t step = (uint32_t)batched->command->key_step, count = 1;
 
-    if (gf_locks_free(&worker->locks, partition))
-        return true;
-    hash = gf_keyspace_hash(worker->server->hash_seed, key);
-    if (gf_locks_free_key(&worker->locks, partition, hash))
-        return true;
-    if (!gf_locks_only_read(&worker->locks, partition, hash))
-        return false;
-    keyspace = worker->partitions[partition]->databases[db];
-    until_ms =
-        gf_locks_has_plain_waiter(&worker->locks, hash) ? INT64_MAX : gf_core_now_ms(worker->core);
-    return !keyspace || gf_keyspace_peek_key(keyspace, hash, key, until_ms) ||
-           !gf_keyspace_peek_key(keyspace, hash, key, 0);
-}
+    ret_hashes[0] = batched->key_hash;
+    for (uint32_t i = 0; i < batched->words_count; i++) {
+        struct gf_bytes word = gf_batch_word_next(&at);
 
-static bool part_may_run(const struct runner *runner, const struct gf_batched *batched)
-{
-    for (uint32_t i = 1; i < batched->words_count; i += (uint32_t)batched->command->key_step) {
-        if (!may_read(runner->worker, batched->caller.db, runner->run.words[i]))
-            return false;
+        if (count < batched->keys_count && i == 1 + count * step)
+            ret_hashes[count++] = gf_keyspace_hash(seed, word);
     }
-    return !runner->is_late;
+    return gf_batch_align((size_t)(at - (const char *)batched));
 }
 
-static bool is_unlatched_part(const struct gf_batched *batched)
-{
-    return (batched->marks & (GF_BATCHED_PART | GF_BATCHED_LATCHED)) == GF_BATCHED_PART;
-}
-
-/* keys       of a part; otherwise NULL */
-static bool meets_queue(const struct gf_worker *worker, const struct gf_batched *batched,
-                        const struct gf_located *keys)
-{
-    for (uint32_t i = 0; i < batched->keys_count; i++) {
-        if (gf_row_is_queued_at(worker, keys ? keys[i].hash : batched->key_hash))
-            return true;
-    }
-    return false;
-}
-
-static void leave_as_row(struct runner *runner, const struct gf_batched *batched,
-                         const struct gf_located *keys, bool has_run)
+/* The row will run as a request, or go on as one.
+ *
+ * keys       of a part; otherwise NULL
+ */
+static struct gf_request *row_leave(struct runner *runner, const struct gf_batched *batched,
+                                    const struct gf_located *keys)
 {
     struct gf_core_batch *batch = runner->batch;
-    bool is_latched = batched->marks & GF_BATCHED_LATCHED;
-    const struct gf_row_origin origin = {
-        .batch = is_latched ? batch : NULL,
-        .index = runner->index,
-        .others_count = keys ? batched->others_count : 0,
-        .is_part = keys != NULL,
-        .admitted = batched->marks & GF_BATCHED_IN_EXEC,
-        .needs_epoch = is_latched && (batched->command->flags & GF_WRITE) &&
-                       gf_batch_set_of(batch)->is_in_epoch,
-        .has_postponed = has_run && !keys,
-    };
     struct gf_request *request = request_make(runner, batched);
 
+    request->row = (struct gf_row){
+        .others_count = keys ? batched->others_count : 0,
+        .is_placed = true,
+        .is_part = keys != NULL,
+        .is_in_exec = batched->marks & GF_BATCHED_IN_EXEC,
+        .needs_epoch = (batched->marks & GF_BATCHED_TIED) && (batched->command->flags & GF_WRITE) &&
+                       gf_batch_set_of(batch)->is_in_epoch,
+    };
     if (keys) {
         uint64_t hashes[GF_BATCH_WORDS_MAX];
 
@@ -216,52 +185,86 @@ static void leave_as_row(struct runner *runner, const struct gf_batched *batched
             hashes[i] = keys[i].hash;
         gf_request_set_partitions(request, batched->partitions, hashes, batched->keys_count);
     }
-    if (is_latched)
-        result_last(runner)->outcome = GF_BATCH_QUEUED;
-    batch->queued_count += is_latched;
-    batch->writes_count += origin.needs_epoch;
-    gf_row_add(runner->worker, request, &origin);
+    if (keys || request->row.needs_epoch) {
+        request->row.batch = batch;
+        batch->queued_count++;
+        batch->writes_count += request->row.needs_epoch;
+    }
+    return request;
 }
 
-/* Returns whether the command has left. While the locks are suspended, it passes the claims that
- * wait: none of them is of its own client. */
+static bool is_in_exec_of(const struct gf_batched *batched, uint64_t client)
+{
+    return (batched->marks & GF_BATCHED_IN_EXEC) && batched->caller.client == client;
+}
+
+static void exec_add(struct runner *runner, struct gf_request *request)
+{
+    if (!runner->exec)
+        runner->exec = gf_exec_rows_create(runner->worker);
+    runner->exec_client = request->caller.client;
+    request->row.now_ms = gf_core_now_ms(runner->worker->core);
+    gf_exec_rows_add(runner->exec, request);
+}
+
+/* Returns whether the row belongs to the EXEC that is leaving. If not, that one is complete. */
+static __attribute__((noinline)) bool leave_with_exec(struct runner *runner,
+                                                      const struct gf_batched *batched,
+                                                      const struct gf_located *keys)
+{
+    if (is_in_exec_of(batched, runner->exec_client)) {
+        exec_add(runner, row_leave(runner, batched, keys));
+        return true;
+    }
+    gf_exec_rows_start(runner->exec);
+    runner->exec = NULL;
+    return false;
+}
+
+/* Whether the row may run now. That of an EXEC may if all the others here may, too. */
+static bool is_free(struct runner *runner, const struct gf_batched *batched)
+{
+    const struct gf_buf *commands = &runner->batch->commands;
+    const struct gf_worker *worker = runner->worker;
+    const struct gf_batched *first = batched;
+    uint64_t hashes[GF_BATCH_WORDS_MAX];
+
+    if (runner->free_until && batched < runner->free_until)
+        return true;
+    do {
+        struct gf_claim claim = {.partitions = batched->partitions,
+                                 .hashes = hashes,
+                                 .count = batched->keys_count,
+                                 .reads = (batched->command->flags & GF_READ) != 0,
+                                 .is_placed = true};
+
+        batched = (const void *)((const char *)batched +
+                                 gf_batched_hashes(batched, worker->server->hash_seed, hashes));
+        if (!gf_locks_would(&worker->locks, &claim))
+            return false;
+    } while ((first->marks & GF_BATCHED_IN_EXEC) &&
+             (const char *)batched < commands->data + commands->size &&
+             is_in_exec_of(batched, first->caller.client));
+    runner->free_until = batched;
+    return true;
+}
+
+/* Returns whether the row has left, or is turned back. */
 static __attribute__((noinline)) bool leave_if_hindered(struct runner *runner,
                                                         const struct gf_batched *batched,
                                                         const struct gf_located *keys)
 {
-    struct gf_worker *worker = runner->worker;
-
-    if (is_unlatched_part(batched)) {
-        if (part_may_run(runner, batched))
-            return false;
-        result_add(runner, GF_BATCH_DISTURBED, 0);
+    if (runner->turned_back && gf_batch_is_turned_back(runner->turned_back, batched->caller.client)) {
+        result_add(runner, GF_BATCH_REPLY, 0); /* nobody reads it */
         return true;
     }
-    GF_VERIFY(!(runner->is_late && (batched->marks & GF_BATCHED_LATCHED)));
-    if (gf_latch_lets_rows_queue(worker)) {
-        if (meets_queue(worker, batched, keys)) {
-            leave_as_row(runner, batched, keys, false);
-            return true;
-        }
-        /* A partition that begins to be served may bring locks (ownership/inheritance.h). */
-        if (!gf_locks_has_holder(&worker->locks, batched->key_hash))
-            return false;
-    }
-    GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
-    if (gf_locks_free_key(&worker->locks, batched->partitions[0], batched->key_hash))
+    if (is_free(runner, batched))
         return false;
-    gf_request_arrive(worker, request_make(runner, batched));
+    if (batched->marks & GF_BATCHED_IN_EXEC)
+        exec_add(runner, row_leave(runner, batched, keys));
+    else
+        gf_request_arrive(runner->worker, row_leave(runner, batched, keys));
     return true;
-}
-
-/* While the locks are suspended it has no choice: later commands would pass its claim. */
-static bool is_to_queue(struct gf_worker *worker, const struct gf_batched *batched)
-{
-    uint32_t count = batched->marks & GF_BATCHED_PART ? batched->keys_count : 1;
-
-    return gf_latch_lets_rows_queue(worker) &&
-           (!gf_row_may_pass_blocked(worker, batched->partitions, count) ||
-            !gf_locks_may_hold(&worker->locks));
 }
 
 /* The command asks for slices, or for values from disk. */
@@ -269,14 +272,15 @@ static __attribute__((noinline)) void leave_postponed(struct runner *runner,
                                                       const struct gf_batched *batched,
                                                       const struct gf_located *keys)
 {
-    if (is_unlatched_part(batched)) {
-        result_add(runner, GF_BATCH_DISTURBED, 0);
-    } else if (is_to_queue(runner->worker, batched)) {
-        leave_as_row(runner, batched, keys, true);
-    } else {
-        GF_ASSERT(!(batched->marks & GF_BATCHED_LATCHED));
-        gf_request_slice(runner->worker, request_make(runner, batched));
-    }
+    struct gf_request *request = row_leave(runner, batched, keys);
+
+    request->row.has_postponed = !keys;
+    if (request->row.is_in_exec)
+        exec_add(runner, request);
+    else if (keys)
+        gf_request_run_here(runner->worker, request);
+    else
+        gf_request_slice(runner->worker, request);
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
@@ -334,10 +338,12 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     struct gf_run *run = &runner->run;
     size_t size;
 
-    waiters_serve_before(runner, batched);
     run->words = words;
     run->words_count = batched->words_count;
-    if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->is_late) &&
+    if (GF_UNLIKELY(runner->exec != NULL) && leave_with_exec(runner, batched, keys))
+        return;
+    waiters_serve_before(runner, batched);
+    if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->turned_back) &&
         leave_if_hindered(runner, batched, keys))
         return;
     if (run->caller.client != batched->caller.client || runner->chunk_size > chunk->capacity / 4)
@@ -473,18 +479,18 @@ static void batch_await(struct gf_worker *worker, struct gf_core_batch *batch, u
         gf_core_defer(worker->core, GF_PHASE_WORK, &batch->leave);
 }
 
-void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
+static void rows_run(struct gf_worker *worker, struct gf_core_batch *batch)
 {
-    struct gf_core_batch *batch = gf_container(part, struct gf_core_batch, part);
     struct gf_bytes commands = {.data = batch->commands.data, .size = batch->commands.size};
     size_t table_size = batch->count * sizeof(struct gf_batch_result);
-    struct gf_worker *worker = gf_worker_of(core);
     struct runner runner;
     struct window window;
 
     runner.worker = worker;
     runner.batch = batch;
-    runner.is_late = gf_core_now_ms(core) > gf_multicast_time_ms(core, part->multicast);
+    runner.turned_back = gf_batch_verdict(worker, gf_batch_set_of(batch));
+    runner.free_until = NULL;
+    runner.exec = NULL;
     runner.index = 0;
     runner.position = 0;
     runner.events_count = worker->audience.events_count;
@@ -492,23 +498,36 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     runner.run =
         gf_run_of(&worker->space.space, &(struct gf_caller){0}, NULL, NULL, 0, &runner.reply);
     runner.run.may_fetch = true;
-    if (gf_buf_reserve(&runner.results, table_size + part->weight * REPLY_SIZE_LIKELY) != GF_OK)
+    if (gf_buf_reserve(&runner.results, table_size + batch->part.weight * REPLY_SIZE_LIKELY) != GF_OK)
         gf_reserve_give_up(table_size);
     runner.results.size = table_size;
     for (size_t offset = 0; offset < table_size; offset += GF_CACHE_LINE)
         gf_batch_prefetch_to_write(runner.results.data + offset);
     runner.chunk_size = 0;
     chunk_renew(&runner);
-    gf_timing_begin(worker, &(struct gf_timing_span){0});
     for (size_t offset = 0; offset < commands.size;) {
         offset = window_fill(&window, worker, commands, offset);
         window_run(&window, &runner);
     }
+    if (runner.exec)
+        gf_exec_rows_start(runner.exec);
     gf_waiters_after(worker);
-    gf_timing_batch(worker);
     GF_ASSERT(runner.index == batch->count);
     chunk_save(&runner);
     batch->results = runner.results;
     if (runner.position != 0 || batch->is_early)
         batch_await(worker, batch, runner.position);
+}
+
+void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
+{
+    struct gf_core_batch *batch = gf_container(part, struct gf_core_batch, part);
+    struct gf_worker *worker = gf_worker_of(core);
+
+    gf_timing_begin(worker, &(struct gf_timing_span){0});
+    if (batch->count > 0)
+        rows_run(worker, batch);
+    if (batch->riders_count > 0)
+        gf_batch_riders_run(worker, batch, gf_batch_verdict(worker, gf_batch_set_of(batch)));
+    gf_timing_batch(worker);
 }

@@ -21,6 +21,7 @@
 struct gf_command;
 struct gf_conn;
 struct gf_request;
+struct gf_transaction;
 struct gf_worker;
 
 #define GF_BATCH_WORDS_MAX 1025u  /* of one command */
@@ -28,8 +29,8 @@ struct gf_worker;
 
 enum gf_batched_mark {
     GF_BATCHED_PART = 1u << 0,    /* of a split command */
-    GF_BATCHED_LATCHED = 1u << 1, /* it takes effect at the number of its set (latch.h) */
-    GF_BATCHED_IN_EXEC = 1u << 2, /* so it is latched, and nothing may refuse it */
+    GF_BATCHED_TIED = 1u << 1,    /* if it writes, then in the epoch of its set */
+    GF_BATCHED_IN_EXEC = 1u << 2, /* so nothing may refuse it */
 };
 
 /* A row: a command in a batch, or its part for that core; aligned to 8 bytes. */
@@ -47,8 +48,6 @@ struct gf_batched {
 enum gf_batch_outcome {
     GF_BATCH_REPLY,     /* the bytes are the reply */
     GF_BATCH_REQUEST,   /* they are the address of a request, which has the reply or will get it */
-    GF_BATCH_QUEUED,    /* the same, of a queued row. It becomes REQUEST when that is home */
-    GF_BATCH_DISTURBED, /* a part has not run; there are no bytes */
 };
 
 struct gf_batch_result {
@@ -56,6 +55,16 @@ struct gf_batch_result {
     uint16_t size;
     uint8_t outcome; /* enum gf_batch_outcome */
     bool is_early;   /* it waits for the batch's message */
+};
+
+/* A request or a participant that travels with a batch, and runs behind its rows. */
+struct gf_rider {
+    struct gf_message *message;
+    uint64_t sender;     /* its client, or its transaction: all of one are turned back, or none */
+    uint32_t keys_first; /* in gf_core_batch.rider_hashes; of those that must meet no intent */
+    uint32_t keys_count;
+    bool wants_all; /* ... or all keys */
+    bool is_back;   /* set by the owner: it has ended, and comes home with the batch */
 };
 
 /* The commands for one owner. If some of its results are early, it comes home twice: at once for
@@ -67,10 +76,13 @@ struct gf_core_batch {
     uint32_t count;
     bool is_back;            /* the home core's */
     bool is_early;           /* set by the owner, and cleared at home */
-    uint32_t queued_count;   /* rows that the owner has queued ... */
+    uint32_t queued_count;   /* rows that have left it, and that the set waits for ... */
     uint32_t writes_count;   /* ... and those of them that need the set's epoch */
     struct gf_settle settle; /* the owner's */
     struct gf_op leave;      /* the same */
+    uint32_t riders_count;
+    struct gf_buf riders;       /* struct gf_rider */
+    struct gf_buf rider_hashes; /* uint64_t */
     struct gf_buf commands;
     struct gf_buf results; /* `count` of struct gf_batch_result, and then their bytes */
 };
@@ -94,9 +106,12 @@ struct gf_batch_span {
     struct gf_request *place; /* stands for the replies in gf_conn.requests; NULL: answered */
     uint32_t first, end;      /* the slots that are not answered yet */
     uint32_t awaited;         /* the results of all slots before this one may be used */
-    uint32_t held;            /* from this slot on, split reads lack the latch */
+    uint32_t untied;          /* the rows before this slot have GF_BATCHED_TIED */
     uint32_t keys_count;
-    bool holds; /* there are such reads, and they hold the connection */
+    /* Until the set is posted: */
+    struct gf_conn *conn;               /* pinned */
+    struct gf_transaction *transaction; /* whose rows are its first; or NULL; owned */
+    bool is_rider;                      /* `place` is that request, and there are no slots */
 };
 
 struct gf_batch_set {
@@ -108,9 +123,9 @@ struct gf_batch_set {
     uint32_t away_count;  /* batches that are not back, or are early; and queued rows */
     uint32_t keys_count;  /* of closed spans */
     size_t requests_size; /* bytes that the clients have sent */
-    bool is_latched;
-    bool may_write;                  /* it takes latched writes ... */
-    bool is_in_epoch;                /* ... and keeps their epoch open until they have run */
+    _Atomic(struct gf_buf *) turned_back; /* gf_batch_verdict; NULL: it is not decided yet */
+    bool has_joint_write;
+    bool is_in_epoch;                /* it keeps the epoch open until its tied writes have run */
     bool lingers;                    /* ... for which some were queued */
     uint32_t unwritten_count;        /* batches that are not back, and those queued rows */
     bool is_feeding;                 /* it counts in gf_server.feeding_count */
@@ -155,6 +170,20 @@ static inline struct gf_bytes gf_batch_word_next(const char **at)
     memcpy(&size, *at, sizeof(size));
     *at += sizeof(size) + size;
     return (struct gf_bytes){.data = *at - size, .size = size};
+}
+
+/* gf_batched_hashes - of the keys of a row. Returns its size, up to the next row. */
+size_t gf_batched_hashes(const struct gf_batched *batched, uint64_t seed, uint64_t *ret_hashes);
+
+static inline struct gf_batched *gf_batched_at(const struct gf_batch_set *set,
+                                               const union gf_batch_slot *slot)
+{
+    return (void *)(set->batches[slot->core]->commands.data + slot->offset);
+}
+
+static inline struct gf_rider *gf_batch_riders(const struct gf_core_batch *batch)
+{
+    return (void *)batch->riders.data;
 }
 
 static inline struct gf_batch_set *gf_batch_set_of(const struct gf_core_batch *batch)
@@ -205,11 +234,29 @@ struct gf_chain *gf_batch_out(struct gf_request *place);
 /* gf_batch_insert - the next reply of a span is that of `request`. */
 void gf_batch_insert(struct gf_request *place, struct gf_request *request);
 
-/* gf_batch_merge - the next reply of a span is that of a split command with the latch. */
+/* gf_batch_merge - the next reply of a span is that of a split command. */
 void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
                     const union gf_batch_slot *slot, struct gf_request *place);
 
-/* gf_batch_merge_held - answers the split reads without it, which are all that is left of a span.
- * Releases the connection, now or when the disturbed ones have run again. */
-void gf_batch_merge_held(struct gf_worker *worker, const struct gf_batch_set *set,
-                         const struct gf_batch_span *span);
+/* gf_batch_request - for the command that begins at `slot`, with the words that its client has sent.
+ * It is the next reply of the span, if that still has a connection. */
+struct gf_request *gf_batch_request(struct gf_worker *worker, const struct gf_batch_set *set,
+                                    const union gf_batch_slot *slot, struct gf_request *place);
+
+/* gf_batch_span_end - all its replies are handed out. */
+void gf_batch_span_end(struct gf_worker *worker, struct gf_batch_span *span);
+
+/* gf_batch_riders_run - on the owner, behind the rows. gf_batch_riders_home - when it is back. */
+void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
+                         const struct gf_buf *turned_back);
+void gf_batch_riders_home(struct gf_worker *worker, const struct gf_core_batch *batch);
+
+/* gf_batch_verdict - of a set that has its number: the senders that have met an intent, as
+ * uint64_t; NULL: none has. All cores get the same.
+ *
+ * gf_batch_turn_back - at home: the commands of such a sender become jobs. */
+const struct gf_buf *gf_batch_verdict(const struct gf_worker *worker, struct gf_batch_set *set);
+void gf_batch_verdict_free(struct gf_buf *senders);
+bool gf_batch_is_turned_back(const struct gf_buf *senders, uint64_t sender);
+void gf_batch_turn_back(struct gf_worker *worker, const struct gf_batch_set *set,
+                        struct gf_batch_span *span);

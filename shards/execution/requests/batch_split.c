@@ -138,27 +138,20 @@ static bool split_has_room(struct gf_worker *worker, const struct gf_ahead *ahea
 bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_batch_span *span = &worker->batching->span;
     const struct gf_batch_command command = gf_batch_command_of(worker, ahead);
     struct split split;
-    bool writes, is_latched;
+    bool writes;
 
     if (!gf_batch_admits(conn, ahead) || !gf_batch_is_split(&command) ||
         !split_plan(&split, worker, &command) || !split_has_room(worker, ahead, &split))
         return false;
     writes = !(ahead->command->flags & GF_READ);
-    is_latched = !span->holds && gf_batch_latch(worker->batching, writes);
-    if (!is_latched && (writes || (gf_order_is_strict(conn) && conn->batched_count > 0)))
+    if ((writes || gf_order_is_strict(conn)) && !gf_order_join(conn, ahead))
         return false;
-    conn->order.is_unlatched = !is_latched;
-    if (writes)
-        gf_order_note(conn, ahead);
+    if (writes && !gf_batch_begin_joint_write(worker->batching))
+        return false;
     gf_batch_span_grow(conn, split.keys_count);
-    if (!is_latched && !span->holds) {
-        span->holds = true;
-        span->held = gf_batch_next_slot(worker->batching->set);
-    }
-    split_put(conn, &command, &split, is_latched ? GF_BATCHED_LATCHED : 0);
+    split_put(conn, &command, &split, GF_BATCHED_TIED);
     conn->order.was_split = split.parts_count > 1;
     return true;
 }
@@ -168,5 +161,5 @@ bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead)
     const struct gf_batch_command command = gf_batch_command_of(conn->worker, ahead);
 
     return gf_batch_admits(conn, ahead) && gf_batch_is_split(&command) &&
-           ((ahead->command->flags & GF_READ) || gf_batch_may_latch_writes(conn->worker));
+           gf_batch_takes_joint_write(conn->worker);
 }

@@ -2,10 +2,12 @@
 #include "shards/execution/requests/batching.h"
 
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/execution/requests/batch_fill.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/handover.h"
 #include "shards/execution/requests/order.h"
+#include "shards/execution/requests/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -14,22 +16,39 @@
 #define SET_KEYS_PER_CORE 128u
 #define SET_SIZE (128u << 10)
 
-/* A command that cannot join costs a round trip. That does not pay behind so few keys, and never
- * with `sync`. The connection then *rests*: its next commands travel as requests. */
-#define SPAN_KEYS_MIN 8u
-#define REST_COMMANDS 1024u
-
 /* ---- the set --------------------------------------------------------------------------------- */
 
-static void set_open(struct gf_batching *batching)
+void gf_batch_set_open(struct gf_batching *batching)
 {
     struct gf_core *core = batching->worker->core;
-    struct gf_batch_set *set =
-        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*set) + core->count * sizeof(*set->batches));
+    struct gf_batch_set *set = batching->set;
 
+    if (set)
+        return;
+    set = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*set) + core->count * sizeof(*set->batches));
     gf_multicast_init(&set->multicast);
     batching->set = set;
     gf_core_defer(core, GF_PHASE_POST, &batching->post);
+}
+
+/* The set has its number. A span lets go of what it has kept in case that it is turned back. */
+static void spans_leave(struct gf_worker *worker, struct gf_batch_set *set)
+{
+    const struct gf_buf *turned_back = gf_batch_verdict(worker, set);
+    struct gf_batch_span *spans = (void *)set->spans.data;
+
+    for (struct gf_batch_span *span = spans; span < spans + set->spans.size / sizeof(*spans); span++) {
+        if (GF_UNLIKELY(turned_back != NULL) &&
+            gf_batch_is_turned_back(turned_back, span->conn->session.id))
+            gf_batch_turn_back(worker, set, span);
+        if (span->transaction) {
+            gf_timing_book(worker, span->transaction->exec, 0);
+            gf_transaction_free(worker, span->transaction);
+        }
+        if (span->is_rider)
+            span->place = NULL;
+        gf_conn_unpin(span->conn);
+    }
 }
 
 static void set_post(struct gf_op *op, int result)
@@ -38,7 +57,6 @@ static void set_post(struct gf_op *op, int result)
     struct gf_worker *worker = batching->worker;
     struct gf_batch_set *set = batching->set;
     struct gf_link *first = gf_list_peek_front(&set->multicast.parts);
-    uint64_t number;
 
     (void)result; /* always GF_OK */
     GF_ASSERT(!batching->span.place);
@@ -46,73 +64,90 @@ static void set_post(struct gf_op *op, int result)
     batching->batch_size = gf_container(first, struct gf_core_batch, part.link)->commands.size;
     gf_list_push_back(&batching->posted, &set->posted_link);
     batching->set = NULL;
-    number = gf_multicast_post(worker->core, &set->multicast);
-    if (set->is_latched)
-        gf_latch_leave(worker, number);
+    batching->serial++;
+    gf_multicast_post(worker->core, &set->multicast);
+    spans_leave(worker, set);
     (void)gf_multicast_catch_up(worker->core);
+}
+
+static void set_post_now(struct gf_worker *worker)
+{
+    gf_core_defer_cancel(worker->core, &worker->batching->post);
+    set_post(&worker->batching->post, GF_OK);
 }
 
 void gf_batching_post_if_full(struct gf_worker *worker)
 {
     const struct gf_batch_set *set = worker->batching->set;
 
-    if (!set || (set->keys_count < SET_KEYS_PER_CORE * worker->core->count &&
-                 set->requests_size < SET_SIZE))
-        return;
-    gf_core_defer_cancel(worker->core, &worker->batching->post);
-    set_post(&worker->batching->post, GF_OK);
+    if (set && (set->keys_count >= SET_KEYS_PER_CORE * worker->core->count ||
+                set->requests_size >= SET_SIZE))
+        set_post_now(worker);
 }
 
-/* Somebody may get an event of a command. Those of several cores would not keep their order. */
-static bool events_are_heard(const struct gf_worker *worker)
-{
-    bool is_heard = worker->layout.splits_keys;
+/* ---- writes ---------------------------------------------------------------------------------- */
 
-    for (uint16_t core = 0; core < worker->core->count && !is_heard; core++)
-        is_heard = atomic_load(&worker->server->workers[core].audience.subscriptions[0]) > 0;
-    return is_heard;
+/* A row behind a long command would keep its epoch from ending. */
+static bool may_enter_epoch(const struct gf_worker *worker)
+{
+    return gf_epochs_are_on(worker) && !gf_loading_is_on(worker) && !gf_slices_anywhere(worker) &&
+           !gf_epochs_are_held_up(worker);
 }
 
-/* The logs must have epochs, so that a crash keeps all rows or none. A row behind a long command
- * would keep its epoch from ending. A client that tracks keys by broadcast gets those of one
- * command in one message. */
-bool gf_batch_may_latch_writes(const struct gf_worker *worker)
+static bool epoch_enter(struct gf_batching *batching)
 {
-    if (worker->record.on && (!gf_epochs_are_on(worker) || gf_loading_is_on(worker) ||
-                              gf_slices_anywhere(worker) || gf_epochs_are_held_up(worker)))
+    if (batching->set && batching->set->is_in_epoch)
+        return true;
+    if (!may_enter_epoch(batching->worker) || gf_epoch_try_enter(batching->worker) == 0)
+        return false;
+    gf_batch_set_open(batching);
+    batching->set->is_in_epoch = true;
+    return true;
+}
+
+/* The logs must have epochs, so that a crash keeps all rows or none. A client that tracks keys by
+ * broadcast gets those of one command in one message. */
+bool gf_batch_takes_joint_write(const struct gf_worker *worker)
+{
+    if (worker->record.on && !may_enter_epoch(worker))
         return false;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         if (atomic_load(&worker->server->workers[core].audience.bcast_trackers) > 0)
             return false;
     }
-    return !worker->audience.wants_command_events || !events_are_heard(worker);
+    return !gf_order_events_are_heard(worker);
 }
 
-bool gf_batch_latch(struct gf_batching *batching, bool writes)
+bool gf_batch_begin_joint_write(struct gf_batching *batching)
 {
-    struct gf_worker *worker = batching->worker;
-    const struct gf_batch_set *set = batching->set;
-    bool is_first_write = writes && !(set && set->may_write);
-    bool needs_epoch = is_first_write && worker->record.on;
-
-    if ((is_first_write && !gf_batch_may_latch_writes(worker)) ||
-        (needs_epoch && gf_epoch_try_enter(worker) == 0))
+    if (!(batching->set && batching->set->has_joint_write) &&
+        (!gf_batch_takes_joint_write(batching->worker) ||
+         (batching->worker->record.on && !epoch_enter(batching))))
         return false;
-    if (!(set && set->is_latched) && !gf_latch_try_enter(worker)) {
-        if (needs_epoch)
-            gf_epoch_leave(worker);
-        return false;
-    }
-    if (!set)
-        set_open(batching);
-    batching->set->is_latched = true;
-    batching->set->may_write |= writes;
-    batching->set->is_in_epoch |= needs_epoch;
-    worker->latch.wait_end_turn = 0;
+    gf_batch_set_open(batching);
+    batching->set->has_joint_write = true;
     return true;
 }
 
-bool gf_batch_may_feed(const struct gf_command *command)
+bool gf_batching_tie_span(struct gf_worker *worker)
+{
+    struct gf_batching *batching = worker->batching;
+    struct gf_batch_span *span = &batching->span;
+    const union gf_batch_slot *slots;
+
+    if (!span->place || !epoch_enter(batching))
+        return false;
+    slots = (const void *)batching->set->slots.data;
+    for (; span->untied < gf_batch_next_slot(batching->set);
+         span->untied += gf_batch_slots_count(slots + span->untied)) {
+        if (slots[span->untied].core != GF_BATCH_SPLIT) /* a split write is tied anyway */
+            gf_batched_at(batching->set, slots + span->untied)->marks |= GF_BATCHED_TIED;
+    }
+    return true;
+}
+
+/* It may make a key that a blocked pop waits for. */
+static bool may_feed(const struct gf_command *command)
 {
     const char *group = command->group ? command->group : "";
 
@@ -120,11 +155,20 @@ bool gf_batch_may_feed(const struct gf_command *command)
            strcmp(group, "hash") != 0 && strcmp(group, "set") != 0;
 }
 
-void gf_batch_set_feeding(struct gf_batching *batching)
+void gf_batch_note_write(struct gf_conn *conn, const struct gf_command *command, uint64_t key_hash)
 {
-    if (!batching->set->is_feeding)
-        atomic_fetch_add(&batching->worker->server->feeding_count, 1);
-    batching->set->is_feeding = true;
+    struct gf_batching *batching = conn->worker->batching;
+
+    if (command == batching->barren || batching->set->is_feeding)
+        return;
+    if (!may_feed(command)) {
+        batching->barren = command;
+    } else if (conn->order.fed_hash == 0 || conn->order.fed_hash == key_hash) {
+        conn->order.fed_hash = key_hash;
+    } else {
+        batching->set->is_feeding = true;
+        atomic_fetch_add(&conn->worker->server->feeding_count, 1);
+    }
 }
 
 /* ---- spans ----------------------------------------------------------------------------------- */
@@ -134,14 +178,17 @@ static __attribute__((noinline)) void span_open(struct gf_conn *conn)
     struct gf_batching *batching = conn->worker->batching;
     struct gf_request *place = gf_request_acquire(conn->worker, conn);
 
-    if (!batching->set)
-        set_open(batching);
+    gf_batch_set_open(batching);
+    gf_conn_pin(conn);
     place->command = NULL;
     gf_list_push_back(&conn->requests, &place->link);
     conn->requests_count++;
     conn->has_hopped = true;
+    conn->order.has_spans = true;
     batching->span = (struct gf_batch_span){
         .place = place,
+        .conn = conn,
+        .untied = gf_batch_next_slot(batching->set),
         .first = gf_batch_next_slot(batching->set),
         .awaited = gf_batch_next_slot(batching->set),
     };
@@ -165,10 +212,7 @@ void gf_batching_close(struct gf_conn *conn)
     if (!span->place)
         return;
     span->end = gf_batch_next_slot(batching->set);
-    if (span->holds)
-        gf_conn_hold(conn);
-    else
-        span->held = span->end;
+    conn->order.is_loose = conn->order.is_awaited;
     batching->set->keys_count += span->keys_count;
     gf_buf_add(&batching->set->spans,
                (struct gf_bytes){.data = (const char *)span, .size = sizeof(*span)});
@@ -208,75 +252,63 @@ bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead)
             gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first]));
 }
 
-/* Returns how many of the first commands have one key, and are to join. */
-static uint32_t one_keys_admit(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
+static bool one_key_may_join(struct gf_conn *conn, const struct gf_ahead *ahead, bool is_strict)
 {
     const struct gf_worker *worker = conn->worker;
-    uint32_t found = 0;
 
-    for (; found < count; found++, ahead++) {
-        if (!ahead->located || !gf_batch_admits(conn, ahead) ||
-            ahead->parsed.size > GF_REQUEST_LARGE || gf_command_is_strict(ahead->command) ||
-            !gf_batch_fits_at(worker, worker->homes[ahead->partition]) ||
-            ((ahead->command->flags & GF_WRITE) && !gf_order_join(conn, ahead)))
-            break;
-    }
-    return found;
+    return ahead->located && gf_batch_admits(conn, ahead) && ahead->parsed.size <= GF_REQUEST_LARGE &&
+           !gf_command_is_strict(ahead->command) &&
+           gf_batch_fits_at(worker, worker->homes[ahead->partition]) &&
+           (!((ahead->command->flags & GF_WRITE) || is_strict) || gf_order_join(conn, ahead));
 }
 
-/* With `strict`, only the latch lets a command join behind others. Returns how many do. */
-static uint32_t one_keys_latch(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
-{
-    uint32_t flags = 0;
-
-    for (uint32_t i = 0; i < count; i++)
-        flags |= ahead[i].command->flags;
-    conn->order.is_unlatched = !gf_batch_latch(conn->worker->batching, flags & GF_WRITE);
-    if (conn->order.is_unlatched)
-        return conn->batched_count == 0;
-    for (uint32_t i = conn->batched_count == 0; i < count; i++) {
-        if (gf_batch_may_feed(ahead[i].command))
-            gf_batch_set_feeding(conn->worker->batching);
-    }
-    return count;
-}
-
-static void one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
+/* Returns how many of the first commands have one key, and have joined. */
+static uint32_t one_keys_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
     const struct gf_caller caller = gf_conn_caller(conn, conn->worker->core->id);
     struct gf_worker *worker = conn->worker;
     struct gf_batching *batching = worker->batching;
-    uint16_t first_core = worker->homes[ahead->partition], home = worker->core->id;
-    uint8_t marks = gf_order_is_strict(conn) && !conn->order.is_unlatched ? GF_BATCHED_LATCHED : 0;
-    uint32_t local_count = 0, other_cores = 0;
-    union gf_batch_slot *slots;
+    const bool is_strict = gf_order_is_strict(conn);
+    uint32_t joined = 0, local_count = 0, other_cores = 0;
+    uint16_t first_core = 0, home = worker->core->id;
 
-    gf_batch_span_grow(conn, count);
-    slots = gf_batch_add_slots(batching->set, count);
-    for (uint32_t i = 0; i < count; i++, ahead++) {
+    for (; joined < count && one_key_may_join(conn, ahead, is_strict); joined++, ahead++) {
         const struct gf_batch_command command = gf_batch_command_of(worker, ahead);
         uint16_t core = worker->homes[ahead->partition];
-        struct gf_batched *batched = gf_batch_put(gf_batch_of(batching, core), &caller, &command,
-                                                  (uint16_t)ahead->partition, &slots[i]);
+        struct gf_batched *batched;
 
+        if (joined == 0) {
+            gf_batch_span_grow(conn, 0);
+            first_core = core;
+        }
+        batched = gf_batch_put(gf_batch_of(batching, core), &caller, &command,
+                               (uint16_t)ahead->partition, gf_batch_add_slots(batching->set, 1));
         batched->key_hash = ahead->key_hash;
-        batched->marks = marks;
+        batched->marks = 0;
+        if (command.row->flags & GF_WRITE)
+            gf_batch_note_write(conn, command.row, ahead->key_hash);
         local_count += core == home;
         other_cores |= core ^ first_core;
     }
+    if (joined == 0)
+        return 0;
+    gf_batch_span_grow(conn, joined);
     worker->counters.commands_local += local_count;
-    worker->counters.commands_remote += count - local_count;
-    for (uint32_t i = 0; i < count && !other_cores; i++)
+    worker->counters.commands_remote += joined - local_count;
+    for (uint32_t i = 0; i < joined && !other_cores; i++)
         gf_handover_note(conn, first_core);
     if (other_cores)
         conn->away_count = 0;
+    return joined;
 }
 
 /* ---- the interface --------------------------------------------------------------------------- */
 
+/* Riders run behind the rows of their batch. */
 bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless)
 {
-    return conn->worker->batching && !conn->order.waves && !conn->session.imports &&
+    return !conn->order.waves && !conn->session.imports &&
+           conn->order.rider_serial != conn->worker->batching->serial &&
            !((conn->worker->attention | conn->attention) & ~(harmless | GF_ATTENTION_USER));
 }
 
@@ -285,100 +317,81 @@ bool gf_batching_may_begin(const struct gf_conn *conn)
     return conn->requests_count == 0 && gf_batch_is_allowed(conn, 0);
 }
 
+bool gf_batching_is_filling(const struct gf_worker *worker)
+{
+    return worker->batching->span.place != NULL;
+}
+
 bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    struct gf_worker *worker = conn->worker;
-
-    if (!gf_batch_is_allowed(conn, 0) || !gf_batch_could_split(conn, ahead))
-        return false;
-    if (ahead->command->flags & GF_READ) {
-        if (conn->requests_count == 0 || worker->durable.sync) /* locks are quicker than a disk */
-            return false;
-    } else if (conn->requests_count == 0 || gf_latch_is_resting(worker)) {
-        return gf_epochs_are_closing(worker) || gf_latch_may_wait(worker);
-    }
-    gf_conn_drain(conn);
-    return true;
+    return (ahead->command->flags & GF_WRITE) && gf_epochs_are_closing(conn->worker) &&
+           gf_batch_is_allowed(conn, 0) && gf_batch_could_split(conn, ahead);
 }
 
 /* How many more keys the connection may have under way. */
 static uint32_t window_of(const struct gf_conn *conn)
 {
-    uint32_t most = gf_order_is_strict(conn) && conn->batched_count > 0 && conn->order.is_unlatched
-                        ? 1
-                        : conn->requests_max;
     uint32_t used = conn->batched_count + conn->requests_count - (conn->batched_count > 0);
 
-    return used < most ? most - used : 0;
-}
-
-/* The connection's next command cannot join. */
-static void conn_wait(struct gf_conn *conn)
-{
-    gf_batching_close(conn);
-    if (conn->held)
-        return;
-    if (conn->worker->durable.sync && window_of(conn) == 0 && !gf_order_is_strict(conn)) {
-        conn->full = true; /* until any span is answered, so that the disk stays at work */
-        gf_conn_hold(conn);
-        return;
-    }
-    if (conn->worker->durable.sync ||
-        (conn->batched_count < SPAN_KEYS_MIN && !gf_borrow_is_usual(conn->worker) &&
-         !gf_order_is_strict(conn)))
-        conn->batches_from = conn->session.commands + REST_COMMANDS;
-    gf_conn_drain(conn);
-}
-
-/* Without `sync`, a split command begins a batch even in a rest, and others may then join it. */
-static bool is_resting(const struct gf_conn *conn)
-{
-    return conn->session.commands < conn->batches_from && conn->batched_count == 0;
-}
-
-/* Returns how many of the first commands have joined, all of one kind. */
-static uint32_t some_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
-{
-    uint32_t window = window_of(conn), joined = 0;
-
-    if (is_resting(conn) && conn->worker->durable.sync)
-        return 0;
-    if (!conn->worker->batching->span.holds && !is_resting(conn))
-        joined = one_keys_admit(conn, ahead, count < window ? count : window);
-    if (joined == 0)
-        return window > 0 && gf_batch_split_add(conn, ahead);
-    if (gf_order_is_strict(conn))
-        joined = one_keys_latch(conn, ahead, joined);
-    if (joined > 0)
-        one_keys_add(conn, ahead, joined);
-    return joined;
+    return used < conn->requests_max ? conn->requests_max - used : 0;
 }
 
 uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uint32_t count)
 {
     struct gf_batching *batching = conn->worker->batching;
-    uint32_t joined = 0;
+    uint32_t joined = 0, window;
 
-    if (conn->batched_count == 0 && !gf_batching_may_begin(conn))
+    if (!gf_batch_is_allowed(conn, 0))
         return 0;
-    for (uint32_t more = 1; joined < count && more > 0; joined += more)
-        more = some_add(conn, ahead + joined, count - joined);
+    while (joined < count && (window = window_of(conn)) > 0) {
+        uint32_t more =
+            one_keys_add(conn, ahead + joined, count - joined < window ? count - joined : window);
+
+        if (more == 0 && !gf_batch_split_add(conn, ahead + joined))
+            break;
+        joined += more > 0 ? more : 1;
+    }
     if (joined > 0) {
         const struct gf_ahead *last = &ahead[joined - 1];
 
         batching->set->requests_size += last->offset + last->parsed.size - ahead->offset;
         conn->session.last_command = last->command;
     }
-    if (joined < count && conn->batched_count > 0)
-        conn_wait(conn);
     return joined;
+}
+
+/* It goes to other cores in messages, without waiting for earlier commands. */
+static bool may_overtake(const struct gf_worker *worker, const struct gf_ahead *ahead)
+{
+    const struct gf_command *command = ahead->command;
+
+    if (!command || (command->flags & (GF_DISABLED | GF_BLOCKING)) || (command->traits & GF_PUBLISHES))
+        return true;
+    return worker->layout.splits_keys && !ahead->located && !(command->flags & GF_HOME);
+}
+
+bool gf_batching_leave(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    struct gf_worker *worker = conn->worker;
+
+    gf_batching_close(conn);
+    if (window_of(conn) == 0 && worker->durable.sync) {
+        conn->full = true; /* until any span is answered, so that the disk stays at work */
+        gf_conn_hold(conn);
+    } else if (window_of(conn) == 0) {
+        gf_conn_drain(conn);
+    } else if (worker->batching->set && may_overtake(worker, ahead)) {
+        gf_borrow_give_back(worker);
+        set_post_now(worker);
+    }
+    return !conn->held && gf_conn_is_open(conn);
 }
 
 void gf_batching_tick(struct gf_worker *worker)
 {
     const struct gf_batching *batching = worker->batching;
 
-    for (struct gf_link *link = batching ? gf_list_peek_front(&batching->posted) : NULL; link;
+    for (struct gf_link *link = gf_list_peek_front(&batching->posted); link;
          link = gf_list_next(&batching->posted, link))
         gf_batch_answer_early(worker, gf_container(link, struct gf_batch_set, posted_link));
 }
@@ -388,20 +401,15 @@ void gf_batching_init(struct gf_worker *worker)
     static const struct gf_multicast_hooks hooks = {.run = gf_batch_run,
                                                     .returned = gf_batch_returned};
 
-    if (worker->core->count == 1)
-        return;
     worker->batching = gf_alloc(GF_MEMORY_OTHER, sizeof(*worker->batching));
-    *worker->batching = (struct gf_batching){.worker = worker, .post.done = set_post};
+    *worker->batching = (struct gf_batching){.worker = worker, .post.done = set_post, .serial = 1};
     gf_list_init(&worker->batching->posted);
-    gf_row_queue_init(&worker->batching->rows, worker);
     worker->core->multicast_hooks = &hooks;
-    gf_latch_init(worker);
 }
 
 void gf_batching_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(!worker->batching || !worker->batching->set);
-    gf_latch_deinit(worker);
     worker->core->multicast_hooks = NULL;
     gf_free(GF_MEMORY_OTHER, worker->batching);
     worker->batching = NULL;

@@ -187,7 +187,7 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
 static inline enum way ahead_prepare(struct gf_conn *conn, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
-    enum way way = worker->batching ? way_choose(conn, count) : WAY_EACH;
+    enum way way = worker->core->count > 1 ? way_choose(conn, count) : WAY_EACH;
 
     if (way >= WAY_BATCH || count < 2)
         return way;
@@ -241,7 +241,7 @@ static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahe
         if (!owner && gf_batching_add(conn, ahead, 1) == 1)
             return 1;
     }
-    if (!owner && ahead->here && gf_locks_free(&worker->locks, ahead->partition))
+    if (!owner && ahead->here && conn->batched_count == 0 && gf_locks_free(&worker->locks, ahead->partition))
         owner = worker;
     if (GF_LIKELY(owner != NULL))
         return gf_execute(conn, owner, ahead, words, conn->order.waves ? 1 : count);
@@ -252,8 +252,7 @@ static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahe
 /* No further command follows for now. */
 static inline void depart(struct gf_conn *conn)
 {
-    if (conn->worker->batching)
-        gf_batching_close(conn);
+    gf_batching_close(conn);
     if (GF_UNLIKELY(conn->order.waves != NULL))
         gf_waves_close(conn);
 }
@@ -282,8 +281,15 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
         if (GF_UNLIKELY(is_under_way(conn))) {
             enum gf_order_verdict verdict;
 
-            if (conn->batched_count > 0)
-                return i + gf_batching_add(conn, ahead, count - i);
+            if (conn->batched_count > 0) {
+                ran = gf_batching_add(conn, ahead, count - i);
+                if (ran > 0) {
+                    i += ran - 1;
+                    continue;
+                }
+                if (!gf_batching_leave(conn, ahead))
+                    break;
+            }
             if (conn->requests_count >= conn->requests_max) {
                 conn->full = true;
                 gf_conn_hold(conn);
@@ -469,8 +475,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     }
     depart(conn);
     gf_borrow_give_back(worker);
-    if (worker->batching)
-        gf_batching_post_if_full(worker);
+    gf_batching_post_if_full(worker);
     conn->session.active_ms = gf_conn_turn_ms(worker);
     if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn);

@@ -2,6 +2,7 @@
 #include "shards/execution/requests/loan.h"
 
 #include "core/core.h"
+#include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/waiters.h"
 #include "shards/worker.h"
@@ -32,6 +33,7 @@ static void waiters_serve(struct gf_worker *worker)
 }
 
 const struct gf_txn_hooks gf_loan_txn_hooks = {
+    .post = gf_batching_add_participants,
     .lend = gf_loan_begin,
     .take_back = gf_loan_end,
     .stepped = waiters_serve,

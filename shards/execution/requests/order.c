@@ -9,6 +9,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/requests/answer.h"
+#include "shards/execution/requests/batching.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -16,6 +17,8 @@
 #define DEFERRED_SIZE_MAX (256u << 10) /* bytes */
 #define KEY_SLOTS (2 * DEFERRED_MAX)
 #define BULK_MIN 16u /* so many pushes with one command load data, and hand nothing over */
+#define CHAIN_KEYS_MAX 16u  /* behind more, a round trip is cheap enough, but for the disk */
+#define CHAIN_COMMANDS 1024u
 
 struct deferred {
     uint64_t key_hash;
@@ -62,7 +65,7 @@ static bool may_have_waves(const struct gf_conn *conn)
     uint32_t harmless = GF_ATTENTION_USER | GF_ATTENTION_ROUTE | GF_ATTENTION_NO_TOUCH |
                         (conn->session.reply_mode == GF_REPLY_OFF ? GF_ATTENTION_REPLY : 0);
 
-    return !(conn->attention & ~harmless) &&
+    return !(conn->attention & ~harmless) && !conn->order.has_spans &&
            !(worker->attention & (GF_ATTENTION_MONITOR | GF_ATTENTION_GATE)) &&
            !(worker->directory && worker->directory->dismisses) && worker->shutdown.since_ms == 0 &&
            gf_list_empty(&conn->watches) && !conn->redirect_target;
@@ -229,6 +232,70 @@ static bool is_exempt(const struct gf_conn *conn)
            (conn->attention & GF_ATTENTION_SOURCE);
 }
 
+bool gf_order_events_are_heard(const struct gf_worker *worker)
+{
+    bool is_heard = worker->layout.splits_keys;
+
+    if (!worker->audience.wants_command_events)
+        return false;
+    for (uint16_t core = 0; core < worker->core->count && !is_heard; core++)
+        is_heard = atomic_load(&worker->server->workers[core].audience.subscriptions[0]) > 0;
+    return is_heard;
+}
+
+/* A crash could keep a write without an earlier one of another core, although both were promised. */
+static bool logs_need_order(const struct gf_worker *worker)
+{
+    return worker->record.on && (worker->durable.sync || !gf_record_is_replicated(&worker->record));
+}
+
+static bool events_need_order(const struct gf_conn *conn)
+{
+    return gf_order_is_strict(conn) && gf_order_events_are_heard(conn->worker);
+}
+
+static bool stays_on_node(const struct gf_worker *worker, const struct gf_ahead *ahead)
+{
+    return !worker->layout.splits_keys ||
+           (ahead->located && worker->homes[ahead->partition] != GF_NOT_HERE);
+}
+
+/* The setting promises nothing between the command and those under way, or their key does it. */
+static bool is_unbound(const struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    return !conn->order.is_awaited ||
+           (ahead->key_hash != 0 && ahead->key_hash == conn->order.key_hash) ||
+           conn->worker->settings.pipeline_order == GF_PIPELINE_KEYS || is_exempt(conn);
+}
+
+/* The order of the node is all that it needs. Jobs keep the order of commits and events, too. */
+static bool has_order(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                      const struct gf_command *command)
+{
+    if (conn->order.is_away || !stays_on_node(conn->worker, ahead))
+        return false;
+    return (command && (command->flags & GF_READ)) || conn->jobs_count > 0 ||
+           !(logs_need_order(conn->worker) || events_need_order(conn));
+}
+
+static enum gf_order_verdict wait_and_chain(struct gf_conn *conn)
+{
+    if (!conn->worker->layout.splits_keys && !conn->tracking &&
+        (conn->worker->durable.sync || conn->batched_count + conn->requests_count <= CHAIN_KEYS_MAX)) {
+        conn->attention |= GF_ATTENTION_CHAIN;
+        conn->order.chain_end = conn->session.commands + CHAIN_COMMANDS;
+    }
+    return wait_for_all(conn);
+}
+
+bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command)
+{
+    if (conn->session.commands >= conn->order.chain_end || conn->tracking)
+        conn->attention &= ~(uint32_t)GF_ATTENTION_CHAIN;
+    return (conn->attention & GF_ATTENTION_CHAIN) && !gf_command_is_strict(command) &&
+           ((command->flags & GF_WRITE) || conn->jobs_count > 0);
+}
+
 /* Over nodes, a script's text or name takes the place of a key. */
 static uint64_t script_hash(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
@@ -250,7 +317,6 @@ static bool follows_scripts(const struct gf_conn *conn, const struct gf_ahead *a
 
 enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahead, const char *data)
 {
-    enum gf_pipeline_order setting = (enum gf_pipeline_order)conn->worker->settings.pipeline_order;
     const struct gf_conn_order *order = &conn->order;
     const struct gf_command *command;
 
@@ -263,18 +329,19 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
                    ? defer(conn, ahead, data)
                    : GF_ORDER_GO;
     }
-    if (!order->is_awaited || (ahead->key_hash != 0 && ahead->key_hash == order->key_hash) ||
-        setting == GF_PIPELINE_KEYS || is_exempt(conn))
+    if (is_unbound(conn, ahead))
         return GF_ORDER_GO;
-    if (setting == GF_PIPELINE_STRICT)
-        return wait_for_all(conn);
     command = row_of(conn, ahead);
+    if (has_order(conn, ahead, command))
+        return GF_ORDER_GO;
+    if (gf_order_is_strict(conn))
+        return command && (command->flags & GF_WRITE) ? wait_and_chain(conn) : wait_for_all(conn);
     if (!is_push(command))
         return GF_ORDER_GO;
     if (command->traits & GF_RUNS_SCRIPT)
         return follows_scripts(conn, ahead) ? GF_ORDER_GO : wait_for_all(conn);
-    if (!fits_waves(ahead) || !may_have_waves(conn))
-        return command == order->command ? GF_ORDER_GO : wait_for_all(conn);
+    if (!conn->worker->layout.splits_keys || !fits_waves(ahead) || !may_have_waves(conn))
+        return command == order->command ? GF_ORDER_GO : wait_and_chain(conn);
     return command == order->command && conn->requests_count >= BULK_MIN ? GF_ORDER_GO
                                                                          : defer(conn, ahead, data);
 }
@@ -287,20 +354,28 @@ static void note(struct gf_conn_order *order, const struct gf_command *command, 
     order->is_awaited = true;
 }
 
-void gf_order_note(struct gf_conn *conn, const struct gf_ahead *ahead)
+void gf_order_note(struct gf_conn *conn, const struct gf_command *exec)
 {
-    note(&conn->order, ahead->command, ahead->key_hash);
+    note(&conn->order, exec, 0);
+}
+
+static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const struct gf_ahead *ahead)
+{
+    if (is_unbound(conn, ahead) || has_order(conn, ahead, ahead->command))
+        return true;
+    return !conn->order.is_away && !conn->order.is_loose && !events_need_order(conn) &&
+           gf_batching_tie_span(conn->worker);
 }
 
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     struct gf_conn_order *order = &conn->order;
+    bool is_handing = (ahead->command->more_flags & GF_HANDS_OVER) && order->command != ahead->command;
 
-    if (GF_UNLIKELY(ahead->command->more_flags & GF_HANDS_OVER) && order->is_awaited &&
-        order->command != ahead->command && order->key_hash != ahead->key_hash &&
-        conn->worker->settings.pipeline_order != GF_PIPELINE_KEYS && !gf_order_is_strict(conn))
+    if (GF_UNLIKELY(is_handing || gf_order_is_strict(conn)) && !may_follow(conn, ahead))
         return false;
-    note(order, ahead->command, ahead->key_hash);
+    if (!(ahead->command->flags & GF_READ) || conn->worker->layout.splits_keys)
+        note(order, ahead->command, ahead->key_hash);
     return true;
 }
 
@@ -319,10 +394,12 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
     struct gf_waves *waves = conn->order.waves;
     size_t kept_size;
 
-    if (is_awaited(conn, command)) {
+    if (!gf_batching_is_filling(conn->worker) && is_awaited(conn, command)) {
         bool is_script = command && (command->traits & GF_RUNS_SCRIPT);
 
         note(&conn->order, command, is_script ? script_hash(conn, ahead) : ahead->key_hash);
+        conn->order.is_loose = true;
+        conn->order.is_away |= !stays_on_node(conn->worker, ahead);
     }
     if (!waves || !waves->is_second)
         return;

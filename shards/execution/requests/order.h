@@ -1,10 +1,14 @@
-/* The order in which a pipeline takes effect: see `pipeline-order`.
+/* What a command of a pipeline waits for: see `pipeline-order`.
  *
- * Commands on one key keep their order by themselves. Others run on their cores and nodes at the
- * same time, unless one waits here until the earlier ones are answered.
+ * On one node, commands take effect in order by themselves (batching.h). That leaves two things.
  *
- * A *push* (GF_HANDS_OVER, or a script) waits for earlier writes. That would cost a round trip for
- * each job, so the pipeline runs in two *waves*:
+ * A crash must not keep a *push* (GF_HANDS_OVER, or a script) without the earlier writes. Rows get
+ * that from the epoch of their set. Otherwise the push waits until those are answered. That would
+ * cost a wait for the disk for each push, so the next commands form a *chain*: they run as jobs,
+ * which share their commits.
+ *
+ * Between nodes there is no order, so a push waits for earlier writes there, too. To save the round
+ * trips, the pipeline runs in two *waves*:
  *
  *     as sent        SET j1   LPUSH q   SET j2   LPUSH q   LTRIM q   SET j3
  *     first wave     SET j1             SET j2                       SET j3
@@ -22,9 +26,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "shards/execution/clients/conn_order.h"
+
 struct gf_ahead;
+struct gf_command;
 struct gf_conn;
 struct gf_request;
+struct gf_worker;
 
 enum gf_order_verdict {
     GF_ORDER_GO,
@@ -46,12 +54,24 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
 /* gf_order_started - the command has run or is under way, and there are requests or waves. */
 void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_order_join - whether a write on one key may join the connection's batches; if so, it is noted.
- * A set takes effect at one moment, but an earlier write may leave it to wait for a lock. */
+/* gf_order_join - whether a write, or with `strict` any command, may become a row; if so, it is
+ * noted. gf_order_note - an EXEC has. */
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
+void gf_order_note(struct gf_conn *conn, const struct gf_command *exec);
 
-/* gf_order_note - a split write has joined them. */
-void gf_order_note(struct gf_conn *conn, const struct gf_ahead *ahead);
+/* gf_order_chains - the connection's next command on keys is to be a job. */
+bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command);
+
+/* gf_order_events_are_heard - somebody may get an event of a command. Those of several cores would
+ * not keep their order. */
+bool gf_order_events_are_heard(const struct gf_worker *worker);
+
+/* gf_order_forget - nothing is under way. */
+static inline void gf_order_forget(struct gf_conn_order *order)
+{
+    order->is_awaited = order->is_away = order->is_loose = order->has_spans = false;
+    order->fed_hash = 0;
+}
 
 /* The rest is for a connection that has waves. */
 

@@ -30,7 +30,8 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
             gf_request_move_reply(first, &conn->out);
         gf_request_release(conn->worker, first);
     }
-    conn->order.is_awaited &= conn->requests_count > 0;
+    if (conn->requests_count == 0)
+        gf_order_forget(&conn->order);
     gf_conn_flush_later(conn);
     if (conn->full && conn->requests_count <= conn->requests_max / 2) {
         conn->full = false;

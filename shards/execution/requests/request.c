@@ -6,15 +6,15 @@
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
 #include "shards/base/partitions/detached.h"
-#include "shards/base/partitions/lock_suspend.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/base/stats/stats.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/batching.h"
+#include "shards/execution/requests/exec_rows.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/requests/request_fetch.h"
-#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/source_mode.h"
@@ -32,13 +32,10 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
                          request->words_count, reply);
     ret_run->partition = request->partition;
     ret_run->key_hash = request->key_hash;
-    ret_run->part = trip && trip->begun; /* counted at its first stop */
+    ret_run->part = request->row.is_part || (trip && trip->begun); /* counted at its first stop */
     ret_run->trip = trip;
-    if (GF_UNLIKELY(request->row != NULL)) {
-        ret_run->now_ms = request->row->now_ms;
-        ret_run->part = request->row->origin.is_part;
-        ret_run->admitted = request->row->origin.admitted;
-    }
+    ret_run->now_ms = request->row.now_ms;
+    ret_run->admitted = request->row.is_in_exec;
     gf_caller_reply(&request->caller, reply, &request->reply);
 }
 
@@ -50,61 +47,52 @@ static bool request_do_errand(struct gf_worker *worker, struct gf_request *reque
     return true;
 }
 
-/* Locks its keys, which are free or its own. false: the locks are suspended; `granted` follows. */
-static bool request_hold(struct gf_worker *worker, struct gf_request *request,
-                         void (*granted)(struct gf_claim *claim))
+void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request)
 {
-    request->state = GF_REQUEST_ARRIVED;
-    if (request->holds)
-        return true;
-    if (request->hashes && !request->waiter && gf_latch_lets_rows_queue(worker) &&
-        !gf_row_may_pass_blocked(worker, request->partitions, request->partitions_count)) {
-        gf_row_begin(worker, request);
-        return true;
-    }
+    struct gf_keys keys;
+
+    if (!worker->settings.search_indexes[0] || request->caller.db != 0 || request->waiter ||
+        !request->hashes || !gf_request_writes(request))
+        return;
+    gf_keys_init(&keys, request->command, request->words, request->words_count);
+    for (uint32_t i = 0; i < keys.count; i++)
+        worker->request_hooks->foresee_write(worker, request->partitions[i],
+                                             request->words[keys.indexes[i]]);
+    gf_keys_deinit(&keys);
+}
+
+/* Locks its keys, which are free. Who lists keys passes a long command that makes its key in the
+ * end. But a write that runs later than its time may keep a key that seems to have expired. */
+static void request_hold(struct gf_worker *worker, struct gf_request *request, bool is_cold)
+{
+    struct gf_row *row = &request->row;
+
+    request->holds = true;
     request->claim = (struct gf_claim){
         .partitions = request->partitions,
         .hashes = request->hashes,
         .count = request->partitions_count,
         .holds = true,
-        .is_first = true,
-        .granted = granted,
+        .changes = request->hashes && gf_request_writes(request) &&
+                   (is_cold || row->is_part || row->now_ms != 0),
     };
-    request->holds = true;
-    if (!gf_locks_may_hold(&worker->locks))
-        return gf_locks_claim(&worker->locks, &request->claim);
     gf_locks_take(&worker->locks, &request->claim);
-    return true;
-}
-
-static void fetch_granted(struct gf_claim *claim)
-{
-    struct gf_request *request = gf_container(claim, struct gf_request, claim);
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-
-    if (gf_request_fetch(worker, request))
-        gf_request_ran(worker, request);
-}
-
-static bool request_run_cold(struct gf_worker *worker, struct gf_request *request)
-{
-    return request_hold(worker, request, fetch_granted) && gf_request_fetch(worker, request);
-}
-
-static void slices_granted(struct gf_claim *claim)
-{
-    struct gf_request *request = gf_container(claim, struct gf_request, claim);
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-
-    if (gf_slice_run(worker, request))
-        gf_request_ran(worker, request);
+    if (request->claim.changes)
+        gf_request_foresee(worker, request);
+    if (row->now_ms == 0)
+        row->now_ms = gf_core_now_ms(worker->core);
+    for (uint32_t i = 0; request->hashes && i < request->partitions_count; i++)
+        gf_locks_backdate(&worker->locks, request->partitions[i], request->hashes[i], row->now_ms);
 }
 
 bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
 {
-    if (gf_request_is_cold(worker, request))
-        return request_run_cold(worker, request);
-    return request_hold(worker, request, slices_granted) && gf_slice_run(worker, request);
+    bool is_cold = gf_request_is_cold(worker, request);
+
+    request->state = GF_REQUEST_ARRIVED;
+    if (!request->holds)
+        request_hold(worker, request, is_cold);
+    return is_cold ? gf_request_fetch(worker, request) : gf_slice_run(worker, request);
 }
 
 bool gf_request_only_reads(const struct gf_request *request)
@@ -166,7 +154,7 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
     if (GF_UNLIKELY(request->errand != NULL))
         return request_do_errand(worker, request);
     if (GF_UNLIKELY(worker->cold != NULL) && gf_request_is_cold(worker, request))
-        return request_run_cold(worker, request);
+        return gf_request_run_again(worker, request);
     if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
     if (GF_UNLIKELY(request->holds) && gf_request_is_worth_slices(worker, request))
@@ -177,7 +165,9 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
 /* Gives a request that ran here back to its home. */
 static void request_return(struct gf_worker *worker, struct gf_request *request)
 {
-    if (request->message.home == worker->core->id)
+    if (request->row.is_arriving)
+        request->row.is_arriving = false;
+    else if (request->message.home == worker->core->id)
         gf_request_home(worker, request);
     else
         gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
@@ -229,10 +219,15 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
 /* It ran in one go, or in slices: others may have its keys. */
 static void request_ran(struct gf_worker *worker, struct gf_request *request)
 {
-    if (GF_UNLIKELY(request->row != NULL))
-        gf_row_end(worker, request->row);
+    struct gf_exec_rows *exec = request->row.exec;
+
+    if (request->row.is_part)
+        gf_worker_stats_of(worker, request->command)->duration_ns += request->duration_ns;
+    request->holds &= !exec;
     gf_request_let_go(worker, request);
     request_finish(worker, request);
+    if (exec)
+        gf_exec_rows_ran(exec);
     gf_waiters_after(worker);
 }
 
@@ -266,7 +261,7 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
         gf_reply_error(&reply, error);
     gf_reply_end(&reply);
     request->state = GF_REQUEST_DONE;
-    if (request->row && request->row->origin.is_part) /* the merge counts it */
+    if (request->row.is_part) /* the merge counts it */
         return;
     gf_stats_count_error(worker, reply.failure);
     gf_worker_stats_of(worker, request->command)->rejected++;
@@ -299,6 +294,12 @@ void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
         request_ran(worker, request);
 }
 
+/* A stand-in has no client to tell. The other parts of a write may have run. */
+static bool may_be_refused(const struct gf_request *request)
+{
+    return !request->waiter && !(request->row.others_count > 0 && gf_request_writes(request));
+}
+
 /* Claims the request's keys or partitions. false: it must wait. A command that can pause keeps the
  * lock if it is long, or if that cannot be told yet because they are not free. A blocking command
  * takes its lock later, when it has found something. */
@@ -316,16 +317,22 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
         .names = gf_command_sees_names(request->command),
         .reads = request->hashes && (request->command->flags & GF_READ) != 0,
         .is_first = request->waiter && request->wait_step == GF_WAIT_TURN,
+        .is_placed = request->row.is_placed,
         .granted = request_granted,
-        .refused = request->waiter ? NULL : request_refused,
+        .refused = may_be_refused(request) ? request_refused : NULL,
     };
-    if (sliced && gf_locks_would(&worker->locks, &request->claim) &&
-        (gf_command_may_postpone(request->command) ||
-         !gf_slice_is_worth(worker, request->command, request->caller.db, request->words,
-                            request->words_count)))
+    if (!gf_locks_would(&worker->locks, &request->claim))
+        request->claim.changes = request->hashes && !request->waiter && gf_request_writes(request);
+    else if (!sliced || !gf_request_is_worth_slices(worker, request))
         return true;
     request->holds = sliced;
-    return gf_locks_claim(&worker->locks, &request->claim);
+    if (gf_locks_claim(&worker->locks, &request->claim))
+        return true;
+    if (gf_claim_is_placed(&request->claim) && !request->claim.is_first) {
+        request->row.now_ms = gf_core_now_ms(worker->core);
+        gf_request_foresee(worker, request);
+    }
+    return false;
 }
 
 /* Whether a claim is needed: something is locked, or the command may run in slices. */
@@ -362,7 +369,7 @@ static struct gf_conn *request_holds(const struct gf_request *request)
         return NULL;
     if (request->errand)
         return request->errand->pipelined ? NULL : conn;
-    return request->relay || gf_command_sees_names(request->command) ? conn : NULL;
+    return request->relay ? conn : NULL;
 }
 
 /* A request that only keeps a reply's place has no words. */
@@ -383,10 +390,10 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
 
     GF_ASSERT(request->state == GF_REQUEST_DONE);
     GF_ASSERT(!request->answered);
-    if (GF_UNLIKELY(request->row != NULL)) {
-        gf_batching_row_home(worker, request);
+    if (request->row.is_rider && request->conn)
+        request->conn->batched_count--;
+    if (GF_UNLIKELY(request->row.batch != NULL) && gf_batching_row_home(worker, request))
         return;
-    }
     if (GF_UNLIKELY(request->relay != NULL) && gf_scan_relay_goes_on(worker, request))
         return;
     held = request_holds(request);

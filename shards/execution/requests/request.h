@@ -33,12 +33,12 @@
 #include "shards/base/partitions/lock.h"
 #include "shards/base/partitions/message.h"
 #include "shards/execution/requests/request_pool.h"
+#include "shards/execution/requests/row.h"
 #include "shards/storage/log/durable.h"
 
 struct gf_conn;
 struct gf_reply;
 struct gf_request;
-struct gf_row;
 struct gf_run;
 struct gf_scan_relay;
 struct gf_waiter;
@@ -90,7 +90,7 @@ struct gf_request {
     const uint64_t *hashes;      /* of the keys in them; NULL: of all keys             */
     struct gf_scan_relay *relay; /* SCAN over several cores (scan_relay.h); owned            */
     _Alignas(GF_CACHE_LINE) struct gf_errand *errand; /* what to do instead; or NULL */
-    struct gf_row *row;                               /* while it is a queued row; owned */
+    struct gf_row row;                                /* the owner writes it, too */
     char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
 
     /* The home core's alone. */
@@ -212,6 +212,10 @@ bool gf_request_only_reads(const struct gf_request *request);
 /* gf_request_let_others_read - called between slices. If gf_request_only_reads, other commands may
  * read in its partitions from now on. */
 void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_foresee - it waits at its place, while later commands of its client may take effect.
+ * So a query must wait for what it writes. */
+void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request);
 
 /* gf_request_let_go - unlock the keys that it holds, if any. */
 void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);

@@ -10,7 +10,6 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/row_queue.h"
 #include "shards/execution/requests/slice_pace.h"
 #include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
@@ -52,11 +51,10 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
 /* Returns false if the values cannot fit: then the request is DONE with an error. */
 static bool cold_find(struct gf_request *request, struct gf_page_in *in)
 {
-    const struct gf_row *row = request->row;
-    uint32_t others_count = row ? row->origin.others_count : 0;
+    uint32_t others_count = request->row.others_count;
 
     /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
-    in->must_run |= row && row->origin.admitted && gf_request_writes(request);
+    in->must_run |= request->row.is_in_exec && gf_request_writes(request);
     keys_add(request, in);
     if ((others_count > 0 && gf_request_writes(request)) ||
         gf_page_in_fits(in, in->size * others_count))

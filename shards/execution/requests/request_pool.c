@@ -30,7 +30,6 @@ static void request_clear(struct gf_request *request)
     request->state = GF_REQUEST_IDLE;
     request->relay = NULL;
     request->errand = NULL;
-    request->row = NULL;
     request->waiter = NULL;
     request->claim = (struct gf_claim){0};
     request->link = (struct gf_link){0};
@@ -66,6 +65,7 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     request->hashes = NULL;
     request->generation = worker->requests_generation;
     request->passed_ns = 0;
+    request->row = (struct gf_row){0};
     request->is_counted = false;
     return request;
 }

@@ -15,6 +15,7 @@
 #include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/handover.h"
+#include "shards/execution/requests/order.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/scan_relay.h"
@@ -137,8 +138,9 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
     if (ahead->command->flags & GF_CURSOR)
         return NULL;
     if (plan->core == worker->core->id)
-        return gf_plan_is_free(plan, &worker->locks) && !is_long(conn, ahead, words, plan) ? worker
-                                                                                           : NULL;
+        return conn->batched_count == 0 && gf_plan_is_free(plan, &worker->locks) && !is_long(conn, ahead, words, plan)
+                   ? worker
+                   : NULL;
     if (ahead->located || plan->keys_count == 0 || ahead->parsed.size > GF_REQUEST_LARGE ||
         (ahead->command->flags & (GF_SLICED | GF_BLOCKING)) ||
         gf_command_is_strict(ahead->command) || !gf_batching_may_begin(conn) ||
@@ -151,8 +153,24 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
     return owner;
 }
 
-/* Only dispatch.c gives a located command to a sleeping owner, or to a batch. Any other gets that
- * chance here: as a request, it would make requests of the rest of its pipeline, too. */
+/* SCAN, or a command on all keys of a core. Later commands would pass it, so they wait. */
+static bool start_on_partitions(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_request *request;
+
+    if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
+        return false;
+    request = request_for_owner(conn, ahead, words, plan);
+    if (ahead->command->flags & GF_CURSOR)
+        gf_scan_relay_begin(conn, request);
+    gf_request_start(worker, request);
+    if (conn->requests_count > 0 && !conn->held)
+        gf_conn_drain(conn);
+    return true;
+}
+
 static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead,
                               const struct gf_bytes *words, struct gf_plan *plan)
 {
@@ -164,21 +182,18 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
         run_at_once(conn, owner, ahead, words, plan);
         return true;
     }
-    if (!ahead->located && gf_batching_add(conn, ahead, 1) == 1)
+    if (plan->keys_count == 0)
+        return start_on_partitions(conn, ahead, words, plan);
+    if (gf_batching_add(conn, ahead, 1) == 1)
         return true;
     if (ahead->parsed.size > GF_REQUEST_LARGE) /* for the copy; its owner may refuse it */
         (void)gf_worker_has_room(worker, gf_words_size(words, ahead->parsed.words_count));
-    if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
+    if (!gf_batching_has_room(worker, plan->core))
         return false;
     request = request_for_owner(conn, ahead, words, plan);
     if (gf_command_has_one_key(ahead->command))
         gf_handover_note(conn, plan->core);
-    if (ahead->command->flags & GF_CURSOR) /* it walks on: what follows must not overtake it */
-        gf_scan_relay_begin(conn, request);
-    gf_request_start(worker, request);
-    if (plan->keys_count == 0 && gf_command_sees_names(ahead->command) &&
-        conn->requests_count > 0 && !conn->held)
-        gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */
+    gf_batching_add_request(request);
     return true;
 }
 
@@ -291,14 +306,16 @@ static bool sorts_as_job(const struct gf_worker *worker, const struct gf_ahead *
            gf_sort_has_patterns(ahead->command, words, ahead->parsed.words_count);
 }
 
-/* A command that lists keys may pass who waits for one: not those of its own connection. Behind a
- * job, only another job may be under way; admission has seen to that for commands with one key. */
-static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys)
+/* A command without keys has no place in the order. Behind a job, only another job may be under way.
+ * One with a single key is cheaper by itself. */
+static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys, bool chains)
 {
-    if (conn->requests_count == 0 || gf_command_has_one_key(plan->command))
+    if (conn->requests_count == 0)
         return false;
     if (conn->jobs_count == 0)
-        return gf_command_sees_names(plan->command);
+        return chains || (has_keys && plan->keys_count == 0);
+    if (gf_command_has_one_key(plan->command) && !chains)
+        return true;
     return !has_keys || plan->keys_count == 0 || (plan->command->flags & GF_BLOCKING) ||
            conn->jobs_core != conn->worker->core->id || conn->tracking;
 }
@@ -319,7 +336,7 @@ static bool joins_without_plan(struct gf_conn *conn, const struct gf_ahead *ahea
 bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
-    bool has_keys, started = true;
+    bool has_keys, chains, started = true;
     struct gf_plan plan;
 
     if (!gf_command_has_keys(ahead->command)) {
@@ -332,7 +349,8 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     if (joins_without_plan(conn, ahead))
         return true;
     has_keys = plan_make(&plan, conn, ahead, words);
-    if (must_drain(conn, &plan, has_keys)) {
+    chains = plan.keys_count > 0 && gf_order_chains(conn, ahead->command);
+    if (must_drain(conn, &plan, has_keys, chains)) {
         gf_conn_drain(conn);
         started = false;
     } else if (!has_keys) {
@@ -342,7 +360,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
         started = start_as_compound(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
-    } else if (conn->jobs_count > 0 && conn->requests_count > 0) { /* wherever its keys are */
+    } else if (chains || (conn->jobs_count > 0 && conn->requests_count > 0)) { /* wherever its keys are */
         worker->request_hooks->start_command(request_make(conn, ahead, words), &plan);
     } else if (!gf_plan_spans(&plan, ahead->command->flags)) {
         started = start_on_one_core(conn, ahead, words, &plan);

@@ -181,7 +181,7 @@ static bool must_drain(const struct gf_conn *conn, const struct gf_command *comm
         return false;
     if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key; see gf_route */
         return (command->flags & GF_HOME) || !gf_command_has_keys(command) ||
-               gf_command_has_one_key(command);
+               (gf_command_has_one_key(command) && !(conn->attention & GF_ATTENTION_CHAIN));
     if (command->traits & GF_PUBLISHES)
         return false;
     return runs_with_session(conn, command) || gf_session_is_subscribed_ping(conn, command);

@@ -114,3 +114,10 @@ bool gf_transaction_is_exec(const struct gf_command *command);
  * Returns    false: not now; it must come again
  */
 bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word);
+
+/* For an EXEC whose rows are turned back (batching.h); it is detached, and has its `exec`.
+ *
+ * gf_transaction_request - its request, which the caller puts into the pipeline.
+ * gf_transaction_start_job - afterwards. */
+struct gf_request *gf_transaction_request(struct gf_conn *conn, struct gf_transaction *transaction);
+void gf_transaction_start_job(struct gf_transaction *transaction);

@@ -64,23 +64,41 @@ static void keys_find(struct gf_plan *all, const struct gf_transaction *transact
 }
 
 /* It takes the transaction from the connection. */
-static struct gf_request *request_make(struct gf_conn *conn, const struct gf_command *exec)
+struct gf_request *gf_transaction_request(struct gf_conn *conn, struct gf_transaction *transaction)
 {
-    struct gf_transaction *transaction = gf_transaction_detach(conn);
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
     struct gf_bytes word = GF_BYTES("EXEC");
 
-    request->command = exec;
+    request->command = transaction->exec;
     request->owner = conn->worker->core->id;
     request->errand = &transaction->errand;
     gf_request_set_words(request, &word, 1);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
     transaction->errand = gf_transaction_errand();
     transaction->conn = conn;
     transaction->request = request;
-    transaction->exec = exec;
     gf_conn_pin(conn);
+    return request;
+}
+
+void gf_transaction_start_job(struct gf_transaction *transaction)
+{
+    struct gf_worker *worker = transaction->conn->worker;
+    struct gf_plan plan;
+
+    gf_plan_init(&plan, worker, transaction->exec);
+    keys_find(&plan, transaction);
+    worker->request_hooks->start_command(transaction->request, &plan);
+    gf_plan_deinit(&plan);
+}
+
+static struct gf_request *request_make(struct gf_conn *conn, const struct gf_command *exec)
+{
+    struct gf_request *request;
+
+    conn->transaction->exec = exec;
+    request = gf_transaction_request(conn, gf_transaction_detach(conn));
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
     return request;
 }
 

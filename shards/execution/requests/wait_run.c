@@ -12,7 +12,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/stub.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/plan.h"
@@ -143,12 +142,8 @@ static bool command_run(struct gf_worker *worker, struct gf_request *request, st
     run.staged = staged;
     run.may_postpone = gf_command_may_postpone(request->command);
     gf_run_command(worker, &run);
-    if (run.postponed && gf_locks_may_hold(&worker->locks))
+    if (run.postponed)
         return false;
-    if (run.postponed) { /* while it waited for the lock, others could take what it has found */
-        run.may_postpone = false;
-        gf_run_command(worker, &run);
-    }
     request->duration_ns = run.duration_ns;
     gf_request_wait_for(request, run.position);
     if (!wait->waits)

@@ -4,7 +4,6 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/requests/source_mode.h"
 #include "shards/execution/scripts/call.h"
 #include "shards/execution/scripts/cold_keys.h"
@@ -31,7 +30,7 @@
 
 static void time_begin(struct gf_batch *batch)
 {
-    batch->now_us = batch->hold.worker->core->wall_us;
+    batch->now_us = gf_hold_now_us(&batch->hold);
     batch->hold.slice.now_ms = gf_batch_clock_ms(batch);
 }
 
@@ -39,9 +38,8 @@ enum gf_txn_verdict gf_batch_want_token(struct gf_batch *batch)
 {
     enum gf_txn_verdict verdict = gf_hold_want_token(&batch->hold);
 
-    while (!gf_locks_may_hold(&batch->hold.worker->locks)) /* batches need the earlier time */
+    while (!gf_core_try_advance(batch->hold.worker->core)) /* the last holder was on any core */
         gf_hold_yield(&batch->hold, 0);
-    gf_core_read_clocks(batch->hold.worker->core); /* the last holder may be on another core */
     time_begin(batch);
     return verdict;
 }
@@ -68,7 +66,7 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
     const struct gf_job *job = batch->job;
     bool is_of_source = job && (GF_USER_IS_SOURCE(job->user) || job->request->caller.imports);
 
-    return is_of_source ? gf_source_clock_now_ms(worker) : gf_core_now_ms(worker->core);
+    return is_of_source ? gf_source_clock_now_ms(worker) : gf_hold_now_us(&batch->hold) / 1000;
 }
 
 void gf_batch_set_long(struct gf_batch *batch)

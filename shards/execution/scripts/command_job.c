@@ -16,6 +16,7 @@ static enum gf_txn_verdict stand_in_run(struct gf_batch *batch, struct gf_job *j
     struct gf_hold *hold = &batch->hold;
 
     hold->may_restart = false;
+    job->request->row.now_ms = hold->slice.now_ms;
     gf_waiter_run_held(job->request, &hold->slice, gf_hold_staged(hold));
     return GF_TXN_GO;
 }
@@ -98,7 +99,7 @@ void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
         job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
     job->keys_count = plan->keys_count;
     job->transaction = transaction;
-    job->errand.pipelined = !transaction;
+    job->errand.pipelined = !transaction || transaction->errand.pipelined;
     job->run = transaction ? transaction_run : request->waiter ? stand_in_run : command_run;
     job->script.read_only = !(flags & (GF_WRITE | GF_MAY_REPLICATE));
     gf_job_make_plain(worker, job, use);

@@ -50,6 +50,8 @@ static void run_watch_time(struct gf_eval_run *run)
     if (++run->pauses == QUICK_PAUSES) {
         gf_eval_unlearn(run->script, GF_HABIT_QUICK);
         gf_batch_set_long(run->batch);
+        if (hold->txn.terms.is_placed) /* rows that queued behind it could not get BUSY */
+            gf_txn_announce_keys(&hold->txn);
         if (hold->may_restart && !gf_list_empty(&run->batch->ran))
             run_abort_unless_go(run, GF_TXN_RESTART); /* the jobs before it need not wait */
     }

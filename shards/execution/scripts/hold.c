@@ -192,7 +192,7 @@ void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
         .worker = worker,
         .participants = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(struct gf_participant)),
         .count = cores,
-        .terms = {.lends = true, .changes = true, .is_logged = true},
+        .terms = {.changes = true, .is_logged = true},
     };
     for (uint16_t i = 0; i < cores; i++) {
         struct gf_participant *participant = &hold->txn.participants[i];
@@ -214,4 +214,5 @@ void gf_hold_deinit(struct gf_hold *hold)
     gf_free(GF_MEMORY_OTHER, hold->txn.participants);
     gf_free(GF_MEMORY_OTHER, hold->uses);
     gf_touched_deinit(&hold->touched);
+    gf_intent_list_deinit(&hold->txn.intent);
 }

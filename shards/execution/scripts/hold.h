@@ -118,6 +118,10 @@ void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count);
 
+/* gf_hold_now_us - the time for its next job. A closed hold keeps that of its place in the queues,
+ * because the rows behind it keep theirs. */
+uint64_t gf_hold_now_us(const struct gf_hold *hold);
+
 /* gf_hold_lock_whole - the same for all partitions of the node, with terms.is_whole. */
 enum gf_txn_verdict gf_hold_lock_whole(struct gf_hold *hold);
 

@@ -2,6 +2,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "shards/execution/scripts/hold_parts.h"
 #include "shards/server.h"
 #include "shards/storage/cold/offer.h"
@@ -10,6 +11,8 @@
 #define KEYS_FIRST 64u
 #define WIDE_AFTER 2u        /* round trips for single keys; one costs more than a wide loan */
 #define BACK_OFF_NS 1000000u /* the stuck script looks twice in this time */
+#define PATIENCE_NS 1000000u /* of a closed hold, for intents to be withdrawn ... */
+#define PATIENCE_TURNS 32u   /* ... or so many turns */
 
 struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_bytes key)
 {
@@ -46,17 +49,23 @@ static void key_add(struct gf_participant *p, struct gf_hold_key key, bool is_ha
     p->keys_count++;
 }
 
-/* Returns whether any key is new. Those in open partitions are had at once. */
+/* Returns whether any key is new. One in an open partition is had at once, unless a set has been
+ * numbered since its core has looked. */
 static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
 {
     const uint16_t *owners = hold->worker->server->router.owners;
     bool any = false;
 
     for (uint32_t i = 0; i < count; i++) {
+        struct gf_participant *p = &hold->txn.participants[owners[keys[i].partition]];
+
         if (gf_touched_find(&hold->touched, keys[i].hash))
             continue;
-        key_add(&hold->txn.participants[owners[keys[i].partition]], keys[i],
-                hold->uses[keys[i].partition].is_open);
+        if (!hold->txn.terms.is_closed)
+            gf_txn_announce(&hold->txn, keys[i].hash);
+        key_add(p, keys[i],
+                hold->uses[keys[i].partition].is_open &&
+                    gf_multicast_is_latest(hold->worker->core, p->open_position));
         any = true;
     }
     return any;
@@ -65,7 +74,7 @@ static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint3
 /* Keys that it has got become known to the hold; the others are not wanted any more. */
 static void keys_settle(struct gf_hold *hold)
 {
-    uint64_t now_ms = gf_core_now_ms(hold->worker->core);
+    uint64_t now_ms = gf_hold_now_us(hold) / 1000;
 
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
         struct gf_participant *p = &hold->txn.participants[i];
@@ -96,6 +105,8 @@ static void keys_forget(struct gf_hold *hold)
         atomic_fetch_sub(&hold->worker->server->holds.all_wanted, 1);
     hold->all_since_ms = 0;
     hold->round_trips = 0;
+    hold->txn.placed_us = 0;
+    hold->txn.terms.is_placed = false;
     hold->wide = false;
     hold->txn.terms.reads = false;
     hold->stuck_ns_max = 0;
@@ -104,7 +115,7 @@ static void keys_forget(struct gf_hold *hold)
 static bool keys_try(struct gf_hold *hold)
 {
     GF_ASSERT(!hold->txn.terms.is_closed);
-    if (!gf_txn_try_here(&hold->txn))
+    if (!gf_txn_try_here(&hold->txn) && gf_multicast_has_caught_up(hold->worker->core))
         return false;
     if (gf_txn_wants(&hold->txn)) {
         hold->wide |= hold->round_trips++ >= WIDE_AFTER;
@@ -218,32 +229,65 @@ struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hol
     return &pace->pace;
 }
 
-/* Then this core's partitions are taken last, so that its other clients need not wait. */
-static bool asks_others(const struct gf_hold *hold)
+/* A closed hold that meets an intent cannot be placed. If it announced its own keys at once, the
+ * commands on those would do the same, and so on for as long as the load lasts. */
+static void intents_outwait(struct gf_hold *hold, uint32_t *turns_left)
+{
+    struct gf_worker *worker = hold->worker;
+    uint64_t end_ns = worker->core->now_ns + PATIENCE_NS;
+
+    while (*turns_left > 0 && gf_txn_meets_intents(&hold->txn)) {
+        *turns_left = worker->core->now_ns < end_ns && !gf_slices_anywhere(worker) ? *turns_left - 1 : 0;
+        gf_hold_sleep(hold, 0);
+    }
+    if (*turns_left == 0 || atomic_load(&worker->server->intents.starving_count) > 0)
+        gf_txn_announce_keys(&hold->txn);
+}
+
+static bool wants_only_here(const struct gf_hold *hold)
 {
     for (uint32_t i = 0; i < hold->txn.count; i++) {
         const struct gf_participant *p = &hold->txn.participants[i];
 
         if (gf_participant_is_remote(p) && (hold->wide || gf_participant_wants(p)))
-            return true;
+            return false;
     }
-    return false;
+    return !hold->txn.terms.is_whole;
 }
 
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count)
 {
-    enum gf_txn_verdict verdict = GF_TXN_GO;
+    struct gf_txn *txn = &hold->txn;
+    enum gf_txn_verdict verdict;
+    uint32_t turns_left = PATIENCE_TURNS;
 
     GF_ASSERT(hold->touched.count == 0);
     (void)keys_add(hold, keys, count);
-    if (asks_others(hold) || !gf_txn_try_here(&hold->txn)) {
-        while ((verdict = gf_hold_call(hold, gf_txn_lock)) == GF_TXN_RESTART)
-            gf_hold_sleep(hold, BACK_OFF_NS);
-        hold->round_trips++;
+    if (!txn->terms.is_closed && count == 0)
+        gf_txn_announce(txn, 0); /* it may borrow partitions, and their cores must know its kind */
+    txn->terms.is_placed = txn->terms.is_closed;
+    for (;; turns_left /= 2) {
+        if (txn->terms.is_placed)
+            intents_outwait(hold, &turns_left);
+        verdict = GF_TXN_GO;
+        if (wants_only_here(hold) && gf_txn_try_here(txn))
+            break;
+        hold->round_trips = 1;
+        verdict = gf_hold_call(hold, gf_txn_lock);
+        if (verdict != GF_TXN_RESTART)
+            break;
+        gf_hold_sleep(hold, txn->terms.is_placed ? 0 : BACK_OFF_NS);
     }
+    if (txn->terms.is_closed && txn->placed_us == 0)
+        txn->placed_us = hold->worker->core->wall_us;
     keys_settle(hold);
     return verdict;
+}
+
+uint64_t gf_hold_now_us(const struct gf_hold *hold)
+{
+    return hold->txn.placed_us != 0 ? hold->txn.placed_us : hold->worker->core->wall_us;
 }
 
 void gf_hold_prepare(struct gf_hold *hold)

@@ -245,6 +245,7 @@ enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold)
         return GF_TXN_GO;
     GF_ASSERT(!hold->txn.terms.is_closed);
     atomic_fetch_add(&hold->worker->server->holds.all_wanted, 1);
+    gf_txn_announce_all(&hold->txn);
     verdict = grab_wanted(hold, GF_STEP_GRAB_ALL);
     if (verdict == GF_TXN_GO)
         hold->all_since_ms = gf_core_now_ms(hold->worker->core);

@@ -11,6 +11,16 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+/* A listing that had its place would stop all cores for as long as one has a long change. */
+static enum gf_txn_verdict names_await(struct gf_hold *hold)
+{
+    if (!hold->txn.terms.names || !gf_slices_anywhere(hold->worker))
+        return GF_TXN_GO;
+    for (uint32_t i = 0; i < hold->txn.count; i++)
+        hold->txn.participants[i].next = GF_STEP_AWAIT;
+    return gf_hold_call(hold, gf_txn_round);
+}
+
 enum gf_txn_verdict gf_hold_lock_whole(struct gf_hold *hold)
 {
     struct gf_server *server = hold->worker->server;
@@ -27,11 +37,13 @@ enum gf_txn_verdict gf_hold_lock_whole(struct gf_hold *hold)
         p->partitions_count = owner->owned_count;
         p->uses = NULL;
     }
-    verdict = gf_hold_lock(hold, NULL, 0);
+    verdict = names_await(hold);
+    if (verdict == GF_TXN_GO)
+        verdict = gf_hold_lock(hold, NULL, 0);
     if (verdict != GF_TXN_GO)
         return verdict;
     atomic_fetch_add(&server->holds.all_wanted, 1);
-    hold->all_since_ms = gf_core_now_ms(hold->worker->core);
+    hold->all_since_ms = gf_hold_now_us(hold) / 1000;
     return GF_TXN_GO;
 }
 

@@ -136,6 +136,8 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     request->errand = &job->errand;
     if (!conn)
         return job;
+    if (conn->state > GF_CONN_DRAINING) /* its rows were turned back after the close */
+        request->conn = NULL;
     job->user = conn->session.user;
     conn->jobs_count++;
     conn->jobs_core = request->owner;

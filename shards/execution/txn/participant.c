@@ -1,8 +1,9 @@
-/* The steps of a participant, on its core: running its work, and logging it. See participant.h. */
+/* The steps of a participant, on its core, and the logging of its changes. See participant.h. */
 #include "shards/execution/txn/participant.h"
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/message.h"
 #include "shards/execution/txn/participant_parts.h"
@@ -15,6 +16,8 @@
 /* Once it is home, the transaction may be gone. */
 static void step_end(struct gf_worker *worker, struct gf_participant *p, bool is_done)
 {
+    if (is_done)
+        gf_participant_find_open(worker, p, gf_multicast_has_caught_up(worker->core));
     if (!is_done)
         gf_detached_begin(worker, &p->outgoing.message);
     else if (gf_participant_is_remote(p))
@@ -37,56 +40,6 @@ static bool disk_has(struct gf_worker *worker, struct gf_participant *p, uint64_
 {
     p->settle = (struct gf_settle){.position = position, .done = disk_settled};
     return position == 0 || !gf_durable_wait(worker, &p->settle);
-}
-
-/* ---- running --------------------------------------------------------------------------------- */
-
-/* What is logged waits for the disk when it is prepared. */
-static bool run(struct gf_worker *worker, struct gf_participant *p)
-{
-    uint64_t position = worker->txn_hooks->run(worker, p);
-
-    if (position == GF_TXN_RUNS_LATER)
-        return false;
-    p->has_run = true;
-    if (p->terms->is_logged)
-        return true;
-    gf_participant_release(worker, p);
-    return !p->terms->waits || disk_has(worker, p, position);
-}
-
-static void partitions_returned(struct gf_claim *claim)
-{
-    struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-
-    gf_detached_end(worker, &p->outgoing.message);
-    step_end(worker, p, run(worker, p));
-}
-
-/* It holds keys or names, but another transaction may have taken their partitions for a time. */
-static bool run_when_here(struct gf_worker *worker, struct gf_participant *p)
-{
-    p->claim = (struct gf_claim){
-        .partitions = p->partitions,
-        .count = p->partitions_count,
-        .takes = true,
-        .granted = partitions_returned,
-    };
-    return ((p->has_whole && !p->terms->names) || gf_locks_claim(&worker->locks, &p->claim)) &&
-           run(worker, p);
-}
-
-void gf_participant_run_again(struct gf_worker *worker, struct gf_participant *p)
-{
-    GF_ASSERT(!p->has_run);
-    gf_detached_end(worker, &p->outgoing.message);
-    step_end(worker, p, run_when_here(worker, p));
-}
-
-static bool run_if_last(struct gf_worker *worker, struct gf_participant *p)
-{
-    return !p->runs_at_once || p->verdict != GF_TXN_GO || run(worker, p);
 }
 
 /* ---- the log --------------------------------------------------------------------------------- */
@@ -183,22 +136,23 @@ void gf_participant_go_on(struct gf_worker *worker, struct gf_participant *p)
 {
     gf_timer_stop(worker->core, &p->timer);
     gf_detached_end(worker, &p->outgoing.message);
-    step_end(worker, p, run_if_last(worker, p));
+    step_end(worker, p, true);
 }
 
 static bool step_do(struct gf_worker *worker, struct gf_participant *p)
 {
     switch (p->step) {
     case GF_STEP_TRY:
-        return !gf_participant_try(worker, p) || run_if_last(worker, p);
+        (void)gf_participant_try(worker, p);
+        break;
     case GF_STEP_LOCK:
+        return gf_participant_lock(worker, p);
+    case GF_STEP_AWAIT:
     case GF_STEP_GRAB:
     case GF_STEP_GRAB_ALL:
     case GF_STEP_PICK:
     case GF_STEP_TAKE:
-        return gf_participant_claim(worker, p) && run_if_last(worker, p);
-    case GF_STEP_RUN:
-        return run_when_here(worker, p);
+        return gf_participant_claim(worker, p);
     case GF_STEP_PREPARE:
         return prepare(worker, p);
     case GF_STEP_COMMIT:
@@ -224,11 +178,28 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
     return true;
 }
 
-void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *p)
+static bool step_begin(struct gf_worker *worker, struct gf_participant *p)
 {
     GF_ASSERT(p->outgoing.to == worker->core->id);
     /* This turn may have begun before the coordinator's. No key may go back in time. */
     if (p->sent_us > worker->core->wall_us)
         worker->core->wall_us = p->sent_us;
-    step_end(worker, p, step_do(worker, p));
+    return step_do(worker, p);
+}
+
+void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *p)
+{
+    step_end(worker, p, step_begin(worker, p));
+}
+
+bool gf_participant_step(struct gf_worker *worker, struct gf_participant *p)
+{
+    GF_ASSERT(p->is_in_set);
+    gf_core_hurry(worker->core);
+    return step_begin(worker, p);
+}
+
+void gf_participant_leave_set(struct gf_worker *worker, struct gf_participant *p)
+{
+    gf_participant_find_open(worker, p, true);
 }

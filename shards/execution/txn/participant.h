@@ -21,13 +21,13 @@ struct gf_worker;
 
 enum gf_txn_step {
     GF_STEP_NONE,
-    GF_STEP_TRY,      /* get what it wants if that is free now                          */
-    GF_STEP_LOCK,     /* lock what it wants, waiting in line                            */
-    GF_STEP_GRAB,     /* the same, but pass those who only wait: they may wait for it   */
+    GF_STEP_TRY,      /* get more keys if they are free now                             */
+    GF_STEP_LOCK,     /* its first keys: borrow their partitions, or queue for the keys */
+    GF_STEP_AWAIT,    /* wait until its names could be locked, and hold nobody up       */
+    GF_STEP_GRAB,     /* more keys; pass the unplaced who wait: they may wait for it    */
     GF_STEP_GRAB_ALL, /* the same for all partitions of the core, which it takes        */
     GF_STEP_PICK,     /* lock the wanted keys that are free, once no loan hides them    */
     GF_STEP_TAKE,     /* take the partitions of its locks, as soon as they are here     */
-    GF_STEP_RUN,      /* run its work, as soon as the partitions are here               */
     GF_STEP_PAUSE,    /* lock the keys that it has, and give the partitions back        */
     GF_STEP_OFFER,    /* after PAUSE: let the values of its keys go to disk             */
     GF_STEP_BACK_OFF, /* who waits here with a key that it grabs gives everything back  */
@@ -53,7 +53,6 @@ enum gf_txn_verdict {
 
 /* What holds for all participants. Only the atomic fields change while a step is under way. */
 struct gf_txn_terms {
-    bool lends;      /* the coordinator borrows the partitions; else each participant runs `work` */
     bool is_whole;   /* it wants whole partitions, and names no keys */
     bool names;      /* as in struct gf_claim: it only lists or counts keys */
     bool reads;      /* ... it changes nothing */
@@ -63,6 +62,7 @@ struct gf_txn_terms {
     bool is_strict;  /* it has run a strict command (modules/strict.h) */
     bool is_patient; /* no BUSY while it holds nothing */
     bool is_closed;  /* it names all its keys in its first lock, and never asks for more */
+    bool is_placed;  /* ... and has announced none: its lock is placed, or is turned back */
     bool is_wide;    /* other cores lend all their free partitions when asked */
     bool may_restart;
     uint64_t since_ms;                   /* when it began to look at keys */
@@ -77,7 +77,7 @@ struct gf_txn_terms {
 struct gf_partition_use {
     uint32_t keys_locked;
     bool is_listed; /* in the participant's `partitions` */
-    bool is_open;   /* taken, and nobody else holds a key: the transaction may use any */
+    bool is_open;   /* on loan, and nobody else holds a key or is placed there */
 };
 
 /* The keys are in the order in which they were asked for:
@@ -91,10 +91,9 @@ struct gf_participant {
     const struct gf_txn_terms *terms;
     enum gf_txn_step step;
     enum gf_txn_verdict verdict;
-    bool runs_at_once;       /* TRY, LOCK: all others have theirs, so RUN follows */
+    bool is_in_set;          /* this step travels in a numbered set */
     bool has_refused;        /* BACK_OFF: somebody was in the way */
-    uint64_t held_elsewhere; /* LOCK: a filter of the keys that they have (gf_locks_back_off) */
-    void *work;              /* for gf_txn_hooks.run */
+    uint64_t held_elsewhere; /* LOCK: a filter of the keys of the others (gf_locks_back_off) */
 
     struct gf_cold_offer *offer; /* OFFER: borrowed. Afterwards it only says that there was one */
 
@@ -111,10 +110,11 @@ struct gf_participant {
     bool is_shared; /* ... lets others read, since its first pause */
     bool has_taken; /* its partitions, for a time */
     bool has_all;   /* ... all of its core, until the commit */
-    bool has_run;
     bool is_pinned; /* the core's heap: a paused command keeps pointers */
     bool is_prepared;
     uint64_t taken_us;              /* the core's clock at its last lock or loan */
+    uint64_t placed_us;             /* ... when its LOCK came; 0: that was not placed */
+    uint64_t open_position;         /* of its core's multicasts, for which `is_open` holds */
     uint64_t sent_us;               /* the coordinator's when this step left */
     uint64_t dated_ms;              /* its locks keep at least what was alive then */
     uint64_t position;              /* COMMIT: of the log, for what was seen or changed */
@@ -132,10 +132,10 @@ struct gf_participant {
     uint32_t keys_known;    /* ... the owner has noted so many */
 };
 
-/* What a participant needs of the rooms above. All are called on its core. */
+/* What a participant needs of the rooms above. But for the first, all are called on its core. */
 struct gf_txn_hooks {
-    /* Runs `work` on free partitions. Returns the position of the log that its answers wait for. */
-    uint64_t (*run)(struct gf_worker *worker, struct gf_participant *participant);
+    /* On the coordinator's core: those with `is_in_set` join the open set. false: it has no room. */
+    bool (*post)(struct gf_worker *worker, struct gf_participant *participants, uint32_t count);
     /* Partitions go to another core; they are back. */
     void (*lend)(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
                  uint16_t borrower);
@@ -156,8 +156,6 @@ static inline bool gf_participant_holds(const struct gf_participant *participant
 
 static inline bool gf_participant_wants(const struct gf_participant *participant)
 {
-    if (participant->has_run)
-        return false;
     return participant->terms->is_whole ? !participant->has_whole
                                         : participant->keys_had < participant->keys_count;
 }
@@ -165,6 +163,15 @@ static inline bool gf_participant_wants(const struct gf_participant *participant
 /* gf_participant_filter - of its keys with the indexes from `from` up to `to`. */
 uint64_t gf_participant_filter(const struct gf_participant *participant, uint32_t from,
                                uint32_t to);
+
+/* In a set, on its core. gf_participant_step - returns whether the step is done; otherwise it comes
+ * home as a message. gf_participant_leave_set - it is done, and so is the rest of its batch. */
+bool gf_participant_step(struct gf_worker *worker, struct gf_participant *participant);
+void gf_participant_leave_set(struct gf_worker *worker, struct gf_participant *participant);
+
+/* gf_participant_placed - its batch is back at the coordinator, with it or without. */
+void gf_participant_placed(struct gf_worker *worker, struct gf_participant *participant,
+                           bool is_back);
 
 /* GF_MESSAGE_PARTICIPANT: on its core, and back at the coordinator. */
 void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *participant);

@@ -1,8 +1,8 @@
 /* The locks and loans of a participant. See participant.h. */
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "modules/keyspace/heap.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/execution/txn/participant_parts.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/offer.h"
@@ -23,7 +23,7 @@ static struct gf_claim keys_claim(const struct gf_participant *p, uint32_t from,
         .holds = true,
         .changes = p->terms->changes,
         .reads = p->terms->reads,
-        .is_split_read = p->terms->reads && !p->terms->lends && p->work,
+        .is_placed = p->terms->is_placed && p->is_in_set,
     };
 }
 
@@ -35,6 +35,7 @@ static struct gf_claim whole_claim(const struct gf_participant *p)
         .holds = true,
         .names = p->terms->names,
         .reads = p->is_shared,
+        .is_placed = p->terms->is_placed && p->is_in_set,
     };
 }
 
@@ -148,7 +149,7 @@ static void wanted_locked(struct gf_worker *worker, struct gf_participant *p)
         return;
     }
     p->has_whole = true;
-    if (!p->terms->lends || p->terms->names) /* names are taken later, like keys */
+    if (p->terms->names) /* names are taken later, like keys */
         return;
     gf_archive_note_ends(worker);
     loan_begin(worker, p, 0);
@@ -157,13 +158,21 @@ static void wanted_locked(struct gf_worker *worker, struct gf_participant *p)
 /* The locks hold its partitions from the index `from` on for it. */
 static void partitions_taken(struct gf_worker *worker, struct gf_participant *p, uint32_t from)
 {
-    for (uint32_t i = from; p->uses && i < p->partitions_count; i++) {
-        struct gf_partition_use *use = &p->uses[p->partitions[i]];
-
-        use->is_open = gf_locks_held(&worker->locks, p->partitions[i]) == use->keys_locked + 1;
-    }
     p->has_taken = true;
     loan_begin(worker, p, from);
+}
+
+void gf_participant_find_open(struct gf_worker *worker, struct gf_participant *p, bool has_caught_up)
+{
+    if (!p->has_taken || p->terms->is_closed || !gf_participant_is_remote(p))
+        return;
+    p->open_position = has_caught_up ? gf_multicast_position(worker->core) : 0;
+    for (uint32_t i = 0; i < p->partitions_count; i++) {
+        uint16_t id = p->partitions[i];
+
+        p->uses[id].is_open = gf_locks_held(&worker->locks, id) == p->uses[id].keys_locked + 1 &&
+                              !gf_locks_has_placed(&worker->locks, id, NULL);
+    }
 }
 
 static void partitions_take(struct gf_worker *worker, struct gf_participant *p, uint32_t from)
@@ -203,29 +212,24 @@ static void partitions_return(struct gf_worker *worker, struct gf_participant *p
 
 /* ---- without waiting ------------------------------------------------------------------------- */
 
-bool gf_participant_is_free(const struct gf_worker *worker, const struct gf_participant *p)
-{
-    struct gf_claim keys = wanted_claim(p);
-
-    return gf_locks_would(&worker->locks, &keys);
-}
-
 static bool key_is_free(const struct gf_locks *locks, const struct gf_participant *p, uint32_t i)
 {
     struct gf_claim key = keys_claim(p, i, i + 1);
     struct gf_claim partition = takes_claim(&p->key_partitions[i], 1);
 
     if (p->uses && p->uses[p->key_partitions[i]].is_listed)
-        return !gf_locks_has_holder(locks, p->hashes[i]);
+        return !gf_locks_has_holder(locks, p->hashes[i]) &&
+               !gf_locks_has_placed(locks, p->key_partitions[i], &p->hashes[i]);
     return gf_locks_would(locks, &key) && gf_locks_would(locks, &partition);
 }
 
 /* Whoever has a partition needs no lock on its keys, as long as he does not pause. */
-static bool try_to_borrow(struct gf_worker *worker, struct gf_participant *p)
+bool gf_participant_try(struct gf_worker *worker, struct gf_participant *p)
 {
     uint32_t from = p->has_taken ? p->partitions_count : 0;
     bool is_wide = p->terms->is_wide && gf_participant_is_remote(p);
 
+    GF_ASSERT(!p->terms->is_whole);
     GF_ASSERT(p->has_taken || p->keys_locked == 0);
     if (!gf_locks_idle(&worker->locks) && p->keys_had < p->keys_count) {
         struct gf_claim keys = wanted_claim(p);
@@ -244,23 +248,6 @@ static bool try_to_borrow(struct gf_worker *worker, struct gf_participant *p)
     }
     partitions_take(worker, p, from);
     p->taken_us = worker->core->wall_us;
-    return true;
-}
-
-bool gf_participant_try(struct gf_worker *worker, struct gf_participant *p)
-{
-    struct gf_claim claim;
-
-    if (!gf_locks_may_hold(&worker->locks))
-        return false;
-    if (p->terms->lends && !p->terms->is_whole)
-        return try_to_borrow(worker, p);
-    claim = wanted_claim(p);
-    if (!gf_locks_would(&worker->locks, &claim))
-        return false;
-    gf_locks_pass_names(&worker->locks, &claim);
-    gf_locks_take(&worker->locks, &claim);
-    wanted_locked(worker, p);
     return true;
 }
 
@@ -339,7 +326,7 @@ void gf_participant_pause(struct gf_worker *worker, struct gf_participant *p)
         p->is_pinned = true;
         gf_heap_pin(worker->heap);
     }
-    if (p->has_whole && p->terms->lends && p->terms->reads && !p->is_shared)
+    if (p->has_whole && p->terms->reads && !p->is_shared)
         whole_share(worker, p);
     else
         gf_participant_unborrow(worker, p);
@@ -404,7 +391,7 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
     p->offer = NULL;
     if (p->has_taken)
         partitions_return(worker, p, 0);
-    else if (p->has_whole && p->terms->lends && !p->is_shared && !p->terms->names)
+    else if (p->has_whole && !p->is_shared && !p->terms->names)
         loan_end(worker, p);
     if (p->has_whole && !p->terms->reads && !p->terms->names)
         gf_background_poke(worker); /* a flush leaves memory to free */
@@ -456,7 +443,7 @@ static void claim_use(struct gf_worker *worker, struct gf_participant *p)
         partitions_take(worker, p, 0);
         p->has_all = true;
         gf_archive_note_ends(worker);
-    } else {
+    } else if (p->step != GF_STEP_AWAIT) {
         wanted_locked(worker, p);
     }
 }
@@ -484,16 +471,16 @@ static void claim_refused(struct gf_claim *claim, enum gf_claim_refusal refusal)
     gf_participant_go_on(gf_worker_of(gf_core_here()), p);
 }
 
-/* Takes what p->claim wants if nobody else holds any of it. */
+/* Takes what p->claim wants if nobody else holds any of it, or is placed there. */
 static bool claim_force(struct gf_worker *worker, struct gf_participant *p)
 {
     const struct gf_claim *claim = &p->claim;
 
-    if (!gf_locks_may_hold(&worker->locks))
-        return false;
     for (uint32_t i = 0; i < claim->count; i++) {
         uint16_t id = claim->partitions[i];
 
+        if (gf_locks_has_placed(&worker->locks, id, claim->hashes ? &claim->hashes[i] : NULL))
+            return false;
         if (claim->hashes ? gf_locks_key_is_held(&worker->locks, id, claim->hashes[i])
                           : gf_locks_held(&worker->locks, id) > p->uses[id].keys_locked)
             return false;
@@ -529,14 +516,13 @@ static void pick_fired(struct gf_timer *timer)
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
     gf_locks_cancel(&worker->locks, &p->claim);
-    (void)gf_locks_may_hold(&worker->locks);
     free_keys_lock(worker, p);
     gf_participant_go_on(worker, p);
 }
 
 static bool may_be_refused(const struct gf_participant *p)
 {
-    if (p->step == GF_STEP_LOCK)
+    if (p->step == GF_STEP_LOCK || p->step == GF_STEP_AWAIT)
         return p->held_elsewhere != 0 || !p->terms->is_patient;
     return p->step != GF_STEP_TAKE && p->step != GF_STEP_PICK && p->terms->may_restart;
 }
@@ -556,13 +542,12 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
         p->claim = (struct gf_claim){.partitions = worker->owned, .count = worker->owned_count};
     else
         p->claim = wanted_claim(p);
+    p->claim.holds &= p->step != GF_STEP_AWAIT;
     p->claim.granted = claim_granted;
     p->claim.refused = may_be_refused(p) ? claim_refused : NULL;
     p->claim.held_elsewhere = p->step == GF_STEP_LOCK ? p->held_elsewhere : 0;
     if (grabs && claim_force(worker, p))
         return true;
-    if (p->step == GF_STEP_PICK) /* its claim then waits while the locks are suspended */
-        (void)gf_locks_may_hold(&worker->locks);
     if (gf_locks_claim(&worker->locks, &p->claim)) {
         claim_use(worker, p);
         return true;
@@ -570,5 +555,15 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
     p->timer.fired = grabs ? grab_fired : pick_fired;
     if (grabs || p->step == GF_STEP_PICK)
         gf_timer_start(worker->core, &p->timer, grabs ? GRAB_EVERY_NS : PICK_NS);
+    return false;
+}
+
+bool gf_participant_lock(struct gf_worker *worker, struct gf_participant *p)
+{
+    p->placed_us = worker->core->wall_us;
+    if ((!p->terms->is_whole && gf_participant_try(worker, p)) || gf_participant_claim(worker, p))
+        return true;
+    if (!gf_claim_is_placed(&p->claim))
+        p->placed_us = 0;
     return false;
 }

@@ -1,8 +1,9 @@
-/* Rounds, and the ways in which a transaction gets its keys. See txn.h. */
+/* The rounds of a transaction. See txn.h. */
 #include "shards/execution/txn/txn.h"
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/multicast.h"
 #include "shards/base/partitions/message.h"
 #include "shards/execution/txn/participant_parts.h"
 #include "shards/execution/txn/txn_parts.h"
@@ -28,23 +29,30 @@ struct gf_participant *gf_txn_participant(const struct gf_txn *txn, uint16_t cor
     return NULL;
 }
 
-/* ---- rounds ---------------------------------------------------------------------------------- */
+/* ---- rounds of messages ---------------------------------------------------------------------- */
 
-static void participant_send(struct gf_txn *txn, struct gf_participant *p)
+static void participant_leave(struct gf_txn *txn, struct gf_participant *p, bool is_in_set)
 {
     GF_ASSERT(!p->is_out);
     p->is_out = true;
+    p->is_in_set = is_in_set;
     p->step = p->next;
     p->next = GF_STEP_NONE;
     p->verdict = GF_TXN_GO;
     p->sent_us = txn->worker->core->wall_us;
+    p->outgoing.message.kind = is_in_set ? GF_MESSAGE_DETACHED : GF_MESSAGE_PARTICIPANT;
     txn->out_count++;
+    txn->has_travelled |= gf_participant_is_remote(p);
+}
+
+static void participant_send(struct gf_txn *txn, struct gf_participant *p)
+{
+    participant_leave(txn, p, false);
     if (!gf_participant_is_remote(p)) {
         gf_participant_arrive(txn->worker, p);
         return;
     }
-    txn->has_travelled = true;
-    /* TRY may use the ring's reserve: the others of its round hold keys out of order meanwhile. */
+    /* TRY may use the ring's reserve: its transaction holds keys out of order meanwhile. */
     p->outgoing.locks = p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE;
     p->outgoing.takes = p->step == GF_STEP_TAKE;
     gf_outbox_post(txn->worker, &p->outgoing);
@@ -76,11 +84,92 @@ static void round_send(struct gf_txn *txn)
     round_count_back(txn);
 }
 
+/* ---- rounds in a set ------------------------------------------------------------------------- */
+
+bool gf_txn_must_catch_up(const struct gf_txn *txn)
+{
+    return !txn->terms.is_placed && !gf_multicast_has_caught_up(txn->worker->core);
+}
+
+/* Whoever may wait on several cores must be queued on all of them in one order. */
+static bool round_needs_number(const struct gf_txn *txn)
+{
+    uint32_t count = 0;
+
+    for (const struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+        count += p->next == GF_STEP_LOCK || p->next == GF_STEP_TAKE;
+        if (p->next >= GF_STEP_TRY && p->next < GF_STEP_TAKE && !gf_participant_is_remote(p) &&
+            gf_txn_must_catch_up(txn))
+            return true;
+    }
+    return count > 1;
+}
+
+static void round_post(struct gf_op *op, int result)
+{
+    struct gf_txn *txn = gf_container(op, struct gf_txn, set_op);
+
+    (void)result; /* always GF_OK */
+    op->done = round_post;
+    if (!txn->worker->txn_hooks->post(txn->worker, txn->participants, txn->count))
+        gf_core_defer(txn->worker->core, GF_PHASE_WORK, op);
+}
+
+static void round_number(struct gf_txn *txn)
+{
+    GF_ASSERT(txn->in_set_count == 0);
+    for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+        if (p->next == GF_STEP_NONE)
+            continue;
+        participant_leave(txn, p, true);
+        txn->in_set_count++;
+    }
+    txn->out_count++; /* until round_placed */
+    round_post(&txn->set_op, GF_OK);
+}
+
+/* While a LOCK waits for keys, their holder may need the partitions that the others have got. */
+static void round_placed(struct gf_op *op, int result)
+{
+    struct gf_txn *txn = gf_container(op, struct gf_txn, set_op);
+    struct gf_participant *end = txn->participants + txn->count;
+    bool waits = false;
+
+    (void)result; /* always GF_OK */
+    for (const struct gf_participant *p = txn->participants; p < end; p++)
+        waits |= p->is_out && p->step == GF_STEP_LOCK;
+    for (struct gf_participant *p = txn->participants; waits && p < end; p++) {
+        if (!p->is_out && p->has_taken)
+            p->next = GF_STEP_PAUSE;
+    }
+    round_send(txn);
+    round_count_back(txn);
+}
+
+void gf_participant_placed(struct gf_worker *worker, struct gf_participant *p, bool is_back)
+{
+    struct gf_txn *txn = p->txn;
+
+    GF_ASSERT(txn->in_set_count > 0);
+    gf_core_hurry(worker->core);
+    if (is_back)
+        gf_participant_home(worker, p);
+    if (--txn->in_set_count > 0)
+        return;
+    txn->set_op.done = round_placed;
+    gf_core_defer(worker->core, GF_PHASE_WORK, &txn->set_op);
+}
+
+/* ---- any round ------------------------------------------------------------------------------- */
+
 void gf_txn_send(struct gf_txn *txn, gf_txn_done *then)
 {
     GF_ASSERT(txn->out_count == 0);
     txn->then = then;
-    round_send(txn);
+    if (round_needs_number(txn))
+        round_number(txn);
+    else
+        round_send(txn);
 }
 
 void gf_txn_send_holders(struct gf_txn *txn, enum gf_txn_step step, gf_txn_done *then)
@@ -100,7 +189,7 @@ void gf_participant_home(struct gf_worker *worker, struct gf_participant *p)
     if (p->verdict != GF_TXN_GO)
         p->txn->verdict = p->verdict;
     p->is_out = false;
-    p->runs_at_once = false;
+    p->is_in_set = false;
     round_count_back(p->txn);
 }
 
@@ -132,161 +221,6 @@ void gf_txn_offer(struct gf_txn *txn, gf_txn_done *done)
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done)
 {
     gf_txn_send_holders(txn, GF_STEP_ABORT, done);
-}
-
-/* ---- with all locks -------------------------------------------------------------------------- */
-
-/* In ascending order, because a participant may wait for partitions that others have taken. */
-static void take_next(struct gf_txn *txn)
-{
-    for (uint32_t i = 0; i < txn->count; i++) {
-        struct gf_participant *p = &txn->participants[i];
-
-        if (!p->has_taken &&
-            (p->keys_locked > 0 || p->is_shared || (p->has_whole && txn->terms.names))) {
-            p->next = GF_STEP_TAKE;
-            gf_txn_send(txn, take_next);
-            return;
-        }
-    }
-    txn->done(txn);
-}
-
-void gf_txn_resume(struct gf_txn *txn, gf_txn_done *done)
-{
-    txn->done = done;
-    take_next(txn);
-}
-
-static void all_locked(struct gf_txn *txn)
-{
-    if (txn->terms.lends) {
-        take_next(txn);
-        return;
-    }
-    for (uint32_t i = 0; i < txn->count; i++) {
-        struct gf_participant *p = &txn->participants[i];
-
-        if (p->taken_us / 1000 > txn->terms.since_ms)
-            txn->terms.since_ms = p->taken_us / 1000;
-        if (!p->has_run)
-            p->next = GF_STEP_RUN;
-    }
-    gf_txn_send(txn, txn->done);
-}
-
-/* ---- locking --------------------------------------------------------------------------------- */
-
-bool gf_txn_wants(const struct gf_txn *txn)
-{
-    for (uint32_t i = 0; i < txn->count; i++) {
-        if (gf_participant_wants(&txn->participants[i]))
-            return true;
-    }
-    return false;
-}
-
-bool gf_txn_try_here(struct gf_txn *txn)
-{
-    struct gf_participant *here = gf_txn_participant(txn, txn->worker->core->id);
-
-    return !here || !gf_participant_wants(here) || gf_participant_try(txn->worker, here);
-}
-
-static void lock_next(struct gf_txn *txn)
-{
-    struct gf_participant *p = txn->participants;
-    struct gf_participant *end = p + txn->count;
-    uint64_t held = 0;
-
-    if (txn->verdict != GF_TXN_GO) {
-        gf_txn_abort(txn, txn->done);
-        return;
-    }
-    for (; p < end && !gf_participant_wants(p); p++) {
-        if (gf_participant_holds(p) && held != GF_LOCK_ANY_KEY)
-            held |= gf_participant_filter(p, 0, p->keys_had);
-    }
-    if (p == end) {
-        all_locked(txn);
-        return;
-    }
-    p->runs_at_once = !txn->terms.lends && p + 1 == end;
-    p->held_elsewhere = held;
-    p->next = GF_STEP_LOCK;
-    gf_txn_send(txn, lock_next);
-}
-
-/* Only locks below the first refusal are in order. Partitions are never held during a wait. */
-static void all_tried(struct gf_txn *txn)
-{
-    bool must_go = txn->terms.lends && (!gf_txn_try_here(txn) || gf_txn_wants(txn));
-
-    for (uint32_t i = 0; i < txn->count; i++) {
-        struct gf_participant *p = &txn->participants[i];
-
-        must_go |= gf_participant_wants(p);
-        if (must_go && gf_participant_holds(p))
-            p->next = GF_STEP_ABORT;
-    }
-    gf_txn_send(txn, lock_next);
-}
-
-/* Returns the only other core that is asked; NULL: there are more, or none. */
-static struct gf_participant *others_ask(struct gf_txn *txn, bool asks_all)
-{
-    struct gf_participant *last = NULL;
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < txn->count; i++) {
-        struct gf_participant *p = &txn->participants[i];
-
-        if (gf_participant_is_remote(p) && (asks_all || gf_participant_wants(p))) {
-            p->next = GF_STEP_TRY;
-            last = p;
-            count++;
-        }
-    }
-    return count == 1 ? last : NULL;
-}
-
-void gf_txn_try(struct gf_txn *txn, gf_txn_done *done)
-{
-    (void)others_ask(txn, false);
-    gf_txn_round(txn, done);
-}
-
-/* This core's partitions are taken last: its other clients need not wait for the round. */
-static bool may_ask_others(struct gf_txn *txn)
-{
-    const struct gf_participant *here = gf_txn_participant(txn, txn->worker->core->id);
-
-    if (!txn->terms.lends)
-        return gf_txn_try_here(txn);
-    return !here || !gf_participant_wants(here) || gf_participant_is_free(txn->worker, here);
-}
-
-void gf_txn_lock(struct gf_txn *txn, gf_txn_done *done)
-{
-    struct gf_participant *only;
-
-    txn->done = done;
-    txn->verdict = GF_TXN_GO;
-    for (uint32_t i = 0; i < txn->count; i++)
-        txn->participants[i].has_run = false;
-    if (!may_ask_others(txn)) {
-        lock_next(txn);
-        return;
-    }
-    only = others_ask(txn, txn->terms.is_wide);
-    if (only && !txn->terms.lends && only == &txn->participants[txn->count - 1]) {
-        only->next = GF_STEP_NONE; /* it is next in order anyway, so it may wait */
-        lock_next(txn);
-        return;
-    }
-    if (only)
-        only->runs_at_once = !txn->terms.lends;
-    gf_txn_send(txn, all_tried);
 }
 
 enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict)

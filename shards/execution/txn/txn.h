@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "shards/base/partitions/intent.h"
 #include "shards/execution/txn/participant.h"
 #include "shards/storage/log/epoch.h"
 
@@ -23,8 +24,12 @@ struct gf_txn {
     bool is_prepared;            /* by gf_txn_prepare */
     bool has_travelled;          /* since the last commit: a step went to another core */
     uint64_t position; /* after a commit without terms.waits: of this core's log, for the answers */
+    uint64_t placed_us; /* the time at which its lock was placed; 0: it was not */
 
+    struct gf_intent_list intent;
     uint32_t out_count;
+    uint32_t in_set_count; /* participants whose batches are not back */
+    struct gf_op set_op;   /* until the set has room; and when they are all back */
     gf_txn_done *then; /* when the round is over */
     gf_txn_done *done;
     struct gf_epoch_guest guest;
@@ -33,13 +38,21 @@ struct gf_txn {
 /* gf_txn_enlist - a zeroed participant becomes the transaction's on `core`. */
 void gf_txn_enlist(struct gf_txn *txn, struct gf_participant *participant, uint16_t core);
 
-/* gf_txn_lock - get the first keys or partitions: all cores at once, or in order after a refusal.
- * Then the partitions are here, or the participants have run. With any verdict but GO, nothing has
- * run, and nothing is held. */
+/* gf_txn_announce - one key, before the transaction asks for it (partitions/intent.h).
+ * gf_txn_announce_all - all keys of the node.
+ * gf_txn_announce_keys - those that it has and wants. Its lock is not placed then.
+ * gf_txn_meets_intents - others may have announced some of those. */
+void gf_txn_announce(struct gf_txn *txn, uint64_t hash);
+void gf_txn_announce_all(struct gf_txn *txn);
+void gf_txn_announce_keys(struct gf_txn *txn);
+bool gf_txn_meets_intents(const struct gf_txn *txn);
+
+/* gf_txn_lock - get the first keys or partitions. Then the partitions are here. With any verdict but
+ * GO, nothing is held. */
 void gf_txn_lock(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_try_here - get the wanted keys of this core, if they are free. It runs nobody else, so a
- * fiber may call it. gf_txn_try - the same for the other cores; gf_txn_wants tells the result. */
+ * fiber may call it. It fails while this core has sets to run. gf_txn_try - the same for all cores; gf_txn_wants tells the result. */
 bool gf_txn_try_here(struct gf_txn *txn);
 void gf_txn_try(struct gf_txn *txn, gf_txn_done *done);
 bool gf_txn_wants(const struct gf_txn *txn);
@@ -58,8 +71,8 @@ void gf_txn_offer(struct gf_txn *txn, gf_txn_done *done);
 void gf_txn_round(struct gf_txn *txn, gf_txn_done *done);
 void gf_txn_back_off(struct gf_txn *txn);
 
-/* gf_txn_commit - log the staged changes as one unit, and give everything back. Afterwards the
- * transaction can be used again. */
+/* gf_txn_commit - log the staged changes as one unit, give everything back, and withdraw its
+ * intents. Afterwards the transaction can be used again. */
 void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_try_enter_epoch - just before that. false: the answer must wait for `done`, or the
@@ -88,11 +101,6 @@ void gf_txn_discard(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_abort - give everything back. Nothing has been changed. */
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done);
-
-/* gf_txn_hooks.run returns GF_TXN_RUNS_LATER if it has run nothing, and waits with its keys locked.
- * gf_participant_run_again - on the participant's core, ends that wait. */
-#define GF_TXN_RUNS_LATER UINT64_MAX
-void gf_participant_run_again(struct gf_worker *worker, struct gf_participant *participant);
 
 /* gf_txn_verdict_message - the error for a verdict that ends a transaction. */
 enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict);

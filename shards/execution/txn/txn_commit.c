@@ -112,6 +112,7 @@ static void committed(struct gf_txn *txn)
         p->is_prepared = false;
     }
     gf_joint_deinit(&txn->terms.joint);
+    gf_intents_withdraw(&txn->worker->server->intents, &txn->intent);
     if (txn->terms.is_strict && gf_epochs_are_on(txn->worker))
         txn->position = gf_epochs_tie_all(txn->worker);
     txn->has_travelled = txn->is_prepared = txn->terms.is_strict = false;

@@ -5,7 +5,6 @@
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/observer.h"
 #include "modules/keyspace/stub.h"
-#include "shards/base/partitions/lock_suspend.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/worker.h"
@@ -316,8 +315,7 @@ static bool key_take(struct gf_task *task, struct gf_task_key *key)
                                    .holds = true,
                                    .reads = true,
                                    .granted = key_granted};
-    if (!gf_locks_may_hold(&task->worker->locks) ||
-        !gf_locks_would(&task->worker->locks, &key->claim))
+    if (!gf_locks_would(&task->worker->locks, &key->claim))
         return claim_await(task, &key->claim, &key->is_locked);
     key_find(key);
     return true;

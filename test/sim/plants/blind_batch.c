@@ -1,6 +1,6 @@
-/* A planted fault: the part of a batched read passes every lock on its keys. In the place of
+/* A planted fault: a row that reads passes every lock on its key. In the place of
  * shards/execution/requests/batch_run.c. */
 #include "shards/base/partitions/lock.h"
 
-#define gf_locks_only_read(locks, partition, hash) (!gf_locks_is_away(locks, partition))
+#define gf_locks_would(locks, claim) ((claim)->count == 1 && (claim)->reads ? !gf_locks_is_away(locks, (claim)->partitions[0]) : gf_locks_would(locks, claim))
 #include "shards/execution/requests/batch_run.c"

@@ -1,7 +1,6 @@
 /* A planted fault: a row passes the queue of its key. In the place of
  * shards/execution/requests/batch_run.c. */
-#include "shards/execution/requests/row_queue.h"
+#include "shards/base/partitions/lock.h"
 
-#define gf_row_is_queued_at(worker, hash) ((void)(worker), (void)(hash), false)
-#define gf_locks_has_holder(locks, hash) false
+#define gf_locks_would(locks, claim) ((claim)->count == 1 ? !gf_locks_is_away(locks, (claim)->partitions[0]) : gf_locks_would(locks, claim))
 #include "shards/execution/requests/batch_run.c"

@@ -2,5 +2,5 @@
  * shards/execution/requests/batch_run.c. */
 #include "shards/execution/requests/batch_set.h"
 
-#define gf_batch_set_of(batch) (&(struct gf_batch_set){.is_in_epoch = false})
+#define GF_BATCHED_TIED 0
 #include "shards/execution/requests/batch_run.c"

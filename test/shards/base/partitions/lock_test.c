@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "shards/base/partitions/intent.h"
 #include "shards/base/partitions/lock.h"
 #include "support/random.h"
 
@@ -9,6 +10,7 @@
 #define CLAIMS 40
 #define CLAIM_MAX 4 /* partitions of one claim */
 #define KEYS 3      /* of a partition */
+#define UNPLACED (UINT64_C(1) << 40)
 
 enum claim_state { IDLE, WAITING, HELD, WITHDRAWN };
 
@@ -16,7 +18,7 @@ enum claim_state { IDLE, WAITING, HELD, WITHDRAWN };
 struct party {
     struct gf_claim claim;
     enum claim_state state;
-    uint64_t arrived; /* rising */
+    uint64_t arrived; /* rising; UNPLACED more without a place */
     uint16_t partitions[CLAIM_MAX];
     uint64_t hashes[CLAIM_MAX];
     struct gf_claim take; /* of the partitions, while it holds keys in them */
@@ -27,6 +29,8 @@ struct party {
 };
 
 static struct gf_locks locks;
+static struct gf_intents intents;
+static struct gf_intent_list script; /* while it wants all keys, no claim gets a place by itself */
 static struct party parties[CLAIMS];
 static struct test_random rng;
 static uint64_t clock_;
@@ -36,6 +40,7 @@ static uint32_t takes;
 static void setup(void)
 {
     gf_locks_init(&locks, PARTITIONS);
+    locks.intents = &intents;
     memset(parties, 0, sizeof(parties));
     rng = (struct test_random){.state = 1};
     clock_ = 0;
@@ -45,6 +50,8 @@ static void setup(void)
 
 static void teardown(void)
 {
+    gf_intents_withdraw(&intents, &script);
+    gf_intent_list_deinit(&script);
     gf_locks_deinit(&locks);
 }
 
@@ -57,9 +64,11 @@ static bool entries_overlap(const struct party *a, uint32_t i, const struct part
     if (a->claim.hashes && b->claim.hashes)
         return a->hashes[i] == b->hashes[k];
     if (a->claim.names && b->claim.hashes)
-        return b->state == HELD && b->claim.changes;
-    if (a->claim.hashes && b->claim.names)
-        return b->state == HELD;
+        return b->claim.changes && (b->state == HELD || a->claim.holds || b->arrived < UNPLACED);
+    if (b->claim.names && a->claim.hashes)
+        return b->claim.holds && (a->claim.changes || b->arrived < a->arrived);
+    if (b->claim.names && !b->claim.holds && a->claim.names)
+        return !a->claim.holds;
     if (b->state == HELD && b->claim.reads && !b->claim.hashes)
         return a->claim.hashes ? !a->claim.reads : !a->claim.names;
     return true;
@@ -110,14 +119,14 @@ static bool take_must_wait(const struct party *party)
     return false;
 }
 
-/* ... or is due, and came before. */
+/* ... or is due. */
 static bool take_may_wait(const struct party *party)
 {
     for (uint32_t i = 0; i < CLAIMS; i++) {
         const struct party *other = &parties[i];
 
         if (other != party && share_partition(party, other) && other->state == WAITING &&
-            other->claim.due && other->arrived < party->take_arrived)
+            other->claim.due)
             return true;
     }
     return take_must_wait(party);
@@ -140,14 +149,17 @@ static bool must_wait(const struct party *party)
     return false;
 }
 
-/* Of keys that change: they have passed names often enough. */
+/* Of keys that change: they have passed names often enough. Of any: names were held before. */
 static bool may_wait(const struct party *party)
 {
-    for (uint32_t i = 0; i < CLAIMS && party->claim.changes; i++) {
+    for (uint32_t i = 0; i < CLAIMS; i++) {
         const struct party *other = &parties[i];
 
-        if (other->state == WAITING && other->claim.names && share_partition(party, other) &&
-            other->arrived < party->arrived)
+        if (other == party || !other->claim.names || !share_partition(party, other))
+            continue;
+        if (other->state == WAITING && party->claim.changes && other->arrived < party->arrived)
+            return true;
+        if (other->state == HELD && other->arrived % UNPLACED < party->arrived % UNPLACED)
             return true;
     }
     return must_wait(party);
@@ -268,7 +280,9 @@ static void party_try(struct party *party)
     party->claim.held_elsewhere = test_random_below(&rng, 8);
     party->release_at_once = test_random_below(&rng, 2);
     party->claim_again = test_random_below(&rng, 8) == 0;
-    party->arrived = ++clock_;
+    party->claim.is_placed = !(party->claim.names && !party->claim.holds) && test_random_below(&rng, 2);
+    gf_intents_add_all(&intents, &script);
+    party->arrived = ++clock_ + (party->claim.is_placed ? 0 : UNPLACED);
     party->state = WAITING;
     if (gf_locks_claim(&locks, &party->claim)) {
         party_granted(party);
@@ -644,7 +658,7 @@ Test(lock, keys_pass_names_that_wait_and_not_names_that_look)
     static const uint64_t taken_hash = 7, other_hash = 8;
     struct gf_claim keys = claim_of(&partition, &taken_hash, true);
     struct gf_claim change = claim_of(&partition, &other_hash, true);
-    struct gf_claim names = names_of(&partition, true);
+    struct gf_claim names = names_of(&partition, false);
     struct gf_claim more = claim_of(&partition, &(const uint64_t){9}, false);
 
     change.changes = true;
@@ -655,6 +669,8 @@ Test(lock, keys_pass_names_that_wait_and_not_names_that_look)
     cr_assert(gf_locks_claim(&locks, &more));
     gf_locks_release(&locks, &change);
     cr_assert_eq(grants, 1);
+    names.holds = true;
+    cr_assert(gf_locks_claim(&locks, &names));
     cr_assert_not(gf_locks_free_key(&locks, partition, 9));
     gf_locks_release(&locks, &names);
     gf_locks_release(&locks, &keys);
@@ -678,6 +694,7 @@ Test(lock, keys_expire_while_names_wait)
     cr_assert_not(gf_locks_is_quiet(&locks, 3));
     cr_assert_not(gf_locks_free(&locks, 4));
     cr_assert(gf_locks_is_quiet(&locks, 4));
+    gf_intents_add_all(&intents, &script);
     cr_assert_not(gf_locks_claim(&locks, &whole));
     cr_assert_not(gf_locks_is_quiet(&locks, 4));
     gf_locks_release(&locks, &change);
@@ -685,15 +702,16 @@ Test(lock, keys_expire_while_names_wait)
     cr_assert(gf_locks_idle(&locks));
 }
 
-/* Commands over several cores, one after the other without a gap. */
+/* Scripts, one after the other without a gap. */
 Test(lock, names_have_their_turn_under_a_stream_of_changes)
 {
     static const uint16_t partition = 3;
     static const uint64_t hashes[2] = {7, 8};
     struct gf_claim change[2];
-    struct gf_claim names = names_of(&partition, true);
+    struct gf_claim names = names_of(&partition, false);
     uint32_t passed = 0;
 
+    gf_intents_add_all(&intents, &script);
     for (uint32_t i = 0; i < 2; i++) {
         change[i] = claim_of(&partition, &hashes[i], true);
         change[i].changes = true;
@@ -707,11 +725,140 @@ Test(lock, names_have_their_turn_under_a_stream_of_changes)
     cr_assert_leq(passed, GF_LOCK_PASSES + 1);
     cr_assert_eq(grants, 0);
     gf_locks_release(&locks, &change[(passed + 1) % 2]);
-    cr_assert_eq(grants, 1);
-    gf_locks_release(&locks, &names);
-    cr_assert_eq(grants, 2, "the change had to wait for its end");
+    cr_assert_eq(grants, 2, "the names, and then the change");
     gf_locks_release(&locks, &change[passed % 2]);
     cr_assert(gf_locks_idle(&locks));
+}
+
+/* On another core, names may wait for it, and a later change that has passed here for those. */
+Test(lock, names_that_lose_patience_stop_only_newcomers)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hashes[3] = {7, 8, 9};
+    struct gf_claim names = names_of(&partition, false), change[3], early;
+
+    gf_intents_add_all(&intents, &script);
+    for (uint32_t i = 0; i < 3; i++) {
+        change[i] = claim_of(&partition, &hashes[i], true);
+        change[i].changes = true;
+        change[i].granted = count_grant;
+    }
+    early = change[0];
+    cr_assert(gf_locks_claim(&locks, &change[0]));
+    cr_assert_not(gf_locks_claim(&locks, &names));
+    cr_assert_not(gf_locks_claim(&locks, &early));
+    cr_assert(gf_locks_claim(&locks, &change[1]));
+    while (gf_locks_claim(&locks, &change[2]))
+        gf_locks_release(&locks, &change[2]);
+    gf_locks_release(&locks, &change[0]);
+    cr_assert_eq(grants, 1);
+    gf_locks_release(&locks, &early);
+    gf_locks_release(&locks, &change[1]);
+    gf_locks_release(&locks, &change[2]);
+}
+
+/* On another core, the names may wait for a change, and that for this reader. */
+Test(lock, names_do_not_keep_back_whom_they_have_passed)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hash = 7;
+    struct gf_claim slow = claim_of(&partition, &hash, true), reader = slow;
+    struct gf_claim names = names_of(&partition, true);
+
+    reader.granted = count_grant;
+    cr_assert(gf_locks_claim(&locks, &slow));
+    cr_assert_not(gf_locks_claim(&locks, &reader));
+    cr_assert(gf_locks_claim(&locks, &names));
+    gf_locks_release(&locks, &slow);
+    cr_assert_eq(grants, 1);
+    gf_locks_release(&locks, &reader);
+    gf_locks_release(&locks, &names);
+}
+
+/* Those would never let it have its turn, so the node is told. */
+Test(lock, names_that_placed_changes_pass_are_reported)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hash = 7;
+    struct gf_claim change = claim_of(&partition, &hash, true);
+    struct gf_claim names = names_of(&partition, false);
+
+    change.changes = true;
+    cr_assert(gf_locks_claim(&locks, &change));
+    cr_assert_not(gf_locks_claim(&locks, &names));
+    gf_locks_tick(&locks);
+    cr_assert_eq(intents.starving_count, 0);
+    gf_locks_tick(&locks);
+    cr_assert_eq(intents.starving_count, 1);
+    gf_locks_release(&locks, &change);
+    gf_locks_tick(&locks);
+    cr_assert_eq(intents.starving_count, 0);
+}
+
+/* It runs at the time at which it has come. */
+Test(lock, a_placed_claim_passes_who_waits_for_a_script)
+{
+    static const uint16_t both[2] = {3, 3};
+    static const uint64_t hashes[2] = {7, 8};
+    struct gf_claim open = claim_of(both, &hashes[0], true), plain = claim_of(both, &hashes[1], true);
+    struct gf_claim wide = open, row = plain;
+
+    wide.count = 2;
+    wide.granted = row.granted = count_grant;
+    locks.now_ms = 1000;
+    cr_assert(gf_locks_claim(&locks, &plain));
+    gf_intents_add(&intents, &script, hashes[0]);
+    cr_assert(gf_locks_claim(&locks, &open));
+    cr_assert_not(gf_locks_claim(&locks, &wide));
+    cr_assert_not(gf_claim_is_placed(&wide));
+    cr_assert_not(gf_locks_claim(&locks, &row));
+    cr_assert(gf_claim_is_placed(&row));
+    locks.now_ms = 2000;
+    gf_locks_release(&locks, &plain);
+    cr_assert_eq(grants, 1);
+    gf_locks_release(&locks, &open);
+    cr_assert_eq(gf_locks_held_since(&locks, 3, 2000), 1000);
+    gf_locks_release(&locks, &row);
+    cr_assert_eq(gf_locks_held_since(&locks, 3, 2000), 2000);
+    gf_locks_release(&locks, &wide);
+}
+
+Test(lock, who_is_passed_while_he_is_due_is_not_in_the_way_of_a_loan)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hashes[2] = {7, 8};
+    struct gf_claim held = claim_of(&partition, &hashes[0], true);
+    struct gf_claim due = claim_of(&partition, &hashes[1], false);
+    struct gf_claim loan = claim_of(&partition, NULL, true), whole = loan;
+
+    loan.takes = whole.is_placed = true;
+    loan.granted = whole.granted = due.granted = count_grant;
+    gf_intents_add(&intents, &script, hashes[1]);
+    cr_assert(gf_locks_claim(&locks, &held));
+    cr_assert(gf_locks_claim(&locks, &loan));
+    cr_assert_not(gf_locks_claim(&locks, &due));
+    cr_assert_not(gf_locks_claim(&locks, &whole));
+    gf_locks_release(&locks, &loan);
+    cr_assert(gf_locks_claim(&locks, &loan));
+    gf_locks_release(&locks, &loan);
+    gf_locks_release(&locks, &held);
+    gf_locks_release(&locks, &whole);
+}
+
+/* The script may use the key without asking this core. */
+Test(lock, a_claim_outside_a_set_has_no_place_in_a_partition_that_a_script_has)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hash = 7;
+    struct gf_claim loan = claim_of(&partition, NULL, true), key = claim_of(&partition, &hash, false);
+
+    loan.takes = true;
+    key.granted = count_grant;
+    gf_intents_add(&intents, &script, 8);
+    cr_assert(gf_locks_claim(&locks, &loan));
+    cr_assert_not(gf_locks_claim(&locks, &key));
+    cr_assert_not(gf_claim_is_placed(&key));
+    gf_locks_release(&locks, &loan);
 }
 
 /* Commands in slices, whose partitions are never all here at once. */

@@ -44,15 +44,14 @@ Test(conn, holds_answers_back_while_others_of_the_pipeline_are_away)
 {
     struct node_client client;
 
-    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
-    node_client_format(&client, "GET %s\r\nGET %s\r\n", near, far);
+    node_client_format(&client, "PING\r\nGET %s\r\n", far);
     while (client.conn->requests_count == 0)
         node_turn(&node, 0);
     /* At the end of the very turn that ran them: however slow this is, no time has passed. */
     cr_expect(!gf_link_is_free(&client.conn->cork_link));
-    cr_expect_eq(gf_chain_size(&client.conn->out), strlen("$-1\r\n"));
-    node_client_expect(&client, "$-1\r\n$-1\r\n");
+    cr_expect_eq(gf_chain_size(&client.conn->out), strlen("+PONG\r\n"));
+    node_client_expect(&client, "+PONG\r\n$-1\r\n");
     cr_expect(gf_link_is_free(&client.conn->cork_link));
     node_client_close(&client);
 }
@@ -102,15 +101,13 @@ Test(conn, is_not_read_while_it_has_too_much_in_flight)
 {
     struct node_client client;
 
-    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
     for (uint32_t i = 0; i < 10; i++)
         node_client_send_gets(&client, far, 1000);
     for (uint32_t i = 0; i < 20; i++)
         node_turn(&node, 0);
-    cr_assert_eq(client.conn->requests_count, GF_CONN_REQUESTS_MAX);
+    cr_assert_eq(client.conn->batched_count, GF_CONN_REQUESTS_MAX);
     cr_assert(client.conn->held);
-    cr_assert(client.conn->full);
     cr_assert_not(client.conn->receiving);
     cr_assert_lt(client.conn->in.size, GF_CONN_IN_HIGH + 2 * 16384);
     node_client_expect_times(&client, "$-1\r\n", 10000);
@@ -130,7 +127,7 @@ static uint32_t gets_in_flight(struct node_client *client)
     node_client_send_gets(client, far, 1000);
     for (uint32_t i = 0; i < 20; i++)
         node_turn(&node, 0); /* core 1 stands still */
-    return client->conn->requests_count;
+    return client->conn->batched_count;
 }
 
 /* Nobody counts the replies that the other core builds, until they are home. */
@@ -138,7 +135,6 @@ Test(conn, has_few_large_replies_in_flight_under_maxmemory_clients)
 {
     struct node_client client;
 
-    node_stop_batching(&node);
     node_client_open(&client, &node, 0);
     node_client_format(&client, "CONFIG SET maxmemory-clients 64mb\r\n");
     node_client_expect(&client, "+OK\r\n");

@@ -1,4 +1,4 @@
-/* EXEC, strict pipelines and keyspace events as rows, on three cores that are turned by hand. */
+/* EXEC, pipelines and keyspace events as rows, on three cores that are turned by hand. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -78,11 +78,11 @@ Test(rows, an_exec_with_a_watch_or_a_dependent_command_takes_locks)
     cr_assert_eq(lock_rounds(), 2);
 }
 
-Test(rows, an_exec_takes_locks_while_a_core_has_some)
+Test(rows, an_exec_waits_as_a_whole_for_an_open_transaction)
 {
     struct node_lock lock;
 
-    node_lock(&three, &lock, keys[1]);
+    node_lock_open(&three, &lock, keys[1]);
     node_client_play(&clients[0], "MULTI\nINCR @2\nINCR @1\nEXEC\n");
     node_turn_all(&three, 10);
     ask(2, "GET @2\n", "$-1\r\n");
@@ -108,7 +108,7 @@ Test(rows, a_long_command_in_an_exec_runs_in_slices_and_keeps_only_its_key)
     cr_assert_eq(lock_rounds(), 0);
 }
 
-Test(rows, a_long_command_keeps_the_latch_from_nobody)
+Test(rows, an_exec_queues_behind_a_long_command)
 {
     long_value_make();
     node_client_play(&clients[1], "BITCOUNT @1\n");
@@ -143,10 +143,9 @@ Test(rows, a_query_waits_for_a_queued_write)
     cr_assert_eq(lock_rounds(), 0);
 }
 
-Test(rows, a_strict_pipeline_keeps_its_order_for_who_counts_keys)
+Test(rows, a_pipeline_keeps_its_order_for_who_counts_keys)
 {
     long_value_make();
-    ask(2, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
     node_client_play(&clients[0], "BITCOUNT @1\nGETDEL @1\nSET @2 x\n");
     ask(2, "DBSIZE\n", ":1\r\n");
 }
@@ -184,6 +183,22 @@ Test(rows, a_blocked_client_is_served_between_the_commands_behind_a_long_one)
     node_client_expect(&clients[0], ":1\r\n:1\r\n:0\r\n");
 }
 
+Test(rows, a_blocked_client_is_served_between_two_queued_transactions_but_not_within_one)
+{
+    struct node_lock lock;
+
+    node_client_play(&clients[2], "BLPOP @1 0\n");
+    node_turn_all(&three, 4);
+    node_lock(&three, &lock, keys[1]);
+    node_client_play(&clients[0], "MULTI\nRPUSH @1 a\nINCR @2\nLLEN @1\nEXEC\n");
+    node_turn_all(&three, 4);
+    node_client_play(&clients[1], "MULTI\nINCR @0\nLPOP @1\nEXEC\n");
+    node_turn_all(&three, 4);
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], "+OK\r\n" QUEUED QUEUED QUEUED "*3\r\n:1\r\n:1\r\n:1\r\n");
+    node_client_expect(&clients[1], "+OK\r\n" QUEUED QUEUED "*2\r\n:1\r\n$-1\r\n");
+}
+
 /* PERSIST runs at the time when it came, so the key has not expired. */
 Test(rows, keys_are_not_listed_while_a_write_is_queued)
 {
@@ -212,25 +227,11 @@ Test(rows, the_queued_rows_of_a_closed_connection_still_run)
     ask(2, "MGET @1 @2\n", "*2\r\n$1\r\na\r\n$1\r\na\r\n");
 }
 
-Test(rows, a_strict_pipeline_leaves_at_once)
+Test(rows, a_pipeline_with_a_push_leaves_at_once)
 {
-    ask(2, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
     node_client_play(&clients[0], "INCR @1\nRPUSH @2 a\nMGET @0 @1\nGET @1\n");
     cr_assert_eq(clients[0].conn->batched_count, 5);
     node_client_expect(&clients[0], ":1\r\n:1\r\n*2\r\n$-1\r\n$1\r\n1\r\n$1\r\n1\r\n");
-}
-
-Test(rows, a_strict_pipeline_waits_behind_a_lock)
-{
-    struct node_lock lock;
-
-    ask(2, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
-    node_lock(&three, &lock, keys[1]);
-    node_client_play(&clients[0], "INCR @1\nINCR @2\n");
-    node_turn_all(&three, 10);
-    ask(2, "GET @2\n", "$-1\r\n");
-    node_unlock(&three, &lock);
-    node_client_expect(&clients[0], ":1\r\n:1\r\n");
 }
 
 static void listener_open(struct node_client *listener, const char *classes)

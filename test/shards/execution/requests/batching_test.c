@@ -8,7 +8,7 @@
 #include "core/multicast.h"
 #include "core/visit.h"
 #include "modules/registry.h"
-#include "shards/base/partitions/lock_suspend.h"
+#include "shards/storage/memory/expiry.h"
 #include "support/node_fixture.h"
 
 static struct node three;
@@ -100,42 +100,41 @@ Test(batching, a_request_may_be_home_before_its_set)
     node_client_expect(&clients[0], ":2\r\n:1\r\n");
 }
 
-/* Otherwise the second read would answer an older value than the first. */
-Test(batching, the_reads_behind_a_disturbed_one_run_again_too)
+Test(batching, a_read_that_waits_takes_effect_at_its_number)
 {
     struct node_lock lock;
 
     node_lock(&three, &lock, keys[1]);
     node_client_play(&clients[0], "MGET @1 @2\nMGET @0 @2\n");
     node_turn(&three, 1);
-    node_client_play(&clients[2], "SET @2 new\n");
+    node_client_play(&clients[2], "SET @1 new\nSET @2 new\n");
+    node_turn_all(&three, 4);
     node_unlock(&three, &lock);
-    node_client_expect_times(&clients[0], "*2\r\n$-1\r\n$3\r\nnew\r\n", 2);
-    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+    node_client_expect_times(&clients[0], "*2\r\n$-1\r\n$-1\r\n", 2);
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
 }
 
-Test(batching, a_read_that_runs_twice_counts_its_hits_once)
+Test(batching, whoever_has_seen_half_of_a_write_waits_for_the_other)
 {
     struct node_lock lock;
 
-    ask(0, "SET @0 x\n", "+OK\r\n");
     node_lock(&three, &lock, keys[1]);
-    node_client_play(&clients[0], "EXISTS @0 @1\n");
-    node_turn_all(&three, 10);
+    node_client_play(&clients[0], "MSET @1 a @2 b\n");
+    ask(2, "GET @2\n", "$1\r\nb\r\n");
+    node_client_play(&clients[1], "GET @1\n");
+    node_turn_all(&three, 4);
     node_unlock(&three, &lock);
-    node_client_expect(&clients[0], ":1\r\n");
-    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
-    cr_assert_eq(node_worker(&three, 0)->key_counts.lookups.hits, 1);
+    node_client_expect(&clients[1], "$1\r\na\r\n");
+    node_client_expect(&clients[0], "+OK\r\n");
 }
 
-/* OBJECT ENCODING travels as a request. */
-Test(batching, a_split_read_waits_for_earlier_requests_rather_than_lock)
+/* OBJECT ENCODING is a rider. */
+Test(batching, a_split_read_follows_an_earlier_request)
 {
     ask(0, "OBJECT ENCODING @1\nEXISTS @0 @1\n", "$-1\r\n:0\r\n");
     cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
 }
 
-/* The first read holds the key of core 0, and waits for that of core 2. */
 Test(batching, a_split_read_passes_no_write_that_waits_for_another_read)
 {
     struct node_lock lock;
@@ -143,29 +142,30 @@ Test(batching, a_split_read_passes_no_write_that_waits_for_another_read)
     node_lock(&three, &lock, keys[2]);
     node_client_play(&clients[0], "EXISTS @0 @2\n");
     node_turn_all(&three, 10);
-    cr_assert_not(gf_locks_idle(&node_worker(&three, 0)->locks));
     node_client_play(&clients[1], "SET @0 x\nEXISTS @0 @1\n");
     node_turn_all(&three, 10);
     node_unlock(&three, &lock);
     node_client_expect(&clients[1], "+OK\r\n:1\r\n");
 }
 
-/* Otherwise the key could seem to come back: TYPE runs last, and may find it expired. */
-Test(batching, a_split_read_passes_no_read_of_a_key_that_expires)
+Test(batching, a_key_does_not_expire_under_a_row_that_waits_for_another)
 {
     struct node_lock lock;
+    char other[16];
 
     ask(0, "SET @0 x PX 100000\n", "+OK\r\n");
-    node_lock(&three, &lock, keys[2]);
-    node_client_play(&clients[0], "EXISTS @0 @2\n");
-    node_turn_all(&three, 10);
-    node_client_play(&clients[1], "TYPE @0\nEXISTS @0 @1\n");
+    node_key(&three, 0, 1, other);
+    node_lock(&three, &lock, other);
+    node_client_format(&clients[1], "EXISTS %s %s\r\n", other, keys[0]);
     node_turn_all(&three, 10);
     for (uint16_t core = 0; core < 3; core++)
         gf_core_raise_clock(node_enter(&three, core)->core,
                             three.server.cores[core].wall_us + 200000000);
+    node_turn_all(&three, 2);
+    (void)gf_expiry_reclaim(node_enter(&three, 0));
     node_unlock(&three, &lock);
-    node_client_expect(&clients[1], "+none\r\n:0\r\n");
+    node_client_expect(&clients[1], ":1\r\n");
+    ask(1, "EXISTS @0\n", ":0\r\n");
 }
 
 /* What core 0 has written there would reach a core that has yet to run its part of the read. */
@@ -206,16 +206,6 @@ Test(batching, a_set_does_not_run_at_a_time_that_was_taken_back)
     ask(0, "EXISTS @0 @1\n", ":1\r\n");
 }
 
-/* Its keys may have expired, while those of the other part have not. */
-Test(batching, a_core_that_has_used_a_later_time_disturbs_a_read_without_the_latch)
-{
-    atomic_store(&three.server.latch.rest_until_ns, UINT64_MAX);
-    node_client_play(&clients[0], "MGET @0 @1\n");
-    gf_core_raise_clock(node_enter(&three, 1)->core, three.server.cores[0].wall_us + 5000);
-    node_client_expect(&clients[0], "*2\r\n$-1\r\n$-1\r\n");
-    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
-}
-
 Test(batching, split_commands_neither_lock_nor_hold_their_pipeline)
 {
     node_client_play(&clients[0], "MSET @0 a @1 b @2 c\nAPPEND @1 b\nMGET @2 @1\nDEL @0 @2 @0\n"
@@ -231,44 +221,6 @@ Test(batching, a_split_write_without_its_last_value_changes_nothing)
 {
     ask(0, "SET @2 x\nMSET @0 a @1\nEXISTS @0 @1\n",
         "+OK\r\n-ERR wrong number of arguments for 'mset' command\r\n:0\r\n");
-}
-
-/* Core 0 has run its part. Whoever held the key of core 1 now would see half of the write. */
-Test(batching, a_core_locks_nothing_before_it_has_run_the_sets_with_the_latch)
-{
-    struct node_lock lock;
-
-    node_client_play(&clients[0], "MSET @0 a @1 b\n");
-    node_lock(&three, &lock, keys[1]);
-    cr_assert_not(lock.held);
-    node_turn(&three, 1);
-    cr_assert(lock.held);
-    node_client_expect(&clients[0], "+OK\r\n");
-    node_unlock(&three, &lock);
-}
-
-Test(batching, a_split_write_takes_locks_while_a_core_has_some)
-{
-    struct node_lock lock;
-
-    node_lock(&three, &lock, keys[1]);
-    node_client_play(&clients[0], "MSET @1 a @2 b\n");
-    node_turn_all(&three, 10);
-    ask(2, "GET @2\n", "$-1\r\n");
-    node_unlock(&three, &lock);
-    node_client_expect(&clients[0], "+OK\r\n");
-}
-
-Test(batching, a_split_write_waits_for_the_latch_first)
-{
-    struct node_lock lock;
-
-    node_lock(&three, &lock, keys[1]);
-    atomic_store(&three.server.latch.rest_until_ns, 0);
-    node_client_play(&clients[0], "MSET @0 a @2 b\n");
-    node_unlock(&three, &lock);
-    node_client_expect(&clients[0], "+OK\r\n");
-    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 0);
 }
 
 /* LPOP asks for slices, and so has not run when the parts behind it come. */
@@ -296,25 +248,10 @@ Test(batching, a_write_to_one_other_core_obeys_maxmemory_there)
 {
     ask(0, "CONFIG SET maxmemory 1gb\n", "+OK\r\n");
     node_client_play(&clients[0], "MSET @1 a @1 b\n");
-    cr_assert_eq(clients[0].conn->batched_count, 0);
+    cr_assert_eq(node_worker(&three, 0)->requests_live, 1);
+    cr_assert(gf_container(gf_list_peek_front(&clients[0].conn->requests), struct gf_request, link)
+                  ->row.is_rider);
     node_client_expect(&clients[0], "+OK\r\n");
-}
-
-/* Sets that come between the attempts must not take the latch each time. */
-Test(batching, whoever_has_found_the_locks_suspended_gets_them_in_the_next_turn)
-{
-    struct gf_locks *locks = &node_worker(&three, 1)->locks;
-
-    node_client_play(&clients[0], "MSET @0 a @1 b\n");
-    (void)node_enter(&three, 1);
-    cr_assert_not(gf_locks_may_hold(locks));
-    node_turn(&three, 1);
-    atomic_store(&three.server.latch.rest_until_ns, 0);
-    node_client_play(&clients[2], "EXISTS @1 @2\n");
-    (void)node_enter(&three, 1);
-    cr_assert(gf_locks_may_hold(locks));
-    node_client_expect(&clients[0], "+OK\r\n");
-    node_client_expect(&clients[2], ":1\r\n");
 }
 
 Test(batching, a_busy_core_holds_up_only_its_own_clients)

@@ -6,7 +6,7 @@
 #define BUSY                                                                                       \
     "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.\r\n"
 #define ABORTED "+OK\r\n+QUEUED\r\n-EXECABORT Transaction discarded because of: " BUSY
-#define TURNS 20 /* enough for a command to get as far as it can */
+#define TURNS 200 /* enough for a command to get as far as it can */
 
 TestSuite(multi_refusal, .init = pair_start, .fini = pair_end, .timeout = 60);
 
@@ -37,7 +37,7 @@ Test(multi_refusal, backing_off_frees_the_earlier_cores_and_changes_no_answer)
     for (uint16_t core = 0; core < 2; core++) {
         node_client_open(&client, &node, core);
         for (size_t i = 0; i < GF_COUNT(examples); i++) {
-            node_lock(&node, &first, far);
+            node_lock_open(&node, &first, far);
             node_client_format(&client, examples[i].commands, far, near);
             node_turn_all(&node, TURNS);
             node_lock(&node, &second, near);
@@ -69,7 +69,7 @@ Test(multi_refusal, busy_is_answered_and_nothing_is_changed)
 
     for (uint16_t core = 0; core < 2; core++) {
         node_client_open(&client, &node, core);
-        node_lock(&node, &lock, far);
+        node_lock_open(&node, &lock, far);
         for (size_t i = 0; i < GF_COUNT(examples); i++) {
             node_client_format(&client, examples[i].commands, far, near);
             refuse_behind(&lock);
@@ -88,7 +88,7 @@ Test(multi_refusal, a_blocking_command_goes_on_waiting)
     struct node_lock lock;
 
     node_client_open(&client, &node, 0);
-    node_lock(&node, &lock, far);
+    node_lock_open(&node, &lock, far);
     node_client_format(&client, "RPUSH %s a\r\nBRPOPLPUSH %s %s 0\r\n", near, near, far);
     refuse_behind(&lock);
     refuse_behind(&lock);

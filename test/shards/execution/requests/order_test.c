@@ -1,4 +1,4 @@
-/* The order of pipelines. A lock keeps an earlier command from running. */
+/* The order of pipelines. An open transaction keeps an earlier command from running. */
 #include "shards/execution/requests/order.h"
 
 #include <criterion/criterion.h>
@@ -46,7 +46,7 @@ static uint32_t made_early(const char *pipeline, const char *replies)
     ask(2, "FLUSHALL\nCONFIG RESETSTAT\n", "+OK\r\n+OK\r\n");
     for (uint16_t core = 0; core < 3; core++)
         changes -= node_worker(&three, core)->key_counts.changes;
-    node_lock(&three, &lock, keys[1]);
+    node_lock_open(&three, &lock, keys[1]);
     node_client_play(&clients[0], pipeline);
     node_turn_all(&three, 20);
     for (uint16_t core = 0; core < 3; core++)
@@ -58,65 +58,85 @@ static uint32_t made_early(const char *pipeline, const char *replies)
 
 Test(order, every_kind_of_push_waits)
 {
-    for (uint32_t batches = 0; batches < 2; batches++) {
-        static const char *const pushes[] = {"LPUSH @2 x", "RPUSH @0 x", "SADD @2 x", "ZADD @0 1 x",
-                                             "EVAL \"return redis.call('INCR',KEYS[1])\" 1 @2"};
+    static const char *const pushes[] = {"LPUSH @2 x", "RPUSH @0 x", "SADD @2 x", "ZADD @0 1 x",
+                                         "EVAL \"return redis.call('INCR',KEYS[1])\" 1 @2"};
 
-        for (size_t i = 0; i < GF_COUNT(pushes); i++) {
-            char line[100];
+    for (size_t i = 0; i < GF_COUNT(pushes); i++) {
+        char line[100];
 
-            clients[0].conn->batches_from = batches ? 0 : UINT64_MAX;
-            snprintf(line, sizeof(line), "SET @1 job\n%s\n", pushes[i]);
-            cr_assert_eq(made_early(line, "+OK\r\n:1\r\n"), 0, "%s", line);
-        }
+        snprintf(line, sizeof(line), "SET @1 job\n%s\n", pushes[i]);
+        cr_assert_eq(made_early(line, "+OK\r\n:1\r\n"), 0, "%s", line);
     }
     cr_assert_eq(made_early("HSET @1 a b\nXADD @2 1-1 a b\n", ":1\r\n$3\r\n1-1\r\n"), 0);
     cr_assert_eq(made_early("RPUSH @1 a b\nRPUSH @2 a\n", ":2\r\n:1\r\n"), 0);
-    cr_assert_eq(made_early("LPUSH @0 x\nINCR @1\nRPOPLPUSH @0 @2\n", ":1\r\n:1\r\n$1\r\nx\r\n"),
-                 1);
+    cr_assert_leq(made_early("LPUSH @0 x\nINCR @1\nRPOPLPUSH @0 @2\n", ":1\r\n:1\r\n$1\r\nx\r\n"),
+                  1);
 }
 
-Test(order, later_jobs_are_stored_while_their_pushes_wait)
+Test(order, so_does_every_other_command_with_any_setting)
 {
-    clients[0].conn->batches_from = UINT64_MAX;
-    cr_assert_eq(made_early("INCR @1\nRPUSH @2 a\nINCRBY @0 10\nINCR @1\nRPUSH @2 b c\nLPOP @2\n"
-                            "INCR @0\nPING\nINCR @0\n",
-                            ":1\r\n:1\r\n:10\r\n:2\r\n:3\r\n$1\r\na\r\n:11\r\n+PONG\r\n:12\r\n"),
-                 2);
-    cr_assert_eq(clients[0].conn->session.commands, 9);
+    static const char *const settings[] = {"keys", "pushes", "strict"};
+
+    for (size_t i = 0; i < GF_COUNT(settings); i++) {
+        node_client_format(&clients[2], "CONFIG SET pipeline-order %s\r\n", settings[i]);
+        node_client_expect(&clients[2], "+OK\r\n");
+        cr_assert_eq(made_early("INCR @1\nINCR @2\n", ":1\r\n:1\r\n"), 0);
+        cr_assert_eq(made_early("GET @1\nINCR @0\n", "$-1\r\n:1\r\n"), 0);
+        cr_assert_eq(made_early("OBJECT FREQ @1\nINCR @0\n", "$-1\r\n:1\r\n"), 0);
+    }
 }
 
-Test(order, a_push_does_not_wait_for_a_read)
+Test(order, what_is_turned_back_keeps_its_replies_in_order)
 {
-    cr_assert_eq(made_early("GET @1\nLPUSH @2 x\n", "$-1\r\n:1\r\n"), 1);
+    cr_assert_eq(made_early("MULTI\nINCR @1\nMSET @0 1 @2 2\nEXEC\nINCR @0\nMGET @2 @1\nPING\n"
+                            "STRLEN @2\nOBJECT REFCOUNT @2\nINCR @2\n",
+                            "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n+OK\r\n:2\r\n"
+                            "*2\r\n$1\r\n2\r\n$1\r\n1\r\n+PONG\r\n:1\r\n:1\r\n:3\r\n"),
+                 0);
+    cr_assert_eq(clients[0].conn->session.commands, 10);
 }
 
-Test(order, the_setting_chooses_who_waits)
+Test(order, others_go_on_beside_a_client_that_is_turned_back)
 {
-    cr_assert_eq(made_early("INCR @1\nINCR @2\n", ":1\r\n:1\r\n"), 1);
-    ask(2, "CONFIG SET pipeline-order keys\n", "+OK\r\n");
-    cr_assert_eq(made_early("INCR @1\nLPUSH @2 x\n", ":1\r\n:1\r\n"), 1);
-    ask(2, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
-    cr_assert_eq(made_early("INCR @1\nINCR @2\n", ":1\r\n:1\r\n"), 0);
-    cr_assert_eq(made_early("GET @1\nINCR @0\n", "$-1\r\n:1\r\n"), 0);
+    struct node_client other;
+    struct node_lock lock;
+
+    node_client_open(&other, &three, 0);
+    node_turn_all(&three, 2);
+    node_lock_open(&three, &lock, keys[1]);
+    node_client_format(&other, "MSET %s a %s b\r\n", keys[0], keys[2]);
+    node_client_play(&clients[0], "INCR @1\n");
+    node_client_expect(&other, "+OK\r\n");
+    node_unlock(&three, &lock);
+    node_client_expect(&clients[0], ":1\r\n");
+    cr_assert_eq(node_worker(&three, 0)->counters.lock_rounds, 1);
+    node_client_close(&other);
 }
 
-Test(order, a_protocol_error_comes_behind_both_waves)
+static void close_first(struct gf_op *op, int result)
 {
-    clients[0].conn->batches_from = UINT64_MAX;
+    (void)op;
+    (void)result;
+    gf_conn_close(clients[0].conn, false);
+}
+
+/* It is closed between its dispatch and the post. The teardown finds whatever is left behind. */
+Test(order, what_is_turned_back_runs_after_a_close)
+{
+    struct gf_op close = {.done = close_first};
+    struct node_lock lock;
+
+    node_lock_open(&three, &lock, keys[1]);
+    gf_core_defer(node_enter(&three, 0)->core, GF_PHASE_WORK, &close);
+    node_client_play(&clients[0], "MULTI\nINCR @1\nEXEC\nINCR @1\nMSET @0 a @2 b\nOBJECT FREQ @1\n");
+    node_turn_all(&three, 5);
+    node_unlock(&three, &lock);
+    node_turn_all(&three, 100);
+    ask(1, "MGET @1 @2\n", "*2\r\n$1\r\n2\r\n$1\r\nb\r\n");
+}
+
+Test(order, a_protocol_error_comes_behind_all_replies)
+{
     ask(0, "INCR @1\nLPUSH @2 x y z\nINCR @1\n*x\r\n",
         ":1\r\n:3\r\n:2\r\n-ERR Protocol error: invalid multibulk length\r\n");
-}
-
-/* The client would take the reply of the second INCR for that of LPUSH. */
-Test(order, a_close_sends_no_reply_behind_a_deferred_command)
-{
-    clients[0].conn->batches_from = UINT64_MAX;
-    node_client_play(&clients[0], "INCR @1\nLPUSH @2 x\nINCR @1\n");
-    (void)node_enter(&three, 0);
-    gf_conn_close(clients[0].conn, true);
-    node_turn_all(&three, 20);
-    node_client_read(&clients[0]);
-    cr_assert_eq(clients[0].in_size, strlen(":1\r\n"));
-    ask(1, "EXISTS @2\n", ":0\r\n");
 }

@@ -127,17 +127,16 @@ Test(request_away, comes_home_to_nobody, .timeout = 60)
     char far[16];
 
     node_start(&two, 2, NULL);
-    node_stop_batching(&two);
     node_key(&two, 1, 0, far);
     node_client_open(&gone, &two, 0);
     node_client_format(&gone, "SET %s 1\r\nGET %s\r\n", far, far);
     node_turn(&two, 0);
-    cr_assert_eq(node_worker(&two, 0)->requests_live, 2);
+    cr_assert_eq(node_worker(&two, 0)->requests_live, 1);
     gf_conn_close(gone.conn, false);
     for (int i = 0; i < 5; i++)
         node_turn(&two, 0);
     cr_assert(gf_list_empty(&node_worker(&two, 0)->conns));
-    cr_assert_eq(node_worker(&two, 0)->requests_live, 2, "the other core has them still");
+    cr_assert_eq(node_worker(&two, 0)->requests_live, 1, "the other core has its rows still");
     node_turn_all(&two, 3);
     cr_assert_eq(node_worker(&two, 0)->requests_live, 0);
     node_client_close(&gone);

@@ -319,7 +319,7 @@ Test(waiters, that_come_to_a_line_that_stands_still_stand_behind_it)
 }
 
 /* Null would be wrong: the list has had elements all along. */
-Test(waiters, stand_behind_others_no_longer_than_their_timeout)
+Test(waiters, do_not_time_out_behind_others)
 {
     clients_open();
     stall_far("a b");
@@ -327,7 +327,7 @@ Test(waiters, stand_behind_others_no_longer_than_their_timeout)
     turn(1);
     usleep(20000);
     turn(1);
-    expect_now(&clients[1], "$1\r\nb\r\n");
+    node_client_expect(&clients[1], "$1\r\nb\r\n");
     node_client_expect(&clients[0], "$1\r\na\r\n");
     clients_close();
 }

@@ -180,15 +180,14 @@ Test(durable, only_the_replies_that_speak_of_a_write_wait_with_their_batch)
     end();
 }
 
-/* LPOP waits for its lock when the part behind it comes, and so runs outside of its batch. */
-Test(durable, a_write_that_is_hurried_by_a_split_read_waits_for_the_disk)
+/* LPOP asks for slices, and so runs outside of its batch. */
+Test(durable, a_write_that_leaves_its_batch_waits_for_the_disk)
 {
     start(GF_DURABILITY_SYNC);
     node_client_format(&client, "CONFIG SET command-slice-elements 1\r\nRPUSH %s a b c\r\n", far);
     node_client_expect(&client, "+OK\r\n:3\r\n");
     node_turn_all(&node, ROUNDS);
     node_stop_clock(&node);
-    atomic_store(&node.server.latch.rest_until_ns, 0);
     holds_back = true;
     node_client_format(&client, "LPOP %s 2\r\nEXISTS %s %s\r\n", far, near, far);
     node_turn_all(&node, ROUNDS);
